@@ -19,7 +19,7 @@ pub mod varint;
 pub use address::{Address, EntityKind};
 pub use format::{ClusterFormat, FormatError};
 pub use member::{
-    Epoch, Generation, KeptProcesses, Member, MemberState, Membership, NodeName, Role, is_local_only,
+    Epoch, Generation, Member, MemberState, Membership, NodeName, PinnedProcesses, Role, is_local_only,
 };
 pub use placement::{
     LABEL_BYTES_MAX, NODE_LABELS_MAX, NodeLabels, Placement, PlacementChange, Placements, PlannedMove,

@@ -12,7 +12,7 @@ const WITH_STATUS: [i64; 3] = [
 
 /// The answer to a client's request, ready to be put into a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
+pub enum GatewayResponse {
     /// The member `result`, as JSON text.
     Result(Box<str>),
     /// The member `error`.
@@ -41,7 +41,7 @@ pub enum NotBegun {
     },
 }
 
-impl Answer {
+impl GatewayResponse {
     /// The answer that a server's error object is.
     pub(super) fn of_error(object: Box<str>) -> Self {
         let code = serde_json::from_str(&object)
@@ -95,12 +95,15 @@ mod tests {
             (-32021, -32021),
         ] {
             let object = format!(r#"{{"code":{given},"message":"no"}}"#);
-            let expected = Answer::Error {
+            let expected = GatewayResponse::Error {
                 code: for_status,
                 object: object.as_str().into(),
                 not_begun: None,
             };
-            assert_eq!(Answer::of_error(object.into()).without_status(), expected);
+            assert_eq!(
+                GatewayResponse::of_error(object.into()).without_status(),
+                expected
+            );
         }
     }
 }

@@ -6,7 +6,7 @@ use troupe_protocol::server::ServerName;
 
 /// One of the places at which clients are served.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Endpoint {
+pub enum McpEndpoint {
     /// Everything the caller may use, under exposed names (`/mcp`).
     Aggregate,
     /// One server, under its own names (`/mcp/servers/{name}`).
@@ -15,7 +15,7 @@ pub enum Endpoint {
     Virtual(ServerName),
 }
 
-impl fmt::Display for Endpoint {
+impl fmt::Display for McpEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Aggregate => f.write_str("/mcp"),

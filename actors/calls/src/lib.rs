@@ -22,16 +22,16 @@ pub mod suspended;
 mod tests;
 pub mod translation;
 
-pub use answer::{Answer, NotBegun};
-pub use endpoint::Endpoint;
-pub use gateway::introduction::Introduction;
-pub use gateway::refusal::Refusal;
-pub use gateway::subscriptions::Subscribed;
-pub use gateway::{Client, ClientRequest, Gateway, GatewayLimits};
+pub use answer::{GatewayResponse, NotBegun};
+pub use endpoint::McpEndpoint;
+pub use gateway::introduction::ServerIntroduction;
+pub use gateway::refusal::GatewayRefusal;
+pub use gateway::subscriptions::ClientSubscription;
+pub use gateway::{ClientRequest, Gateway, GatewayLimits, McpClient};
 pub use notices::{Notice, NoticeFeed, Notices};
 pub use sessions::messages::{FoundSession, SessionError, SessionMessage, SessionsHandle, Unhurried};
 pub use sessions::placed::SessionPlace;
-pub use sessions::replay::{EventId, NotKept, StreamNumber};
+pub use sessions::replay::{EventId, NotReplayable, StreamNumber};
 pub use sessions::session::{
     CALLS_IN_FLIGHT_MAX, CallInSession, NewSession, SUBSCRIPTIONS_MAX, Session, StreamInSession,
 };

@@ -16,7 +16,7 @@ use troupe_protocol::mcp::{ListKind, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_registry::{RegistryEvent, RegistryHandle, VirtualServersHandle};
 
-use crate::endpoint::Endpoint;
+use crate::endpoint::McpEndpoint;
 
 /// For how long notices are gathered.
 const GATHER_TIME: Duration = Duration::from_millis(100);
@@ -65,7 +65,7 @@ impl Notice {
 
 /// The notices for the clients of one endpoint, from now on.
 pub struct Notices {
-    gathered: Gathered,
+    gathered: PendingNotices,
     upstream_events: Receiver<UpstreamEvent>,
     registry_events: Receiver<RegistryEvent>,
     /// The names of virtual servers that were put or removed.
@@ -106,8 +106,8 @@ impl NoticeFeed {
 }
 
 /// The notices that wait to be sent. Pure.
-struct Gathered {
-    endpoint: Endpoint,
+struct PendingNotices {
+    endpoint: McpEndpoint,
     /// To know what virtual servers are made of.
     virtual_servers: Option<VirtualServersHandle>,
     notices: BTreeSet<Notice>,
@@ -116,13 +116,13 @@ struct Gathered {
 impl Notices {
     /// The notices for the clients of this endpoint, from now on.
     pub(crate) fn new(
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         upstreams: &UpstreamsHandle,
         registry: &RegistryHandle,
         virtual_servers: &VirtualServersHandle,
     ) -> Self {
         Self {
-            gathered: Gathered {
+            gathered: PendingNotices {
                 endpoint: endpoint.clone(),
                 virtual_servers: Some(virtual_servers.clone()),
                 notices: BTreeSet::new(),
@@ -175,7 +175,7 @@ async fn changed(changes: &mut Option<watch::Receiver<u64>>) {
     std::future::pending().await
 }
 
-impl Gathered {
+impl PendingNotices {
     fn take_upstream_event(&mut self, event: Option<UpstreamEvent>) {
         let Some(event) = event else {
             return self.everything_changed();
@@ -187,10 +187,10 @@ impl Gathered {
             | UpstreamEvent::ResourceUpdated { server, .. } => server,
         };
         let is_one_of_many = match &self.endpoint {
-            Endpoint::Aggregate => true,
-            Endpoint::Server(own) if own == server => false,
-            Endpoint::Virtual(name) if self.is_part_of(server, name) => true,
-            Endpoint::Server(_) | Endpoint::Virtual(_) => return,
+            McpEndpoint::Aggregate => true,
+            McpEndpoint::Server(own) if own == server => false,
+            McpEndpoint::Virtual(name) if self.is_part_of(server, name) => true,
+            McpEndpoint::Server(_) | McpEndpoint::Virtual(_) => return,
         };
         match event {
             UpstreamEvent::ListChanged { kind, .. } => self.add(Notice::of_list(kind)),
@@ -199,9 +199,9 @@ impl Gathered {
             UpstreamEvent::Down { .. } if is_one_of_many => self.everything_changed(),
             UpstreamEvent::ResourceUpdated { ref server, uri } => {
                 let uri = match &self.endpoint {
-                    Endpoint::Aggregate => names::exposed_uri(server.as_str(), &uri),
-                    Endpoint::Server(_) => uri,
-                    Endpoint::Virtual(name) => match self.exposed_by(name, server, &uri) {
+                    McpEndpoint::Aggregate => names::exposed_uri(server.as_str(), &uri),
+                    McpEndpoint::Server(_) => uri,
+                    McpEndpoint::Virtual(name) => match self.exposed_by(name, server, &uri) {
                         Some(exposed) => exposed,
                         None => return,
                     },
@@ -214,17 +214,17 @@ impl Gathered {
 
     fn take_registry_event(&mut self, event: Option<RegistryEvent>) {
         let concerns = match (&self.endpoint, &event) {
-            (Endpoint::Aggregate, _) => true,
-            (Endpoint::Server(_), _) => false,
+            (McpEndpoint::Aggregate, _) => true,
+            (McpEndpoint::Server(_), _) => false,
             (
-                Endpoint::Virtual(name),
+                McpEndpoint::Virtual(name),
                 Some(
                     RegistryEvent::Registered { name: server }
                     | RegistryEvent::Updated { name: server }
                     | RegistryEvent::Removed { name: server },
                 ),
             ) => self.is_part_of(server, name),
-            (Endpoint::Virtual(_), Some(RegistryEvent::Imported { .. }) | None) => true,
+            (McpEndpoint::Virtual(_), Some(RegistryEvent::Imported { .. }) | None) => true,
         };
         if concerns {
             self.everything_changed();
@@ -233,7 +233,7 @@ impl Gathered {
 
     /// A virtual server was put or removed; nothing where some changes were missed.
     fn take_virtual_change(&mut self, changed: Option<&ServerName>) {
-        if let Endpoint::Virtual(name) = &self.endpoint
+        if let McpEndpoint::Virtual(name) = &self.endpoint
             && changed.is_none_or(|changed| changed == name)
         {
             self.everything_changed();
@@ -282,11 +282,11 @@ mod tests {
         ServerName::new(text).unwrap()
     }
 
-    fn notices(endpoint: Endpoint) -> (Senders, Notices) {
+    fn notices(endpoint: McpEndpoint) -> (Senders, Notices) {
         let (upstream, upstream_events) = broadcast::channel(4);
         let (registry, registry_events) = broadcast::channel(4);
         let (_, virtual_changes) = broadcast::channel(4);
-        let gathered = Gathered {
+        let gathered = PendingNotices {
             endpoint,
             virtual_servers: None,
             notices: BTreeSet::new(),
@@ -313,7 +313,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_burst_of_changes_is_one_notice() {
-        let ((upstream, _registry), mut notices) = notices(Endpoint::Aggregate);
+        let ((upstream, _registry), mut notices) = notices(McpEndpoint::Aggregate);
         upstream.send(tools_changed("a")).unwrap();
         upstream.send(tools_changed("b")).unwrap();
         upstream
@@ -335,7 +335,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_servers_endpoint_hears_of_that_server_alone() {
-        let ((upstream, registry), mut notices) = notices(Endpoint::Server(name("a")));
+        let ((upstream, registry), mut notices) = notices(McpEndpoint::Server(name("a")));
         upstream.send(tools_changed("b")).unwrap();
         registry.send(RegistryEvent::Removed { name: name("b") }).unwrap();
         upstream
@@ -369,7 +369,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn who_missed_events_is_told_that_everything_has_changed_and_waiting_may_be_interrupted() {
-        let ((upstream, _registry), mut notices) = notices(Endpoint::Server(name("a")));
+        let ((upstream, _registry), mut notices) = notices(McpEndpoint::Server(name("a")));
         for _ in 0..9 {
             upstream.send(tools_changed("b")).unwrap();
         }

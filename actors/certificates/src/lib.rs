@@ -35,9 +35,9 @@ use troupe_store::replicated::nudge;
 pub use challenge::Challenges;
 pub use record::open_trees;
 
-use order::{AcmeError, Authority};
+use order::{AcmeAuthority, AcmeError};
 use record::{AcmeRecord, TREES};
-use state::{Step, next_step};
+use state::{OrderStep, next_step};
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 /// Interval at which each node checks whether a certificate is due, and whether ordering it is its task.
@@ -103,7 +103,7 @@ pub enum AcmeMessage {
 }
 
 /// What the actor needs.
-pub struct AcmeParts {
+pub struct AcmeDependencies {
     pub settings: AcmeSettings,
     /// Replicated records.
     pub store: Store,
@@ -115,11 +115,11 @@ pub struct AcmeParts {
 }
 
 /// The actor at `path`.
-pub fn child(system: &System, path: ActorPath, parts: AcmeParts) -> ChildSpec {
+pub fn child(system: &System, path: ActorPath, parts: AcmeDependencies) -> ChildSpec {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-    let authority = Arc::new(Authority::new(&parts));
+    let authority = Arc::new(AcmeAuthority::new(&parts));
     let parts = Arc::new(parts);
-    ChildSpec::actor(mailbox, move || Acme {
+    ChildSpec::actor(mailbox, move || AcmeActor {
         parts: Arc::clone(&parts),
         authority: Arc::clone(&authority),
         record: AcmeRecord::default(),
@@ -129,9 +129,9 @@ pub fn child(system: &System, path: ActorPath, parts: AcmeParts) -> ChildSpec {
     })
 }
 
-struct Acme {
-    parts: Arc<AcmeParts>,
-    authority: Arc<Authority>,
+struct AcmeActor {
+    parts: Arc<AcmeDependencies>,
+    authority: Arc<AcmeAuthority>,
     record: AcmeRecord,
     /// The chain in use on this node.
     installed: Option<String>,
@@ -141,7 +141,7 @@ struct Acme {
     ordering: Option<AbortHandle>,
 }
 
-impl Actor for Acme {
+impl Actor for AcmeActor {
     type Message = AcmeMessage;
     const KIND: &'static str = "acme";
 
@@ -186,7 +186,7 @@ impl Actor for Acme {
     }
 }
 
-impl Acme {
+impl AcmeActor {
     fn hosts(&self) -> String {
         self.parts.settings.hosts.join(", ")
     }
@@ -203,7 +203,7 @@ impl Acme {
         }
         let now = clock::now();
         let step = next_step(&self.record, &self.parts.settings, !self.is_unusable, now);
-        if step == Step::Wait {
+        if step == OrderStep::Wait {
             return;
         }
         let authority = Arc::clone(&self.authority);

@@ -21,8 +21,8 @@ use x509_parser::parse_x509_certificate;
 
 use crate::http::{AuthorityClient, RequestedDelay};
 use crate::record::{AcmeRecord, ChallengeRecord, IssuedCertificate, KEY, PendingOrder, tree};
-use crate::state::{Step, retry_at};
-use crate::{AcmeParts, AcmeSettings, ChallengeKind};
+use crate::state::{OrderStep, retry_at};
+use crate::{AcmeDependencies, AcmeSettings, ChallengeKind};
 
 /// Secrets in the vault.
 const ACCOUNT_SECRET: &str = "tls/acme-account";
@@ -112,7 +112,7 @@ fn describe(error: &instant_acme::Error) -> String {
     }
 }
 
-pub struct Authority {
+pub struct AcmeAuthority {
     settings: AcmeSettings,
     store: Store,
     tree: ReplicatedTree<AcmeRecord>,
@@ -120,8 +120,8 @@ pub struct Authority {
     requested_delay: RequestedDelay,
 }
 
-impl Authority {
-    pub fn new(parts: &AcmeParts) -> Self {
+impl AcmeAuthority {
+    pub fn new(parts: &AcmeDependencies) -> Self {
         Self {
             settings: parts.settings.clone(),
             store: parts.store.clone(),
@@ -142,10 +142,10 @@ impl Authority {
     }
 
     /// Places an order, or continues one, and stores the certificate.
-    pub async fn order(&self, step: Step) -> Result<(), AcmeError> {
+    pub async fn order(&self, step: OrderStep) -> Result<(), AcmeError> {
         *self.requested_delay.lock() = None;
         let (mut order, key) = match (step, self.record()?.order) {
-            (Step::Resume, Some(pending)) => self.resume(pending).await?,
+            (OrderStep::Resume, Some(pending)) => self.resume(pending).await?,
             _ => self.begin().await?,
         };
         if order.state().status == OrderStatus::Pending {

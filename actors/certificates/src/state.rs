@@ -21,21 +21,21 @@ const RESUMED_MAX: u32 = 3;
 
 /// What the responsible node does now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
+pub enum OrderStep {
     Wait,
     Order,
     /// Continue the order of a node that failed.
     Resume,
 }
 
-pub fn next_step(record: &AcmeRecord, settings: &AcmeSettings, is_usable: bool, now: Timestamp) -> Step {
+pub fn next_step(record: &AcmeRecord, settings: &AcmeSettings, is_usable: bool, now: Timestamp) -> OrderStep {
     let is_wanted = |hosts: &[String], directory_url: &str| {
         hosts == settings.hosts && directory_url == settings.directory_url
     };
     let order = record.order.as_ref();
     if order.is_some_and(|order| is_wanted(&order.hosts, &order.directory_url) && order.resumed < RESUMED_MAX)
     {
-        return Step::Resume;
+        return OrderStep::Resume;
     }
     let is_current = |certificate: &IssuedCertificate| {
         is_wanted(&certificate.hosts, &certificate.directory_url) && now < renewal_time(certificate)
@@ -44,9 +44,9 @@ pub fn next_step(record: &AcmeRecord, settings: &AcmeSettings, is_usable: bool, 
     let is_delayed =
         record.attempted == settings.hosts && record.retry_at.is_some_and(|retry_at| now < retry_at);
     if is_fine || is_delayed {
-        Step::Wait
+        OrderStep::Wait
     } else {
-        Step::Order
+        OrderStep::Order
     }
 }
 
@@ -106,20 +106,20 @@ mod tests {
     fn certificates_are_renewed_after_two_thirds_of_their_validity() {
         let record = issued(&["a"]);
         let wanted = settings(&["a"]);
-        assert_eq!(next_step(&record, &wanted, true, day(59)), Step::Wait);
-        assert_eq!(next_step(&record, &wanted, true, day(60)), Step::Order);
+        assert_eq!(next_step(&record, &wanted, true, day(59)), OrderStep::Wait);
+        assert_eq!(next_step(&record, &wanted, true, day(60)), OrderStep::Order);
         assert_eq!(
             next_step(&record, &wanted, false, day(1)),
-            Step::Order,
+            OrderStep::Order,
             "the key is missing"
         );
         assert_eq!(
             next_step(&record, &settings(&["a", "b"]), true, day(1)),
-            Step::Order
+            OrderStep::Order
         );
         assert_eq!(
             next_step(&AcmeRecord::default(), &wanted, false, day(1)),
-            Step::Order
+            OrderStep::Order
         );
     }
 
@@ -131,9 +131,18 @@ mod tests {
             retry_at: Some(day(2)),
             ..AcmeRecord::default()
         };
-        assert_eq!(next_step(&record, &settings(&["a"]), false, day(1)), Step::Wait);
-        assert_eq!(next_step(&record, &settings(&["a"]), false, day(2)), Step::Order);
-        assert_eq!(next_step(&record, &settings(&["b"]), false, day(1)), Step::Order);
+        assert_eq!(
+            next_step(&record, &settings(&["a"]), false, day(1)),
+            OrderStep::Wait
+        );
+        assert_eq!(
+            next_step(&record, &settings(&["a"]), false, day(2)),
+            OrderStep::Order
+        );
+        assert_eq!(
+            next_step(&record, &settings(&["b"]), false, day(1)),
+            OrderStep::Order
+        );
     }
 
     #[test]
@@ -152,14 +161,14 @@ mod tests {
             retry_at: Some(day(2)),
             ..AcmeRecord::default()
         };
-        assert_eq!(next_step(&record(0), &wanted, false, day(1)), Step::Resume);
+        assert_eq!(next_step(&record(0), &wanted, false, day(1)), OrderStep::Resume);
         assert_eq!(
             next_step(&record(RESUMED_MAX), &wanted, false, day(1)),
-            Step::Wait
+            OrderStep::Wait
         );
         assert_eq!(
             next_step(&record(0), &settings(&["b"]), false, day(1)),
-            Step::Order
+            OrderStep::Order
         );
     }
 

@@ -24,7 +24,7 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, Versioned, WriteError};
 
 use crate::identity::{
-    Applicant, ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, KeyFingerprint, Refusal,
+    ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, JoinRefusal, JoiningNode, KeyFingerprint,
     TokenHash,
 };
 use crate::link::ServiceError;
@@ -62,7 +62,7 @@ pub(super) fn invitations(store: &Store) -> ReplicatedTree<Invitation> {
 
 /// An invitation for one new node. The join string is returned only here.
 #[derive(Debug)]
-pub struct Invited {
+pub struct IssuedInvitation {
     /// What `troupe up --join` takes.
     pub join: SecretString,
     /// How long it works.
@@ -107,7 +107,7 @@ impl Admission {
         own_address: &str,
         requested_by: Option<NodeId>,
         deadline: Deadline,
-    ) -> Result<Invited, ServiceError> {
+    ) -> Result<IssuedInvitation, ServiceError> {
         let now = clock::precise();
         self.forget_unneeded(now, requested_by, deadline).await?;
         let membership = Arc::clone(&self.log.membership().borrow());
@@ -132,7 +132,7 @@ impl Admission {
             .put_into(&mut batch, &hash.to_string(), &invitation);
         put.map_err(|error| ServiceError::from(&error))?;
         self.write(batch, deadline).await?;
-        Ok(Invited {
+        Ok(IssuedInvitation {
             join: join.to_string().into(),
             expires_in: INVITATION_VALID_FOR,
         })
@@ -194,8 +194,8 @@ impl Admission {
         &self,
         token: TokenHash,
         key: KeyFingerprint,
-        applicant: Applicant,
-    ) -> Result<EnrolGrant, Refusal> {
+        applicant: JoiningNode,
+    ) -> Result<EnrolGrant, JoinRefusal> {
         let deadline = Deadline::within(ADMIT_WITHIN);
         let (oldest, newest) = applicant.wire_versions;
         if newest < WIRE_VERSION_MIN || oldest > WIRE_VERSION_MAX {
@@ -247,7 +247,7 @@ impl Admission {
     }
 
     /// Refuses a node with other times: no member would accept a link to it.
-    fn compare_timing(&self, applicant: &Applicant) -> Result<(), Refusal> {
+    fn compare_timing(&self, applicant: &JoiningNode) -> Result<(), JoinRefusal> {
         match applicant.timing {
             Some(theirs) if theirs != self.timing => {
                 let detail = format!(
@@ -267,7 +267,7 @@ impl Admission {
         token: TokenHash,
         node: NodeId,
         key: &KeyFingerprint,
-    ) -> Result<Versioned<Invitation>, Refusal> {
+    ) -> Result<Versioned<Invitation>, JoinRefusal> {
         let found = self
             .invitations
             .get_versioned(&token.to_string())
@@ -294,7 +294,7 @@ impl Admission {
         node: NodeId,
         key: KeyFingerprint,
         deadline: Deadline,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), JoinRefusal> {
         if found.value.taken_by.is_some() {
             return Ok(()); // it comes again
         }
@@ -322,8 +322,8 @@ impl EnrolDesk for Admission {
         &self,
         token: TokenHash,
         key: KeyFingerprint,
-        applicant: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
+        applicant: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>> {
         let admission = self.clone();
         Box::pin(async move {
             let node = applicant.node;
@@ -346,20 +346,20 @@ impl EnrolDesk for Admission {
     }
 }
 
-fn unknown() -> Refusal {
+fn unknown() -> JoinRefusal {
     let detail = "the join string is unknown or was already used; create another with `troupe node invite`";
     refusal(Code::JoinRefused, detail.to_owned())
 }
 
-fn refusal(code: Code, detail: String) -> Refusal {
-    Refusal { code, detail }
+fn refusal(code: Code, detail: String) -> JoinRefusal {
+    JoinRefusal { code, detail }
 }
 
-fn refused<E: Coded>(error: &E) -> Refusal {
+fn refused<E: Coded>(error: &E) -> JoinRefusal {
     refusal(error.code(), error.to_string())
 }
 
-fn member_of(applicant: Applicant) -> Member {
+fn member_of(applicant: JoiningNode) -> Member {
     Member {
         id: applicant.node,
         name: applicant.name,

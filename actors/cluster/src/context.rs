@@ -16,35 +16,35 @@ use troupe_protocol::id::NodeId;
 
 use super::admission::Admission;
 use super::error::ClusterError;
-use super::host::{EntityContext, Hosts, Parts};
+use super::host::{EntityContext, EntityHosts, PartialSender};
 use super::lease_clock::LeaseClock;
 use super::link::{LinksHandle, ServiceError};
 use super::log::LogHandle;
-use super::view::{ActorLocation, View};
+use super::view::{ActorLocation, OwnershipView};
 use crate::rpc::RawHandler;
 use troupe_runtime::{Deadline, trace};
 
 /// What the parts of the cluster on this node have in common.
 pub(super) struct ClusterContext {
     pub node_id: NodeId,
-    pub view: ArcSwap<View>,
+    pub view: ArcSwap<OwnershipView>,
     pub lease: LeaseClock,
     /// The current epoch, and whether a lease is held; sent again whenever the owner of an address may have changed.
     pub epochs: watch::Sender<(Epoch, bool)>,
-    pub hosts: Hosts,
+    pub hosts: EntityHosts,
     pub handlers: RwLock<BTreeMap<&'static str, RawHandler>>,
     /// How other nodes are reached; nothing in tests of a node alone.
-    pub reach: OnceLock<Reach>,
+    pub reach: OnceLock<PeerAccess>,
     pub before_removal: RwLock<Vec<BeforeRemoval>>,
     pub refreshes: RwLock<Vec<RefreshView>>,
     /// Until when keys and rules are trusted, by the clock that runs on during a suspend.
     pub trusted_until_ns: AtomicI64,
-    pub cut: RwLock<Option<Cut>>,
+    pub cut: RwLock<Option<CutLink>>,
 }
 
 /// A link that stays down, for which this node steps aside.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Cut {
+pub struct CutLink {
     /// The node at the other end.
     pub peer: NodeId,
 }
@@ -56,7 +56,7 @@ pub type BeforeRemoval = Arc<dyn Fn(NodeName) -> BoxFuture<'static, Result<(), S
 pub type RefreshView = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// How other nodes are reached.
-pub(super) struct Reach {
+pub(super) struct PeerAccess {
     pub links: LinksHandle,
     pub log: LogHandle,
     pub admission: Admission,
@@ -71,12 +71,12 @@ pub(super) struct Reach {
 }
 
 impl ClusterContext {
-    pub fn new(view: View) -> Self {
+    pub fn new(view: OwnershipView) -> Self {
         Self {
             node_id: view.node_id,
             lease: LeaseClock::default(),
             epochs: watch::Sender::new((view.epoch(), false)),
-            hosts: Hosts::new(),
+            hosts: EntityHosts::new(),
             handlers: RwLock::new(BTreeMap::new()),
             reach: OnceLock::new(),
             before_removal: RwLock::default(),
@@ -108,7 +108,7 @@ impl ClusterContext {
     }
 
     /// What a question asked on this node comes with.
-    pub fn context(&self, deadline: Deadline, parts: Parts) -> EntityContext {
+    pub fn context(&self, deadline: Deadline, parts: PartialSender) -> EntityContext {
         EntityContext {
             from: self.node_id,
             deadline,
@@ -123,7 +123,7 @@ impl ClusterContext {
         address: &Address,
         question: Bytes,
         deadline: Deadline,
-        parts: Parts,
+        parts: PartialSender,
     ) -> Result<Bytes, ClusterError> {
         let Some(host) = self.hosts.get(address.kind) else {
             return Err(ClusterError::Elsewhere {
@@ -142,7 +142,7 @@ impl ClusterContext {
     }
 
     /// The way to another member.
-    pub fn reach_of(&self, node: NodeId) -> Result<&Reach, ClusterError> {
+    pub fn reach_of(&self, node: NodeId) -> Result<&PeerAccess, ClusterError> {
         let is_member = self.view.load().membership.members.contains_key(&node);
         let reach = if is_member { self.reach.get() } else { None };
         reach.ok_or_else(|| ClusterError::NodeNotFound(node.to_string()))

@@ -12,9 +12,9 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::{ActorPath, NodeId};
 
 use super::context::ClusterContext;
-use super::link::{Gate, LinksHandle, Peer, ServiceError, old_release};
+use super::link::{LinksHandle, Peer, PeerFilter, ServiceError, old_release};
 use super::log::{LogHandle, MemberCommand};
-use super::trust::Trust;
+use super::trust::TrustRenewer;
 use troupe_protocol::cluster::{ClusterFormat, NodeLabels};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, System};
 
@@ -36,10 +36,10 @@ pub(super) enum EntranceMessage {
 
 /// What the entrance works with.
 #[derive(Clone)]
-pub(super) struct EntranceParts {
+pub(super) struct EntranceDependencies {
     pub log: LogHandle,
     pub links: LinksHandle,
-    pub trust: Trust,
+    pub trust: TrustRenewer,
     /// This node as it is now.
     pub own: Member,
     pub labels: NodeLabels,
@@ -50,7 +50,7 @@ pub(super) struct EntranceParts {
 }
 
 pub(super) struct Entrance {
-    parts: EntranceParts,
+    parts: EntranceDependencies,
     peers: usize,
     is_announced: bool,
 }
@@ -65,7 +65,7 @@ pub(super) struct MembersOnly {
     pub shared: Weak<ClusterContext>,
 }
 
-impl Gate for MembersOnly {
+impl PeerFilter for MembersOnly {
     fn let_in(&self, node: NodeId) -> Result<(), ServiceError> {
         let membership = Arc::clone(&self.memberships.borrow());
         let knows_all = self.shared.upgrade().is_some_and(|shared| shared.lease.is_held());
@@ -119,7 +119,7 @@ fn may_come_in(membership: &Membership, node: NodeId, knows_all: bool) -> Result
 }
 
 /// The entrance's actor, for the cluster's supervisor.
-pub(super) fn child(system: &System, path: ActorPath, parts: EntranceParts) -> ChildSpec {
+pub(super) fn child(system: &System, path: ActorPath, parts: EntranceDependencies) -> ChildSpec {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     ChildSpec::actor(mailbox, move || Entrance {
         parts: parts.clone(),
@@ -171,7 +171,7 @@ impl Actor for Entrance {
     }
 }
 
-fn peers_of(parts: &EntranceParts, membership: &Membership) -> Vec<Peer> {
+fn peers_of(parts: &EntranceDependencies, membership: &Membership) -> Vec<Peer> {
     let peer = |(id, address): (&NodeId, &String)| Peer {
         id: *id,
         address: address.clone(),
@@ -189,7 +189,7 @@ fn peers_of(parts: &EntranceParts, membership: &Membership) -> Vec<Peer> {
 }
 
 /// Has the log say that this node has started, however long that takes.
-async fn announce(parts: &EntranceParts) {
+async fn announce(parts: &EntranceDependencies) {
     let mut memberships = parts.log.membership();
     loop {
         let membership = Arc::clone(&memberships.borrow_and_update());
@@ -216,7 +216,7 @@ async fn announce(parts: &EntranceParts) {
 }
 
 /// Has the log say which labels this node has, as soon as all members know labels.
-async fn announce_labels(parts: EntranceParts) {
+async fn announce_labels(parts: EntranceDependencies) {
     let mut memberships = parts.log.membership();
     let id = parts.own.id;
     loop {

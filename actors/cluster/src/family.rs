@@ -14,31 +14,31 @@ use troupe_protocol::cluster::{Epoch, Member, MemberState, NodeLabels, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_runtime::clock;
-use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System, boxed_future};
+use troupe_runtime::{ChildSpec, RestartStrategy, SupervisorSpec, System, boxed_future};
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Store, StoreError, TypedTree};
 
 use crate::admission::Admission;
 use crate::connectivity;
-use crate::context::{ClusterContext, Reach};
-use crate::dispatcher::{Answerer, EntityService, ObserveService};
-use crate::entrance::{self, EntranceParts, MembersOnly};
+use crate::context::{ClusterContext, PeerAccess};
+use crate::dispatcher::{EntityService, ObserveService, RequestHandler};
+use crate::entrance::{self, EntranceDependencies, MembersOnly};
 use crate::handle::ClusterHandle;
 use crate::identity::{
-    Applicant, ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, NodeRecord,
+    ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, JoiningNode, NodeRecord,
 };
-use crate::lease::{self, LeaseHandle, LeaseHolder, LeaseParts, LeaseService, LeaseTiming};
+use crate::lease::{self, LeaseDependencies, LeaseHandle, LeaseHolder, LeaseService, LeaseTiming};
 use crate::link::{self, HttpStream, LinkSettings, LinksHandle, NodeLinks, NodePort, Service};
 use crate::log::{self, LogError, LogHandle, LogSettings};
 use crate::membership::{self, DetectionTiming, MembershipHandle};
 use crate::placement;
 use crate::propagation::{self, Replication};
-use crate::reception::Reception;
+use crate::reception::JoinHandler;
 use crate::rpc;
-use crate::trust::Trust;
+use crate::trust::TrustRenewer;
 
 /// What a node brings into its cluster.
-pub struct ClusterParts {
+pub struct ClusterDependencies {
     pub system: System,
     /// Where the cluster's supervisor stands in the tree.
     pub path: ActorPath,
@@ -125,7 +125,7 @@ impl Coded for ClusterStartError {
 
 /// How this node came into its cluster; kept in the store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Entry {
+pub(super) enum JoinRecord {
     Founded,
     Joined { peers: BTreeMap<NodeId, String> },
 }
@@ -134,7 +134,7 @@ const ENTRY_TREE: &str = "cluster";
 const ENTRY_KEY: &str = "entry";
 
 /// How this node came into its cluster, under [`ENTRY_KEY`].
-pub(super) fn entry(store: &Store) -> Result<TypedTree<Entry>, StoreError> {
+pub(super) fn entry(store: &Store) -> Result<TypedTree<JoinRecord>, StoreError> {
     store.tree(ENTRY_TREE, 1, PersonalData::None)
 }
 
@@ -143,7 +143,7 @@ pub(super) fn entry(store: &Store) -> Result<TypedTree<Entry>, StoreError> {
 /// # Errors
 /// [`ClusterStartError`].
 #[boxed_future]
-pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartError> {
+pub async fn start(parts: ClusterDependencies) -> Result<StartedCluster, ClusterStartError> {
     let (identity, entry) = enter(&parts).await?;
     let system = parts.system.clone();
     let path = parts.path.clone();
@@ -170,7 +170,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
         parts.settings.log.clone(),
     )
     .await?;
-    if entry == Entry::Founded {
+    if entry == JoinRecord::Founded {
         log.initialize().await?;
     }
     let holder = LeaseHolder::new(node_id, Arc::clone(&log.membership().borrow()));
@@ -187,7 +187,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
     let handle = ClusterHandle::from(Arc::clone(&shared));
     observe(&handle, &log);
     let connectivity = connectivity_child(&parts, &handle);
-    let lease_parts = LeaseParts {
+    let lease_parts = LeaseDependencies {
         shared: Arc::clone(&shared),
         log: log.clone(),
         links: links.clone(),
@@ -198,20 +198,20 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
         },
         own_round_at: Arc::new(Mutex::new(Instant::now())),
     };
-    let entrance_parts = EntranceParts {
+    let entrance_parts = EntranceDependencies {
         log: log.clone(),
         links: links.clone(),
-        trust: Trust::restore(handle.clone(), &parts.store, parts.isolation_max).await?,
+        trust: TrustRenewer::restore(handle.clone(), &parts.store, parts.isolation_max).await?,
         own: own_member(&parts),
         labels: parts.labels.clone(),
-        is_founder: entry == Entry::Founded,
+        is_founder: entry == JoinRecord::Founded,
         first_peers: match entry {
-            Entry::Founded => BTreeMap::new(),
-            Entry::Joined { peers } => peers,
+            JoinRecord::Founded => BTreeMap::new(),
+            JoinRecord::Joined { peers } => peers,
         },
     };
     let spec = SupervisorSpec::new(&system, path.clone())
-        .strategy(Strategy::OneForOne)
+        .strategy(RestartStrategy::OneForOne)
         .child(links_child)
         .child(log::child(&system, path.child("log"), log.clone()))
         .child(membership::child(
@@ -236,7 +236,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
 
 /// Gives the parts their way to other nodes, and tells the links whom to let in.
 fn connect(
-    parts: &ClusterParts,
+    parts: &ClusterDependencies,
     identity: &Arc<ClusterIdentity>,
     links: &LinksHandle,
     log: &LogHandle,
@@ -248,12 +248,12 @@ fn connect(
         parts.store.clone(),
         parts.settings.shared_timing,
     );
-    links.enrol_with(Arc::new(Reception {
+    links.enrol_with(Arc::new(JoinHandler {
         admission: admission.clone(),
         cluster: Arc::downgrade(shared),
         secrets: parts.join_secrets.clone(),
     }));
-    let reach = Reach {
+    let reach = PeerAccess {
         links: links.clone(),
         log: log.clone(),
         admission,
@@ -271,7 +271,7 @@ fn connect(
 }
 
 /// Finds out, or brings about, to which cluster this node belongs.
-async fn enter(parts: &ClusterParts) -> Result<(Arc<ClusterIdentity>, Entry), ClusterStartError> {
+async fn enter(parts: &ClusterDependencies) -> Result<(Arc<ClusterIdentity>, JoinRecord), ClusterStartError> {
     let kept = entry(&parts.store)?;
     let node = parts.record.id;
     if let Some(identity) = ClusterIdentity::load(&parts.data, node)? {
@@ -279,16 +279,16 @@ async fn enter(parts: &ClusterParts) -> Result<(Arc<ClusterIdentity>, Entry), Cl
             tracing::warn!("this node already belongs to a cluster, so the join string is ignored");
         }
         // Without an entry it joined and ended before it could note whom it had met: others dial it.
-        let entry = kept.get(ENTRY_KEY)?.unwrap_or(Entry::Joined {
+        let entry = kept.get(ENTRY_KEY)?.unwrap_or(JoinRecord::Joined {
             peers: BTreeMap::new(),
         });
         return Ok((identity, entry));
     }
     let Some(join) = &parts.join else {
-        kept.put(ENTRY_KEY, &Entry::Founded).await?;
-        return Ok((ClusterIdentity::create(&parts.data, node)?, Entry::Founded));
+        kept.put(ENTRY_KEY, &JoinRecord::Founded).await?;
+        return Ok((ClusterIdentity::create(&parts.data, node)?, JoinRecord::Founded));
     };
-    let applicant = Applicant {
+    let applicant = JoiningNode {
         node,
         name: parts.record.name.clone(),
         generation: parts.record.generation,
@@ -300,14 +300,14 @@ async fn enter(parts: &ClusterParts) -> Result<(Arc<ClusterIdentity>, Entry), Cl
     };
     let (identity, grant) = ClusterIdentity::enrol(&parts.data, &applicant, join).await?;
     let others = grant.members.into_iter().filter(|member| member.id != node);
-    let entry = Entry::Joined {
+    let entry = JoinRecord::Joined {
         peers: others.map(|member| (member.id, member.cluster_address)).collect(),
     };
     kept.put(ENTRY_KEY, &entry).await?;
     Ok((identity, entry))
 }
 
-fn own_member(parts: &ClusterParts) -> Member {
+fn own_member(parts: &ClusterDependencies) -> Member {
     Member {
         id: parts.record.id,
         name: parts.record.name.clone(),
@@ -331,7 +331,7 @@ fn serve(
 ) {
     links.serve(Service::Log, Arc::new(log.clone()));
     links.serve(Service::Lease, Arc::new(LeaseService(lease.clone())));
-    let answerer = Answerer {
+    let answerer = RequestHandler {
         shared: Arc::clone(shared),
         system: system.clone(),
         path: path.clone(),
@@ -340,7 +340,7 @@ fn serve(
     links.serve(Service::Entity, Arc::new(EntityService(answerer)));
 }
 
-fn connectivity_child(parts: &ClusterParts, handle: &ClusterHandle) -> ChildSpec {
+fn connectivity_child(parts: &ClusterDependencies, handle: &ClusterHandle) -> ChildSpec {
     let path = parts.path.child("connectivity");
     let settings = &parts.settings;
     let noticed_within = settings.lease.lasts.max(settings.detection.silent_after);

@@ -15,7 +15,7 @@ use troupe_protocol::wire;
 use super::context::{BeforeRemoval, ClusterContext, answer_in_time};
 use super::dispatcher::{EntityStream, call_node, decoded};
 use super::error::ClusterError;
-use super::host::{EntityHost, PARTS_WAITING_MAX, Parts, PlacedCounts};
+use super::host::{EntityHost, PARTS_WAITING_MAX, PartialSender, PlacedCounts};
 use super::view::ActorLocation;
 use crate::host::{EntityContext, EntityRequest};
 use crate::link::ServiceError;
@@ -274,7 +274,7 @@ impl ClusterHandle {
             return answer;
         }
         if node == self.shared.node_id {
-            let context = self.shared.context(deadline, Parts::ignored());
+            let context = self.shared.context(deadline, PartialSender::ignored());
             let answer = self.shared.serve_here(method, question, context);
             return answer_in_time(answer, deadline).await;
         }

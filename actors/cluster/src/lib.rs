@@ -62,18 +62,18 @@ mod timing;
 mod trust;
 mod view;
 
-pub use admission::Invited;
-pub use context::{BeforeRemoval, Cut, RefreshView};
-pub use dispatcher::{EntityStream, Streamed};
+pub use admission::IssuedInvitation;
+pub use context::{BeforeRemoval, CutLink, RefreshView};
+pub use dispatcher::{EntityStream, StreamItem};
 pub use error::ClusterError;
-pub use family::{ClusterParts, ClusterSettings, ClusterStartError, StartedCluster, start};
+pub use family::{ClusterDependencies, ClusterSettings, ClusterStartError, StartedCluster, start};
 pub use handle::ClusterHandle;
-pub use host::{EntityContext, EntityHost, EntityRequest, Parts};
+pub use host::{EntityContext, EntityHost, EntityRequest, PartialSender};
 pub use link::ServiceError;
 pub use propagation::with_unconfirmed_nodes;
 pub use rpc::{FINISH_REQUESTS, Rpc};
 pub use timing::Timing;
-pub use view::{ActorLocation, Nowhere};
+pub use view::{ActorLocation, NoOwnerReason};
 
 use troupe_store::{Store, StoreError};
 

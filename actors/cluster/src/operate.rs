@@ -9,8 +9,8 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::text::counted;
 use troupe_protocol::wire::AsJson;
 
-use super::admission::Invited;
-use super::context::Reach;
+use super::admission::IssuedInvitation;
+use super::context::PeerAccess;
 use super::error::ClusterError;
 use super::handle::ClusterHandle;
 use super::link::{LinksHandle, ServiceError};
@@ -60,7 +60,7 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no majority takes the invitation.
-    pub async fn invite(&self, deadline: Deadline) -> Result<Invited, ClusterError> {
+    pub async fn invite(&self, deadline: Deadline) -> Result<IssuedInvitation, ClusterError> {
         self.invite_for(None, deadline).await
     }
 
@@ -69,11 +69,15 @@ impl ClusterHandle {
         &self,
         node: NodeId,
         deadline: Deadline,
-    ) -> Result<Invited, ClusterError> {
+    ) -> Result<IssuedInvitation, ClusterError> {
         self.invite_for(Some(node), deadline).await
     }
 
-    async fn invite_for(&self, node: Option<NodeId>, deadline: Deadline) -> Result<Invited, ClusterError> {
+    async fn invite_for(
+        &self,
+        node: Option<NodeId>,
+        deadline: Deadline,
+    ) -> Result<IssuedInvitation, ClusterError> {
         let reach = self.reach()?;
         let invited = reach
             .admission
@@ -361,7 +365,7 @@ impl ClusterHandle {
         Ok(())
     }
 
-    fn reach(&self) -> Result<&Reach, ClusterError> {
+    fn reach(&self) -> Result<&PeerAccess, ClusterError> {
         let alone = || {
             ClusterError::Refused(ServiceError::new(
                 Code::NoQuorum,

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use serde::Serialize;
 
-use super::dispatcher::Parts;
+use super::dispatcher::PartialSender;
 
 /// The longest text within one message between nodes, in bytes. Longer ones go in pieces of this size.
 pub const PIECE_BYTES_MAX: usize = 128 * 1024;
@@ -18,7 +18,7 @@ pub fn cut(text: &str) -> usize {
 /// fits into the answer. Returns nothing when the receiver is gone.
 pub async fn send_ahead<P: Serialize + Sync>(
     text: String,
-    parts: &Parts,
+    parts: &PartialSender,
     part: impl Fn(String) -> P,
 ) -> String {
     let mut rest = text.as_str();
@@ -54,7 +54,7 @@ mod tests {
     #[tokio::test]
     async fn a_long_text_arrives_whole_in_pieces_that_fit_into_messages() {
         let text = "ä1€".repeat(100_000);
-        let (parts, mut received) = Parts::channel();
+        let (parts, mut received) = PartialSender::channel();
         let end = send_ahead(text.clone(), &parts, |piece| piece).await;
         let sent = received.len();
         let mut whole = String::new();

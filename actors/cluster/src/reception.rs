@@ -15,8 +15,8 @@ use super::admission::Admission;
 use super::context::ClusterContext;
 use super::handle::ClusterHandle;
 use super::identity::{
-    Applicant, EnrolDesk, EnrolGrant, JoinSecretSource, JoinSecrets, JoinString, KeyFingerprint, NewNode,
-    Refusal, TokenHash,
+    EnrolDesk, EnrolGrant, JoinRefusal, JoinSecretSource, JoinSecrets, JoinString, JoiningNode,
+    KeyFingerprint, NewNode, TokenHash,
 };
 use troupe_runtime::Deadline;
 
@@ -24,20 +24,20 @@ use troupe_runtime::Deadline;
 const INVITE_WITHIN: Duration = Duration::from_secs(10);
 
 /// Decides about all newcomers.
-pub(super) struct Reception {
+pub(super) struct JoinHandler {
     pub admission: Admission,
     /// Weak, because the cluster holds the links, which hold this.
     pub cluster: Weak<ClusterContext>,
     pub secrets: Option<JoinSecretSource>,
 }
 
-impl EnrolDesk for Reception {
+impl EnrolDesk for JoinHandler {
     fn admit(
         &self,
         token: TokenHash,
         key: KeyFingerprint,
-        applicant: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
+        applicant: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>> {
         let admitted = applicant.node;
         let node = self.cluster.upgrade();
         let granted = self.admission.admit(token, key, applicant);
@@ -62,27 +62,27 @@ impl EnrolDesk for Reception {
         self.secrets.as_ref().map(JoinSecretSource::read)
     }
 
-    fn invite(&self, newcomer: NewNode) -> BoxFuture<'static, Result<JoinString, Refusal>> {
+    fn invite(&self, newcomer: NewNode) -> BoxFuture<'static, Result<JoinString, JoinRefusal>> {
         let cluster = self.cluster.upgrade().map(ClusterHandle::from);
         Box::pin(async move { invite(&cluster.ok_or_else(stopping)?, &newcomer).await })
     }
 }
 
-fn stopping() -> Refusal {
-    Refusal {
+fn stopping() -> JoinRefusal {
+    JoinRefusal {
         code: Code::ShuttingDown,
         detail: "the node is stopping; retry later".to_owned(),
     }
 }
 
-fn refused<E: Coded>(error: &E) -> Refusal {
-    Refusal {
+fn refused<E: Coded>(error: &E) -> JoinRefusal {
+    JoinRefusal {
         code: error.code(),
         detail: error.to_string(),
     }
 }
 
-async fn invite(cluster: &ClusterHandle, newcomer: &NewNode) -> Result<JoinString, Refusal> {
+async fn invite(cluster: &ClusterHandle, newcomer: &NewNode) -> Result<JoinString, JoinRefusal> {
     let deadline = Deadline::within(INVITE_WITHIN);
     if let Some(log) = cluster.log() {
         log.linearize(deadline).await.map_err(|error| refused(&error))?;
@@ -95,7 +95,11 @@ async fn invite(cluster: &ClusterHandle, newcomer: &NewNode) -> Result<JoinStrin
 }
 
 /// Removes the former node of the same name, if it is down.
-async fn make_way(cluster: &ClusterHandle, newcomer: &NewNode, deadline: Deadline) -> Result<(), Refusal> {
+async fn make_way(
+    cluster: &ClusterHandle,
+    newcomer: &NewNode,
+    deadline: Deadline,
+) -> Result<(), JoinRefusal> {
     let membership = cluster.membership();
     let namesake = membership
         .members
@@ -111,7 +115,7 @@ async fn make_way(cluster: &ClusterHandle, newcomer: &NewNode, deadline: Deadlin
             return Ok(());
         }
     }
-    Err(Refusal {
+    Err(JoinRefusal {
         code: Code::NodeNameTaken,
         detail: format!(
             "the name `{}` belongs to a running node; choose another name, or stop the running node",

@@ -39,15 +39,15 @@ const RETRY_AFTER: Duration = Duration::from_millis(300);
 
 /// Up to where a reader has read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Since {
+pub struct StatusCursor {
     life: u64,
     version: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Page {
+pub struct StatusPage {
     /// Up to where this reads.
-    now: Since,
+    now: StatusCursor,
     /// Whether this is the beginning: what the reader heard before no longer counts.
     pub is_beginning: bool,
     /// Keys with their latest text, in the order of change.
@@ -82,7 +82,7 @@ impl Default for SharedStatus {
 }
 
 /// The method by which other nodes read a status.
-pub type StatusRpc = Rpc<Since, Page>;
+pub type StatusRpc = Rpc<StatusCursor, StatusPage>;
 
 impl SharedStatus {
     /// Lets the others know. A text that is too long is left out.
@@ -111,7 +111,7 @@ impl SharedStatus {
     }
 
     /// The new changes. Waits until there is one, or until the deadline.
-    pub async fn next(&self, since: Since, until: Deadline) -> Page {
+    pub async fn next(&self, since: StatusCursor, until: Deadline) -> StatusPage {
         let mut latest = self.latest.subscribe();
         let known = if since.life == self.life { since.version } else { 0 };
         let is_new = since.life != self.life;
@@ -124,7 +124,7 @@ impl SharedStatus {
         self.page(since)
     }
 
-    fn page(&self, since: Since) -> Page {
+    fn page(&self, since: StatusCursor) -> StatusPage {
         let kept = self.kept.lock();
         let is_beginning = since.life != self.life || since.version < kept.forgotten;
         let after = if is_beginning { 0 } else { since.version };
@@ -141,8 +141,8 @@ impl SharedStatus {
         }
         // A beginning that takes several pages must not be taken for one that missed something.
         let version = version.max(kept.forgotten);
-        Page {
-            now: Since {
+        StatusPage {
+            now: StatusCursor {
                 life: self.life,
                 version,
             },
@@ -179,15 +179,15 @@ impl StoredStatus {
 }
 
 /// Receives the status of other nodes. Must not block.
-pub trait Reader: Send + Sync + 'static {
+pub trait StatusReader: Send + Sync + 'static {
     /// The status of a node has changed.
-    fn heard(&self, node: NodeId, page: &Page);
+    fn heard(&self, node: NodeId, page: &StatusPage);
     /// A node is down or has left the cluster. Follows the last call of [`heard`](Self::heard) for the node.
     fn lost(&self, node: NodeId);
 }
 
 /// Reads the status of all other members. Never ends; the caller owns the task.
-pub async fn read_all(cluster: ClusterHandle, rpc: StatusRpc, reader: Arc<dyn Reader>) {
+pub async fn read_all(cluster: ClusterHandle, rpc: StatusRpc, reader: Arc<dyn StatusReader>) {
     let mut epochs = cluster.epochs();
     let mut tasks = JoinSet::new();
     let mut reading: HashMap<NodeId, AbortHandle> = HashMap::new();
@@ -237,7 +237,7 @@ fn others_alive(cluster: &ClusterHandle) -> HashSet<NodeId> {
 }
 
 /// Reads the status of one node. Never ends. After a panic of the reader, reads from the beginning.
-async fn read(cluster: ClusterHandle, node: NodeId, rpc: StatusRpc, reader: Arc<dyn Reader>) {
+async fn read(cluster: ClusterHandle, node: NodeId, rpc: StatusRpc, reader: Arc<dyn StatusReader>) {
     loop {
         let pages = AssertUnwindSafe(read_pages(&cluster, node, rpc, reader.as_ref()));
         if pages.catch_unwind().await.is_err() {
@@ -247,8 +247,8 @@ async fn read(cluster: ClusterHandle, node: NodeId, rpc: StatusRpc, reader: Arc<
     }
 }
 
-async fn read_pages(cluster: &ClusterHandle, node: NodeId, rpc: StatusRpc, reader: &dyn Reader) {
-    let mut since = Since::default();
+async fn read_pages(cluster: &ClusterHandle, node: NodeId, rpc: StatusRpc, reader: &dyn StatusReader) {
+    let mut since = StatusCursor::default();
     loop {
         let deadline = Deadline::within(WAIT_MAX + WAIT_MARGIN);
         match cluster.ask_node(node, rpc, &since, deadline).await {
@@ -280,7 +280,7 @@ mod tests {
     const RPC: StatusRpc = StatusRpc::new("test");
 
     /// Two nodes, of which the first reads the status of the second.
-    fn read_by(reader: Arc<dyn Reader>) -> (Net, JoinSet<()>) {
+    fn read_by(reader: Arc<dyn StatusReader>) -> (Net, JoinSet<()>) {
         let net = Net::new(2, 2);
         Arc::new(SharedStatus::default()).serve(&net.node(1), RPC);
         let mut tasks = JoinSet::new();
@@ -288,7 +288,7 @@ mod tests {
         (net, tasks)
     }
 
-    fn keys(page: &Page) -> Vec<&str> {
+    fn keys(page: &StatusPage) -> Vec<&str> {
         page.entries.iter().map(|(key, _)| key.as_str()).collect()
     }
 
@@ -321,7 +321,7 @@ mod tests {
         for key in ["a", "b", "a"] {
             shared_status.publish(key, "1".to_owned());
         }
-        let first = shared_status.next(Since::default(), soon()).await;
+        let first = shared_status.next(StatusCursor::default(), soon()).await;
         assert_eq!((first.is_beginning, keys(&first)), (true, vec!["b", "a"]));
         let waiting = shared_status.next(first.now, soon());
         let (second, ()) = tokio::join!(waiting, async {
@@ -338,7 +338,7 @@ mod tests {
         let old = SharedStatus::default();
         let new = SharedStatus::default();
         old.publish("a", String::new());
-        let read = old.next(Since::default(), soon()).await.now;
+        let read = old.next(StatusCursor::default(), soon()).await.now;
         assert!(new.next(read, soon()).await.is_beginning);
         for number in 0..=KEYS_MAX {
             old.publish(format!("key-{number}"), String::new());
@@ -360,8 +360,8 @@ mod tests {
         calls: Mutex<Vec<&'static str>>,
     }
 
-    impl Reader for SlowReader {
-        fn heard(&self, _: NodeId, _: &Page) {
+    impl StatusReader for SlowReader {
+        fn heard(&self, _: NodeId, _: &StatusPage) {
             self.barrier.wait();
             self.barrier.wait();
             self.calls.lock().push("heard");
@@ -378,7 +378,7 @@ mod tests {
             barrier: Barrier::new(2),
             calls: Mutex::default(),
         });
-        let (net, _tasks) = read_by(Arc::clone(&reader) as Arc<dyn Reader>);
+        let (net, _tasks) = read_by(Arc::clone(&reader) as Arc<dyn StatusReader>);
         reader.barrier.wait();
         net.up(&[0]).await;
         reader.barrier.wait();
@@ -391,8 +391,8 @@ mod tests {
     #[derive(Default)]
     struct FaultyReader(AtomicUsize);
 
-    impl Reader for FaultyReader {
-        fn heard(&self, _: NodeId, page: &Page) {
+    impl StatusReader for FaultyReader {
+        fn heard(&self, _: NodeId, page: &StatusPage) {
             assert!(page.is_beginning);
             assert!(self.0.fetch_add(1, Ordering::SeqCst) > 0, "the first call panics");
         }
@@ -403,7 +403,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_reader_that_panicked_reads_from_the_beginning() {
         let reader = Arc::new(FaultyReader::default());
-        let (_net, _tasks) = read_by(Arc::clone(&reader) as Arc<dyn Reader>);
+        let (_net, _tasks) = read_by(Arc::clone(&reader) as Arc<dyn StatusReader>);
         eventually(PATIENCE, || reader.0.load(Ordering::SeqCst) == 2)
             .await
             .unwrap();
@@ -412,8 +412,8 @@ mod tests {
     #[test]
     fn messages_are_pinned() {
         Pinned::new("bulletin")
-            .with::<Since>("question")
-            .with::<Page>("answer")
+            .with::<StatusCursor>("question")
+            .with::<StatusPage>("answer")
             .check();
     }
 }

@@ -17,8 +17,8 @@ use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
 use super::context::ClusterContext;
-use super::view::{ActorLocation, Owners, View};
-use super::{ClusterError, ClusterHandle, Parts};
+use super::view::{ActorLocation, Owners, OwnershipView};
+use super::{ClusterError, ClusterHandle, PartialSender};
 use troupe_runtime::{Deadline, OpaqueArc};
 
 /// The way to a node.
@@ -99,7 +99,7 @@ impl Net {
                 .collect()
         };
         for node in &reachable {
-            let mut view = View::clone(&node.shared.view.load());
+            let mut view = OwnershipView::clone(&node.shared.view.load());
             view.owners.push(Arc::new(Owners::of(&membership)));
             view.membership = Arc::clone(&membership);
             node.shared.view.store(Arc::new(view));
@@ -107,7 +107,7 @@ impl Net {
         }
         join_all(reachable.iter().map(|node| node.settle())).await;
         for node in &reachable {
-            let mut view = View::clone(&node.shared.view.load());
+            let mut view = OwnershipView::clone(&node.shared.view.load());
             view.owners = vec![Arc::new(Owners::of(&membership))];
             view.cleared = epoch;
             node.shared.view.store(Arc::new(view));
@@ -118,7 +118,7 @@ impl Net {
 }
 
 fn node(id: NodeId, membership: &Arc<Membership>) -> ClusterHandle {
-    let shared = ClusterContext::new(View {
+    let shared = ClusterContext::new(OwnershipView {
         node_id: id,
         owners: vec![Arc::new(Owners::of(membership))],
         membership: Arc::clone(membership),
@@ -164,8 +164,8 @@ pub(super) async fn carry(
     address: &Address,
     question: Bytes,
     deadline: Deadline,
-    parts: Parts,
-) -> Result<Result<Bytes, ClusterError>, (Bytes, Parts)> {
+    parts: PartialSender,
+) -> Result<Result<Bytes, ClusterError>, (Bytes, PartialSender)> {
     let node = match from.view.load().locate(address, from.lease.is_held()) {
         ActorLocation::At(node, _) => node,
         _ => return Err((question, parts)),
@@ -188,7 +188,7 @@ pub(super) async fn carry_to(
     deadline: Deadline,
 ) -> Option<Result<Bytes, ClusterError>> {
     let (there, cut) = wire_to(node)?;
-    let context = there.context(deadline, Parts::ignored());
+    let context = there.context(deadline, PartialSender::ignored());
     let answer = there.serve_here(method, question, context);
     Some(tokio::select! {
         answer = answer => answer.map_err(ClusterError::Refused),
@@ -204,7 +204,7 @@ impl ClusterHandle {
             members: BTreeMap::from([(node_id, lone_member(node_id))]),
             ..Membership::default()
         });
-        let view = View {
+        let view = OwnershipView {
             node_id,
             owners: vec![Arc::new(Owners::of(&membership))],
             membership,

@@ -18,7 +18,7 @@ use troupe_store::{RecordBatch, Store, StoreError, TypedTree};
 use crate::handle::ClusterHandle;
 use crate::lease::is_sole_voter;
 use crate::lease_clock::running_ns;
-use crate::log::{Command, LogError};
+use crate::log::{LogCommand, LogError};
 
 const TREE: &str = "cluster_trust";
 const KEY: &str = "caught_up_at";
@@ -35,13 +35,13 @@ pub(super) fn tree(store: &Store) -> Result<TypedTree<Timestamp>, StoreError> {
 
 /// Renews the trust of this node.
 #[derive(Clone)]
-pub(super) struct Trust {
+pub(super) struct TrustRenewer {
     cluster: ClusterHandle,
     tree: TypedTree<Timestamp>,
     bound: Duration,
 }
 
-impl Trust {
+impl TrustRenewer {
     /// Continues with the trust that remains from before this start.
     pub async fn restore(cluster: ClusterHandle, store: &Store, bound: Duration) -> Result<Self, StoreError> {
         let tree = tree(store)?;
@@ -130,7 +130,7 @@ impl ClusterHandle {
         match log.linearize(Deadline::within(CAUGHT_UP_WITHIN)).await {
             // A read fails if a round trip takes longer than a heartbeat. A write does not.
             Err(_) if self.holds_lease() => {
-                let nothing = Command::Records(RecordBatch::default());
+                let nothing = LogCommand::Records(RecordBatch::default());
                 let written = log.write(nothing, Deadline::within(CAUGHT_UP_WITHIN)).await;
                 written.map(drop)
             }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use troupe_protocol::cluster::{Address, ClusterFormat, Epoch, KeptProcesses, Membership, Placements};
+use troupe_protocol::cluster::{Address, ClusterFormat, Epoch, Membership, PinnedProcesses, Placements};
 use troupe_protocol::id::NodeId;
 
 /// Where a placed actor is to be asked.
@@ -12,12 +12,12 @@ pub enum ActorLocation {
     Here(Epoch),
     At(NodeId, Epoch),
     /// No node acts for it now.
-    Nowhere(Nowhere),
+    Nowhere(NoOwnerReason),
 }
 
 /// Why no node acts for an address now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Nowhere {
+pub enum NoOwnerReason {
     /// No member that may act for it is up.
     NobodyUp,
     /// This node owns the address and holds no lease.
@@ -34,7 +34,7 @@ pub(crate) struct Owners {
     /// Those that are up or drain.
     alive: Vec<NodeId>,
     placements: Placements,
-    kept: KeptProcesses,
+    kept: PinnedProcesses,
     format: ClusterFormat,
 }
 
@@ -66,7 +66,7 @@ impl Owners {
 
 /// What a node knows about who may act for what. See the [lease](crate::lease) for the rules.
 #[derive(Debug, Clone)]
-pub(crate) struct View {
+pub(crate) struct OwnershipView {
     pub node_id: NodeId,
     pub membership: Arc<Membership>,
     /// The owners at the epochs that this node has seen since the last cleared one, the current epoch last.
@@ -77,17 +77,17 @@ pub(crate) struct View {
     pub lapses: u64,
 }
 
-impl View {
+impl OwnershipView {
     /// Where an address is to be asked, for a node that does or does not hold a lease.
     pub fn locate(&self, address: &Address, lease_held: bool) -> ActorLocation {
         let Some(current) = self.owners.last() else {
-            return ActorLocation::Nowhere(Nowhere::NobodyUp);
+            return ActorLocation::Nowhere(NoOwnerReason::NobodyUp);
         };
         match current.owner(address, self.node_id) {
-            None => ActorLocation::Nowhere(Nowhere::NobodyUp),
+            None => ActorLocation::Nowhere(NoOwnerReason::NobodyUp),
             Some(owner) if owner != self.node_id => ActorLocation::At(owner, current.epoch),
-            Some(_) if !lease_held => ActorLocation::Nowhere(Nowhere::NoLease),
-            Some(_) if !self.is_entitled_beforehand(address) => ActorLocation::Nowhere(Nowhere::Moving),
+            Some(_) if !lease_held => ActorLocation::Nowhere(NoOwnerReason::NoLease),
+            Some(_) if !self.is_entitled_beforehand(address) => ActorLocation::Nowhere(NoOwnerReason::Moving),
             Some(_) => ActorLocation::Here(current.epoch),
         }
     }

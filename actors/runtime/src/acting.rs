@@ -6,21 +6,21 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 tokio::task_local! {
-    static CURRENT: RefCell<Option<Acting>>;
+    static CURRENT: RefCell<Option<ActingPrincipal>>;
 }
 
 /// The value that travels.
 #[derive(Clone)]
-pub struct Acting(Arc<dyn Any + Send + Sync>);
+pub struct ActingPrincipal(Arc<dyn Any + Send + Sync>);
 
-impl Acting {
+impl ActingPrincipal {
     pub fn downcast<T: Any + Send + Sync>(self) -> Option<Arc<T>> {
         self.0.downcast().ok()
     }
 }
 
 /// The value of the calling task.
-pub fn current() -> Option<Acting> {
+pub fn current() -> Option<ActingPrincipal> {
     CURRENT
         .try_with(|current| current.borrow().clone())
         .ok()
@@ -29,10 +29,13 @@ pub fn current() -> Option<Acting> {
 
 /// Sets the value for the rest of the enclosing [`within`]. Does nothing outside of one.
 pub fn set<T: Any + Send + Sync>(value: Arc<T>) {
-    let _ = CURRENT.try_with(|current| current.replace(Some(Acting(value))));
+    let _ = CURRENT.try_with(|current| current.replace(Some(ActingPrincipal(value))));
 }
 
 /// Runs a future with this value.
-pub fn within<F: Future>(acting: Option<Acting>, future: F) -> impl Future<Output = F::Output> + use<F> {
+pub fn within<F: Future>(
+    acting: Option<ActingPrincipal>,
+    future: F,
+) -> impl Future<Output = F::Output> + use<F> {
     CURRENT.scope(RefCell::new(acting), future)
 }

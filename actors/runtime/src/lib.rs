@@ -40,10 +40,11 @@ pub mod trace;
 pub mod warnings;
 
 pub use actor::context::{Context, TimerHandle};
-pub use actor::directory::Directory;
+pub use actor::directory::ActorDirectory;
 pub use actor::mailbox::{AskError, Mailbox, Reply, SendError};
 pub use actor::supervisor::{
-    ChildSpec, Intensity, Restart, StartChildError, Strategy, SupervisorHandle, SupervisorSpec,
+    ChildSpec, RestartIntensity, RestartPolicy, RestartStrategy, StartChildError, SupervisorHandle,
+    SupervisorSpec,
 };
 pub use actor::system::{Root, System, SystemConfig};
 pub use actor::{Actor, ActorError, Message, NoMessage, context, directory, mailbox, supervisor, system};

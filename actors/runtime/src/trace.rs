@@ -91,7 +91,7 @@ fn decision_of(cause: SpanId) -> bool {
 }
 
 #[derive(Debug)]
-struct Record {
+struct SpanRecord {
     span: SpanId,
     parent: Option<SpanId>,
     actor: ActorPath,
@@ -104,14 +104,14 @@ struct Record {
 }
 
 #[derive(Debug, Default)]
-struct Recorded {
-    spans: Vec<Record>,
+struct RecordedTrace {
+    spans: Vec<SpanRecord>,
     dropped: u32,
 }
 
 #[derive(Debug, Default)]
 struct StoredTraces {
-    traces: FastMap<CorrelationId, Recorded>,
+    traces: FastMap<CorrelationId, RecordedTrace>,
     /// With the time at which each was stored.
     order: VecDeque<(CorrelationId, Instant)>,
     notable: VecDeque<CorrelationId>,
@@ -124,10 +124,10 @@ impl StoredTraces {
     }
 
     /// Returns the trace that had to make room, to be freed without the lock.
-    fn add(&mut self, correlation_id: CorrelationId, record: Record) -> Option<Recorded> {
+    fn add(&mut self, correlation_id: CorrelationId, record: SpanRecord) -> Option<RecordedTrace> {
         let recorded = self.traces.entry(correlation_id).or_insert_with(|| {
             self.order.push_back((correlation_id, Instant::now()));
-            Recorded::default()
+            RecordedTrace::default()
         });
         if recorded.spans.len() < SPANS_PER_TRACE_MAX {
             // A step that is stored at its end comes after those that it caused.
@@ -145,11 +145,11 @@ impl StoredTraces {
     }
 
     /// Removes a trace if there are too many.
-    fn evict(&mut self) -> Option<Recorded> {
+    fn evict(&mut self) -> Option<RecordedTrace> {
         let (oldest, _) = (self.order.len() > TRACES_MAX).then(|| self.order.pop_front())??;
         let recorded = self.traces.remove(&oldest)?;
         let is_notable =
-            |step: &Record| step.failed() || step.ended.is_none() || step.handled_us() >= SLOW_FROM_US;
+            |step: &SpanRecord| step.failed() || step.ended.is_none() || step.handled_us() >= SLOW_FROM_US;
         if !recorded.spans.iter().any(is_notable) {
             return Some(recorded);
         }
@@ -174,7 +174,7 @@ pub struct OpenSpan<'a> {
     store: &'a TraceStore,
     context: TraceContext,
     cause: Option<SpanId>,
-    step: Step<'a>,
+    step: TraceStep<'a>,
     began: Instant,
     ended: bool,
     is_stored: bool,
@@ -182,7 +182,7 @@ pub struct OpenSpan<'a> {
 }
 
 /// What a step is, when it begins.
-pub(super) struct Step<'a> {
+pub(super) struct TraceStep<'a> {
     pub actor: &'a ActorPath,
     pub kind: &'static str,
     /// Written only if the step is stored.
@@ -225,7 +225,7 @@ impl TraceStore {
         &'a self,
         correlation_id: CorrelationId,
         cause: Option<SpanId>,
-        step: Step<'a>,
+        step: TraceStep<'a>,
     ) -> OpenSpan<'a> {
         let exporter = self.exporter.get();
         let decided = cause.map(decision_of);
@@ -268,7 +268,7 @@ impl TraceStore {
         outcome: Outcome,
     ) {
         let cause = current().filter(|context| context.correlation_id == correlation_id);
-        let step = Step {
+        let step = TraceStep {
             actor,
             kind,
             message: &event,
@@ -282,7 +282,7 @@ impl TraceStore {
     pub fn get(&self, correlation_id: CorrelationId) -> Option<Trace> {
         let kept = self.kept.lock();
         let recorded = kept.traces.get(&correlation_id)?;
-        let spans = recorded.spans.iter().map(Record::to_span).collect();
+        let spans = recorded.spans.iter().map(SpanRecord::to_span).collect();
         Some(Trace::from_spans(correlation_id, spans, recorded.dropped))
     }
 
@@ -296,14 +296,14 @@ impl TraceStore {
     }
 }
 
-fn summary(correlation_id: CorrelationId, recorded: &Recorded) -> TraceSummary {
+fn summary(correlation_id: CorrelationId, recorded: &RecordedTrace) -> TraceSummary {
     let first = recorded.spans.first();
     let began = first.map(|record| record.began);
     let end_us =
-        |record: &Record| began.map_or(0, |began| micros(record.began - began)) + record.handled_us();
-    let was_repeated = |attempt: &Record| {
+        |record: &SpanRecord| began.map_or(0, |began| micros(record.began - began)) + record.handled_us();
+    let was_repeated = |attempt: &SpanRecord| {
         let ended = attempt.began + Duration::from_micros(attempt.handled_us());
-        let repeats = |later: &Record| {
+        let repeats = |later: &SpanRecord| {
             later.began > ended && later.parent == attempt.parent && later.message == attempt.message
         };
         attempt.kind == FORWARD_STEP && recorded.spans.iter().any(repeats)
@@ -323,12 +323,13 @@ fn summary(correlation_id: CorrelationId, recorded: &Recorded) -> TraceSummary {
 }
 
 /// The first step's message. All calls of MCP clients have one route, so the server and what is called tell them apart.
-fn title_of(recorded: &Recorded) -> String {
+fn title_of(recorded: &RecordedTrace) -> String {
     let Some(first) = recorded.spans.first() else {
         return String::new();
     };
-    let is_call =
-        |record: &&Record| matches!(record.kind, "upstream" | FORWARD_STEP) && record.message.contains(' ');
+    let is_call = |record: &&SpanRecord| {
+        matches!(record.kind, "upstream" | FORWARD_STEP) && record.message.contains(' ')
+    };
     match recorded.spans.iter().find(is_call) {
         Some(call) if first.message.starts_with("POST /mcp") => {
             let called = call.message.strip_prefix("tools/call ");
@@ -340,7 +341,7 @@ fn title_of(recorded: &Recorded) -> String {
     }
 }
 
-impl Record {
+impl SpanRecord {
     fn handled_us(&self) -> u64 {
         self.ended
             .as_ref()
@@ -414,8 +415,8 @@ impl OpenSpan<'_> {
             .unwrap_or(now)
     }
 
-    fn record(&self, ended: Option<(u64, Outcome)>) -> Record {
-        Record {
+    fn record(&self, ended: Option<(u64, Outcome)>) -> SpanRecord {
+        SpanRecord {
             span: self.context.span,
             parent: self.cause,
             actor: self.step.actor.clone(),

@@ -13,12 +13,12 @@ const FORMS: &str = "HOST, HOST:PORT, *.DOMAIN or *, such as api.example.com or 
 /// One allowed host, or several.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostRule {
-    pattern: Pattern,
+    pattern: HostPattern,
     port: Option<u16>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Pattern {
+enum HostPattern {
     Public,
     /// With its leading dot.
     Domain(String),
@@ -40,13 +40,13 @@ impl FromStr for HostRule {
         };
         let (in_domain, name) = host.strip_prefix("*.").map_or((false, host), |name| (true, name));
         let pattern = match Host::parse(name.trim_end_matches('.')).map_err(|_| invalid())? {
-            _ if host == "*" => Pattern::Public,
+            _ if host == "*" => HostPattern::Public,
             Host::Domain(name) if !is_name(&name) => return Err(invalid()),
-            Host::Domain(name) if in_domain => Pattern::Domain(format!(".{name}")),
-            Host::Domain(name) => Pattern::Name(name),
+            Host::Domain(name) if in_domain => HostPattern::Domain(format!(".{name}")),
+            Host::Domain(name) => HostPattern::Name(name),
             _ if in_domain => return Err(invalid()),
-            Host::Ipv4(address) => Pattern::Address(address.into()),
-            Host::Ipv6(address) => Pattern::Address(address.into()),
+            Host::Ipv4(address) => HostPattern::Address(address.into()),
+            Host::Ipv6(address) => HostPattern::Address(address.into()),
         };
         Ok(Self { pattern, port })
     }
@@ -79,9 +79,9 @@ impl HostRule {
     /// The address of a host that programs reach without a DNS query.
     pub(crate) fn address(&self) -> Option<IpAddr> {
         match &self.pattern {
-            Pattern::Address(address) => Some(*address),
-            Pattern::Name(name) => address_of(name),
-            Pattern::Public | Pattern::Domain(_) => None,
+            HostPattern::Address(address) => Some(*address),
+            HostPattern::Name(name) => address_of(name),
+            HostPattern::Public | HostPattern::Domain(_) => None,
         }
     }
 
@@ -89,10 +89,10 @@ impl HostRule {
     pub(crate) fn target<'a>(&'a self, host: &'a str, port: u16) -> Option<&'a str> {
         let is_same_address = self.address().is_some() && self.address() == address_of(host);
         let target = match &self.pattern {
-            Pattern::Public => host,
-            Pattern::Domain(domain) if host.ends_with(domain) => host,
-            Pattern::Name(name) if name == host || is_same_address => name,
-            Pattern::Address(_) if is_same_address => host,
+            HostPattern::Public => host,
+            HostPattern::Domain(domain) if host.ends_with(domain) => host,
+            HostPattern::Name(name) if name == host || is_same_address => name,
+            HostPattern::Address(_) if is_same_address => host,
             _ => return None,
         };
         self.ports().contains(&port).then_some(target)
@@ -101,9 +101,9 @@ impl HostRule {
     /// Whether a target may have this address. A pattern covers names that strangers control, and these can point anywhere.
     pub(crate) fn accepts(&self, address: IpAddr) -> bool {
         match self.pattern {
-            Pattern::Public => is_public(address),
-            Pattern::Domain(_) => !is_local(address),
-            Pattern::Name(_) | Pattern::Address(_) => true,
+            HostPattern::Public => is_public(address),
+            HostPattern::Domain(_) => !is_local(address),
+            HostPattern::Name(_) | HostPattern::Address(_) => true,
         }
     }
 }

@@ -29,9 +29,9 @@ use troupe_protocol::sandbox::PermissionKind;
 
 pub use hosts::HostRule;
 #[cfg(target_os = "linux")]
-pub use linux::{Launch, Launcher, Refusals, Running, copy_missing, restrict_to_streams, serve};
+pub use linux::{Launch, Launcher, Refusals, RunningSandbox, copy_missing, restrict_to_streams, serve};
 #[cfg(not(target_os = "linux"))]
-pub use unsupported::{Launch, Launcher, Refusals, Running, copy_missing, restrict_to_streams, serve};
+pub use unsupported::{Launch, Launcher, Refusals, RunningSandbox, copy_missing, restrict_to_streams, serve};
 
 /// The hidden command that restricts itself and executes a program. Its argument is the name of the node's socket.
 pub const COMMAND: &str = "run-sandboxed";
@@ -41,7 +41,7 @@ pub const OWN_PROGRAM: &str = "/proc/self/exe";
 
 /// A program to run in a sandbox. Not `Debug`, because its environment has secrets.
 #[derive(Clone, Default)]
-pub struct Request {
+pub struct LaunchRequest {
     /// The absolute path of the program.
     pub program: PathBuf,
     pub args: Vec<String>,

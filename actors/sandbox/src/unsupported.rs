@@ -7,14 +7,14 @@ use std::time::Instant;
 
 use troupe_protocol::server::SandboxSupport;
 
-use crate::{OnRefusal, Refusal, Request};
+use crate::{LaunchRequest, OnRefusal, Refusal};
 
 const REASON: &str = "the sandbox requires Linux";
 
 #[derive(Debug)]
 pub struct Launcher;
 pub enum Launch {}
-pub enum Running {}
+pub enum RunningSandbox {}
 pub enum Refusals {}
 
 impl Launcher {
@@ -30,7 +30,7 @@ impl Launcher {
         false
     }
 
-    pub async fn prepare(&self, _: Request, _: OnRefusal) -> Result<Launch, String> {
+    pub async fn prepare(&self, _: LaunchRequest, _: OnRefusal) -> Result<Launch, String> {
         Err(REASON.to_owned())
     }
 }
@@ -40,12 +40,12 @@ impl Launch {
         match *self {}
     }
 
-    pub async fn complete(self, _process: Option<u32>) -> Result<Running, String> {
+    pub async fn complete(self, _process: Option<u32>) -> Result<RunningSandbox, String> {
         match self {}
     }
 }
 
-impl Running {
+impl RunningSandbox {
     pub fn support(&self) -> SandboxSupport {
         match *self {}
     }

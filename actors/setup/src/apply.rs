@@ -12,11 +12,11 @@ use troupe_store::replicated::{Conflict, WRITE_WITHIN};
 use troupe_store::{TreeChange, WriteError};
 use troupe_tools::document::ToolDocument;
 
-use crate::draft::Draft;
-use crate::files::{Fault, Files};
-use crate::former::Renamed;
+use crate::draft::SetupDraft;
+use crate::files::{FileFault, ParsedFiles};
+use crate::former::AppliedRenames;
 use crate::risks::acceptance;
-use crate::{OTHER_TREES, Order, Plan, SetupError, Setups, digest, redaction};
+use crate::{ApplyOptions, ApplyPlan, OTHER_TREES, SetupError, Setups, digest, redaction};
 
 const SOURCE_CHARS_MAX: usize = 100;
 /// Stands for an OpenAPI document in a plan that is never committed.
@@ -26,9 +26,9 @@ const BUSY_TREES: [&str; 3] = ["account_proofs", "login_codes", "sessions"];
 
 /// The files and the present setup, after the renames that the files ask for.
 struct PlanInput {
-    draft: Draft,
-    renamed: Renamed,
-    order: Order,
+    draft: SetupDraft,
+    renamed: AppliedRenames,
+    order: ApplyOptions,
     before: Setup,
     wanted: Setup,
     /// Of the files.
@@ -47,10 +47,10 @@ impl Setups {
         by: &str,
         tools: Vec<Arc<ToolDocument>>,
         describe: impl Fn(NewServer) -> F,
-    ) -> Result<Plan, SetupError> {
+    ) -> Result<ApplyPlan, SetupError> {
         check_request(request)?;
         let given = request.files.clone();
-        let (files, mut wanted) = try_blocking(move || Files::read(given)).await?;
+        let (files, mut wanted) = try_blocking(move || ParsedFiles::read(given)).await?;
         if let Err(fault) = self.derive_account_ids(&mut wanted).await {
             return Err(files.error(&[fault]));
         }
@@ -63,7 +63,7 @@ impl Setups {
             .follow(&[access::TREES, troupe_registry::TREES, &OTHER_TREES[..]].concat());
         let mut draft = self.draft().await?;
         let this = self.clone();
-        let order = Order {
+        let order = ApplyOptions {
             files,
             source: request.source.clone(),
             prune: request.prune,
@@ -114,8 +114,8 @@ impl Setups {
         {
             if !draft.registry.reuse_description(name, server) {
                 let described = describe(server.clone()).await;
-                let described =
-                    described.map_err(|error| order.files.error(&[Fault::at(&["servers", name], error)]))?;
+                let described = described
+                    .map_err(|error| order.files.error(&[FileFault::at(&["servers", name], error)]))?;
                 server.openapi = described.openapi;
                 server.grpc = described.grpc;
                 notes.extend(stand_in_for_document(name, server));
@@ -159,14 +159,14 @@ impl Setups {
     }
 
     /// Sets `account_id` of the users that have `account`.
-    async fn derive_account_ids(&self, wanted: &mut Setup) -> Result<(), Fault> {
+    async fn derive_account_ids(&self, wanted: &mut Setup) -> Result<(), FileFault> {
         for (name, user) in &mut wanted.users {
             let Some(account) = &user.account else { continue };
             let path = ["users", name.as_str(), "account"];
             let id = self.parts.issuers.user_id_of(account).await;
-            let id = id.map_err(|reason| Fault::at(&path, reason))?;
+            let id = id.map_err(|reason| FileFault::at(&path, reason))?;
             if user.account_id.replace(id).is_some_and(|other| other != id) {
-                return Err(Fault::at(
+                return Err(FileFault::at(
                     &path,
                     "`account_id` is that of another account; remove one of the two",
                 ));
@@ -179,7 +179,7 @@ impl Setups {
     ///
     /// # Errors
     /// When the write fails.
-    pub async fn commit(&self, plan: &mut Plan) -> Result<(), SetupError> {
+    pub async fn commit(&self, plan: &mut ApplyPlan) -> Result<(), SetupError> {
         let parts = &self.parts;
         let mut batch = std::mem::take(&mut plan.batch);
         if !batch.is_empty() {

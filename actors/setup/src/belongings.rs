@@ -8,12 +8,12 @@ use troupe_protocol::access::User;
 use troupe_protocol::difference::FieldChange;
 use troupe_protocol::setup::SetupReport;
 use troupe_protocol::text::quoted;
-use troupe_registry::{RegistryDraft, SetAside};
+use troupe_registry::{RegistryDraft, SoftDeleted};
 use troupe_store::WriteError;
 
-use crate::difference::{FINDINGS_SHOWN_MAX, Objects, add_field};
-use crate::draft::Draft;
-use crate::{Id, Order, SetupError, Setups};
+use crate::difference::{FINDINGS_SHOWN_MAX, SetupObjects, add_field};
+use crate::draft::SetupDraft;
+use crate::{ApplyOptions, ObjectId, SetupError, Setups};
 
 /// The most attempts while accounts change at the same time.
 const WRITES_MAX: u32 = 4;
@@ -45,7 +45,11 @@ impl Setups {
     }
 
     /// What the draft takes from users and servers, in words. `before` is the policy before the change.
-    pub(super) fn belongings_lost(&self, draft: &Draft, before: &Policy) -> BTreeMap<Id, Vec<String>> {
+    pub(super) fn belongings_lost(
+        &self,
+        draft: &SetupDraft,
+        before: &Policy,
+    ) -> BTreeMap<ObjectId, Vec<String>> {
         let mut keys: BTreeMap<String, usize> = BTreeMap::new();
         for principal in before.principals() {
             let caller = before.caller(&principal);
@@ -53,7 +57,7 @@ impl Setups {
                 *keys.entry(user.name.clone()).or_default() += 1;
             }
         }
-        let mut lost: BTreeMap<Id, Vec<String>> = BTreeMap::new();
+        let mut lost: BTreeMap<ObjectId, Vec<String>> = BTreeMap::new();
         for taken in draft.registry.taken() {
             let count = taken.user.as_ref().and_then(|user| keys.get(&user.name));
             let mut words = Vec::from_iter(count.map(|count| counted(*count, "key")));
@@ -68,11 +72,11 @@ impl Setups {
     /// What the order restores. Notes what else the new servers and users could get back.
     pub(super) fn choose_restores(
         &self,
-        draft: &Draft,
-        order: &Order,
-        objects: &Objects,
+        draft: &SetupDraft,
+        order: &ApplyOptions,
+        objects: &SetupObjects,
         report: &mut SetupReport,
-    ) -> Result<BTreeMap<Id, SetAside>, SetupError> {
+    ) -> Result<BTreeMap<ObjectId, SoftDeleted>, SetupError> {
         let mut offers = BTreeMap::new();
         for offer in draft.registry.offers()? {
             offers.insert(id_of(&offer), offer);
@@ -81,8 +85,9 @@ impl Setups {
         offers.retain(|id, offer| order.files.has(id) && (offer.user.is_none() || !objects.contains_key(id)));
         let mut restores = BTreeMap::new();
         for given in &order.restore {
-            let is_meant =
-                |id: &Id| id.1 == *given || given.split_once('.') == Some((id.0.as_str(), id.1.as_str()));
+            let is_meant = |id: &ObjectId| {
+                id.1 == *given || given.split_once('.') == Some((id.0.as_str(), id.1.as_str()))
+            };
             let meant = Vec::from_iter(offers.iter().filter(|(id, _)| is_meant(id)));
             let [(id, offer)] = meant[..] else {
                 return Err(SetupError::Invalid(match meant.len() {
@@ -118,7 +123,7 @@ impl Setups {
     }
 
     /// Shows each restore as a new field `restored`.
-    pub(super) fn report_restores(&self, draft: &Draft, report: &mut SetupReport) {
+    pub(super) fn report_restores(&self, draft: &SetupDraft, report: &mut SetupReport) {
         for (id, offer) in &draft.restores {
             let mut words = self.belongings_in_words(offer);
             words.push(format!("as removed at {}", offer.at));
@@ -137,7 +142,7 @@ impl Setups {
     }
 
     /// Such as "12 personal accounts", "a login", "a home folder of 3 MB". Empty if people would miss nothing.
-    fn belongings_in_words(&self, belongings: &SetAside) -> Vec<String> {
+    fn belongings_in_words(&self, belongings: &SoftDeleted) -> Vec<String> {
         let mut words = Vec::new();
         for (count, noun) in [
             (belongings.accounts, "personal account"),
@@ -161,7 +166,7 @@ impl Setups {
     }
 }
 
-fn id_of(belongings: &SetAside) -> Id {
+fn id_of(belongings: &SoftDeleted) -> ObjectId {
     let table = if belongings.user.is_some() {
         "users"
     } else {

@@ -8,19 +8,19 @@ use troupe_protocol::setup::{Setup, SetupAction, SetupChange, SetupReport};
 use troupe_protocol::text::shortened;
 use troupe_secrets::sensitive::without_credentials;
 
-use super::{Id, SINGLE_TABLES};
+use super::{ObjectId, SINGLE_TABLES};
 
 const VALUE_CHARS_MAX: usize = 300;
 /// Failed expectations, doubtful names, and the objects in a note.
 pub(super) const FINDINGS_SHOWN_MAX: usize = 20;
 
-pub(super) type Objects = BTreeMap<Id, Value>;
+pub(super) type SetupObjects = BTreeMap<ObjectId, Value>;
 
-pub(super) fn objects_of(setup: &Setup) -> Objects {
+pub(super) fn objects_of(setup: &Setup) -> SetupObjects {
     let Value::Object(tables) = json!(setup) else {
-        return Objects::new();
+        return SetupObjects::new();
     };
-    let mut objects = Objects::new();
+    let mut objects = SetupObjects::new();
     for (table, content) in tables {
         match content {
             Value::Object(named) if !SINGLE_TABLES.contains(&table.as_str()) => {
@@ -36,9 +36,9 @@ pub(super) fn objects_of(setup: &Setup) -> Objects {
     objects
 }
 
-pub(super) fn between(before: &Objects, after: &Objects) -> Vec<SetupChange> {
-    let ids: BTreeSet<&Id> = before.keys().chain(after.keys()).collect();
-    let change_of = |id: &Id| {
+pub(super) fn between(before: &SetupObjects, after: &SetupObjects) -> Vec<SetupChange> {
+    let ids: BTreeSet<&ObjectId> = before.keys().chain(after.keys()).collect();
+    let change_of = |id: &ObjectId| {
         let from = before.get(id);
         let to = after.get(id);
         let mut fields = Vec::new();
@@ -65,7 +65,7 @@ pub(super) fn between(before: &Objects, after: &Objects) -> Vec<SetupChange> {
 }
 
 /// Reports a change that no export shows, as the first field of its object.
-pub(super) fn add_field(report: &mut SetupReport, (table, name): &Id, field: FieldChange) {
+pub(super) fn add_field(report: &mut SetupReport, (table, name): &ObjectId, field: FieldChange) {
     let changes = &mut report.changes;
     match changes.binary_search_by(|change| (&change.table, &change.name).cmp(&(table, name))) {
         Ok(position) => changes[position].fields.insert(0, field),
@@ -81,7 +81,7 @@ pub(super) fn add_field(report: &mut SetupReport, (table, name): &Id, field: Fie
     }
 }
 
-pub(super) fn listed(ids: &[&Id]) -> String {
+pub(super) fn listed(ids: &[&ObjectId]) -> String {
     let shown = ids.iter().take(FINDINGS_SHOWN_MAX);
     let shown = Vec::from_iter(shown.map(|(table, name)| format!("{table} {name}"))).join(", ");
     match ids.len().saturating_sub(FINDINGS_SHOWN_MAX) {

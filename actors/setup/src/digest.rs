@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use troupe_protocol::setup::{GroupSetup, Setup, SetupChange};
 
-use crate::Order;
+use crate::ApplyOptions;
 use crate::difference::objects_of;
 
 const HALF_BYTES: usize = 16;
 
 /// Comments, the order of keys and the names of files do not count.
-pub(super) fn of_files(order: &Order, wanted: &Setup) -> String {
+pub(super) fn of_files(order: &ApplyOptions, wanted: &Setup) -> String {
     half(json!([order.source, order.prune, order.restore, wanted]))
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use troupe_documents::DocumentTrees;
 use troupe_identity::access::DirectoryDraft;
-use troupe_policy::Known;
+use troupe_policy::ImpactScope;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::pattern::matches;
@@ -14,18 +14,18 @@ use troupe_protocol::server::{NewServer, ServerName};
 use troupe_protocol::setup::{Setup, UserSetup};
 use troupe_protocol::time::Timestamp;
 use troupe_provider_registry::ModelsDraft;
-use troupe_registry::{RegistryDraft, SetAside, VirtualServer};
+use troupe_registry::{RegistryDraft, SoftDeleted, VirtualServer};
 use troupe_store::RecordBatch;
 
-use crate::files::Fault;
-use crate::kinds::{Context, KINDS};
-use crate::references::{self, Refers, Rename, Target};
-use crate::{Id, SetupError, SetupParts};
+use crate::files::FileFault;
+use crate::kinds::{ChangeContext, KINDS};
+use crate::references::{self, HasReferences, ReferenceTarget, Rename};
+use crate::{ObjectId, SetupDependencies, SetupError};
 
-pub(super) type Failure = Box<dyn std::error::Error>;
+pub(super) type DraftFailure = Box<dyn std::error::Error>;
 
-pub(super) struct Draft {
-    parts: Arc<SetupParts>,
+pub(super) struct SetupDraft {
+    parts: Arc<SetupDependencies>,
     pub registry: RegistryDraft,
     pub directory: DirectoryDraft,
     pub models: ModelsDraft,
@@ -36,11 +36,11 @@ pub(super) struct Draft {
     pub waiting: BTreeMap<String, Vec<SecretName>>,
     pub renames: Vec<Rename>,
     /// What [`Self::change`] brings back.
-    pub restores: BTreeMap<Id, SetAside>,
+    pub restores: BTreeMap<ObjectId, SoftDeleted>,
 }
 
-impl Draft {
-    pub fn read(parts: Arc<SetupParts>, registry: RegistryDraft) -> Result<Self, SetupError> {
+impl SetupDraft {
+    pub fn read(parts: Arc<SetupDependencies>, registry: RegistryDraft) -> Result<Self, SetupError> {
         let mut rest = Setup::default();
         for kind in KINDS {
             (kind.export)(&parts, &mut rest)?;
@@ -71,7 +71,7 @@ impl Draft {
     }
 
     /// The servers, for decisions about access.
-    pub fn known(&self) -> Known {
+    pub fn known(&self) -> ImpactScope {
         let usable = self
             .registry
             .entries()
@@ -89,15 +89,15 @@ impl Draft {
             };
             Some((Arc::new(server), servers.contains(name)))
         });
-        Known {
+        ImpactScope {
             virtual_servers: virtual_servers.collect(),
             servers,
-            ..Known::default()
+            ..ImpactScope::default()
         }
     }
 
     /// Takes the references that a rename has rewritten in `state`, an export of this draft.
-    pub fn take_references(&mut self, rename: &Rename, state: &Setup, by: &str) -> Result<(), Failure> {
+    pub fn take_references(&mut self, rename: &Rename, state: &Setup, by: &str) -> Result<(), DraftFailure> {
         references::visit(&mut self.rest, &mut |_, _, reference| {
             rename.rewrite(reference);
         });
@@ -107,7 +107,7 @@ impl Draft {
     }
 
     /// Renames an object, but no reference to it. [`Self::change`] must follow, with the object under its new name.
-    pub fn rename(&mut self, Rename { table, old, new }: &Rename) -> Result<(), Failure> {
+    pub fn rename(&mut self, Rename { table, old, new }: &Rename) -> Result<(), DraftFailure> {
         match table.as_str() {
             "servers" => self
                 .registry
@@ -127,7 +127,7 @@ impl Draft {
     }
 
     /// Makes the changes, each after those that it depends on.
-    pub fn change(&mut self, wanted: &Setup, pruned: &BTreeSet<Id>, by: &str) -> Vec<Fault> {
+    pub fn change(&mut self, wanted: &Setup, pruned: &BTreeSet<ObjectId>, by: &str) -> Vec<FileFault> {
         let mut faults = Faults::default();
         for name in names_in(pruned, "servers") {
             faults.note("servers", name, self.remove_server(name));
@@ -194,15 +194,15 @@ impl Draft {
     fn change_kinds(
         &mut self,
         wanted: &Setup,
-        pruned: &BTreeSet<Id>,
+        pruned: &BTreeSet<ObjectId>,
         servers: &BTreeSet<String>,
         by: &str,
-    ) -> Vec<Fault> {
+    ) -> Vec<FileFault> {
         let mut faults = Vec::new();
         for kind in KINDS {
             let virtual_servers: BTreeSet<String> = self.rest.virtual_servers.keys().cloned().collect();
             let is_only_virtual = |name: &str| virtual_servers.contains(name) && !servers.contains(name);
-            let context = Context {
+            let context = ChangeContext {
                 parts: &self.parts,
                 by,
                 rewrites: false,
@@ -222,7 +222,7 @@ impl Draft {
         faults
     }
 
-    fn put_server(&mut self, name: &str, server: &NewServer, by: &str) -> Result<(), Failure> {
+    fn put_server(&mut self, name: &str, server: &NewServer, by: &str) -> Result<(), DraftFailure> {
         let mut missing = self.registry.put(name, server, by)?;
         if let Some(offer) = self.restores.get(&("servers".to_owned(), name.to_owned())) {
             self.registry.restore(offer)?;
@@ -238,7 +238,7 @@ impl Draft {
         Ok(())
     }
 
-    fn put_user(&mut self, name: &str, user: &UserSetup, by: &str) -> Result<(), Failure> {
+    fn put_user(&mut self, name: &str, user: &UserSetup, by: &str) -> Result<(), DraftFailure> {
         let offer = self.restores.get(&("users".to_owned(), name.to_owned()));
         let Some((offer, former)) = offer.and_then(|offer| Some((offer, offer.user.clone()?))) else {
             return Ok(self.directory.put_user(name, user, by)?);
@@ -248,20 +248,20 @@ impl Draft {
         Ok(())
     }
 
-    fn remove_server(&mut self, name: &str) -> Result<(), Failure> {
+    fn remove_server(&mut self, name: &str) -> Result<(), DraftFailure> {
         self.registry.remove(&ServerName::new(name)?)?;
         Ok(())
     }
 
-    fn remove_user(&mut self, name: &str) -> Result<(), Failure> {
+    fn remove_user(&mut self, name: &str) -> Result<(), DraftFailure> {
         let user = self.directory.remove_user(name)?;
         self.registry.set_user_aside(&user)?;
         Ok(())
     }
 
-    fn remove_group(&mut self, name: &str) -> Result<(), Failure> {
+    fn remove_group(&mut self, name: &str) -> Result<(), DraftFailure> {
         for (limit, definition) in &self.rest.limits {
-            if definition.refers_to(Target::Group, name) {
+            if definition.refers_to(ReferenceTarget::Group, name) {
                 return Err(format!("cannot be removed, because the limit {limit} names it").into());
             }
         }
@@ -278,12 +278,12 @@ impl Draft {
 }
 
 #[derive(Default)]
-struct Faults(Vec<Fault>);
+struct Faults(Vec<FileFault>);
 
 impl Faults {
     fn note(&mut self, table: &str, name: &str, done: Result<(), impl ToString>) {
         if let Err(error) = done {
-            self.0.push(Fault::at(&[table, name], error));
+            self.0.push(FileFault::at(&[table, name], error));
         }
     }
 }
@@ -294,12 +294,12 @@ fn rename_key<T>(objects: &mut BTreeMap<String, T>, old: &str, new: &str) {
     }
 }
 
-fn names_in<'a>(ids: &'a BTreeSet<Id>, table: &str) -> Vec<&'a str> {
+fn names_in<'a>(ids: &'a BTreeSet<ObjectId>, table: &str) -> Vec<&'a str> {
     let ids = ids.iter().filter(|(own, _)| own == table);
     ids.map(|(_, name)| name.as_str()).collect()
 }
 
-fn same_name(of_table: &str, given: Option<&str>) -> Result<(), Failure> {
+fn same_name(of_table: &str, given: Option<&str>) -> Result<(), DraftFailure> {
     match given.filter(|given| *given != of_table) {
         Some(given) => Err(format!("`name` is `{given}`; remove it, because the table has the name").into()),
         None => Ok(()),

@@ -3,40 +3,40 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashSet};
 
-use troupe_policy::{Known, Policy};
+use troupe_policy::{ImpactScope, Policy};
 use troupe_protocol::access::{AccessImpact, SecretName};
 use troupe_protocol::setup::{Expectation, RiskKind, Setup, SetupAction, SetupReport, SetupRisk};
 
-use crate::files::{Fault, Files};
-use crate::kinds::{Expectations, Kind};
-use crate::names::Names;
-use crate::tools::Tools;
-use crate::{Id, SourceRecord};
+use crate::files::{FileFault, ParsedFiles};
+use crate::kinds::{ExpectationKind, ObjectKind};
+use crate::names::KnownNames;
+use crate::tools::KnownTools;
+use crate::{ObjectId, SourceRecord};
 
-const TABLE: &str = Expectations::TABLE;
+const TABLE: &str = ExpectationKind::TABLE;
 /// Of failed expectations, and of notes about expectations.
 const LINES_MAX: usize = 20;
 
 /// A setup with all that decides its expectations.
-pub(super) struct State<'a> {
+pub(super) struct SetupState<'a> {
     pub setup: &'a Setup,
     pub policy: &'a Policy,
-    pub known: &'a Known,
-    tools: Tools<'a>,
+    pub known: &'a ImpactScope,
+    tools: KnownTools<'a>,
 }
 
-pub(super) enum Verdict {
+pub(super) enum ExpectationVerdict {
     /// With the name that the tool has at its server.
     Holds(Expectation),
     Broken(String),
     /// The server lacks the tool.
-    NoTool(Fault),
+    NoTool(FileFault),
     /// The caller or the server does not exist; `names` reports that.
     Dangles,
 }
 
-impl<'a> State<'a> {
-    pub fn new(setup: &'a Setup, policy: &'a Policy, known: &'a Known, tools: Tools<'a>) -> Self {
+impl<'a> SetupState<'a> {
+    pub fn new(setup: &'a Setup, policy: &'a Policy, known: &'a ImpactScope, tools: KnownTools<'a>) -> Self {
         Self {
             setup,
             policy,
@@ -45,7 +45,10 @@ impl<'a> State<'a> {
         }
     }
 
-    pub fn verdicts(&self, expectations: &BTreeMap<String, Expectation>) -> BTreeMap<String, Verdict> {
+    pub fn verdicts(
+        &self,
+        expectations: &BTreeMap<String, Expectation>,
+    ) -> BTreeMap<String, ExpectationVerdict> {
         let mut verdicts = BTreeMap::new();
         // Deciding costs a copy of the policy.
         if expectations.is_empty() {
@@ -55,9 +58,9 @@ impl<'a> State<'a> {
             expectations: expectations.clone(),
             ..Setup::default()
         };
-        for found in Names::of(self.setup, self.policy.key_names().collect()).dangling(&alone) {
+        for found in KnownNames::of(self.setup, self.policy.key_names().collect()).dangling(&alone) {
             if found.reference.is_required() {
-                verdicts.insert(found.object, Verdict::Dangles);
+                verdicts.insert(found.object, ExpectationVerdict::Dangles);
             }
         }
         let mut resolved = BTreeMap::new();
@@ -65,14 +68,17 @@ impl<'a> State<'a> {
             match self.tools.resolved(name, expectation) {
                 _ if verdicts.contains_key(name) => {}
                 Ok(expectation) => drop(resolved.insert(name.clone(), expectation)),
-                Err(fault) => drop(verdicts.insert(name.clone(), Verdict::NoTool(fault))),
+                Err(fault) => drop(verdicts.insert(name.clone(), ExpectationVerdict::NoTool(fault))),
             }
         }
         let reasons = self
             .policy
             .contradictions(&Vec::from_iter(resolved.values()), self.known);
         for ((name, expectation), reason) in resolved.into_iter().zip(reasons) {
-            verdicts.insert(name, reason.map_or(Verdict::Holds(expectation), Verdict::Broken));
+            verdicts.insert(
+                name,
+                reason.map_or(ExpectationVerdict::Holds(expectation), ExpectationVerdict::Broken),
+            );
         }
         verdicts
     }
@@ -81,7 +87,7 @@ impl<'a> State<'a> {
 /// The wanted setup without the expectations that would replace one of another source.
 pub(super) fn storable<'a>(
     wanted: &'a Setup,
-    sources: &BTreeMap<Id, SourceRecord>,
+    sources: &BTreeMap<ObjectId, SourceRecord>,
     source: &str,
 ) -> Cow<'a, Setup> {
     let mut storable = Cow::Borrowed(wanted);
@@ -93,34 +99,34 @@ pub(super) fn storable<'a>(
     storable
 }
 
-fn source_of<'a>(sources: &'a BTreeMap<Id, SourceRecord>, name: &str) -> Option<&'a str> {
+fn source_of<'a>(sources: &'a BTreeMap<ObjectId, SourceRecord>, name: &str) -> Option<&'a str> {
     Some(&sources.get(&(TABLE.to_owned(), name.to_owned()))?.source)
 }
 
 /// The states before and after an apply.
-pub(super) struct Transition<'a> {
-    pub before: State<'a>,
-    pub after: State<'a>,
+pub(super) struct SetupTransition<'a> {
+    pub before: SetupState<'a>,
+    pub after: SetupState<'a>,
     /// The servers that are disabled afterwards, because they lack secrets.
     pub waiting: &'a BTreeMap<String, Vec<SecretName>>,
 }
 
-impl Transition<'_> {
+impl SetupTransition<'_> {
     /// Holds the change against the expectations of the files, and against the stored ones. Returns those of the files that
     /// were broken already, in words.
     pub fn check(
         self,
         wanted: &Setup,
-        files: &Files,
-        sources: &BTreeMap<Id, SourceRecord>,
+        files: &ParsedFiles,
+        sources: &BTreeMap<ObjectId, SourceRecord>,
         report: &mut SetupReport,
     ) -> Vec<String> {
         let mut already_broken = Vec::new();
         let mut failed = Vec::new();
         let mut notes = Vec::from_iter(take_changes(report));
         for (name, verdict) in self.verdicts_after(&wanted.expectations) {
-            if let Verdict::Broken(reason) = verdict {
-                let line = |text| files.in_words(&Fault::at(&[TABLE, &name], text));
+            if let ExpectationVerdict::Broken(reason) = verdict {
+                let line = |text| files.in_words(&FileFault::at(&[TABLE, &name], text));
                 match self.broken_by_change(&name, &wanted.expectations[&name], &reason, &report.access) {
                     Some(reason) => failed.push(line(format!("does not hold: {reason}"))),
                     None => already_broken.push(line(format!(
@@ -140,7 +146,12 @@ impl Transition<'_> {
         let mut stored = self.after.setup.expectations.clone();
         stored.retain(|name, expectation| wanted.expectations.get(name) != Some(expectation));
         let mut verdicts = self.verdicts_after(&stored);
-        verdicts.retain(|_, verdict| matches!(verdict, Verdict::Broken(_) | Verdict::NoTool(_)));
+        verdicts.retain(|_, verdict| {
+            matches!(
+                verdict,
+                ExpectationVerdict::Broken(_) | ExpectationVerdict::NoTool(_)
+            )
+        });
         let mut former = self.before.setup.expectations.clone();
         former.retain(|name, _| verdicts.contains_key(name));
         let former = self.before.verdicts(&former);
@@ -148,21 +159,21 @@ impl Transition<'_> {
             let source = source_of(sources, &name).unwrap_or_default();
             let place = format!("{TABLE}.{name} of the source {source}");
             let verdict = match verdict {
-                Verdict::Broken(reason) => {
+                ExpectationVerdict::Broken(reason) => {
                     match self.broken_by_change(&name, &stored[&name], &reason, &report.access) {
-                        Some(reason) => Verdict::Broken(reason),
+                        Some(reason) => ExpectationVerdict::Broken(reason),
                         None => continue,
                     }
                 }
                 other => other,
             };
             match (former.get(&name), verdict) {
-                (_, Verdict::Broken(reason)) if !stored[&name].allowed => failed.push(format!(
+                (_, ExpectationVerdict::Broken(reason)) if !stored[&name].allowed => failed.push(format!(
                     "{place} does not hold after this change: {reason}; if that is intended, first change or prune the \
                      expectation in that source"
                 )),
                 // A withdrawal is never refused.
-                (Some(Verdict::Holds(_)), Verdict::Broken(reason)) => {
+                (Some(ExpectationVerdict::Holds(_)), ExpectationVerdict::Broken(reason)) => {
                     notes.push(format!("{place} does not hold after this change: {reason}"));
                     report.risks.push(SetupRisk {
                         kind: RiskKind::Stops,
@@ -171,7 +182,7 @@ impl Transition<'_> {
                         text: format!("no longer holds: {reason}"),
                     });
                 }
-                (Some(Verdict::Holds(_)), Verdict::NoTool(fault)) => {
+                (Some(ExpectationVerdict::Holds(_)), ExpectationVerdict::NoTool(fault)) => {
                     notes.push(format!("{place}: {}", fault.text));
                 }
                 _ => {}
@@ -196,7 +207,10 @@ impl Transition<'_> {
     ) -> Option<String> {
         let alone = BTreeMap::from([(name.to_owned(), expectation.clone())]);
         let was_broken = self.before.setup.expectations.get(name) == Some(expectation)
-            && matches!(self.before.verdicts(&alone).get(name), Some(Verdict::Broken(_)));
+            && matches!(
+                self.before.verdicts(&alone).get(name),
+                Some(ExpectationVerdict::Broken(_))
+            );
         let leads_there = |server: &String| match server.strip_prefix("virtual/") {
             Some(name) => {
                 name == expectation.server
@@ -227,14 +241,19 @@ impl Transition<'_> {
         }
     }
 
-    fn verdicts_after(&self, expectations: &BTreeMap<String, Expectation>) -> BTreeMap<String, Verdict> {
+    fn verdicts_after(
+        &self,
+        expectations: &BTreeMap<String, Expectation>,
+    ) -> BTreeMap<String, ExpectationVerdict> {
         let mut verdicts = self.after.verdicts(expectations);
         for verdict in verdicts.values_mut() {
-            if let Verdict::Holds(expectation) = verdict
+            if let ExpectationVerdict::Holds(expectation) = verdict
                 && expectation.allowed
                 && let Some(server) = self.stopped_server(expectation)
             {
-                *verdict = Verdict::Broken(format!("the server {server} stops, because a secret is missing"));
+                *verdict = ExpectationVerdict::Broken(format!(
+                    "the server {server} stops, because a secret is missing"
+                ));
             }
         }
         verdicts

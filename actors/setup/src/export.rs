@@ -45,7 +45,7 @@ impl Setups {
                 ));
             }
             let objects = difference::objects_of(&setup);
-            let mut names = names::Names::new(objects.keys(), draft.directory.key_names());
+            let mut names = names::KnownNames::new(objects.keys(), draft.directory.key_names());
             names.check(&setup, &Setup::default());
             for fault in &names.faults {
                 notes.push(format!(

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use troupe_protocol::setup::{Setup, SetupFile};
 use troupe_secrets::sensitive::{MASKED_CREDENTIAL, without_credentials};
 
-use crate::{Id, SINGLE_TABLES, SetupError};
+use crate::{ObjectId, SINGLE_TABLES, SetupError};
 
 const FAULTS_SHOWN_MAX: usize = 10;
 /// The only key of a table that stands for a JSON value which TOML lacks, such as `null`.
@@ -16,14 +16,14 @@ const JSON_KEY: &str = "$json";
 static SCHEMA: LazyLock<Value> = LazyLock::new(Setup::json_schema);
 
 /// What is wrong, and the path of the value from the top of its file.
-pub(super) struct Fault {
+pub(super) struct FileFault {
     pub path: Vec<String>,
     pub text: String,
     /// The name that matches nothing, if that is the fault.
     pub unknown_name: Option<String>,
 }
 
-impl Fault {
+impl FileFault {
     pub fn at(path: &[&str], text: impl ToString) -> Self {
         Self {
             path: path.iter().map(|part| (*part).to_owned()).collect(),
@@ -42,13 +42,13 @@ impl Fault {
 
 /// Files that were read.
 #[derive(Default)]
-pub(super) struct Files {
+pub(super) struct ParsedFiles {
     files: Vec<SetupFile>,
     /// The position of the file that has an object.
-    places: BTreeMap<Id, usize>,
+    places: BTreeMap<ObjectId, usize>,
 }
 
-impl Files {
+impl ParsedFiles {
     pub fn read(files: Vec<SetupFile>) -> Result<(Self, Setup), SetupError> {
         let mut read = Self::default();
         let mut merged = Map::new();
@@ -91,7 +91,7 @@ impl Files {
                 };
                 for name in names {
                     if let Some(other) = read.places.insert((table.clone(), name.clone()), position) {
-                        repeated.push(Fault::at(
+                        repeated.push(FileFault::at(
                             &[table, &name],
                             format!("is also in {}", read.files[other].name),
                         ));
@@ -122,16 +122,16 @@ impl Files {
             .any(|file| file.text.contains(MASKED_CREDENTIAL))
     }
 
-    pub fn has(&self, id: &Id) -> bool {
+    pub fn has(&self, id: &ObjectId) -> bool {
         self.places.contains_key(id)
     }
 
-    pub fn ids(&self) -> impl Iterator<Item = &Id> {
+    pub fn ids(&self) -> impl Iterator<Item = &ObjectId> {
         self.places.keys()
     }
 
     /// The fault with its file and line, if the files have its object.
-    pub fn in_words(&self, fault: &Fault) -> String {
+    pub fn in_words(&self, fault: &FileFault) -> String {
         let part = |position: usize| fault.path.get(position).cloned().unwrap_or_default();
         match self
             .places
@@ -143,7 +143,7 @@ impl Files {
         }
     }
 
-    pub fn error(&self, faults: &[Fault]) -> SetupError {
+    pub fn error(&self, faults: &[FileFault]) -> SetupError {
         error_of(faults.len(), faults.iter().map(|fault| self.in_words(fault)))
     }
 }
@@ -159,7 +159,7 @@ fn error_of(count: usize, lines: impl Iterator<Item = String>) -> SetupError {
     )
 }
 
-pub(super) fn typed(value: &Value) -> Result<Setup, Fault> {
+pub(super) fn typed(value: &Value) -> Result<Setup, FileFault> {
     let text = value.to_string();
     serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(&text)).map_err(|error| {
         let path = error.path().iter().map(|part| match part {
@@ -175,7 +175,7 @@ pub(super) fn typed(value: &Value) -> Result<Setup, Fault> {
             text = format!("{}{}", text[..start].trim_end(), &text[end..]);
         }
         // The position is that in the JSON text.
-        Fault {
+        FileFault {
             unknown_name: None,
             path: path.collect(),
             text: text
@@ -186,7 +186,7 @@ pub(super) fn typed(value: &Value) -> Result<Setup, Fault> {
     })
 }
 
-fn check_keys(value: &Value, schema: &Value, path: &mut Vec<String>, faults: &mut Vec<Fault>) {
+fn check_keys(value: &Value, schema: &Value, path: &mut Vec<String>, faults: &mut Vec<FileFault>) {
     if let Some(named) = schema["$ref"]
         .as_str()
         .and_then(|reference| SCHEMA.pointer(&reference[1..]))
@@ -224,7 +224,7 @@ fn check_keys(value: &Value, schema: &Value, path: &mut Vec<String>, faults: &mu
         path.push(key.clone());
         if *own == Value::Bool(false) {
             let known = schema["properties"].as_object().into_iter().flat_map(Map::keys);
-            faults.push(Fault {
+            faults.push(FileFault {
                 unknown_name: None,
                 path: path.clone(),
                 text: unknown_key(&key, &Vec::from_iter(known.map(String::as_str))),
@@ -247,7 +247,7 @@ fn unknown_key(key: &str, known: &[&str]) -> String {
     }
 }
 
-fn in_words(file: &SetupFile, fault: &Fault) -> String {
+fn in_words(file: &SetupFile, fault: &FileFault) -> String {
     let mut start = 0;
     let document = toml_edit::Document::parse(file.text.as_str());
     let mut item = document.as_ref().ok().map(|document| document.as_item());

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use troupe_policy::{Known, Policy};
+use troupe_policy::{ImpactScope, Policy};
 use troupe_protocol::access::{Principal, RuleEffect};
 use troupe_protocol::api::Severity;
 use troupe_protocol::server::NewServer;
@@ -17,13 +17,13 @@ use troupe_runtime::try_blocking;
 use troupe_store::replicated::TreeFeed;
 use troupe_tools::document::ToolDocument;
 
-use crate::expectations::{State, Verdict};
-use crate::files::{Fault, printable};
+use crate::expectations::{ExpectationVerdict, SetupState};
+use crate::files::{FileFault, printable};
 use crate::kinds::KINDS;
-use crate::names::{Names, noun_of};
-use crate::references::Need;
-use crate::tools::Tools;
-use crate::{OTHER_TREES, SetupError, SetupParts, Setups};
+use crate::names::{KnownNames, noun_of};
+use crate::references::ReferenceStrength;
+use crate::tools::KnownTools;
+use crate::{OTHER_TREES, SetupDependencies, SetupError, Setups};
 
 /// A probable mistake in one object. It has names that only administrators may see.
 #[derive(Debug, Clone)]
@@ -40,18 +40,18 @@ pub struct Finding {
 pub type Findings = BTreeMap<String, Finding>;
 
 /// The last findings, and what they were made from.
-pub(super) struct Cache {
+pub(super) struct FindingsCache {
     changes: TreeFeed,
-    views: Views,
+    views: SourceViews,
     findings: Arc<Findings>,
-    known: Known,
+    known: ImpactScope,
     /// The names that match nothing.
     missing: Vec<String>,
     /// The expectations that hold.
     holding: BTreeMap<String, Expectation>,
 }
 
-struct Views {
+struct SourceViews {
     policy: Arc<Policy>,
     registry: Arc<RegistryView>,
     virtual_servers: Arc<VirtualServers>,
@@ -68,7 +68,7 @@ impl Setups {
         try_blocking(move || {
             let parts = &*this.parts;
             let mut slot = this.findings.lock();
-            let views = Views {
+            let views = SourceViews {
                 policy: parts.access.policy().load_full(),
                 registry: parts.registry.view(),
                 virtual_servers: parts.virtual_servers.view(),
@@ -76,7 +76,7 @@ impl Setups {
             };
             let cache = match slot.take().and_then(|cache| cache.updated(&views)) {
                 Some(cache) => cache,
-                None => Cache::new(parts, views)?,
+                None => FindingsCache::new(parts, views)?,
             };
             Ok(Arc::clone(&slot.insert(cache).findings))
         })
@@ -84,23 +84,23 @@ impl Setups {
     }
 }
 
-impl Cache {
-    fn new(parts: &SetupParts, views: Views) -> Result<Self, SetupError> {
+impl FindingsCache {
+    fn new(parts: &SetupDependencies, views: SourceViews) -> Result<Self, SetupError> {
         let changes = parts.store.follow(&OTHER_TREES);
         let setup = outline(parts, &views)?;
-        let mut known = Known::default();
+        let mut known = ImpactScope::default();
         for server in views.virtual_servers.values() {
             let shares_name = setup.servers.contains_key(server.name.as_str());
             known.virtual_servers.push((Arc::clone(server), shares_name));
         }
-        let tools = Tools::of_state(&views.tools, &setup);
+        let tools = KnownTools::of_state(&views.tools, &setup);
         let mut faults = tools.doubts();
         let mut missing = Vec::new();
-        for found in Names::of(&setup, views.policy.key_names().collect()).dangling(&setup) {
+        for found in KnownNames::of(&setup, views.policy.key_names().collect()).dangling(&setup) {
             let reference = found.reference;
-            if !reference.is_pattern() && reference.need != Need::Prefix {
+            if !reference.is_pattern() && reference.need != ReferenceStrength::Prefix {
                 let text = format!("no {} matches `{}`", noun_of(reference.target), reference.name);
-                faults.push(Fault::of_unknown_name(
+                faults.push(FileFault::of_unknown_name(
                     &[found.table, &found.object, reference.field],
                     text,
                     &reference.name,
@@ -110,18 +110,18 @@ impl Cache {
         }
         let mut findings = Findings::new();
         let mut holding = BTreeMap::new();
-        let verdicts = State::new(&setup, &views.policy, &known, tools).verdicts(&setup.expectations);
+        let verdicts = SetupState::new(&setup, &views.policy, &known, tools).verdicts(&setup.expectations);
         for (name, verdict) in verdicts {
             match verdict {
-                Verdict::Holds(expectation) => drop(holding.insert(name, expectation)),
-                Verdict::Broken(reason) => {
+                ExpectationVerdict::Holds(expectation) => drop(holding.insert(name, expectation)),
+                ExpectationVerdict::Broken(reason) => {
                     findings.extend([broken(&name, &setup.expectations[&name], &reason)])
                 }
-                Verdict::NoTool(fault) => faults.push(fault),
-                Verdict::Dangles => {}
+                ExpectationVerdict::NoTool(fault) => faults.push(fault),
+                ExpectationVerdict::Dangles => {}
             }
         }
-        for Fault {
+        for FileFault {
             mut path,
             text,
             unknown_name,
@@ -152,7 +152,7 @@ impl Cache {
     }
 
     /// The cache for these views, if at most users and keys were added. Those come by the thousand, so only they are checked.
-    fn updated(mut self, views: &Views) -> Option<Self> {
+    fn updated(mut self, views: &SourceViews) -> Option<Self> {
         let own = &self.views;
         let is_same = self.changes.drain().is_none()
             && Arc::ptr_eq(&own.registry, &views.registry)
@@ -189,7 +189,7 @@ impl Cache {
 }
 
 /// The setup as far as findings depend on it. Servers, users and groups have little more than their names.
-fn outline(parts: &SetupParts, views: &Views) -> Result<Setup, SetupError> {
+fn outline(parts: &SetupDependencies, views: &SourceViews) -> Result<Setup, SetupError> {
     let mut setup = Setup::default();
     for kind in KINDS {
         (kind.export)(parts, &mut setup)?;

@@ -11,11 +11,11 @@ use troupe_protocol::setup::{Setup, SetupReport};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
-use crate::difference::{FINDINGS_SHOWN_MAX, Objects, add_field, listed, objects_of};
-use crate::draft::{Draft, Failure};
-use crate::files::Fault;
-use crate::references::{self, Need, Reference, Rename};
-use crate::{Id, Order, SetupError, Setups, Sources};
+use crate::difference::{FINDINGS_SHOWN_MAX, SetupObjects, add_field, listed, objects_of};
+use crate::draft::{DraftFailure, SetupDraft};
+use crate::files::FileFault;
+use crate::references::{self, Reference, ReferenceStrength, Rename};
+use crate::{ApplyOptions, ObjectId, ObjectSources, SetupError, Setups};
 
 /// Later, the former name may mean another person or server.
 const REVERTED_WITHIN_MS: i64 = 7 * 24 * 3_600_000;
@@ -29,12 +29,12 @@ pub(super) struct FormerName {
 
 /// What `[former]` has done in a draft.
 #[derive(Default)]
-pub(super) struct Renamed {
-    pub stored_sources: Sources,
+pub(super) struct AppliedRenames {
+    pub stored_sources: ObjectSources,
     /// The sources after the renames and moves.
-    pub sources: Sources,
+    pub sources: ObjectSources,
     /// Conditions in the files that have a former name.
-    pub doubts: Vec<Fault>,
+    pub doubts: Vec<FileFault>,
     notes: Vec<String>,
 }
 
@@ -42,11 +42,11 @@ impl Setups {
     /// Makes the renames and moves in the draft. Returns `before` with the new names.
     pub(super) fn rename_in(
         &self,
-        draft: &mut Draft,
+        draft: &mut SetupDraft,
         mut before: Setup,
         wanted: &Setup,
-        order: &Order,
-    ) -> Result<(Setup, Renamed), SetupError> {
+        order: &ApplyOptions,
+    ) -> Result<(Setup, AppliedRenames), SetupError> {
         let files = &order.files;
         let now = clock::now();
         let stored_sources = self.stored_sources()?;
@@ -84,10 +84,10 @@ impl Setups {
 
         let mut doubts = Vec::new();
         if !renames.is_empty() {
-            let refused = |rename: &Rename, error: Failure| {
-                files.error(&[Fault::at(&[&rename.table, &rename.new], error)])
+            let refused = |rename: &Rename, error: DraftFailure| {
+                files.error(&[FileFault::at(&[&rename.table, &rename.new], error)])
             };
-            let mut followers: BTreeSet<Id> = BTreeSet::new();
+            let mut followers: BTreeSet<ObjectId> = BTreeSet::new();
             for rename in &renames {
                 let fault = |error| refused(rename, error);
                 doubts.extend(rename.check(&before, wanted).map_err(fault)?);
@@ -108,7 +108,7 @@ impl Setups {
             before = draft.export();
         }
         draft.renames = renames;
-        let renamed = Renamed {
+        let renamed = AppliedRenames {
             stored_sources,
             sources,
             doubts,
@@ -122,10 +122,10 @@ impl Setups {
 fn renames_of(
     before: &Setup,
     wanted: &Setup,
-    sources: &Sources,
-    order: &Order,
+    sources: &ObjectSources,
+    order: &ApplyOptions,
     now: Timestamp,
-) -> Result<Vec<Rename>, Fault> {
+) -> Result<Vec<Rename>, FileFault> {
     let files = &order.files;
     let mut candidates = Vec::new();
     for (table, names) in wanted.former.names() {
@@ -150,7 +150,7 @@ fn renames_of(
     }
     let objects = objects_of(before);
     let mut renames = Vec::new();
-    let mut taken = BTreeSet::<Id>::new();
+    let mut taken = BTreeSet::<ObjectId>::new();
     for (rename, is_stated) in candidates {
         let old = rename.old_id();
         let new = rename.new_id();
@@ -179,7 +179,7 @@ fn renames_of(
             renames.push(rename);
             continue;
         };
-        return Err(Fault::at(&["former", table, &rename.new], text));
+        return Err(FileFault::at(&["former", table, &rename.new], text));
     }
     Ok(renames)
 }
@@ -196,11 +196,11 @@ impl Rename {
         Self { table, old, new }
     }
 
-    fn old_id(&self) -> Id {
+    fn old_id(&self) -> ObjectId {
         (self.table.clone(), self.old.clone())
     }
 
-    fn new_id(&self) -> Id {
+    fn new_id(&self) -> ObjectId {
         (self.table.clone(), self.new.clone())
     }
 
@@ -236,7 +236,7 @@ impl Rename {
     }
 
     /// Refuses what cannot follow the rename. Returns the conditions in the files that have the old name.
-    fn check(&self, before: &Setup, wanted: &Setup) -> Result<Vec<Fault>, Failure> {
+    fn check(&self, before: &Setup, wanted: &Setup) -> Result<Vec<FileFault>, DraftFailure> {
         let Self { table, old, new } = self;
         let is_shared = |name: &String| match table.as_str() {
             "servers" => before.virtual_servers.contains_key(name),
@@ -283,14 +283,19 @@ impl Rename {
         let rules = wanted.rules.iter().filter(|(_, rule)| is_in_condition(rule, old));
         let text = format!("has the former name {old}; if it means the renamed object, write {new}");
         Ok(rules
-            .map(|(name, _)| Fault::at(&["rules", name, "condition"], &text))
+            .map(|(name, _)| FileFault::at(&["rules", name, "condition"], &text))
             .collect())
     }
 
     /// Rewrites the references in `state` and in the draft. Returns the objects that had any.
     ///
     /// A field that covers only one of the two names would change rights where the plan cannot show it, so it is an error.
-    fn follow(&self, draft: &mut Draft, state: &mut Setup, by: &str) -> Result<BTreeSet<Id>, Failure> {
+    fn follow(
+        &self,
+        draft: &mut SetupDraft,
+        state: &mut Setup,
+        by: &str,
+    ) -> Result<BTreeSet<ObjectId>, DraftFailure> {
         let mut followers = BTreeSet::new();
         let mut covered: BTreeMap<String, [bool; 2]> = BTreeMap::new();
         let mut each = |table: &'static str, object: &str, reference: &mut Reference| {
@@ -301,7 +306,10 @@ impl Rename {
             }
             let mut place = format!("`{}` of {table} {object}", reference.field);
             // Each of these is about other tools.
-            if matches!(reference.need, Need::Prefix | Need::Later) {
+            if matches!(
+                reference.need,
+                ReferenceStrength::Prefix | ReferenceStrength::Later
+            ) {
                 place = format!("`{}` in {place}", reference.name);
             }
             if self.rewrite(reference) {
@@ -337,7 +345,7 @@ fn is_in_condition(rule: &NewAccessRule, name: &str) -> bool {
     })
 }
 
-impl Renamed {
+impl AppliedRenames {
     /// Shows each rename as a change of the field `name`.
     pub fn report(&self, renames: &[Rename], report: &mut SetupReport) {
         report.notes.extend(self.notes.iter().cloned());
@@ -356,7 +364,11 @@ impl Renamed {
 }
 
 /// Advice for each server or user that has left the files, while exactly one equal object is new.
-pub(super) fn suspected_renames(left_over: &BTreeSet<Id>, before: &Objects, after: &Objects) -> Vec<String> {
+pub(super) fn suspected_renames(
+    left_over: &BTreeSet<ObjectId>,
+    before: &SetupObjects,
+    after: &SetupObjects,
+) -> Vec<String> {
     let mut notes = Vec::new();
     let with_belongings = left_over
         .iter()

@@ -56,10 +56,10 @@ use troupe_store::replicated::staged_tree;
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 use troupe_tools::document::ToolDocument;
 
-use draft::Draft;
-use files::Files;
+use draft::SetupDraft;
+use files::ParsedFiles;
 pub use findings::{Finding, Findings};
-pub use plan::Plan;
+pub use plan::ApplyPlan;
 pub use progress::{AppliedFolder, FolderProgress, WaitingServer};
 
 const SETUP_SOURCES_LIFE_CYCLE: LifeCycle =
@@ -68,13 +68,13 @@ const SETUP_FOLDER_ERROR_LIFE_CYCLE: LifeCycle =
     LifeCycle::new(Restore::Replace, PersonalData::Retained, Audit::None);
 
 /// The table and the name of an object.
-type Id = (String, String);
+type ObjectId = (String, String);
 /// The source of each object.
-type Sources = BTreeMap<Id, SourceRecord>;
+type ObjectSources = BTreeMap<ObjectId, SourceRecord>;
 
 /// Who applies which files, and how.
-struct Order {
-    files: Files,
+struct ApplyOptions {
+    files: ParsedFiles,
     source: String,
     prune: bool,
     restore: BTreeSet<String>,
@@ -115,7 +115,7 @@ pub struct SourceRecord {
 pub fn open_trees(store: &Store) -> (ReplicatedTree<SourceRecord>, ReplicatedTree<String>) {
     staged_tree(store);
     FolderProgress::open(store);
-    kinds::Expectations::open(store);
+    kinds::ExpectationKind::open(store);
     (
         store.replicated("setup_sources", 1, SETUP_SOURCES_LIFE_CYCLE),
         store.replicated("setup_folder_error", 1, SETUP_FOLDER_ERROR_LIFE_CYCLE),
@@ -169,7 +169,7 @@ impl Coded for SetupError {
 }
 
 /// The families whose state a setup has.
-pub struct SetupParts {
+pub struct SetupDependencies {
     pub store: Store,
     pub sealer: Arc<dyn SecretSealer>,
     pub capacity: Capacity,
@@ -186,15 +186,15 @@ pub struct SetupParts {
 /// Exports and applies setups. Cheap to clone.
 #[derive(Clone)]
 pub struct Setups {
-    parts: Arc<SetupParts>,
+    parts: Arc<SetupDependencies>,
     sources: ReplicatedTree<SourceRecord>,
     folder_error: ReplicatedTree<String>,
-    findings: Arc<Mutex<Option<findings::Cache>>>,
+    findings: Arc<Mutex<Option<findings::FindingsCache>>>,
     pub folder: FolderProgress,
 }
 
 impl Setups {
-    pub fn new(parts: SetupParts) -> Self {
+    pub fn new(parts: SetupDependencies) -> Self {
         let (sources, folder_error) = open_trees(&parts.store);
         Self {
             folder: FolderProgress::open(&parts.store),
@@ -205,7 +205,7 @@ impl Setups {
         }
     }
 
-    fn stored_sources(&self) -> Result<BTreeMap<Id, SourceRecord>, StoreError> {
+    fn stored_sources(&self) -> Result<BTreeMap<ObjectId, SourceRecord>, StoreError> {
         let id_of = |key: String| {
             key.split_once('/')
                 .map(|(table, name)| (table.to_owned(), name.to_owned()))
@@ -247,12 +247,12 @@ impl Setups {
         }
     }
 
-    async fn draft(&self) -> Result<Draft, SetupError> {
+    async fn draft(&self) -> Result<SetupDraft, SetupError> {
         let parts = Arc::clone(&self.parts);
         let sealer = Arc::clone(&parts.sealer);
         let format = parts.registry.cluster_format();
         let node = parts.registry.node();
         let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
-        try_blocking(move || Draft::read(parts, registry)).await
+        try_blocking(move || SetupDraft::read(parts, registry)).await
     }
 }

@@ -6,23 +6,23 @@ use troupe_protocol::pattern::matches;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::setup::Setup;
 
-use crate::Id;
-use crate::files::{Fault, closest};
-use crate::references::{self, Need, Reference, Target, Use};
+use crate::ObjectId;
+use crate::files::{FileFault, closest};
+use crate::references::{self, LocatedReference, Reference, ReferenceStrength, ReferenceTarget};
 
 /// Of faults, and of notes.
 const FINDINGS_MAX: usize = 100;
 
 /// The names that exist after a setup is applied.
-pub(super) struct Names<'a> {
+pub(super) struct KnownNames<'a> {
     ids: BTreeSet<(&'a str, &'a str)>,
-    pub faults: Vec<Fault>,
+    pub faults: Vec<FileFault>,
     /// Names that may be meant for later, or that a removal leaves behind.
     pub notes: BTreeSet<String>,
 }
 
-impl<'a> Names<'a> {
-    pub fn new(ids: impl Iterator<Item = &'a Id>, keys: HashSet<&'a str>) -> Self {
+impl<'a> KnownNames<'a> {
+    pub fn new(ids: impl Iterator<Item = &'a ObjectId>, keys: HashSet<&'a str>) -> Self {
         Self::with(ids.map(|(table, name)| (table.as_str(), name.as_str())), keys)
     }
 
@@ -55,7 +55,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    fn all(&self, target: Target) -> Vec<&'a str> {
+    fn all(&self, target: ReferenceTarget) -> Vec<&'a str> {
         let mut names = Vec::new();
         for &table in tables_of(target) {
             let ids = self.ids.range((table, "")..);
@@ -67,10 +67,10 @@ impl<'a> Names<'a> {
     fn has(&self, reference: &Reference) -> bool {
         let target = reference.target;
         let name = reference.name.as_str();
-        if target == Target::Account {
+        if target == ReferenceTarget::Account {
             return true;
         }
-        if reference.is_pattern() && target != Target::Key {
+        if reference.is_pattern() && target != ReferenceTarget::Key {
             return self.all(target).into_iter().any(|known| matches(name, known));
         }
         let mut tables = tables_of(target).iter();
@@ -78,13 +78,13 @@ impl<'a> Names<'a> {
     }
 
     /// The references of a setup that match none of the names.
-    pub fn dangling(&self, setup: &Setup) -> BTreeSet<Use> {
+    pub fn dangling(&self, setup: &Setup) -> BTreeSet<LocatedReference> {
         references::find(setup, |reference| !self.has(reference))
     }
 
     /// Checks the objects of the files, and the stored objects that stay.
     pub fn check(&mut self, wanted: &Setup, before: &Setup) {
-        let former = Names::of(before, self.all(Target::Key).into_iter().collect());
+        let former = KnownNames::of(before, self.all(ReferenceTarget::Key).into_iter().collect());
         let added = self.ids.iter().filter(|id| !former.ids.contains(*id));
         let added: BTreeSet<&str> = added.map(|id| id.0).collect();
         // Without a new object, a removal is no rename, and nothing escapes what names the removed object.
@@ -93,22 +93,25 @@ impl<'a> Names<'a> {
         for found in self.dangling(wanted) {
             let reference = &found.reference;
             let existed = former.has(reference);
-            if reference.need == Need::Prefix && !existed {
+            if reference.need == ReferenceStrength::Prefix && !existed {
                 continue;
             }
-            let is_server = matches!(reference.target, Target::Server | Target::ServerOrVirtual);
+            let is_server = matches!(
+                reference.target,
+                ReferenceTarget::Server | ReferenceTarget::ServerOrVirtual
+            );
             let is_withdrawn = is_server && !may_be_renamed(reference.target);
             // Single commands accept servers that come later.
             let is_tolerated =
                 stored.contains(&found) && (!existed || is_withdrawn) && !is_expectation(&found);
             self.report(&found, reference.is_required() && !is_tolerated, "");
         }
-        let in_files = Names::of(wanted, HashSet::new()).ids;
+        let in_files = KnownNames::of(wanted, HashSet::new()).ids;
         for found in &stored {
             let id = (found.table, found.object.as_str());
             let reference = &found.reference;
             let stays = self.ids.contains(&id) && !in_files.contains(&id);
-            if stays && reference.need != Need::Attached && former.has(reference) {
+            if stays && reference.need != ReferenceStrength::Attached && former.has(reference) {
                 let is_refused =
                     reference.is_required() && may_be_renamed(reference.target) && !is_expectation(found);
                 let advice = " after this change; change or remove this object, which is not in the files";
@@ -117,7 +120,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    fn report(&mut self, found: &Use, is_refused: bool, advice: &str) {
+    fn report(&mut self, found: &LocatedReference, is_refused: bool, advice: &str) {
         let target = found.reference.target;
         let name = &found.reference.name;
         let mut path = vec![found.table, found.object.as_str(), found.reference.field];
@@ -130,10 +133,10 @@ impl<'a> Names<'a> {
         let text = format!("no {single}{} matches `{name}`{advice}", noun_of(target));
         if is_refused && self.faults.len() < FINDINGS_MAX {
             let hint = closest(name, self.all(target).into_iter());
-            self.faults.push(Fault::at(&path, text + &hint));
+            self.faults.push(FileFault::at(&path, text + &hint));
         } else if !is_refused && self.notes.len() < FINDINGS_MAX {
             self.notes.insert(match target {
-                Target::Key => {
+                ReferenceTarget::Key => {
                     format!("the key {name} does not exist; rules and limits apply to it once it is created")
                 }
                 _ => format!("{}: {text}", path.join(".")),
@@ -143,28 +146,28 @@ impl<'a> Names<'a> {
 }
 
 /// An expectation grants and restricts nothing, so only its own files must keep its names right.
-fn is_expectation(found: &Use) -> bool {
+fn is_expectation(found: &LocatedReference) -> bool {
     found.table == "expectations"
 }
 
-fn tables_of(target: Target) -> &'static [&'static str] {
+fn tables_of(target: ReferenceTarget) -> &'static [&'static str] {
     match target {
-        Target::Server => &["servers"],
-        Target::ServerOrVirtual => &["servers", "virtual_servers"],
-        Target::User => &["users"],
-        Target::Group => &["groups"],
-        Target::Key => &["keys"],
-        Target::LanguageModel => &["language_models"],
-        Target::Account => &[],
+        ReferenceTarget::Server => &["servers"],
+        ReferenceTarget::ServerOrVirtual => &["servers", "virtual_servers"],
+        ReferenceTarget::User => &["users"],
+        ReferenceTarget::Group => &["groups"],
+        ReferenceTarget::Key => &["keys"],
+        ReferenceTarget::LanguageModel => &["language_models"],
+        ReferenceTarget::Account => &[],
     }
 }
 
-pub(super) fn noun_of(target: Target) -> &'static str {
+pub(super) fn noun_of(target: ReferenceTarget) -> &'static str {
     match target {
-        Target::Server | Target::ServerOrVirtual => "server",
-        Target::User | Target::Account => "user",
-        Target::Group => "group",
-        Target::Key => "key",
-        Target::LanguageModel => "language model",
+        ReferenceTarget::Server | ReferenceTarget::ServerOrVirtual => "server",
+        ReferenceTarget::User | ReferenceTarget::Account => "user",
+        ReferenceTarget::Group => "group",
+        ReferenceTarget::Key => "key",
+        ReferenceTarget::LanguageModel => "language model",
     }
 }

@@ -9,19 +9,19 @@ use troupe_protocol::setup::{GroupSetup, Setup, SetupAction, SetupReport};
 use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
-use crate::difference::{FINDINGS_SHOWN_MAX, Objects, between, listed, objects_of};
-use crate::draft::Draft;
-use crate::expectations::{State, Transition, storable};
-use crate::files::{Fault, printable};
-use crate::former::{Renamed, of_other_source, suspected_renames};
-use crate::names::Names;
+use crate::difference::{FINDINGS_SHOWN_MAX, SetupObjects, between, listed, objects_of};
+use crate::draft::SetupDraft;
+use crate::expectations::{SetupState, SetupTransition, storable};
+use crate::files::{FileFault, printable};
+use crate::former::{AppliedRenames, of_other_source, suspected_renames};
+use crate::names::KnownNames;
 use crate::rights::{self, openness};
 use crate::risks::risks_of;
-use crate::tools::Tools;
-use crate::{Id, Order, SINGLE_TABLES, SetupError, Setups, SourceRecord, Sources};
+use crate::tools::KnownTools;
+use crate::{ApplyOptions, ObjectId, ObjectSources, SINGLE_TABLES, SetupError, Setups, SourceRecord};
 
 /// A change of the setup that is checked, and not made yet.
-pub struct Plan {
+pub struct ApplyPlan {
     pub report: SetupReport,
     /// The setups before and after the change. Renamed objects have their new names in both.
     pub before: Setup,
@@ -30,19 +30,19 @@ pub struct Plan {
     pub has_new_descriptions: bool,
     /// The expectations of the files that were broken already, in words.
     pub(super) broken_expectations: Vec<String>,
-    pub(super) draft: Draft,
+    pub(super) draft: SetupDraft,
     pub(super) batch: RecordBatch,
 }
 
 impl Setups {
     pub(super) fn plan_in(
         &self,
-        mut draft: Draft,
-        mut renamed: Renamed,
+        mut draft: SetupDraft,
+        mut renamed: AppliedRenames,
         before: Setup,
         wanted: &Setup,
-        order: &Order,
-    ) -> Result<Plan, SetupError> {
+        order: &ApplyOptions,
+    ) -> Result<ApplyPlan, SetupError> {
         let files = &order.files;
         let source = &order.source;
         let by = &order.by;
@@ -65,9 +65,9 @@ impl Setups {
             .keys()
             .filter(|id| !pruned.contains(*id))
             .chain(files.ids());
-        let mut names = Names::new(ids, draft.directory.key_names());
+        let mut names = KnownNames::new(ids, draft.directory.key_names());
         names.check(wanted, &before);
-        let Names {
+        let KnownNames {
             mut faults, notes, ..
         } = names;
         report.notes.extend(notes);
@@ -85,7 +85,7 @@ impl Setups {
         report
             .notes
             .extend(suspected_renames(&left_over, &objects, &objects_after));
-        let tools = Tools::new(&order.tools, &before, &after);
+        let tools = KnownTools::new(&order.tools, &before, &after);
         for (name, expectation) in &wanted.expectations {
             faults.extend(tools.resolved(name, expectation).err());
         }
@@ -103,10 +103,10 @@ impl Setups {
 
         let policy = draft.directory.policy();
         let known = draft.known();
-        let former_tools = Tools::new(&order.tools, &before, &before);
-        let transition = Transition {
-            before: State::new(&before, &former_policy, &former_known, former_tools),
-            after: State::new(&after, &policy, &known, tools),
+        let former_tools = KnownTools::new(&order.tools, &before, &before);
+        let transition = SetupTransition {
+            before: SetupState::new(&before, &former_policy, &former_known, former_tools),
+            after: SetupState::new(&after, &policy, &known, tools),
             waiting: &draft.waiting,
         };
         if !report.changes.is_empty() {
@@ -128,7 +128,7 @@ impl Setups {
         note_unmanaged(&after, &owned, &objects_after, &provisioned, &mut report);
         self.store_sources(&mut batch, &renamed.stored_sources, &owned)?;
         self.note_secrets(wanted, &draft, &mut report);
-        Ok(Plan {
+        Ok(ApplyPlan {
             report,
             before,
             after,
@@ -143,8 +143,8 @@ impl Setups {
     fn store_sources(
         &self,
         batch: &mut RecordBatch,
-        sources: &Sources,
-        owned: &Sources,
+        sources: &ObjectSources,
+        owned: &ObjectSources,
     ) -> Result<(), SetupError> {
         for id in sources.keys().chain(owned.keys()).collect::<BTreeSet<_>>() {
             match (owned.get(id), format!("{}/{}", id.0, id.1)) {
@@ -156,7 +156,7 @@ impl Setups {
         Ok(())
     }
 
-    fn note_secrets(&self, wanted: &Setup, draft: &Draft, report: &mut SetupReport) {
+    fn note_secrets(&self, wanted: &Setup, draft: &SetupDraft, report: &mut SetupReport) {
         let of_guards = wanted
             .guards
             .values()
@@ -203,17 +203,17 @@ impl Setups {
 
 /// The objects of this source that the files no longer have, except those of an identity provider.
 fn left_over(
-    order: &Order,
-    sources: &Sources,
-    objects: &Objects,
-    provisioned: &BTreeSet<Id>,
+    order: &ApplyOptions,
+    sources: &ObjectSources,
+    objects: &SetupObjects,
+    provisioned: &BTreeSet<ObjectId>,
     report: &mut SetupReport,
-) -> BTreeSet<Id> {
+) -> BTreeSet<ObjectId> {
     let source = &order.source;
-    let is_left_over = |(id, record): &(&Id, &SourceRecord)| {
+    let is_left_over = |(id, record): &(&ObjectId, &SourceRecord)| {
         record.source == *source && !order.files.has(id) && objects.contains_key(*id)
     };
-    let (kept, left_over): (BTreeSet<Id>, BTreeSet<Id>) = sources
+    let (kept, left_over): (BTreeSet<ObjectId>, BTreeSet<ObjectId>) = sources
         .iter()
         .filter(is_left_over)
         .map(|(id, _)| id.clone())
@@ -235,19 +235,19 @@ fn left_over(
 }
 
 /// An ended rule is no error, because a file must stay valid as time passes.
-fn ended_rules(wanted: &Setup) -> impl Iterator<Item = Fault> {
+fn ended_rules(wanted: &Setup) -> impl Iterator<Item = FileFault> {
     wanted.rules.iter().filter_map(|(name, rule)| {
         let end = rule.expires_at.filter(|end| end.as_jiff() <= clock::precise())?;
         let text = format!("the rule ended at {}, and applies to no caller", end.as_jiff());
-        Some(Fault::at(&["rules", name, "expires_at"], text))
+        Some(FileFault::at(&["rules", name, "expires_at"], text))
     })
 }
 
 /// Says what a default name of a source may hide: two files with one name, or one file with two names.
 fn notes_on_sources(
-    order: &Order,
-    sources: &BTreeMap<Id, SourceRecord>,
-    pruned: &BTreeSet<Id>,
+    order: &ApplyOptions,
+    sources: &BTreeMap<ObjectId, SourceRecord>,
+    pruned: &BTreeSet<ObjectId>,
 ) -> Vec<String> {
     let source = &order.source;
     let mut notes = Vec::new();
@@ -273,7 +273,11 @@ fn notes_on_sources(
 }
 
 /// The changes of objects that another source manages.
-fn changes_of_other_sources(order: &Order, sources: &Sources, report: &SetupReport) -> Vec<Fault> {
+fn changes_of_other_sources(
+    order: &ApplyOptions,
+    sources: &ObjectSources,
+    report: &SetupReport,
+) -> Vec<FileFault> {
     let mut faults = Vec::new();
     for change in &report.changes {
         let id = (change.table.clone(), change.name.clone());
@@ -282,7 +286,7 @@ fn changes_of_other_sources(order: &Order, sources: &Sources, report: &SetupRepo
             && other.source != order.source
             && order.files.has(&id)
         {
-            faults.push(Fault::at(&[&id.0, &id.1], of_other_source(&other.source)));
+            faults.push(FileFault::at(&[&id.0, &id.1], of_other_source(&other.source)));
         }
     }
     faults
@@ -290,9 +294,9 @@ fn changes_of_other_sources(order: &Order, sources: &Sources, report: &SetupRepo
 
 fn note_adopted(
     source: &str,
-    sources: &Sources,
-    owned: &Sources,
-    objects: &Objects,
+    sources: &ObjectSources,
+    owned: &ObjectSources,
+    objects: &SetupObjects,
     report: &mut SetupReport,
 ) {
     let adopted = owned
@@ -309,17 +313,17 @@ fn note_adopted(
 /// Names the objects that belong to no source, and not to an identity provider.
 fn note_unmanaged(
     after: &Setup,
-    owned: &Sources,
-    objects: &Objects,
-    provisioned: &BTreeSet<Id>,
+    owned: &ObjectSources,
+    objects: &SetupObjects,
+    provisioned: &BTreeSet<ObjectId>,
     report: &mut SetupReport,
 ) {
-    let is_built_in = |(table, name): &Id| {
+    let is_built_in = |(table, name): &ObjectId| {
         SINGLE_TABLES.contains(&table.as_str()) || (table == "catalogs" && name == BUILTIN_CATALOG)
     };
     // A provider gives memberships in its groups, but no role and no rights of groups.
     let is_other_group = |name: &String| !provisioned.contains(&("groups".to_owned(), name.clone()));
-    let is_of_provider = |id: &Id| {
+    let is_of_provider = |id: &ObjectId| {
         let has_rights = match id.0.as_str() {
             "users" => after
                 .users
@@ -330,7 +334,7 @@ fn note_unmanaged(
         provisioned.contains(id) && !has_rights
     };
     let is_open = openness(after);
-    let (giving, others): (Vec<&Id>, Vec<&Id>) = objects
+    let (giving, others): (Vec<&ObjectId>, Vec<&ObjectId>) = objects
         .keys()
         .filter(|id| !owned.contains_key(*id) && !is_built_in(id) && !is_of_provider(id))
         .partition(|id| rights::gives_rights(after, id, &is_open));
@@ -350,13 +354,13 @@ fn note_unmanaged(
 
 /// The source of each object after the change.
 fn sources_after<T>(
-    order: &Order,
-    draft: &Draft,
-    sources: &Sources,
-    objects: &BTreeMap<Id, T>,
-    objects_after: &BTreeMap<Id, T>,
-) -> Sources {
-    let Order { files, source, .. } = order;
+    order: &ApplyOptions,
+    draft: &SetupDraft,
+    sources: &ObjectSources,
+    objects: &BTreeMap<ObjectId, T>,
+    objects_after: &BTreeMap<ObjectId, T>,
+) -> ObjectSources {
+    let ApplyOptions { files, source, .. } = order;
     let mut owned = sources.clone();
     owned.retain(|id, _| objects_after.contains_key(id));
     for id in files

@@ -11,7 +11,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
-use crate::{Id, SetupError, Setups, SourceRecord};
+use crate::{ObjectId, SetupError, Setups, SourceRecord};
 
 const APPLIED_KEY: &str = "applied";
 /// How the keys of servers begin in the tree of sources.
@@ -130,7 +130,7 @@ impl Setups {
 }
 
 /// `enabled` of the servers as their files last had it. A server that waits for secrets was disabled by its file.
-pub(super) fn enabled_in_files(sources: &BTreeMap<Id, SourceRecord>) -> BTreeMap<String, bool> {
+pub(super) fn enabled_in_files(sources: &BTreeMap<ObjectId, SourceRecord>) -> BTreeMap<String, bool> {
     let stated = sources.iter().filter_map(|((_, name), record)| {
         let enabled = if record.waits_for_secrets {
             Some(false)

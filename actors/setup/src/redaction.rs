@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use troupe_protocol::setup::Setup;
 use troupe_secrets::sensitive::{MASKED_CREDENTIAL, without_credentials};
 
-use crate::files::{Fault, typed};
+use crate::files::{FileFault, typed};
 
 /// The setup without credentials, and a note for each field that had one.
 pub(super) fn masked(setup: &Setup, notes: &mut Vec<String>) -> Value {
@@ -20,7 +20,7 @@ pub(super) fn masked(setup: &Setup, notes: &mut Vec<String>) -> Value {
 }
 
 /// The wanted setup with the stored values in place of the masked ones.
-pub(super) fn restored(wanted: &Setup, stored: &Setup) -> Result<Setup, Vec<Fault>> {
+pub(super) fn restored(wanted: &Setup, stored: &Setup) -> Result<Setup, Vec<FileFault>> {
     let mut wanted = json!(wanted);
     let stored = json!(stored);
     let mut faults = Vec::new();
@@ -30,7 +30,7 @@ pub(super) fn restored(wanted: &Setup, stored: &Setup) -> Result<Setup, Vec<Faul
         if without_credentials(&path.join("."), former) == *value {
             value.clone_from(former);
         } else {
-            faults.push(Fault { unknown_name: None,
+            faults.push(FileFault { unknown_name: None,
                 path: path.to_vec(),
                 text: format!(
                     "has {MASKED_CREDENTIAL}, which keeps a stored value only while the rest of the field is unchanged; \

@@ -17,7 +17,7 @@ const ANONYMOUS: &str = "anonymous";
 
 /// What a name stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Target {
+pub enum ReferenceTarget {
     Server,
     ServerOrVirtual,
     User,
@@ -30,7 +30,7 @@ pub enum Target {
 
 /// How much a field depends on what it names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Need {
+pub enum ReferenceStrength {
     /// One object, which must exist.
     One,
     /// As `One`, but the removal of that object also removes the name.
@@ -47,25 +47,25 @@ pub enum Need {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reference {
     pub field: &'static str,
-    pub target: Target,
-    pub need: Need,
+    pub target: ReferenceTarget,
+    pub need: ReferenceStrength,
     pub name: String,
 }
 
 impl Reference {
     pub fn is_pattern(&self) -> bool {
-        self.name.contains('*') && !matches!(self.need, Need::One | Need::Attached)
+        self.name.contains('*') && !matches!(self.need, ReferenceStrength::One | ReferenceStrength::Attached)
     }
 
     /// Whether an empty cluster refuses the name if it matches nothing.
     pub fn is_required(&self) -> bool {
-        !self.is_pattern() && !matches!(self.need, Need::Later | Need::Prefix)
+        !self.is_pattern() && !matches!(self.need, ReferenceStrength::Later | ReferenceStrength::Prefix)
     }
 }
 
 /// A reference with the table and name of its object. The name is empty for `access` and `assistant`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Use {
+pub struct LocatedReference {
     pub table: &'static str,
     pub object: String,
     pub reference: Reference,
@@ -79,13 +79,15 @@ pub(crate) struct Rename {
 }
 
 impl Rename {
-    pub fn is_of(&self, target: Target) -> bool {
+    pub fn is_of(&self, target: ReferenceTarget) -> bool {
         matches!(
             (self.table.as_str(), target),
-            ("servers", Target::Server | Target::ServerOrVirtual)
-                | ("virtual_servers", Target::ServerOrVirtual)
-                | ("users", Target::User)
-                | ("groups", Target::Group)
+            (
+                "servers",
+                ReferenceTarget::Server | ReferenceTarget::ServerOrVirtual
+            ) | ("virtual_servers", ReferenceTarget::ServerOrVirtual)
+                | ("users", ReferenceTarget::User)
+                | ("groups", ReferenceTarget::Group)
         )
     }
 
@@ -100,14 +102,14 @@ impl Rename {
 }
 
 /// Passes each reference to a function, and writes its name back.
-pub struct Visitor<'a>(&'a mut dyn FnMut(&mut Reference));
+pub struct ReferenceVisitor<'a>(&'a mut dyn FnMut(&mut Reference));
 
-impl Visitor<'_> {
+impl ReferenceVisitor<'_> {
     fn names<'n>(
         &mut self,
         field: &'static str,
-        target: Target,
-        need: Need,
+        target: ReferenceTarget,
+        need: ReferenceStrength,
         names: impl IntoIterator<Item = &'n mut String>,
     ) {
         for name in names {
@@ -125,59 +127,65 @@ impl Visitor<'_> {
     fn tools<'n>(
         &mut self,
         field: &'static str,
-        need: Need,
+        need: ReferenceStrength,
         tools: impl IntoIterator<Item = &'n mut String>,
     ) {
         for tool in tools {
             if let Some((server, own)) = tool.split_once("__") {
                 let mut server = server.to_owned();
-                self.names(field, Target::ServerOrVirtual, need, [&mut server]);
+                self.names(field, ReferenceTarget::ServerOrVirtual, need, [&mut server]);
                 *tool = format!("{server}__{own}");
             }
         }
     }
 
-    fn caller(&mut self, field: &'static str, need_of_key: Need, caller: &mut RuleCaller) {
+    fn caller(&mut self, field: &'static str, need_of_key: ReferenceStrength, caller: &mut RuleCaller) {
         match caller {
-            RuleCaller::User(name) => self.names(field, Target::User, Need::One, [name]),
-            RuleCaller::Group(name) => self.names(field, Target::Group, Need::One, [name]),
-            RuleCaller::Key(name) => self.names(field, Target::Key, need_of_key, [name]),
+            RuleCaller::User(name) => {
+                self.names(field, ReferenceTarget::User, ReferenceStrength::One, [name])
+            }
+            RuleCaller::Group(name) => {
+                self.names(field, ReferenceTarget::Group, ReferenceStrength::One, [name])
+            }
+            RuleCaller::Key(name) => self.names(field, ReferenceTarget::Key, need_of_key, [name]),
             RuleCaller::Everyone | RuleCaller::Role(_) | RuleCaller::Client(_) => {}
         }
     }
 }
 
 /// A definition that names other objects.
-pub trait Refers: Clone {
-    fn visit(&mut self, visitor: &mut Visitor<'_>);
+pub trait HasReferences: Clone {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>);
 
     fn references(&self) -> Vec<Reference> {
         let mut all = Vec::new();
         let mut collect = |reference: &mut Reference| all.push(reference.clone());
-        self.clone().visit(&mut Visitor(&mut collect));
+        self.clone().visit(&mut ReferenceVisitor(&mut collect));
         all
     }
 
-    fn refers_to(&self, target: Target, name: &str) -> bool {
+    fn refers_to(&self, target: ReferenceTarget, name: &str) -> bool {
         let is_meant = |reference: &Reference| reference.target == target && reference.name == name;
         self.references().iter().any(is_meant)
     }
 }
 
 /// Passes each reference of one object to a function, which may change the name.
-pub fn visit_one(object: &mut impl Refers, each: &mut dyn FnMut(&mut Reference)) {
-    object.visit(&mut Visitor(each));
+pub fn visit_one(object: &mut impl HasReferences, each: &mut dyn FnMut(&mut Reference)) {
+    object.visit(&mut ReferenceVisitor(each));
 }
 
 /// Passes each reference of a setup to a function, with the table and name of its object. The function may change the name.
 pub fn visit(setup: &mut Setup, each: &mut dyn FnMut(&'static str, &str, &mut Reference)) {
-    fn table<T: Refers>(
+    fn table<T: HasReferences>(
         table: &'static str,
         objects: &mut BTreeMap<String, T>,
         each: &mut dyn FnMut(&'static str, &str, &mut Reference),
     ) {
         for (name, object) in objects {
-            object.visit(&mut Visitor(&mut |reference| each(table, name, reference)));
+            object.visit(&mut ReferenceVisitor(&mut |reference| {
+                each(table, name, reference)
+            }));
         }
     }
     table("virtual_servers", &mut setup.virtual_servers, each);
@@ -188,19 +196,23 @@ pub fn visit(setup: &mut Setup, each: &mut dyn FnMut(&'static str, &str, &mut Re
     table("guards", &mut setup.guards, each);
     table("expectations", &mut setup.expectations, each);
     if let Some(access) = &mut setup.access {
-        access.visit(&mut Visitor(&mut |reference| each("access", "", reference)));
+        access.visit(&mut ReferenceVisitor(&mut |reference| {
+            each("access", "", reference)
+        }));
     }
     if let Some(assistant) = &mut setup.assistant {
-        assistant.visit(&mut Visitor(&mut |reference| each("assistant", "", reference)));
+        assistant.visit(&mut ReferenceVisitor(&mut |reference| {
+            each("assistant", "", reference)
+        }));
     }
 }
 
 /// The references of a setup that fulfil a condition.
-pub fn find(setup: &Setup, is_meant: impl Fn(&Reference) -> bool) -> BTreeSet<Use> {
+pub fn find(setup: &Setup, is_meant: impl Fn(&Reference) -> bool) -> BTreeSet<LocatedReference> {
     let mut found = BTreeSet::new();
     visit(&mut setup.clone(), &mut |table, object, reference| {
         if is_meant(reference) {
-            found.insert(Use {
+            found.insert(LocatedReference {
                 table,
                 object: object.to_owned(),
                 reference: reference.clone(),
@@ -210,11 +222,16 @@ pub fn find(setup: &Setup, is_meant: impl Fn(&Reference) -> bool) -> BTreeSet<Us
     found
 }
 
-impl Refers for VirtualDefinition {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+impl HasReferences for VirtualDefinition {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
         for item in &mut self.items {
             let mut name = item.server.to_string();
-            visitor.names("items", Target::Server, Need::One, [&mut name]);
+            visitor.names(
+                "items",
+                ReferenceTarget::Server,
+                ReferenceStrength::One,
+                [&mut name],
+            );
             // No server has an invalid name.
             if let Ok(name) = ServerName::new(&name) {
                 item.server = name;
@@ -223,115 +240,165 @@ impl Refers for VirtualDefinition {
     }
 }
 
-impl Refers for GroupSetup {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
-        visitor.names("owns", Target::Server, Need::Attached, &mut self.owns);
+impl HasReferences for GroupSetup {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
+        visitor.names(
+            "owns",
+            ReferenceTarget::Server,
+            ReferenceStrength::Attached,
+            &mut self.owns,
+        );
     }
 }
 
-impl Refers for UserSetup {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
-        visitor.names("groups", Target::Group, Need::Attached, &mut self.groups);
+impl HasReferences for UserSetup {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
+        visitor.names(
+            "groups",
+            ReferenceTarget::Group,
+            ReferenceStrength::Attached,
+            &mut self.groups,
+        );
     }
 }
 
-impl Refers for NewAccessRule {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+impl HasReferences for NewAccessRule {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
         for caller in &mut self.callers {
-            visitor.caller("callers", Need::Later, caller);
+            visitor.caller("callers", ReferenceStrength::Later, caller);
         }
         for approver in &mut self.approvers {
             if let RuleApprover::Other(caller) = approver {
-                visitor.caller("approvers", Need::Later, caller);
+                visitor.caller("approvers", ReferenceStrength::Later, caller);
             }
         }
         visitor.names(
             "servers",
-            Target::ServerOrVirtual,
-            Need::OneOrPattern,
+            ReferenceTarget::ServerOrVirtual,
+            ReferenceStrength::OneOrPattern,
             &mut self.servers,
         );
-        visitor.names("after", Target::Server, Need::OneOrPattern, &mut self.after);
-        visitor.tools("tools", Need::Prefix, &mut self.tools);
+        visitor.names(
+            "after",
+            ReferenceTarget::Server,
+            ReferenceStrength::OneOrPattern,
+            &mut self.after,
+        );
+        visitor.tools("tools", ReferenceStrength::Prefix, &mut self.tools);
     }
 }
 
-impl Refers for LimitDefinition {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+impl HasReferences for LimitDefinition {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
         // Keys and accounts without a user count as users of their own.
         if let Some(user) = &mut self.user {
             if let Some(mut key) = user.strip_prefix("key:").map(str::to_owned) {
-                visitor.names("user", Target::Key, Need::Later, [&mut key]);
+                visitor.names("user", ReferenceTarget::Key, ReferenceStrength::Later, [&mut key]);
                 *user = format!("key:{key}");
             } else if user.contains(':') || user == ANONYMOUS {
-                visitor.names("user", Target::Account, Need::Later, [user]);
+                visitor.names("user", ReferenceTarget::Account, ReferenceStrength::Later, [user]);
             } else {
-                visitor.names("user", Target::User, Need::One, [user]);
+                visitor.names("user", ReferenceTarget::User, ReferenceStrength::One, [user]);
             }
         }
-        visitor.names("group", Target::Group, Need::One, &mut self.group);
-        visitor.names("key", Target::Key, Need::Later, &mut self.key);
+        visitor.names(
+            "group",
+            ReferenceTarget::Group,
+            ReferenceStrength::One,
+            &mut self.group,
+        );
+        visitor.names(
+            "key",
+            ReferenceTarget::Key,
+            ReferenceStrength::Later,
+            &mut self.key,
+        );
         visitor.names(
             "server",
-            Target::ServerOrVirtual,
-            Need::OneOrPattern,
+            ReferenceTarget::ServerOrVirtual,
+            ReferenceStrength::OneOrPattern,
             &mut self.server,
         );
-        visitor.names("model", Target::LanguageModel, Need::Later, &mut self.model);
-        visitor.tools("tool", Need::Prefix, &mut self.tool);
+        visitor.names(
+            "model",
+            ReferenceTarget::LanguageModel,
+            ReferenceStrength::Later,
+            &mut self.model,
+        );
+        visitor.tools("tool", ReferenceStrength::Prefix, &mut self.tool);
         for (mut tool, price) in std::mem::take(&mut self.prices) {
-            visitor.tools("prices", Need::Later, [&mut tool]);
+            visitor.tools("prices", ReferenceStrength::Later, [&mut tool]);
             self.prices.insert(tool, price);
         }
     }
 }
 
-impl Refers for GuardDefinition {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+impl HasReferences for GuardDefinition {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
         let target = if self.hold_changed_tools {
-            Target::Server
+            ReferenceTarget::Server
         } else {
-            Target::ServerOrVirtual
+            ReferenceTarget::ServerOrVirtual
         };
-        visitor.names("servers", target, Need::OneOrPattern, &mut self.servers);
-        visitor.tools("tools", Need::Prefix, &mut self.tools);
+        visitor.names(
+            "servers",
+            target,
+            ReferenceStrength::OneOrPattern,
+            &mut self.servers,
+        );
+        visitor.tools("tools", ReferenceStrength::Prefix, &mut self.tools);
     }
 }
 
-impl Refers for Expectation {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+impl HasReferences for Expectation {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
         // A statement about a pattern or an unknown key would hold whatever the rules say.
-        visitor.caller("caller", Need::One, &mut self.caller);
-        visitor.names("server", Target::ServerOrVirtual, Need::One, [&mut self.server]);
-        visitor.tools("tool", Need::Prefix, &mut self.tool);
+        visitor.caller("caller", ReferenceStrength::One, &mut self.caller);
+        visitor.names(
+            "server",
+            ReferenceTarget::ServerOrVirtual,
+            ReferenceStrength::One,
+            [&mut self.server],
+        );
+        visitor.tools("tool", ReferenceStrength::Prefix, &mut self.tool);
     }
 }
 
-impl Refers for KeyScope {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
-        let target = Target::ServerOrVirtual;
-        let need = Need::OneOrPattern;
+impl HasReferences for KeyScope {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
+        let target = ReferenceTarget::ServerOrVirtual;
+        let need = ReferenceStrength::OneOrPattern;
         visitor.names("servers", target, need, &mut self.servers);
         visitor.names("virtual_servers", target, need, &mut self.virtual_servers);
-        visitor.tools("tools", Need::Prefix, &mut self.tools);
+        visitor.tools("tools", ReferenceStrength::Prefix, &mut self.tools);
     }
 }
 
-impl Refers for AccessDefault {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+impl HasReferences for AccessDefault {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
         visitor.names(
             "open_servers",
-            Target::Server,
-            Need::Attached,
+            ReferenceTarget::Server,
+            ReferenceStrength::Attached,
             &mut self.open_servers,
         );
     }
 }
 
-impl Refers for AssistantSetup {
-    fn visit(&mut self, visitor: &mut Visitor<'_>) {
-        let target = Target::LanguageModel;
-        visitor.names("default_model", target, Need::Attached, &mut self.default_model);
-        visitor.names("fallback_model", target, Need::Attached, &mut self.fallback_model);
+impl HasReferences for AssistantSetup {
+    fn visit(&mut self, visitor: &mut ReferenceVisitor<'_>) {
+        let target = ReferenceTarget::LanguageModel;
+        visitor.names(
+            "default_model",
+            target,
+            ReferenceStrength::Attached,
+            &mut self.default_model,
+        );
+        visitor.names(
+            "fallback_model",
+            target,
+            ReferenceStrength::Attached,
+            &mut self.fallback_model,
+        );
     }
 }

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use troupe_policy::{Known, Policy};
+use troupe_policy::{ImpactScope, Policy};
 use troupe_protocol::access::{AccessImpact, NewAccessRule, Role, RuleCaller, RuleEffect};
 use troupe_protocol::pattern::{matches, matches_any};
 use troupe_protocol::setup::{GroupSetup, Setup, SetupAction, SetupChange, UserSetup};
 
-use crate::Id;
+use crate::ObjectId;
 
 /// Longer lists of callers are shown as groups.
 const CALLERS_LISTED_MAX: usize = 20;
@@ -16,11 +16,11 @@ const CALLERS_LISTED_MAX: usize = 20;
 pub(super) fn impact_of(
     before: &Policy,
     after: &Policy,
-    mut known: Known,
+    mut known: ImpactScope,
     changes: &[SetupChange],
 ) -> AccessImpact {
     // The policies compare rules, not items. So all that a virtual server offers with other items counts as gained.
-    let mut refilled = Known::default();
+    let mut refilled = ImpactScope::default();
     for change in changes {
         let has_other_items = change.fields.iter().any(|field| field.field.starts_with("items"));
         match (change.table.as_str(), change.action) {
@@ -176,7 +176,7 @@ pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<GainedRight> {
 }
 
 /// Whether an object gives a caller a role, a delegation or calls.
-pub(super) fn gives_rights(setup: &Setup, (table, name): &Id, is_open: impl Fn(&str) -> bool) -> bool {
+pub(super) fn gives_rights(setup: &Setup, (table, name): &ObjectId, is_open: impl Fn(&str) -> bool) -> bool {
     match table.as_str() {
         "users" => setup.users.get(name).is_some_and(|user| {
             user.is_deactivated != Some(true) && (user.role.is_some() || !user.groups.is_empty())

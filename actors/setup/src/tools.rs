@@ -12,10 +12,10 @@ use troupe_protocol::setup::{Expectation, Setup};
 use troupe_protocol::virtual_server::VirtualKind;
 use troupe_tools::document::ToolDocument;
 
-use crate::files::{Fault, closest};
+use crate::files::{FileFault, closest};
 
 /// The tools of the servers that have listed them, and that the setup leaves as they are.
-pub(super) struct Tools<'a> {
+pub(super) struct KnownTools<'a> {
     of_server: HashMap<&'a str, Vec<&'a ToolDocument>>,
     before: &'a Setup,
     after: &'a Setup,
@@ -23,7 +23,7 @@ pub(super) struct Tools<'a> {
     has_only_names: bool,
 }
 
-impl<'a> Tools<'a> {
+impl<'a> KnownTools<'a> {
     pub fn new(listed: &'a [Arc<ToolDocument>], before: &'a Setup, after: &'a Setup) -> Self {
         let mut of_server: HashMap<&str, Vec<&ToolDocument>> = HashMap::new();
         for tool in listed {
@@ -49,12 +49,12 @@ impl<'a> Tools<'a> {
     }
 
     /// The expectation with the name that its tool has at the server. With a misspelt tool, it would hold whatever the rules say.
-    pub fn resolved(&self, name: &str, expectation: &Expectation) -> Result<Expectation, Fault> {
+    pub fn resolved(&self, name: &str, expectation: &Expectation) -> Result<Expectation, FileFault> {
         let server = expectation.server.as_str();
         let Some(given) = expectation.tool.as_deref() else {
             return Ok(expectation.clone());
         };
-        let fault = |text: String| Fault::at(&["expectations", name, "tool"], text);
+        let fault = |text: String| FileFault::at(&["expectations", name, "tool"], text);
         if given.contains('*') {
             return Err(fault(
                 "must be one tool, not a pattern; without `tool`, the expectation is about all tools"
@@ -90,7 +90,7 @@ impl<'a> Tools<'a> {
     }
 
     /// Probable mistakes in the rules, guards, limits and virtual servers that change. They are no errors, because tools can come later.
-    pub fn doubts(&self) -> Vec<Fault> {
+    pub fn doubts(&self) -> Vec<FileFault> {
         let mut doubts = Vec::new();
         for (name, rule) in self
             .after
@@ -130,7 +130,7 @@ impl<'a> Tools<'a> {
                 };
                 if let Some(tools) = tools.filter(|tools| tools.iter().all(|tool| tool.name != item.name)) {
                     let text = no_tool(&item.name, tools.iter().map(|tool| tool.name.as_str()));
-                    doubts.push(Fault::at(&["virtual_servers", name, "items"], text));
+                    doubts.push(FileFault::at(&["virtual_servers", name, "items"], text));
                 }
             }
         }
@@ -138,15 +138,15 @@ impl<'a> Tools<'a> {
     }
 
     /// Guards and limits select tools as rules do, but no server means all servers.
-    fn doubts_of_tools(&self, path: [&str; 3], servers: &[String], tools: &[String]) -> Vec<Fault> {
+    fn doubts_of_tools(&self, path: [&str; 3], servers: &[String], tools: &[String]) -> Vec<FileFault> {
         let mut rule = NewAccessRule::new(RuleEffect::Deny, Vec::new(), servers.to_vec());
         rule.servers.extend(servers.is_empty().then(|| "*".to_owned()));
         rule.tools = tools.to_vec();
         let doubts = self.doubts_of_rule("", &rule).into_iter();
-        doubts.map(|doubt| Fault::at(&path, doubt.text)).collect()
+        doubts.map(|doubt| FileFault::at(&path, doubt.text)).collect()
     }
 
-    fn doubts_of_rule(&self, name: &str, rule: &NewAccessRule) -> Vec<Fault> {
+    fn doubts_of_rule(&self, name: &str, rule: &NewAccessRule) -> Vec<FileFault> {
         let mut doubts = Vec::new();
         let Some(mut tools) = self.at_servers_of(rule) else {
             return doubts;
@@ -159,7 +159,11 @@ impl<'a> Tools<'a> {
             .filter(|pattern| !tools.iter().any(|tool| fits(pattern, tool)))
         {
             let text = no_tool(pattern, tools.iter().map(|tool| tool.name.as_str()));
-            doubts.push(Fault::of_unknown_name(&["rules", name, "tools"], text, pattern));
+            doubts.push(FileFault::of_unknown_name(
+                &["rules", name, "tools"],
+                text,
+                pattern,
+            ));
         }
         if self.has_only_names {
             return doubts;
@@ -175,7 +179,7 @@ impl<'a> Tools<'a> {
                 .any(|tool| may_have_argument(&tool.input_schema.read(), &argument.name))
             {
                 let text = format!("no tool of the rule has the argument `{}`", argument.name);
-                doubts.push(Fault::at(&["rules", name, "condition"], text));
+                doubts.push(FileFault::at(&["rules", name, "condition"], text));
             }
         }
         doubts

@@ -171,7 +171,7 @@ enum ExportState {
 
 /// The endpoint of one signal, and its failures.
 #[derive(Debug)]
-pub struct Outlet {
+pub struct SignalEndpoint {
     signal: Signal,
     url: Url,
     is_compressed: bool,
@@ -180,7 +180,7 @@ pub struct Outlet {
     lost: AtomicU64,
 }
 
-impl Outlet {
+impl SignalEndpoint {
     pub fn new(signal: Signal, url: Url, is_compressed: bool) -> Self {
         Self {
             signal,
@@ -315,7 +315,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_request_outlasts_the_restart_of_a_collector() {
         // The client refuses this scheme without any I/O, so the paused clock counts only the pauses.
-        let outlet = Outlet::new(Signal::Traces, "ftp://127.0.0.1".parse().unwrap(), false);
+        let outlet = SignalEndpoint::new(Signal::Traces, "ftp://127.0.0.1".parse().unwrap(), false);
         let began = Instant::now();
         outlet.send(&collector(), 3, &KeyValue::default()).await;
         let elapsed = began.elapsed();
@@ -327,7 +327,7 @@ mod tests {
     async fn a_busy_collector_gets_the_request_again_after_the_time_that_it_names() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let outlet = Outlet::new(Signal::Traces, url.parse().unwrap(), false);
+        let outlet = SignalEndpoint::new(Signal::Traces, url.parse().unwrap(), false);
         let collector = collector();
         let answer = async |head: &str| {
             let mut stream = BufReader::new(listener.accept().await.unwrap().0);

@@ -20,7 +20,7 @@ use troupe_protocol::metric::MetricFamily;
 use troupe_runtime::trace::export::{FinishedSpan, SpanExporter};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 
-use crate::collector::{Collector, Outlet};
+use crate::collector::{Collector, SignalEndpoint};
 use crate::log_layer::{self, now_unix_ns};
 use crate::otlp::metrics::{Period, metric_of};
 use crate::otlp::{self, BATCH_ITEMS_MAX, logs, spans};
@@ -91,7 +91,8 @@ pub fn actor(
 ) -> Result<(TelemetryHandle, ChildSpec), String> {
     let outlet = |signal, url: &Option<_>| {
         let is_compressed = settings.compressed.contains(&signal);
-        url.clone().map(|url| Outlet::new(signal, url, is_compressed))
+        url.clone()
+            .map(|url| SignalEndpoint::new(signal, url, is_compressed))
     };
     let context = Arc::new(ExportContext {
         collector: Collector::new(&settings)?,
@@ -110,7 +111,7 @@ pub fn actor(
     }
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let handle = TelemetryHandle(Arc::clone(&context));
-    let child = ChildSpec::actor(mailbox, move || Telemetry(Arc::clone(&context)));
+    let child = ChildSpec::actor(mailbox, move || TelemetryActor(Arc::clone(&context)));
     Ok((handle, child))
 }
 
@@ -118,9 +119,9 @@ struct ExportContext {
     settings: TelemetrySettings,
     collector: Collector,
     resource: Resource,
-    traces: Option<Outlet>,
-    metrics: Option<Outlet>,
-    logs: Option<Outlet>,
+    traces: Option<SignalEndpoint>,
+    metrics: Option<SignalEndpoint>,
+    logs: Option<SignalEndpoint>,
     spans: Queue<FinishedSpan>,
     metric_source: OnceLock<MetricSource>,
     started_unix_ns: u64,
@@ -147,7 +148,7 @@ impl ExportContext {
         (Some(self.resource.clone()), Some(otlp::scope()))
     }
 
-    fn outlet(&self, signal: Signal) -> Option<&Outlet> {
+    fn outlet(&self, signal: Signal) -> Option<&SignalEndpoint> {
         let outlet = match signal {
             Signal::Traces => &self.traces,
             Signal::Metrics => &self.metrics,
@@ -183,7 +184,7 @@ impl ExportContext {
     /// Takes one batch at a time, so that a collector that is away costs only this batch.
     async fn export_queue<T, I: prost::Message, R: prost::Message>(
         &self,
-        outlet: &Outlet,
+        outlet: &SignalEndpoint,
         queue: &Queue<T>,
         item_of: fn(T) -> I,
         request_of: fn(&Self, Vec<I>) -> R,
@@ -203,7 +204,7 @@ impl ExportContext {
         }
     }
 
-    async fn export_metrics(&self, outlet: &Outlet) {
+    async fn export_metrics(&self, outlet: &SignalEndpoint) {
         let Some(source) = self.metric_source.get() else {
             return;
         };
@@ -270,9 +271,9 @@ impl ExportContext {
     }
 }
 
-struct Telemetry(Arc<ExportContext>);
+struct TelemetryActor(Arc<ExportContext>);
 
-impl Actor for Telemetry {
+impl Actor for TelemetryActor {
     type Message = TelemetryMessage;
     const KIND: &'static str = "telemetry";
 
@@ -307,7 +308,7 @@ impl Actor for Telemetry {
     }
 
     fn snapshot(&self) -> serde_json::Value {
-        let lost = |outlet: &Option<Outlet>| outlet.as_ref().map(Outlet::lost);
+        let lost = |outlet: &Option<SignalEndpoint>| outlet.as_ref().map(SignalEndpoint::lost);
         json!({
             "spans_lost": lost(&self.0.traces).map(|lost| lost + self.0.spans.lost()),
             "metrics_lost": lost(&self.0.metrics),

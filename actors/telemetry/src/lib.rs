@@ -25,4 +25,4 @@ mod queue;
 
 pub use exporter::{MetricSource, TelemetryHandle, TelemetryMessage, actor};
 pub use log_layer::LogLayer;
-pub use settings::{NodeIdentity, Resolved, Signal, TelemetryChoice, TelemetrySettings, resolve};
+pub use settings::{NodeIdentity, ResolvedSettings, Signal, TelemetryChoice, TelemetrySettings, resolve};

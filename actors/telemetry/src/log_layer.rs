@@ -54,7 +54,7 @@ impl<S: Subscriber> Layer<S> for LogLayer {
         if !is_exported(metadata.target()) {
             return;
         }
-        let mut texts = Texts::default();
+        let mut texts = FieldTexts::default();
         event.record(&mut texts);
         let target = texts.origin.map_or(Cow::Borrowed(metadata.target()), Cow::Owned);
         if !is_exported(&target) {
@@ -86,14 +86,14 @@ pub(crate) fn now_unix_ns() -> u64 {
 }
 
 #[derive(Default)]
-struct Texts {
+struct FieldTexts {
     message: String,
     fields: Vec<(&'static str, String)>,
     /// The module that logged with the crate `log`.
     origin: Option<String>,
 }
 
-impl Visit for Texts {
+impl Visit for FieldTexts {
     fn record_str(&mut self, field: &Field, value: &str) {
         let value = value[..value.floor_char_boundary(TEXT_BYTES_MAX)].to_owned();
         match field.name() {

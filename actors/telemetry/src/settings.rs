@@ -66,7 +66,7 @@ pub struct NodeIdentity {
 
 /// What settings and variables say together.
 #[derive(Debug, Default)]
-pub struct Resolved {
+pub struct ResolvedSettings {
     /// Nothing if nothing is exported.
     pub settings: Option<TelemetrySettings>,
     /// What is wrong with the variables, for the log.
@@ -92,7 +92,7 @@ impl Signal {
 }
 
 /// Brings together what `[telemetry]` and the variables say.
-pub fn resolve(choice: &TelemetryChoice, variable: impl Fn(&str) -> Option<String>) -> Resolved {
+pub fn resolve(choice: &TelemetryChoice, variable: impl Fn(&str) -> Option<String>) -> ResolvedSettings {
     let mut variables = Variables {
         read: &|name| {
             let value = variable(name)?;
@@ -101,7 +101,7 @@ pub fn resolve(choice: &TelemetryChoice, variable: impl Fn(&str) -> Option<Strin
         warnings: Vec::new(),
     };
     if (variables.read)("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-        return Resolved::default();
+        return ResolvedSettings::default();
     }
     let mut url_of = |signal: Signal| {
         let is_chosen = choice.signals.contains(&signal);
@@ -109,7 +109,7 @@ pub fn resolve(choice: &TelemetryChoice, variable: impl Fn(&str) -> Option<Strin
     };
     let [traces, metrics, logs] = [Signal::Traces, Signal::Metrics, Signal::Logs].map(&mut url_of);
     if traces.is_none() && metrics.is_none() && logs.is_none() {
-        return Resolved {
+        return ResolvedSettings {
             settings: None,
             warnings: variables.warnings,
         };
@@ -139,7 +139,7 @@ pub fn resolve(choice: &TelemetryChoice, variable: impl Fn(&str) -> Option<Strin
         ),
         resource: variables.resource(),
     };
-    Resolved {
+    ResolvedSettings {
         settings: Some(settings),
         warnings: variables.warnings,
     }

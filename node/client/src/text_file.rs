@@ -24,7 +24,7 @@ pub struct TextFile {
 
 /// Who may read a file.
 #[derive(Debug, Clone, Copy)]
-pub enum Access {
+pub enum FileAccess {
     /// Keep the mode of an existing file; a new file gets this mode.
     Keep { new: u32 },
     /// Only the owner.
@@ -80,7 +80,7 @@ impl TextFile {
 
     /// Replaces the file atomically, creating its folder if necessary. Owner and byte order mark stay. Refused if the file has
     /// changed since it was read.
-    pub fn replace(&self, text: &str, access: Access) -> Result<(), CliError> {
+    pub fn replace(&self, text: &str, access: FileAccess) -> Result<(), CliError> {
         let failed =
             |error: io::Error| CliError::Failed(format!("cannot write {}: {error}", self.path.display()));
         let folder = self.path.parent().unwrap_or(Path::new("/"));
@@ -98,7 +98,7 @@ impl TextFile {
         })
     }
 
-    fn write_new(&self, path: &Path, text: &str, access: Access) -> io::Result<()> {
+    fn write_new(&self, path: &Path, text: &str, access: FileAccess) -> io::Result<()> {
         let folder = self.path.parent().unwrap_or(Path::new("/"));
         let model = fs::metadata(if self.exists() {
             self.path.as_path()
@@ -106,10 +106,10 @@ impl TextFile {
             folder
         })?;
         let mode = match access {
-            Access::Keep { .. } if self.exists() => model.permissions().mode(),
-            Access::Keep { new } => new,
-            Access::Owner if self.exists() => model.permissions().mode() & OWNER_MASK,
-            Access::Owner => 0o600,
+            FileAccess::Keep { .. } if self.exists() => model.permissions().mode(),
+            FileAccess::Keep { new } => new,
+            FileAccess::Owner if self.exists() => model.permissions().mode() & OWNER_MASK,
+            FileAccess::Owner => 0o600,
         };
         let mut file = OpenOptions::new()
             .write(true)
@@ -166,12 +166,12 @@ mod tests {
         symlink(&file, &link).unwrap();
         let read = TextFile::read(&link).unwrap();
         assert_eq!(read.text(), "old");
-        read.replace("new", Access::Keep { new: 0o600 }).unwrap();
+        read.replace("new", FileAccess::Keep { new: 0o600 }).unwrap();
         assert!(link.is_symlink());
         assert_eq!(fs::read_to_string(&file).unwrap(), "\u{feff}new");
         assert_eq!(mode(&file), 0o640);
         let read = TextFile::read(&file).unwrap();
-        read.replace("secret", Access::Owner).unwrap();
+        read.replace("secret", FileAccess::Owner).unwrap();
         assert_eq!(mode(&file), 0o600);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
     }
@@ -182,7 +182,7 @@ mod tests {
         let path = folder.path().join("a/b/settings");
         let file = TextFile::read(&path).unwrap();
         assert!(!file.exists() && file.text().is_empty());
-        file.replace("new", Access::Keep { new: 0o644 }).unwrap();
+        file.replace("new", FileAccess::Keep { new: 0o644 }).unwrap();
         assert_eq!(mode(&path), 0o644);
     }
 
@@ -196,7 +196,7 @@ mod tests {
             }
             let file = TextFile::read(&path).unwrap();
             fs::write(&path, "theirs").unwrap();
-            let refused = file.replace("ours", Access::Owner).unwrap_err().to_string();
+            let refused = file.replace("ours", FileAccess::Owner).unwrap_err().to_string();
             assert!(refused.contains("has changed the file"), "{refused}");
             assert_eq!(fs::read_to_string(&path).unwrap(), "theirs");
         }

@@ -8,7 +8,7 @@ use troupe_protocol::text::nearest;
 use super::{
     client::Client,
     output::Output,
-    unknown_names::{self, ListedTool, Names},
+    unknown_names::{self, ListedTool, ReferencedNames},
 };
 use crate::Readers;
 
@@ -20,7 +20,7 @@ pub async fn warn_of_read_only(client: &Client, scope: &KeyScope, output: Output
     if output.json || !scope.read_only || scope.servers.is_empty() {
         return;
     }
-    let names = Names {
+    let names = ReferencedNames {
         servers: scope.servers.clone(),
         tools: scope.tools.clone(),
     };
@@ -65,7 +65,7 @@ pub async fn warn_of_condition(client: &Client, readers: &dyn Readers, rule: &Ne
     if output.json || arguments.is_empty() {
         return;
     }
-    let names = Names {
+    let names = ReferencedNames {
         servers: rule.servers.clone(),
         tools: rule.tools.clone(),
     };

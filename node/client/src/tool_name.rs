@@ -7,7 +7,7 @@ use troupe_protocol::pattern::matches;
 
 use crate::client::Client;
 use crate::error::CliError;
-use crate::unknown_names::{self, Names};
+use crate::unknown_names::{self, ReferencedNames};
 
 /// The server and the tool, if the text has both. The first separator counts, because the name of a server contains none.
 pub fn split(text: &str) -> Option<(&str, &str)> {
@@ -37,7 +37,7 @@ pub async fn pattern(client: &Client, text: &str, servers: &[String]) -> Result<
     if full == text && !may_be_short_name(text) {
         return Ok(full);
     }
-    let names = Names {
+    let names = ReferencedNames {
         servers: servers.to_vec(),
         tools: vec![text.to_owned()],
     };
@@ -82,7 +82,7 @@ pub async fn one(client: &Client, text: &str) -> Result<(String, String), CliErr
 
 /// As [`one`], for commands that also take a whole server. A server wins over a tool of the same name.
 pub async fn server_or_one(client: &Client, text: &str) -> Result<(String, Option<String>), CliError> {
-    if split(text).is_none() && unknown_names::has_server(client, &Names::default(), text).await {
+    if split(text).is_none() && unknown_names::has_server(client, &ReferencedNames::default(), text).await {
         return Ok((text.to_owned(), None));
     }
     Ok(match find(client, text).await? {

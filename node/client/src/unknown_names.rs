@@ -21,13 +21,13 @@ const SERVERS_READ_MAX: usize = 50;
 
 /// Servers, and tools at these servers. `*` stands for any characters.
 #[derive(Debug, Clone, Default)]
-pub struct Names {
+pub struct ReferencedNames {
     /// All servers if empty.
     pub servers: Vec<String>,
     pub tools: Vec<String>,
 }
 
-impl Names {
+impl ReferencedNames {
     /// A tool as `SERVER__TOOL`.
     pub fn of_tool(text: &str) -> Self {
         let (server, tool) = text.split_once("__").unwrap_or((text, "*"));
@@ -64,7 +64,7 @@ impl ListedTool {
 }
 
 /// The tools with these names at servers that are online, by server. Empty if there are too many servers.
-pub async fn listed_tools(client: &Client, names: &Names) -> Vec<ListedTool> {
+pub async fn listed_tools(client: &Client, names: &ReferencedNames) -> Vec<ListedTool> {
     let Some(known) = servers(client).await else {
         return Vec::new();
     };
@@ -80,7 +80,7 @@ pub async fn listed_tools(client: &Client, names: &Names) -> Vec<ListedTool> {
 }
 
 /// Whether this name or pattern means one of these servers: one that exists, or one that they name exactly.
-pub async fn has_server(client: &Client, names: &Names, pattern: &str) -> bool {
+pub async fn has_server(client: &Client, names: &ReferencedNames, pattern: &str) -> bool {
     if names.servers.iter().any(|name| name == pattern) {
         return true;
     }
@@ -94,25 +94,25 @@ pub async fn has_server(client: &Client, names: &Names, pattern: &str) -> bool {
 pub async fn warn_of_tools(client: &Client, server: &str, tools: Vec<String>, output: Output) {
     if !tools.is_empty() {
         let servers = vec![server.to_owned()];
-        warn(client, &[Names { servers, tools }], output).await;
+        warn(client, &[ReferencedNames { servers, tools }], output).await;
     }
 }
 
 /// Prints a warning for each unknown server and tool. Without a response of the node, there are none.
-pub async fn warn(client: &Client, names: &[Names], output: Output) {
+pub async fn warn(client: &Client, names: &[ReferencedNames], output: Output) {
     warn_by(client, names, |name, _, tool| name == tool, output).await;
 }
 
 /// As [`warn`], for access rules, keys, limits and guards, which also take a tool as `SERVER__TOOL`.
-pub async fn warn_of_access(client: &Client, names: Names, output: Output) {
+pub async fn warn_of_access(client: &Client, names: ReferencedNames, output: Output) {
     warn_by(client, &[names], names_tool, output).await;
 }
 
 /// Whether a name means this server's tool.
 type NamesTool = fn(&str, &str, &str) -> bool;
 
-async fn warn_by(client: &Client, names: &[Names], means: NamesTool, output: Output) {
-    if output.json || !names.iter().any(Names::has_exact) {
+async fn warn_by(client: &Client, names: &[ReferencedNames], means: NamesTool, output: Output) {
+    if output.json || !names.iter().any(ReferencedNames::has_exact) {
         return;
     }
     let Some(known) = servers(client).await else {
@@ -184,9 +184,9 @@ pub async fn warn_of_search(client: &Client, searched: &SearchedNames, output: O
     }
     let mut names = searched.tool.as_deref().map(|tool| {
         if tool.contains("__") {
-            Names::of_tool(tool)
+            ReferencedNames::of_tool(tool)
         } else {
-            Names {
+            ReferencedNames {
                 servers: Vec::new(),
                 tools: vec![tool.to_owned()],
             }
@@ -283,7 +283,7 @@ async fn page<T: DeserializeOwned>(client: &Client, list: &str, cursor: Option<S
 }
 
 /// The tools of these servers. Empty if there are too many servers.
-async fn tools(client: &Client, names: &Names, known: &[KnownServer]) -> Vec<ListedTool> {
+async fn tools(client: &Client, names: &ReferencedNames, known: &[KnownServer]) -> Vec<ListedTool> {
     let is_meant = |server: &&KnownServer| {
         if server.is_virtual {
             names.servers.contains(&server.name)
@@ -326,7 +326,12 @@ async fn tools_of_virtual(client: &Client, server: &str) -> Vec<ListedTool> {
     names.map(tool).collect()
 }
 
-fn warnings(names: &Names, servers: &[String], tools: &[(String, String)], means: NamesTool) -> Vec<String> {
+fn warnings(
+    names: &ReferencedNames,
+    servers: &[String],
+    tools: &[(String, String)],
+    means: NamesTool,
+) -> Vec<String> {
     let known_servers: Vec<&str> = servers.iter().map(String::as_str).collect();
     let known_tools = tools.iter().filter(|(server, _)| names.is_about(server));
     let is_known = |name: &&String| {
@@ -373,7 +378,7 @@ mod tests {
         let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
         let known = [("shop", "delete_order"), ("crm", "find")];
         let known = known.map(|(server, tool)| (server.to_owned(), tool.to_owned()));
-        let names = Names {
+        let names = ReferencedNames {
             servers: owned(servers),
             tools: owned(tools),
         };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_identity::issuer::{Introspection, Provider};
+use troupe_identity::issuer::{Introspection, ProviderKind};
 use troupe_protocol::{access::Role, address::is_on_this_machine, pattern};
 use url::Url;
 
@@ -139,11 +139,11 @@ impl OauthConfig {
     }
 
     /// The kind of authorization server at this address.
-    pub fn provider_of(&self, issuer: &Url) -> Provider {
+    pub fn provider_of(&self, issuer: &Url) -> ProviderKind {
         match self.provider {
-            ProviderChoice::Auto => Provider::of(issuer),
-            ProviderChoice::Standard => Provider::Standard,
-            ProviderChoice::Github => Provider::github_server(issuer),
+            ProviderChoice::Auto => ProviderKind::of(issuer),
+            ProviderChoice::Standard => ProviderKind::Standard,
+            ProviderChoice::Github => ProviderKind::github_server(issuer),
         }
     }
 

@@ -1,7 +1,7 @@
 //! `[telemetry]`: export of traces, metrics and logs.
 
 use serde::{Deserialize, Deserializer, Serialize, de};
-use troupe_telemetry::{Resolved, Signal, TelemetryChoice};
+use troupe_telemetry::{ResolvedSettings, Signal, TelemetryChoice};
 
 use crate::{ConfigError, HttpUrl, read_key_file};
 
@@ -24,7 +24,7 @@ impl TelemetryConfig {
     ///
     /// # Errors
     /// When the file with headers cannot be read.
-    pub fn resolve(&self) -> Result<Resolved, ConfigError> {
+    pub fn resolve(&self) -> Result<ResolvedSettings, ConfigError> {
         let choice = TelemetryChoice {
             endpoint: self.endpoint.get(),
             headers: read_key_file("telemetry.headers_file", &self.headers_file)?,

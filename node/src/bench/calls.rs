@@ -9,7 +9,7 @@ use troupe_phrasebook::routing;
 use troupe_router::bench::{BenchError, Embed, QueryLine, RoutingReport};
 use troupe_router::index::dense::QuantizedVector;
 use troupe_router::index::meaning::QuestionTexts;
-use troupe_router::index::{Catalog, Query, Vectors};
+use troupe_router::index::{TextVectors, ToolCatalog, ToolQuery};
 use troupe_router::selection;
 use troupe_tools::document::{ServerDocument, ToolDocument, ToolHints};
 
@@ -17,12 +17,12 @@ use troupe_tools::document::{ServerDocument, ToolDocument, ToolHints};
 const RANKED_MAX: usize = 20;
 
 /// A model that remembers its vectors, so that the catalog is embedded once.
-pub struct Remembering {
+pub struct CachingEmbedder {
     pub model: Box<dyn Embed>,
     pub vectors: HashMap<String, Vector>,
 }
 
-impl Embed for Remembering {
+impl Embed for CachingEmbedder {
     fn embed(&mut self, texts: &[String]) -> Result<Vec<Vector>, String> {
         let vectors = self.model.embed(texts)?;
         self.vectors
@@ -40,13 +40,13 @@ pub fn measure(
     report: &mut RoutingReport,
     lines: &[Value],
     queries: &[QueryLine],
-    mut model: Option<Remembering>,
+    mut model: Option<CachingEmbedder>,
 ) -> Result<(), BenchError> {
-    let mut catalog = Catalog::default();
+    let mut catalog = ToolCatalog::default();
     for server in servers(lines).into_values() {
         catalog.upsert(server)?;
     }
-    let texts = catalog.texts_to_embed(&Vectors::new()).into_iter();
+    let texts = catalog.texts_to_embed(&TextVectors::new()).into_iter();
     let vectors = texts
         .filter_map(|(hash, text)| Some((hash, QuantizedVector::of(model.as_ref()?.vectors.get(&text)?))));
     let index = catalog.build(&vectors.collect());
@@ -55,12 +55,12 @@ pub fn measure(
     let mut refused = 0;
     for line in queries {
         let tool = routing::called(&line.query, &|word| index.knows(word), |text| {
-            let mut query = Query::new(text, None);
-            if let Some(Remembering { model, .. }) = &mut model {
+            let mut query = ToolQuery::new(text, None);
+            if let Some(CachingEmbedder { model, .. }) = &mut model {
                 let texts = QuestionTexts::of(text);
                 let vectors = model.embed(texts.distinct()).map_err(BenchError::Model)?;
-                query =
-                    Query::new(text, texts.vectors(&vectors)).by_who_knows_languages(model.knows_languages());
+                query = ToolQuery::new(text, texts.vectors(&vectors))
+                    .by_who_knows_languages(model.knows_languages());
             }
             Ok::<_, BenchError>(selection::rank(&index, &query, RANKED_MAX, |_| true))
         })?;

@@ -7,7 +7,7 @@ use clap::Args;
 use troupe_bench::report::{Limit, Report, limits_table};
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
-use troupe_documents::index::{PassageText, SearchQuery, Segment, Vectors, search};
+use troupe_documents::index::{IndexSegment, PassageText, PassageVectors, SearchQuery, search};
 use troupe_documents::passages::PassageLocation;
 use troupe_router::index::dense::whole;
 use troupe_runtime::blocking;
@@ -68,7 +68,7 @@ fn measure(args: &DocumentsArgs) -> Vec<Limit> {
         segments.push(segment(&vectors, &mut random));
         exact.extend(vectors);
     }
-    let segments: Vec<&Segment> = segments.iter().collect();
+    let segments: Vec<&IndexSegment> = segments.iter().collect();
     let mut times_ms = Vec::new();
     let mut found_of_best = 0;
     for _ in 0..args.questions {
@@ -105,7 +105,7 @@ fn measure(args: &DocumentsArgs) -> Vec<Limit> {
     ]
 }
 
-fn segment(vectors: &[Vec<f32>], random: &mut fastrand::Rng) -> Segment {
+fn segment(vectors: &[Vec<f32>], random: &mut fastrand::Rng) -> IndexSegment {
     let passages: Vec<PassageText> = vectors
         .iter()
         .map(|_| PassageText {
@@ -118,9 +118,9 @@ fn segment(vectors: &[Vec<f32>], random: &mut fastrand::Rng) -> Segment {
         page: Some(1),
         heading: None,
     };
-    let segment = Segment::build(1, &vec![place; passages.len()], &passages);
+    let segment = IndexSegment::build(1, &vec![place; passages.len()], &passages);
     let vectors: Vec<Vec<i16>> = vectors.iter().map(|vector| whole(vector)).collect();
-    segment.with_vectors(Vectors::of(&vectors).unwrap_or_default())
+    segment.with_vectors(PassageVectors::of(&vectors).unwrap_or_default())
 }
 
 /// Words, common ones more often than rare ones (Zipf).

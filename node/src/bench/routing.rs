@@ -16,16 +16,16 @@ use troupe_config::{EmbeddingConfig, read_key_file};
 use troupe_multimodal::embedding::endpoint::EndpointSettings;
 use troupe_multimodal::embedding::model::EmbeddingModel;
 use troupe_multimodal::embedding::{Embedder, Vector};
-use troupe_multimodal::endpoint::Address;
+use troupe_multimodal::endpoint::EndpointAddress;
 use troupe_multimodal::endpoint::usage::Prices;
 use troupe_protocol::routing::ModelState;
 use troupe_router::bench;
-use troupe_router::bench::figures::Scores;
+use troupe_router::bench::figures::RankingScores;
 use troupe_router::bench::{CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures};
 use troupe_runtime::blocking;
 use url::Url;
 
-use super::calls::{self, Remembering};
+use super::calls::{self, CachingEmbedder};
 use super::model_folders;
 
 /// Timeout of a request to an endpoint.
@@ -99,7 +99,7 @@ fn measure(args: &RoutingArgs) -> Result<RoutingReport, CliError> {
         (false, Some(url)) => Some(Box::new(EndpointModel::new(url, args)?)),
         (false, None) => Some(Box::new(model(args.model.as_deref(), args.models.as_deref())?)),
     };
-    let mut model = model.map(|model| Remembering {
+    let mut model = model.map(|model| CachingEmbedder {
         model,
         vectors: HashMap::new(),
     });
@@ -121,7 +121,7 @@ impl EndpointModel {
         let failed = |error: String| CliError::Failed(error);
         let key = read_key_file("--key-file", args.key_file.as_deref().unwrap_or_default());
         let settings = EndpointSettings {
-            address: Address {
+            address: EndpointAddress {
                 base_url: url.clone(),
                 api_key: key.map_err(|error| failed(error.to_string()))?,
                 timeout: REQUEST_WITHIN,
@@ -218,7 +218,7 @@ fn in_words(report: &RoutingReport) -> String {
 }
 
 fn ranking_in_words(kind: &str, figures: &RankingFigures) -> String {
-    let scores = |of: &str, scores: Scores| {
+    let scores = |of: &str, scores: RankingScores| {
         format!(
             "{kind:6} hit@1 {:.3}   hit@3 {:.3}   hit@5 {:.3}   MRR {:.3}   nDCG@10 {:.3}   {of}\n",
             scores.hit_at_1, scores.hit_at_3, scores.hit_at_5, scores.mrr, scores.ndcg_at_10

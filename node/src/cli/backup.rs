@@ -10,7 +10,7 @@ use std::{
 use clap::Args;
 use http::{HeaderMap, HeaderValue};
 use serde_json::json;
-use troupe_backup::{Contents, Header, check_encrypted, examine, is_encrypted, open, read_header};
+use troupe_backup::{ContentCounts, FileHeader, check_encrypted, examine, is_encrypted, open, read_header};
 use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
@@ -205,7 +205,7 @@ fn incomplete_homes_warning(servers: &[String]) -> String {
     format!("warning: in the backup, the home folders of these servers are missing or outdated: {servers}")
 }
 
-fn contents_in_words(contents: &Contents) -> String {
+fn contents_in_words(contents: &ContentCounts) -> String {
     let mut text = format!(
         "{}, {}, {}",
         counted(contents.records, "record"),
@@ -262,7 +262,7 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
     Ok(ExitCode::SUCCESS)
 }
 
-fn header_of(backup: &Path) -> Option<Header> {
+fn header_of(backup: &Path) -> Option<FileHeader> {
     let file = File::open(backup).ok()?;
     if is_encrypted(&file) {
         check_encrypted(&file).ok()

@@ -56,7 +56,7 @@ pub struct DoctorArgs {
 /// The result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Verdict {
+enum CheckVerdict {
     Ok,
     Warning,
     Error,
@@ -65,7 +65,7 @@ enum Verdict {
 #[derive(Debug, Serialize, Deserialize)]
 struct Check {
     check: String,
-    verdict: Verdict,
+    verdict: CheckVerdict,
     detail: String,
     /// Whether something optional is absent. The verdict is then `ok`, because scripts know only three verdicts.
     #[serde(default)]
@@ -73,7 +73,7 @@ struct Check {
 }
 
 impl Check {
-    fn new(check: &str, verdict: Verdict, detail: impl Into<String>) -> Self {
+    fn new(check: &str, verdict: CheckVerdict, detail: impl Into<String>) -> Self {
         Self {
             check: check.to_owned(),
             verdict,
@@ -85,14 +85,14 @@ impl Check {
     fn note(check: &str, detail: impl Into<String>) -> Self {
         Self {
             is_note: true,
-            ..Self::new(check, Verdict::Ok, detail)
+            ..Self::new(check, CheckVerdict::Ok, detail)
         }
     }
 }
 
 pub async fn run(target: &Target, args: DoctorArgs, output: Output) -> Result<ExitCode, CliError> {
     let checks = examine(target, args).await;
-    let healthy = checks.iter().all(|check| check.verdict != Verdict::Error);
+    let healthy = checks.iter().all(|check| check.verdict != CheckVerdict::Error);
     output.show(
         json!({ "healthy": healthy, "checks": checks }),
         |answer: serde_json::Value| {
@@ -111,10 +111,10 @@ fn in_words(checks: &[Check]) -> String {
     let mut table = Table::new(&["check", "verdict", "detail"]);
     for check in checks {
         let verdict = match check.verdict {
-            Verdict::Ok if check.is_note => "note",
-            Verdict::Ok => "ok",
-            Verdict::Warning => "warning",
-            Verdict::Error => "ERROR",
+            CheckVerdict::Ok if check.is_note => "note",
+            CheckVerdict::Ok => "ok",
+            CheckVerdict::Warning => "warning",
+            CheckVerdict::Error => "ERROR",
         };
         let detail = for_people(&check.detail);
         table.whole_row([check.check.clone(), verdict.to_owned(), detail]);
@@ -148,7 +148,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
     }
     let mut config = match loaded {
         Ok(config) => config,
-        Err(error) => return vec![Check::new("settings", Verdict::Error, error.to_string())],
+        Err(error) => return vec![Check::new("settings", CheckVerdict::Error, error.to_string())],
     };
     let (check, answers) = node_check(target, node.as_ref()).await;
     let running = answers.then(|| target_of(target, node.as_ref()));
@@ -162,7 +162,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
         || "no file; every setting has its default".to_owned(),
         |file| format!("{}: valid", file.display()),
     );
-    let mut checks = vec![check, Check::new("settings", Verdict::Ok, file)];
+    let mut checks = vec![check, Check::new("settings", CheckVerdict::Ok, file)];
     match config.data_dir() {
         Ok(folder) => {
             checks.push(data_folder(&folder));
@@ -172,7 +172,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
             checks.push(language_model(&config, &folder));
             checks.extend(files_of_models(&config, &folder));
         }
-        Err(error) => checks.push(Check::new("data folder", Verdict::Error, error.to_string())),
+        Err(error) => checks.push(Check::new("data folder", CheckVerdict::Error, error.to_string())),
     }
     let for_nodes = config.cluster.listen.chosen().unwrap_or(CLUSTER_LISTEN_DEFAULT);
     let ports = [
@@ -182,7 +182,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
     let running = if answers { node.as_ref() } else { None };
     let mut used = running.into_iter().flat_map(|(_, node)| &node.addresses);
     checks.extend(ports.map(|(name, listen, flag)| match used.next() {
-        Some(address) => Check::new(name, Verdict::Ok, format!("{address}: the running node")),
+        Some(address) => Check::new(name, CheckVerdict::Ok, format!("{address}: the running node")),
         None => port(name, listen, flag, answers),
     }));
     checks.extend(certificate(&config));
@@ -219,11 +219,11 @@ async fn node_check(target: &Target, node: Option<&(PathBuf, NodeFile)>) -> (Che
     let name = "node";
     let target = target_of(target, node);
     if node.is_none() && target.node.is_none() {
-        return (Check::new(name, Verdict::Ok, "not running"), false);
+        return (Check::new(name, CheckVerdict::Ok, "not running"), false);
     }
     let client = match Client::find(&target) {
         Ok(client) => client,
-        Err(error) => return (Check::new(name, Verdict::Error, error.to_string()), false),
+        Err(error) => return (Check::new(name, CheckVerdict::Error, error.to_string()), false),
     };
     match client.get(&["me"], &[]).await {
         Ok(me) => {
@@ -231,15 +231,15 @@ async fn node_check(target: &Target, node: Option<&(PathBuf, NodeFile)>) -> (Che
             (
                 Check::new(
                     name,
-                    Verdict::Ok,
+                    CheckVerdict::Ok,
                     format!("{}: running, version {version}", client.base()),
                 ),
                 true,
             )
         }
-        Err(CliError::NoNode(reason)) => (Check::new(name, Verdict::Warning, reason), false),
+        Err(CliError::NoNode(reason)) => (Check::new(name, CheckVerdict::Warning, reason), false),
         // The node rejects the key, but it runs.
-        Err(error) => (Check::new(name, Verdict::Warning, error.to_string()), true),
+        Err(error) => (Check::new(name, CheckVerdict::Warning, error.to_string()), true),
     }
 }
 
@@ -247,15 +247,15 @@ async fn node_check(target: &Target, node: Option<&(PathBuf, NodeFile)>) -> (Che
 fn certificate(config: &Config) -> Option<Check> {
     let store = match CertificateFiles::new(&config.edge.tls)?.load() {
         Ok(store) => store,
-        Err(error) => return Some(Check::new("certificate", Verdict::Error, error.to_string())),
+        Err(error) => return Some(Check::new("certificate", CheckVerdict::Error, error.to_string())),
     };
     if let Some(warning) = store.warnings(clock::precise()).pop() {
-        return Some(Check::new("certificate", Verdict::Warning, warning.text));
+        return Some(Check::new("certificate", CheckVerdict::Warning, warning.text));
     }
     let status = store.status();
     let expires_at = status.expires_at.map(|time| time.to_string()).unwrap_or_default();
     let detail = format!("{}: valid until {expires_at}", status.names.join(", "));
-    Some(Check::new("certificate", Verdict::Ok, detail))
+    Some(Check::new("certificate", CheckVerdict::Ok, detail))
 }
 
 fn data_folder(folder: &Path) -> Check {
@@ -263,7 +263,7 @@ fn data_folder(folder: &Path) -> Check {
     if !folder.exists() {
         return Check::new(
             name,
-            Verdict::Ok,
+            CheckVerdict::Ok,
             format!("{}: will be created at the first start", folder.display()),
         );
     }
@@ -278,13 +278,13 @@ fn data_folder(folder: &Path) -> Check {
             };
             Check::new(
                 name,
-                Verdict::Ok,
+                CheckVerdict::Ok,
                 format!("{}: writable{running}", folder.display()),
             )
         }
         Err(error) => Check::new(
             name,
-            Verdict::Error,
+            CheckVerdict::Error,
             format!("cannot write to {}: {error}", folder.display()),
         ),
     }
@@ -297,7 +297,9 @@ fn records(folder: &Path) -> Option<Check> {
     }
     let checked = Store::open(folder).and_then(|store| store.verify());
     let (verdict, detail) = match checked {
-        Ok(report) if report.damaged == 0 => (Verdict::Ok, format!("{} records are intact", report.records)),
+        Ok(report) if report.damaged == 0 => {
+            (CheckVerdict::Ok, format!("{} records are intact", report.records))
+        }
         Ok(report) => {
             let named = report.problems.iter().take(DAMAGED_SHOWN_MAX);
             let named: Vec<String> = named
@@ -308,13 +310,13 @@ fn records(folder: &Path) -> Option<Check> {
                 counted(report.damaged, "damaged record"),
                 named.join(", ")
             );
-            (Verdict::Error, detail)
+            (CheckVerdict::Error, detail)
         }
         Err(StoreError::InUse { .. }) => (
-            Verdict::Ok,
+            CheckVerdict::Ok,
             "in use by a running node; `troupe status` names unreadable records".to_owned(),
         ),
-        Err(error) => (Verdict::Error, error.to_string()),
+        Err(error) => (CheckVerdict::Error, error.to_string()),
     };
     Some(Check::new("records", verdict, detail))
 }
@@ -323,7 +325,7 @@ fn admin_key(folder: &Path) -> Check {
     let name = "administrator key";
     let path = folder.join(ADMIN_KEY_FILE);
     let Ok(metadata) = fs::metadata(&path) else {
-        return Check::new(name, Verdict::Ok, "will be created at the first start");
+        return Check::new(name, CheckVerdict::Ok, "will be created at the first start");
     };
     #[cfg(unix)]
     {
@@ -331,13 +333,13 @@ fn admin_key(folder: &Path) -> Check {
         let mode = metadata.permissions().mode() & 0o777;
         if mode & 0o077 != 0 {
             let detail = format!("other users can read {0}; run chmod 600 {0}", path.display());
-            return Check::new(name, Verdict::Error, detail);
+            return Check::new(name, CheckVerdict::Error, detail);
         }
     }
     let _ = metadata;
     Check::new(
         name,
-        Verdict::Ok,
+        CheckVerdict::Ok,
         format!("{}: readable by its owner only", path.display()),
     )
 }
@@ -349,16 +351,16 @@ fn model_files(config: &Config, data: &Path) -> Check {
             "not needed: the configured endpoint creates embeddings with {}",
             config.embedding.model
         );
-        return Check::new("model files", Verdict::Ok, detail);
+        return Check::new("model files", CheckVerdict::Ok, detail);
     }
     let model = match config.embedding.own_model() {
         Ok(model) => model,
-        Err(reason) => return Check::new("model files", Verdict::Error, reason),
+        Err(reason) => return Check::new("model files", CheckVerdict::Error, reason),
     };
     match model.wanted().find(&model_folders(config, data)) {
         Ok(found) => Check::new(
             "model files",
-            Verdict::Ok,
+            CheckVerdict::Ok,
             format!("{}, {}", found.folder.display(), found.runtime.display()),
         ),
         Err(missing) => {
@@ -367,7 +369,7 @@ fn model_files(config: &Config, data: &Path) -> Check {
             if config.embedding.model.is_empty() {
                 Check::note("model files", detail)
             } else {
-                Check::new("model files", Verdict::Warning, detail)
+                Check::new("model files", CheckVerdict::Warning, detail)
             }
         }
     }
@@ -377,10 +379,10 @@ fn model_files(config: &Config, data: &Path) -> Check {
 fn language_model(config: &Config, data: &Path) -> Check {
     let name = "model for arguments";
     match (file::find(&model_folders(config, data)), HAS_ENGINE) {
-        (Some(path), true) => Check::new(name, Verdict::Ok, path.display().to_string()),
+        (Some(path), true) => Check::new(name, CheckVerdict::Ok, path.display().to_string()),
         (Some(path), false) => Check::new(
             name,
-            Verdict::Warning,
+            CheckVerdict::Warning,
             format!(
                 "this build of Troupe cannot use {}; to connect another language model, run `troupe llm connect`",
                 path.display()
@@ -405,7 +407,7 @@ fn files_of_models(config: &Config, data: &Path) -> Vec<Check> {
     let check = |wanted: ModelRequirement| {
         let status = wanted.status(&folders);
         match status.state {
-            ModelState::Ready => Check::new(wanted.job, Verdict::Ok, status.detail),
+            ModelState::Ready => Check::new(wanted.job, CheckVerdict::Ok, status.detail),
             _ => Check::note(wanted.job, status.detail),
         }
     };
@@ -416,11 +418,15 @@ fn files_of_models(config: &Config, data: &Path) -> Vec<Check> {
 
 fn port(name: &str, listen: SocketAddr, flag: &str, running: bool) -> Check {
     match TcpListener::bind(listen) {
-        Ok(_) => Check::new(name, Verdict::Ok, format!("{listen}: free")),
-        Err(_) if running => Check::new(name, Verdict::Ok, format!("{listen}: in use by a running node")),
+        Ok(_) => Check::new(name, CheckVerdict::Ok, format!("{listen}: free")),
+        Err(_) if running => Check::new(
+            name,
+            CheckVerdict::Ok,
+            format!("{listen}: in use by a running node"),
+        ),
         Err(error) => Check::new(
             name,
-            Verdict::Warning,
+            CheckVerdict::Warning,
             format!("cannot listen on {listen}: {error}. Choose another address with {flag}"),
         ),
     }
@@ -434,7 +440,7 @@ fn open_files() -> Check {
         match limit {
             Some(limit) if limit < OPEN_FILES_WANTED => Check::new(
                 "open files",
-                Verdict::Warning,
+                CheckVerdict::Warning,
                 format!(
                     "the limit of {limit} open files allows fewer connections than edge.connections_max; \
                      raise the limit (ulimit -Hn)"
@@ -442,14 +448,14 @@ fn open_files() -> Check {
             ),
             limit => {
                 let limit = limit.map_or_else(|| "unlimited".to_owned(), |limit| limit.to_string());
-                Check::new("open files", Verdict::Ok, limit)
+                Check::new("open files", CheckVerdict::Ok, limit)
             }
         }
     }
     #[cfg(not(unix))]
     Check::new(
         "open files",
-        Verdict::Ok,
+        CheckVerdict::Ok,
         format!("no limit known on this system; Troupe needs {OPEN_FILES_WANTED}"),
     )
 }
@@ -475,12 +481,12 @@ fn command(tool: &str, purpose: &str) -> Check {
                     .take()
                     .and_then(|out| std::io::read_to_string(out).ok())
                     .unwrap_or_default();
-                return Check::new(tool, Verdict::Ok, said.lines().next().unwrap_or("present"));
+                return Check::new(tool, CheckVerdict::Ok, said.lines().next().unwrap_or("present"));
             }
             Ok(Some(status)) => {
                 return Check::new(
                     tool,
-                    Verdict::Warning,
+                    CheckVerdict::Warning,
                     format!("`{tool} --version` failed ({status})"),
                 );
             }
@@ -490,7 +496,7 @@ fn command(tool: &str, purpose: &str) -> Check {
                 let _ = child.wait();
                 return Check::new(
                     tool,
-                    Verdict::Warning,
+                    CheckVerdict::Warning,
                     format!("`{tool} --version` did not finish in time"),
                 );
             }
@@ -511,13 +517,13 @@ fn clock() -> Check {
     if now.as_millisecond() < CLOCK_UNIX_MS_MIN {
         return Check::new(
             "clock",
-            Verdict::Error,
+            CheckVerdict::Error,
             format!("the clock shows {now}, which is in the past; set the clock"),
         );
     }
     Check::new(
         "clock",
-        Verdict::Ok,
+        CheckVerdict::Ok,
         format!(
             "{now:.0}, zone {}",
             jiff::tz::TimeZone::system().iana_name().unwrap_or("unknown")

@@ -21,9 +21,9 @@ const TEXT_CHARS_MAX: usize = 1_000;
 /// The field with the message of a failed request. The field `code` names the error.
 const ERROR_TEXT: &str = "detail";
 
-pub struct KeptLines;
+pub struct RecentLines;
 
-impl<S: Subscriber> Layer<S> for KeptLines {
+impl<S: Subscriber> Layer<S> for RecentLines {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let level = match *event.metadata().level() {
             Level::ERROR => NodeLogLevel::Error,

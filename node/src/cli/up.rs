@@ -29,7 +29,7 @@ use troupe_secrets::sensitive;
 use troupe_telemetry::LogLayer;
 
 use super::log_format::{EscapedFields, JsonLines};
-use super::log_layer::KeptLines;
+use super::log_layer::RecentLines;
 use super::{log_filter, members, recovery};
 use crate::tree::{Node, REMOVED};
 use crate::trial_build;
@@ -156,7 +156,7 @@ fn join_string(given: String) -> Result<SecretString, CliError> {
 
 fn start_logging(config: &LogConfig, exports_logs: bool) {
     let filter = log_filter::parse(config.filter.as_str());
-    let lines = tracing_subscriber::registry().with(filter).with(KeptLines);
+    let lines = tracing_subscriber::registry().with(filter).with(RecentLines);
     match config.format {
         LogFormat::Human => {
             let colour = std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();

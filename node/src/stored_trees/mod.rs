@@ -50,7 +50,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     troupe_glazyr::open_trees(store)?;
     troupe_provider_registry::open_trees(store);
     troupe_limits::open_trees(store);
-    openapi::Documents::new(store);
+    openapi::DescriptionStore::new(store);
     troupe_placement::open_trees(store);
     troupe_registry::open_trees(store);
     troupe_router::open_trees(store);

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, convert::Infallible};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use troupe_edge::rules::{Access, RULES};
+use troupe_edge::rules::{RULES, RouteAccess};
 use troupe_edge_api::rest::openapi;
 
 use super::*;
@@ -102,7 +102,7 @@ async fn every_path_but_health_and_the_page_needs_a_key() {
         let answer = bed
             .send(bed.bare(method, &path).body(Body::empty()).unwrap())
             .await;
-        let open = rule.access == Access::Public;
+        let open = rule.access == RouteAccess::Public;
         assert_eq!(
             answer.status == StatusCode::UNAUTHORIZED,
             !open,

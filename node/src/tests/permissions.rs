@@ -1,7 +1,7 @@
 //! All routes for users follow the access rules: none mentions a server that is denied to the caller.
 
 use super::*;
-use troupe_edge::rules::{Access, RULES};
+use troupe_edge::rules::{RULES, RouteAccess};
 use troupe_protocol::access::Role;
 
 /// A word that only the denied server has.
@@ -42,7 +42,7 @@ async fn routes_hide_denied_servers_from_users() {
     for rule in RULES {
         let is_for_users = matches!(
             rule.access,
-            Access::Role(Role::User) | Access::Open | Access::Registry
+            RouteAccess::Role(Role::User) | RouteAccess::Open | RouteAccess::Registry
         );
         // A stream stays open, and sends nothing at first.
         let is_stream = rule.path.ends_with("/sse") || ["/api/v1/live", "/v1/realtime"].contains(&rule.path);

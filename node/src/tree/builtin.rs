@@ -4,10 +4,10 @@ use std::{sync::Arc, time::Instant};
 
 use serde_json::{Value, json};
 use troupe_builtin::calculator::Calculator;
-use troupe_builtin::script::Scripts;
-use troupe_builtin::{Builtin, BuiltinServices, SERVER_NAME, document};
+use troupe_builtin::script::ScriptLauncher;
+use troupe_builtin::{BuiltinServices, BuiltinTools, SERVER_NAME, document};
 use troupe_calls::translation::instructions::{ServerInstructions, longer_than_share};
-use troupe_connections::health::Health;
+use troupe_connections::health::HealthByServer;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_conversation::{ConversationsHandle, ToolboxServices};
 use troupe_documents::DocumentsHandle;
@@ -68,7 +68,7 @@ pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> Toolbo
 pub fn register(
     system: &System,
     looked_at: LookedAt<'_>,
-    health: impl Fn() -> Arc<Health> + Send + Sync + 'static,
+    health: impl Fn() -> Arc<HealthByServer> + Send + Sync + 'static,
 ) -> Result<(), StartError> {
     let LookedAt {
         registry,
@@ -111,12 +111,12 @@ pub fn register(
         conversations: Arc::new(conversations.downgrade()),
         screens: Arc::new(screens.downgrade()),
         calculator: calculator.clone(),
-        scripts: Scripts::new(std::env::current_exe().unwrap_or_default()),
+        scripts: ScriptLauncher::new(std::env::current_exe().unwrap_or_default()),
         status: status(system.clone(), registry.clone(), router.clone(), upstreams),
         instructions: instructions(registry.clone(), upstreams),
     };
     let name = ServerName::new(SERVER_NAME).map_err(|error| StartError::Tree(error.to_string()))?;
-    upstreams.register_builtin(name, Arc::new(Builtin::new(services)));
+    upstreams.register_builtin(name, Arc::new(BuiltinTools::new(services)));
     Ok(())
 }
 

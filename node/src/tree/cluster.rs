@@ -4,13 +4,13 @@ use std::{path::Path, time::Duration};
 
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
-use troupe_cluster::formation::{self, FormationParts};
+use troupe_cluster::formation::{self, FormationDependencies};
 use troupe_cluster::identity::{
     ClusterIdentity, EnrolError, JoinSecretSource, JoinString, NewNode, NodeRecord,
 };
 use troupe_cluster::link::{LinksHandle, NodePort};
 use troupe_cluster::log::LogHandle;
-use troupe_cluster::{ClusterHandle, ClusterParts, ClusterStartError, StartedCluster};
+use troupe_cluster::{ClusterDependencies, ClusterHandle, ClusterStartError, StartedCluster};
 use troupe_config::{Config, ConfigError};
 use troupe_protocol::{
     cluster::{ClusterFormat, Epoch, LinkState, MemberState, Membership, NodeName},
@@ -37,7 +37,7 @@ const OUT_OF_REACH_AFTER: Duration = Duration::from_millis(500);
 const LOOK_FOR_OTHERS_EVERY: Duration = Duration::from_millis(20);
 
 /// The cluster of this node, before its actors start.
-pub struct Entered {
+pub struct JoinedCluster {
     pub started: StartedCluster,
     pub record: NodeRecord,
     /// Whether this start brought the node into a cluster of others.
@@ -45,7 +45,7 @@ pub struct Entered {
 }
 
 /// The input of the start.
-pub struct Entrance<'a> {
+pub struct JoinInput<'a> {
     pub config: &'a Config,
     pub data: &'a Path,
     pub store: &'a Store,
@@ -58,8 +58,8 @@ pub struct Entrance<'a> {
 }
 
 /// Creates a cluster, joins one, or returns to the cluster of the node.
-pub async fn enter(entrance: Entrance<'_>) -> Result<Entered, StartError> {
-    let Entrance {
+pub async fn enter(entrance: JoinInput<'_>) -> Result<JoinedCluster, StartError> {
+    let JoinInput {
         config, data, store, ..
     } = entrance;
     let join = entrance.join.map(parse_join).transpose()?;
@@ -75,7 +75,7 @@ pub async fn enter(entrance: Entrance<'_>) -> Result<Entered, StartError> {
     let places = config.cluster.places();
     let join = match &secrets {
         Some(secrets) if join.is_none() && !was_member && !places.is_empty() => {
-            let parts = FormationParts {
+            let parts = FormationDependencies {
                 data: data.to_owned(),
                 own: NewNode {
                     name: record.name.clone(),
@@ -92,7 +92,7 @@ pub async fn enter(entrance: Entrance<'_>) -> Result<Entered, StartError> {
     };
     let has_joined = !was_member && join.is_some();
     let bound = entrance.port.address();
-    let parts = ClusterParts {
+    let parts = ClusterDependencies {
         system: entrance.system.clone(),
         path: entrance.path,
         data: data.to_owned(),
@@ -116,7 +116,7 @@ pub async fn enter(entrance: Entrance<'_>) -> Result<Entered, StartError> {
     if was_member && let Some(join) = join {
         refuse_other_cluster(&started.identity, &join, data)?;
     }
-    Ok(Entered {
+    Ok(JoinedCluster {
         started,
         record,
         has_joined,

@@ -5,27 +5,27 @@ use std::sync::Arc;
 use troupe_builtin::SERVER_NAME;
 use troupe_builtin::tools::DESCRIPTION;
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_conversation::model_services::{Introduction, IntroductionLookup};
+use troupe_conversation::model_services::{IntroductionLookup, ServerIntroduction};
 use troupe_registry::RegistryHandle;
-use troupe_router::KeptTools;
+use troupe_router::ToolStore;
 use troupe_store::Store;
 
 /// Guards apply to instructions as they do at `/mcp`.
 pub fn lookup(registry: RegistryHandle, upstreams: &UpstreamsHandle, store: &Store) -> IntroductionLookup {
     let upstreams = upstreams.clone();
-    let kept = KeptTools::new(store);
+    let kept = ToolStore::new(store);
     Arc::new(move |server| {
         let view = registry.view();
         let Some(entry) = view.get(server) else {
             let description = if server == SERVER_NAME { DESCRIPTION } else { "" };
-            return Introduction {
+            return ServerIntroduction {
                 description: description.to_owned(),
-                ..Introduction::default()
+                ..ServerIntroduction::default()
             };
         };
         let own = kept.instructions(&entry.name);
         let shown = upstreams.gate().shown_instructions(&entry.name, own.as_deref());
-        Introduction {
+        ServerIntroduction {
             description: entry.manifest.description.clone(),
             instructions: shown.unwrap_or_default(),
         }

@@ -31,12 +31,12 @@ pub fn share(key: VaultKey, cluster: &ClusterHandle) -> VaultKey {
             Ok(VaultKeys(keys))
         }
     });
-    key.with_peers(Arc::new(Members(cluster.clone())))
+    key.with_peers(Arc::new(MemberKeyPeers(cluster.clone())))
 }
 
-struct Members(ClusterHandle);
+struct MemberKeyPeers(ClusterHandle);
 
-impl KeyPeers for Members {
+impl KeyPeers for MemberKeyPeers {
     fn membership(&self) -> Arc<Membership> {
         // The cluster's view may still show a node whose removal the log has applied.
         let applied = self.0.log().map(|log| log.membership().borrow().clone());

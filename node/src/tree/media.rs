@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use troupe_config::{Config, read_key_file};
 use troupe_multimodal::embedding::{self, Embedder};
-use troupe_multimodal::endpoint::Address;
+use troupe_multimodal::endpoint::EndpointAddress;
 use troupe_multimodal::endpoint::usage::Prices;
 use troupe_multimodal::files::{folder_to_fill, folders_to_search};
 use troupe_multimodal::models::{ModelSettings, Models};
@@ -20,7 +20,7 @@ pub fn speech(config: &Config, store: &Store) -> Result<Speech, StartError> {
     let endpoint = match speech.url.get() {
         None => None,
         Some(base_url) => Some(speech::endpoint::EndpointSettings {
-            address: Address {
+            address: EndpointAddress {
                 base_url,
                 api_key: read_key_file("speech.key_file", &speech.key_file)?,
                 timeout: speech.timeout_ms.millis(),
@@ -47,7 +47,7 @@ pub fn vision(config: &Config, store: &Store) -> Result<Vision, StartError> {
         return Ok(eyes);
     };
     let endpoint = vision::endpoint::EndpointSettings {
-        address: Address {
+        address: EndpointAddress {
             base_url,
             api_key: read_key_file("vision.key_file", &vision.key_file)?,
             timeout: vision.timeout_ms.millis(),
@@ -72,7 +72,7 @@ pub fn embedder(config: &Config, store: &Store) -> Result<Embedder, StartError> 
         return Ok(Embedder::start(model, model_folders(config, store.folder())));
     };
     let endpoint = embedding::endpoint::EndpointSettings {
-        address: Address {
+        address: EndpointAddress {
             base_url,
             api_key: read_key_file("embedding.key_file", &settings.key_file)?,
             timeout: settings.timeout_ms.millis(),

@@ -46,7 +46,8 @@ use troupe_identity::access::{self, FirstStart};
 use troupe_processes::orphans;
 use troupe_protocol::{cluster::NodeName, observe::ExitReason};
 use troupe_runtime::{
-    ActorPath, ChildSpec, Deadline, Root, Strategy, SupervisorHandle, SupervisorSpec, System, SystemConfig,
+    ActorPath, ChildSpec, Deadline, RestartStrategy, Root, SupervisorHandle, SupervisorSpec, System,
+    SystemConfig,
 };
 use troupe_secrets::vault;
 use troupe_store::{DataFolder, Store, StoreError};
@@ -55,7 +56,7 @@ pub use embedded_model::{HAS_ENGINE, embedded_planner};
 pub use error::{REMOVED, StartError};
 pub use media::{model_folders, models};
 
-use cluster::{Entered, Entrance};
+use cluster::{JoinInput, JoinedCluster};
 use services::ServiceDependencies;
 use troupe_config::Config;
 use troupe_edge::peer::PeerClient;
@@ -72,7 +73,7 @@ pub struct Node {
     pub first_start: Option<FirstStart>,
     /// Whether this start brought the node into a cluster of others.
     pub has_joined: bool,
-    foundation: Foundation,
+    foundation: BaseServices,
 }
 
 impl Node {
@@ -88,11 +89,11 @@ impl Node {
         let port = ports::node_port(&config.cluster, &store).await?;
         let system = System::new(SystemConfig::default());
         let top = ActorPath::new("node");
-        let Entered {
+        let JoinedCluster {
             started,
             record,
             has_joined,
-        } = cluster::enter(Entrance {
+        } = cluster::enter(JoinInput {
             config: &config,
             data: &data,
             store: &store,
@@ -114,7 +115,7 @@ impl Node {
         } = started;
         // The log runs before the services, because they write through it.
         let spec = SupervisorSpec::new(&system, top.clone())
-            .strategy(Strategy::OneForOne)
+            .strategy(RestartStrategy::OneForOne)
             .intensity(settings::intensity(&config))
             .child(child);
         let supervisor = spec.handle();
@@ -122,7 +123,7 @@ impl Node {
             .start(spec)
             .await
             .map_err(|error| StartError::Tree(error.to_string()))?;
-        let foundation = Foundation {
+        let foundation = BaseServices {
             log: log.clone(),
             store: store.clone(),
             root,
@@ -223,13 +224,13 @@ impl Node {
 const LONG_CALLS_WITHIN: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// The parts that start before the services and stop after them.
-struct Foundation {
+struct BaseServices {
     store: Store,
     log: LogHandle,
     root: Root,
 }
 
-impl Foundation {
+impl BaseServices {
     /// Stops all actors and then the log, and releases the data folder.
     async fn dismantle(self) -> ExitReason {
         let reason = self.root.shutdown().await;

@@ -15,14 +15,14 @@ use troupe_providers::{ChatClient, EndpointSettings};
 use troupe_registry::RegistryHandle;
 use troupe_router::outcomes::Outcomes;
 use troupe_router::tool_prior::ToolPrior;
-use troupe_router::{KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare};
+use troupe_router::{NodeServers, RouterHandle, RouterServices, RouterStorage, ToolStore, WorkShare};
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
 
 use super::{StartError, embedded_model::embedded_planner, media};
 
 /// The source of servers for the router.
-pub struct Sources<'a> {
+pub struct RouterSources<'a> {
     pub registry: &'a RegistryHandle,
     pub upstreams: &'a UpstreamsHandle,
     pub health: &'a HealthHandle,
@@ -38,7 +38,7 @@ pub fn build(
     path: ActorPath,
     config: &Config,
     store: &Store,
-    sources: &Sources<'_>,
+    sources: &RouterSources<'_>,
 ) -> Result<(RouterHandle, ChildSpec), StartError> {
     let embedder = media::embedder(config, store)?;
     let tool_prior = ToolPrior {
@@ -51,7 +51,7 @@ pub fn build(
             registry: sources.registry.clone(),
             upstreams: sources.upstreams.clone(),
             health: sources.health.clone(),
-            kept: KeptTools::new(store),
+            kept: ToolStore::new(store),
             capacity: config.capacity.limits(),
         }),
         kept: Some(RouterStorage::new(

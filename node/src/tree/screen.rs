@@ -5,10 +5,12 @@ use std::sync::Arc;
 use troupe_blobs::BlobService;
 use troupe_config::{Config, GlazyrConfig, ScreenSource, read_key_file};
 use troupe_conversation::ToolCaller;
-use troupe_glazyr::cdp::Cdp;
+use troupe_glazyr::cdp::CdpSource;
 use troupe_glazyr::reader::RuntimeSettings;
-use troupe_glazyr::servers::Servers;
-use troupe_glazyr::{Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source};
+use troupe_glazyr::servers::VisionServers;
+use troupe_glazyr::{
+    AllowedDomains, CaptureSource, GlazyrHandle, GlazyrServices, GlazyrSettings, PictureReader,
+};
 use troupe_multimodal::vision::Vision;
 use troupe_protocol::{access::Role, id::NodeId};
 use troupe_router::RouterHandle;
@@ -44,8 +46,8 @@ pub fn build(
             timeout: settings.runtime_timeout_ms.millis(),
         }),
     };
-    let reader = Reader::new(ground.vision.clone(), runtime).map_err(failed)?;
-    let mut sources: Vec<Arc<dyn Source>> = Vec::new();
+    let reader = PictureReader::new(ground.vision.clone(), runtime).map_err(failed)?;
+    let mut sources: Vec<Arc<dyn CaptureSource>> = Vec::new();
     for source in &settings.sources {
         match source {
             ScreenSource::Cdp => {
@@ -53,7 +55,7 @@ pub fn build(
                     sources.push(Arc::new(cdp));
                 }
             }
-            ScreenSource::Servers => sources.push(Arc::new(Servers::new(
+            ScreenSource::Servers => sources.push(Arc::new(VisionServers::new(
                 settings.servers.clone(),
                 ground.router.clone(),
                 Arc::clone(&ground.caller),
@@ -65,7 +67,7 @@ pub fn build(
         blobs: ground.blobs.clone(),
         settings: GlazyrSettings {
             is_on: settings.on,
-            domains: Domains::new(settings.domains.clone()),
+            domains: AllowedDomains::new(settings.domains.clone()),
             sent_age_max: settings.sent_timeout_ms.millis(),
         },
         sources,
@@ -76,12 +78,12 @@ pub fn build(
 }
 
 /// The configured browser, and the keys whose owners may see it.
-fn browser(settings: &GlazyrConfig) -> Result<Option<Cdp>, String> {
+fn browser(settings: &GlazyrConfig) -> Result<Option<CdpSource>, String> {
     let Some(address) = settings.cdp_url.get() else {
         return Ok(None);
     };
     let viewers = settings.cdp_viewers.clone();
-    let may_see = Arc::new(move |look: &troupe_glazyr::Look| {
+    let may_see = Arc::new(move |look: &troupe_glazyr::CaptureRequest| {
         if viewers.is_empty() {
             look.principal.may(Role::Admin)
         } else {

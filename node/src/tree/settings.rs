@@ -13,31 +13,31 @@ use troupe_connections::health::HealthSettings;
 use troupe_connections::upstream::{StoredLists, StoredSessions, TokenExchange, UpstreamSettings};
 use troupe_conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
 use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
-use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
+use troupe_identity::issuer::{IssuerSettings, OwnClient, ProviderKind};
 use troupe_outbound::sources::ServerSource;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
 use troupe_policy::PolicyHandle;
-use troupe_policy::kept::KeptSettings;
+use troupe_policy::kept::ResultsSettings;
 use troupe_processes::orphans::OrphanGuard;
 use troupe_processes::process::ProcessLimits;
 use troupe_processes::server_files::ServerFiles;
-use troupe_runtime::Intensity;
+use troupe_runtime::RestartIntensity;
 use troupe_sandbox::{Launcher, OWN_PROGRAM};
 use troupe_secrets::vault::{ClusterKey, KeySource};
 use url::Url;
 
 /// Restart limits of the root's children.
-pub fn intensity(config: &Config) -> Intensity {
-    Intensity {
+pub fn intensity(config: &Config) -> RestartIntensity {
+    RestartIntensity {
         restarts_max: u32::try_from(config.runtime.restarts_max.get()).unwrap_or(u32::MAX),
         within: config.runtime.restart_window_ms.millis(),
     }
 }
 
 /// Limits of long calls.
-pub fn kept(config: &Config) -> KeptSettings {
-    KeptSettings {
+pub fn kept(config: &Config) -> ResultsSettings {
+    ResultsSettings {
         calls_per_caller_max: config.upstream.long_calls_per_caller_max.count(),
         kept_for: config.upstream.long_call_result_age_ms_max.millis(),
     }
@@ -81,7 +81,7 @@ pub fn issuers(config: &Config) -> Result<Vec<IssuerSettings>, ConfigError> {
 /// Troupe as a client of an authorization server, if it is registered there.
 fn own_client(
     server: &OauthConfig,
-    provider: &Provider,
+    provider: &ProviderKind,
     public_url: &Url,
 ) -> Result<Option<OwnClient>, ConfigError> {
     let secret = read_key_file("oauth.client_secret_file", &server.client_secret_file)?;

@@ -5,11 +5,11 @@ use std::{sync::Arc, time::Duration};
 use futures::{StreamExt, future::BoxFuture, stream::BoxStream};
 use secrecy::SecretString;
 use tokio_stream::wrappers::BroadcastStream;
-use troupe_adapters::openapi::{DocumentError, Documents};
+use troupe_adapters::openapi::{DescriptionStore, DocumentError};
 use troupe_outbound::sources::{
     RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
 };
-use troupe_outbound::{ConnectOptions, EraPolicy, KeptFiles};
+use troupe_outbound::{ConnectOptions, EraPolicy, FilePersistence};
 use troupe_protocol::{
     access::{SecretName, SecretTemplate},
     error::{Code, Coded},
@@ -81,7 +81,7 @@ impl ServerSource for RegisteredServers {
         let view = self.0.load();
         let entry = view.entry(name.as_str());
         entry.map_or_else(ConnectOptions::default, |entry| ConnectOptions {
-            kept_files: KeptFiles::All {
+            kept_files: FilePersistence::All {
                 registered_at: entry.created_at,
             },
             ..ConnectOptions::of(&entry.operation)
@@ -150,13 +150,13 @@ impl ServerSource for RegisteredServers {
 }
 
 /// The vault's secrets, and the documents of servers that have one.
-pub struct KeptSecrets {
+pub struct StoredSecrets {
     pub vault: VaultHandle,
-    pub documents: Documents,
+    pub documents: DescriptionStore,
     pub registry: RegistryHandle,
 }
 
-impl SecretSource for KeptSecrets {
+impl SecretSource for StoredSecrets {
     fn resolve<'a>(
         &'a self,
         template: &'a SecretTemplate,
@@ -254,7 +254,7 @@ impl SecretSource for KeptSecrets {
     }
 }
 
-impl KeptSecrets {
+impl StoredSecrets {
     async fn keep(
         &self,
         name: SecretName,

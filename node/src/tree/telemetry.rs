@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use troupe_config::{AuditConfig, ConfigError, TelemetryConfig};
 use troupe_edge_api::{ApiState, metrics};
-use troupe_monitoring::events::Receiver;
+use troupe_monitoring::events::AuditReceiver;
 use troupe_protocol::{cluster::NodeName, id::NodeId};
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_telemetry::{NodeIdentity, TelemetryHandle};
@@ -39,14 +39,14 @@ pub fn child(
 pub fn audit_receivers(
     config: &AuditConfig,
     exporter: Option<&TelemetryHandle>,
-) -> Result<Vec<Receiver>, ConfigError> {
-    let mut receivers = Vec::from_iter(config.webhook()?.map(Receiver::Webhook));
+) -> Result<Vec<AuditReceiver>, ConfigError> {
+    let mut receivers = Vec::from_iter(config.webhook()?.map(AuditReceiver::Webhook));
     if config.otlp {
         let Some(exporter) = exporter.filter(|exporter| exporter.exports_logs()) else {
             let wrong = "audit.otlp needs a collector for logs; set telemetry.endpoint, with \"logs\" in telemetry.signals";
             return Err(ConfigError::Conflict(wrong.to_owned()));
         };
-        receivers.push(Receiver::Collector(exporter.clone()));
+        receivers.push(AuditReceiver::Collector(exporter.clone()));
     }
     Ok(receivers)
 }

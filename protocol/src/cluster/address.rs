@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::format::ClusterFormat;
-use super::member::{KeptProcesses, Membership};
+use super::member::{Membership, PinnedProcesses};
 use super::placement::{Placement, Placements};
 use crate::id::NodeId;
 
@@ -116,7 +116,7 @@ impl Address {
     }
 
     /// The owner of an address without a placement, from the parts of a membership. A member that keeps a process stays its owner.
-    pub fn owner_in(&self, up: &[NodeId], kept: &KeptProcesses, format: ClusterFormat) -> Option<NodeId> {
+    pub fn owner_in(&self, up: &[NodeId], kept: &PinnedProcesses, format: ClusterFormat) -> Option<NodeId> {
         let keeps = |keys: &BTreeSet<String>| self.kind == EntityKind::Upstream && keys.contains(&self.key);
         let keeper = kept.iter().find(|(_, keys)| keeps(keys)).map(|(node, _)| *node);
         keeper.or_else(|| self.highest(self.key_in(format), up))
@@ -310,7 +310,7 @@ mod tests {
         let up: Vec<NodeId> = membership(3).members.into_keys().collect();
         let owners = |format| {
             let people = (0..50).map(|person| Address::new(EntityKind::Upstream, format!("mail/{person}")));
-            let owners = people.filter_map(|address| address.owner_in(&up, &KeptProcesses::new(), format));
+            let owners = people.filter_map(|address| address.owner_in(&up, &PinnedProcesses::new(), format));
             owners.collect::<BTreeSet<NodeId>>()
         };
         let of_server = Address::new(EntityKind::Upstream, "mail").owner_among(&up);

@@ -168,7 +168,7 @@ pub struct Membership {
     pub drain_when_back: BTreeSet<NodeId>,
     /// Server processes that stay where they run, although another member may be responsible for them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub kept: KeptProcesses,
+    pub kept: PinnedProcesses,
     /// The labels of the members that have any. Stored in records of their own, as are the placements.
     #[serde(skip)]
     pub labels: BTreeMap<NodeId, NodeLabels>,
@@ -178,7 +178,7 @@ pub struct Membership {
 }
 
 /// For each member, the keys of the addresses of the server processes that it keeps.
-pub type KeptProcesses = BTreeMap<NodeId, BTreeSet<String>>;
+pub type PinnedProcesses = BTreeMap<NodeId, BTreeSet<String>>;
 
 impl Membership {
     /// The members to which placed actors are distributed.

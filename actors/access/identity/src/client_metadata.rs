@@ -61,7 +61,7 @@ impl AuthMethod {
 
 /// The fields that Troupe reads. It ignores all others, also the grant types.
 #[derive(Deserialize)]
-struct Sent {
+struct SentMetadata {
     client_id: Option<String>,
     client_secret: Option<serde::de::IgnoredAny>,
     client_name: Option<String>,
@@ -72,7 +72,7 @@ struct Sent {
     jwks_uri: Option<String>,
 }
 
-impl Sent {
+impl SentMetadata {
     fn parse(json: &[u8]) -> Result<Self, MetadataError> {
         if json.len() > METADATA_BYTES_MAX {
             return Err(invalid(format!("it exceeds {METADATA_BYTES_MAX} bytes")));
@@ -117,14 +117,14 @@ pub struct ClientMetadata {
 impl ClientMetadata {
     /// Reads a registration.
     pub fn parse(json: &[u8]) -> Result<Self, MetadataError> {
-        let sent = Sent::parse(json)?;
+        let sent = SentMetadata::parse(json)?;
         let methods = sent.methods(AuthMethod::ClientSecretBasic);
         Self::checked(sent, methods)
     }
 
     /// Reads the document that was fetched from the URL `client_id`.
     pub(crate) fn parse_document(json: &[u8], client_id: &str) -> Result<Self, MetadataError> {
-        let sent = Sent::parse(json)?;
+        let sent = SentMetadata::parse(json)?;
         if sent.client_id.as_deref() != Some(client_id) {
             return Err(invalid("client_id must be the URL of the document"));
         }
@@ -138,7 +138,7 @@ impl ClientMetadata {
         Self::checked(sent, methods)
     }
 
-    fn checked(sent: Sent, methods: Vec<AuthMethod>) -> Result<Self, MetadataError> {
+    fn checked(sent: SentMetadata, methods: Vec<AuthMethod>) -> Result<Self, MetadataError> {
         let redirect_uris = sent.redirect_uris.unwrap_or_default();
         if !(1..=REDIRECT_URIS_MAX).contains(&redirect_uris.len()) {
             return Err(invalid(format!(

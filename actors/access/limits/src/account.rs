@@ -3,37 +3,39 @@
 use parking_lot::Mutex;
 
 use super::clock::now_ms;
-use super::debt::Debt;
+use super::debt::UnreportedUsage;
 use super::definition::Quantity;
-use super::identity::Identity;
+use super::identity::BorrowerIdentity;
 use super::places::HeldPlaces;
-use super::purse::{Purse, Take};
-use super::wire::{Answer, Question, Told};
+use super::purse::{LocalQuota, SpendOutcome};
+use super::wire::{OwnerRequest, OwnerResponse, UsageResponse};
 
 /// The node's part in a count. A call locks it for some nanoseconds, and no other count.
 #[derive(Debug)]
-pub(super) struct Account {
+pub(super) struct LimitAccount {
     /// The key of the count's address.
     pub key: String,
-    held: Mutex<Held>,
+    held: Mutex<HeldSlots>,
     /// Locked by the call that asks the owner. Other calls wait, and then look at the count again.
     pub asking: tokio::sync::Mutex<()>,
 }
 
 #[derive(Debug)]
-enum Held {
-    Units(Purse),
+enum HeldSlots {
+    Units(LocalQuota),
     Places(HeldPlaces),
     /// Nothing is borrowed: units are reported after they were spent.
-    Debt(Debt),
+    Debt(UnreportedUsage),
 }
 
-impl Account {
-    pub fn new(key: String, quantity: Quantity, identity: Identity) -> Self {
+impl LimitAccount {
+    pub fn new(key: String, quantity: Quantity, identity: BorrowerIdentity) -> Self {
         let held = match quantity {
-            Quantity::Within(terms) if terms.is_paid_afterwards() => Held::Debt(Debt::new(identity)),
-            Quantity::Within(terms) => Held::Units(Purse::new(identity, terms.period_ms)),
-            Quantity::AtOnce { .. } => Held::Places(HeldPlaces::new(identity)),
+            Quantity::Within(terms) if terms.is_paid_afterwards() => {
+                HeldSlots::Debt(UnreportedUsage::new(identity))
+            }
+            Quantity::Within(terms) => HeldSlots::Units(LocalQuota::new(identity, terms.period_ms)),
+            Quantity::AtOnce { .. } => HeldSlots::Places(HeldPlaces::new(identity)),
         };
         Self {
             key,
@@ -42,33 +44,33 @@ impl Account {
         }
     }
 
-    pub fn take(&self, now: u64, units: u64) -> Take {
+    pub fn take(&self, now: u64, units: u64) -> SpendOutcome {
         match &mut *self.held.lock() {
-            Held::Units(purse) => purse.take(now, units),
-            Held::Places(places) => places.take(now, units),
-            Held::Debt(_) => Take::Empty,
+            HeldSlots::Units(purse) => purse.take(now, units),
+            HeldSlots::Places(places) => places.take(now, units),
+            HeldSlots::Debt(_) => SpendOutcome::Empty,
         }
     }
 
     /// Whether so many units could be taken.
-    pub fn look(&self, now: u64, units: u64) -> Take {
+    pub fn look(&self, now: u64, units: u64) -> SpendOutcome {
         match &mut *self.held.lock() {
-            Held::Units(purse) => purse.look(now, units),
-            Held::Places(places) => places.look(now, units),
-            Held::Debt(_) => Take::Empty,
+            HeldSlots::Units(purse) => purse.look(now, units),
+            HeldSlots::Places(places) => places.look(now, units),
+            HeldSlots::Debt(_) => SpendOutcome::Empty,
         }
     }
 
     /// Units were spent without a loan.
     pub fn owe(&self, units: u64) {
-        if let Held::Debt(debt) = &mut *self.held.lock() {
+        if let HeldSlots::Debt(debt) = &mut *self.held.lock() {
             debt.add(units);
         }
     }
 
     /// A call that took units has ended.
     pub fn ended(&self, units: u64) {
-        if let Held::Places(places) = &mut *self.held.lock() {
+        if let HeldSlots::Places(places) = &mut *self.held.lock() {
             places.release(units);
         }
     }
@@ -76,27 +78,31 @@ impl Account {
     /// A call that took units did not begin.
     pub fn put_back(&self, taken_at: u64, units: u64) {
         match &mut *self.held.lock() {
-            Held::Units(purse) => purse.put_back(taken_at, units),
-            Held::Places(places) => places.release(units),
-            Held::Debt(_) => {}
+            HeldSlots::Units(purse) => purse.put_back(taken_at, units),
+            HeldSlots::Places(places) => places.release(units),
+            HeldSlots::Debt(_) => {}
         }
     }
 
     /// The request to the owner for this many units.
-    pub fn question(&self, now: u64, units: u64) -> Question {
+    pub fn question(&self, now: u64, units: u64) -> OwnerRequest {
         match &mut *self.held.lock() {
-            Held::Units(purse) => Question::Borrow(purse.request(now, units)),
-            Held::Places(places) => Question::Hold(places.request(now, units)),
-            Held::Debt(debt) => debt.question(),
+            HeldSlots::Units(purse) => OwnerRequest::Borrow(purse.request(now, units)),
+            HeldSlots::Places(places) => OwnerRequest::Hold(places.request(now, units)),
+            HeldSlots::Debt(debt) => debt.question(),
         }
     }
 
-    pub fn answered(&self, asked_at: u64, question: &Question, answer: Answer) {
+    pub fn answered(&self, asked_at: u64, question: &OwnerRequest, answer: OwnerResponse) {
         let now = now_ms();
         match (&mut *self.held.lock(), question) {
-            (Held::Units(purse), Question::Borrow(request)) => purse.answered(now, asked_at, request, answer),
-            (Held::Places(places), Question::Hold(hold)) => places.answered(now, asked_at, hold, answer),
-            (Held::Debt(debt), Question::Spend(spend)) => debt.answered(spend, answer),
+            (HeldSlots::Units(purse), OwnerRequest::Borrow(request)) => {
+                purse.answered(now, asked_at, request, answer)
+            }
+            (HeldSlots::Places(places), OwnerRequest::Hold(hold)) => {
+                places.answered(now, asked_at, hold, answer)
+            }
+            (HeldSlots::Debt(debt), OwnerRequest::Spend(spend)) => debt.answered(spend, answer),
             _ => {}
         }
     }
@@ -104,59 +110,59 @@ impl Account {
     pub fn unanswered(&self, again_after_ms: u64) {
         let now = now_ms();
         match &mut *self.held.lock() {
-            Held::Units(purse) => purse.unanswered(now, again_after_ms),
-            Held::Places(places) => places.unanswered(now, again_after_ms),
-            Held::Debt(_) => {}
+            HeldSlots::Units(purse) => purse.unanswered(now, again_after_ms),
+            HeldSlots::Places(places) => places.unanswered(now, again_after_ms),
+            HeldSlots::Debt(_) => {}
         }
     }
 
     /// Returns unused units, because another node needs them.
-    pub fn give_back(&self) -> Told {
+    pub fn give_back(&self) -> UsageResponse {
         match &mut *self.held.lock() {
-            Held::Units(purse) => {
+            HeldSlots::Units(purse) => {
                 let now = now_ms();
                 if self.asking.try_lock().is_ok() {
                     purse.give_up(now); // no call waits for the answer
                 }
-                Told::Loans {
+                UsageResponse::Loans {
                     closed: purse.give_back(now),
                     borrower: purse.borrower(),
                 }
             }
-            Held::Places(places) => Told::Places(places.give_back()),
-            Held::Debt(_) => Told::Nothing,
+            HeldSlots::Places(places) => UsageResponse::Places(places.give_back()),
+            HeldSlots::Debt(_) => UsageResponse::Nothing,
         }
     }
 
     /// Makes the next call ask the owner: what is borrowed may be more than a changed limit allows.
     pub fn suspend(&self) {
         match &mut *self.held.lock() {
-            Held::Units(purse) => purse.suspend(now_ms()),
-            Held::Places(places) => places.suspend(),
-            Held::Debt(_) => {}
+            HeldSlots::Units(purse) => purse.suspend(now_ms()),
+            HeldSlots::Places(places) => places.suspend(),
+            HeldSlots::Debt(_) => {}
         }
     }
 
     /// Whether the owner has yet to learn what was spent.
     pub fn has_reports(&self) -> bool {
         match &mut *self.held.lock() {
-            Held::Units(purse) => purse.has_reports(now_ms()),
-            Held::Places(_) => false,
-            Held::Debt(debt) => !debt.is_paid(),
+            HeldSlots::Units(purse) => purse.has_reports(now_ms()),
+            HeldSlots::Places(_) => false,
+            HeldSlots::Debt(debt) => !debt.is_paid(),
         }
     }
 
     /// Whether places are in use, which the node reports to the owner regularly.
     pub fn has_places(&self) -> bool {
-        matches!(&*self.held.lock(), Held::Places(places) if places.has_places())
+        matches!(&*self.held.lock(), HeldSlots::Places(places) if places.has_places())
     }
 
     /// Whether the count can be removed from memory.
     pub fn is_idle(&self) -> bool {
         match &mut *self.held.lock() {
-            Held::Units(purse) => purse.is_idle(now_ms()),
-            Held::Places(places) => places.is_idle(now_ms()),
-            Held::Debt(debt) => debt.is_paid(),
+            HeldSlots::Units(purse) => purse.is_idle(now_ms()),
+            HeldSlots::Places(places) => places.is_idle(now_ms()),
+            HeldSlots::Debt(debt) => debt.is_paid(),
         }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
-use super::account::Account;
+use super::account::LimitAccount;
 use super::clock::now_ms;
 
 /// Users and keys whose counts a node has in memory, per limit and shard.
@@ -18,30 +18,34 @@ const FORGET_AGAIN_MS: u64 = 1_000;
 
 /// The counts by user or key.
 #[derive(Debug, Default)]
-pub(super) struct Accounts {
+pub(super) struct LimitAccounts {
     hasher: RandomState,
-    shards: [RwLock<Shard>; SHARDS],
+    shards: [RwLock<AccountShard>; SHARDS],
 }
 
 #[derive(Debug, Default)]
-struct Shard {
-    accounts: HashMap<Box<str>, Arc<Account>>,
+struct AccountShard {
+    accounts: HashMap<Box<str>, Arc<LimitAccount>>,
     /// When idle counts may be looked for again to make room.
     forget_at: u64,
 }
 
-impl Accounts {
-    fn shard(&self, subject: &str) -> &RwLock<Shard> {
+impl LimitAccounts {
+    fn shard(&self, subject: &str) -> &RwLock<AccountShard> {
         let hash = self.hasher.hash_one(subject);
         &self.shards[(hash % SHARDS as u64) as usize]
     }
 
-    pub fn get(&self, subject: &str) -> Option<Arc<Account>> {
+    pub fn get(&self, subject: &str) -> Option<Arc<LimitAccount>> {
         self.shard(subject).read().accounts.get(subject).cloned()
     }
 
     /// The count of this subject; nothing if there are too many.
-    pub fn get_or_make(&self, subject: &str, make: impl FnOnce() -> Account) -> Option<Arc<Account>> {
+    pub fn get_or_make(
+        &self,
+        subject: &str,
+        make: impl FnOnce() -> LimitAccount,
+    ) -> Option<Arc<LimitAccount>> {
         if let Some(account) = self.get(subject) {
             return Some(account);
         }
@@ -55,7 +59,7 @@ impl Accounts {
     }
 
     /// The count with this key.
-    pub fn with_key(&self, key: &str) -> Option<Arc<Account>> {
+    pub fn with_key(&self, key: &str) -> Option<Arc<LimitAccount>> {
         self.shards.iter().find_map(|shard| {
             let shard = shard.read();
             let mut accounts = shard.accounts.values();
@@ -64,7 +68,7 @@ impl Accounts {
     }
 
     /// The counts that pass a test.
-    pub fn matching(&self, is_wanted: impl Fn(&Account) -> bool) -> Vec<Arc<Account>> {
+    pub fn matching(&self, is_wanted: impl Fn(&LimitAccount) -> bool) -> Vec<Arc<LimitAccount>> {
         let mut found = Vec::new();
         for shard in &self.shards {
             let shard = shard.read();
@@ -78,7 +82,7 @@ impl Accounts {
         self.shards.iter().all(|shard| shard.read().accounts.is_empty())
     }
 
-    /// See [`Account::suspend`].
+    /// See [`LimitAccount::suspend`].
     pub fn suspend(&self) {
         for shard in &self.shards {
             shard
@@ -99,10 +103,10 @@ impl Accounts {
     }
 }
 
-impl Shard {
+impl AccountShard {
     fn forget_idle(&mut self) {
         // A call that holds a reference may be about to spend from the count.
-        let is_used = |account: &Arc<Account>| Arc::strong_count(account) > 1 || !account.is_idle();
+        let is_used = |account: &Arc<LimitAccount>| Arc::strong_count(account) > 1 || !account.is_idle();
         self.accounts.retain(|_, account| is_used(account));
     }
 

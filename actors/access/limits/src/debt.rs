@@ -1,18 +1,18 @@
 //! A node's side of a limit whose units are known only afterwards: what it has spent, and the owner has not confirmed. Pure.
 
-use super::identity::Identity;
-use super::wire::{Answer, Question, Spend};
+use super::identity::BorrowerIdentity;
+use super::wire::{OwnerRequest, OwnerResponse, SpendRequest};
 
 #[derive(Debug)]
-pub(super) struct Debt {
-    identity: Identity,
+pub(super) struct UnreportedUsage {
+    identity: BorrowerIdentity,
     /// The report without an answer. It is repeated unchanged, because the owner may have counted it.
-    sent: Option<Spend>,
+    sent: Option<SpendRequest>,
     unsent_units: u64,
 }
 
-impl Debt {
-    pub fn new(identity: Identity) -> Self {
+impl UnreportedUsage {
+    pub fn new(identity: BorrowerIdentity) -> Self {
         Self {
             identity,
             sent: None,
@@ -29,19 +29,19 @@ impl Debt {
     }
 
     /// The next report; without one, the question of how much counts.
-    pub fn question(&mut self) -> Question {
+    pub fn question(&mut self) -> OwnerRequest {
         if self.sent.is_none() && self.unsent_units > 0 {
-            self.sent = Some(Spend {
+            self.sent = Some(SpendRequest {
                 borrower: self.identity.borrower,
                 number: self.identity.next_number(),
                 units: std::mem::take(&mut self.unsent_units),
             });
         }
-        self.sent.map_or(Question::Renewal, Question::Spend)
+        self.sent.map_or(OwnerRequest::Renewal, OwnerRequest::Spend)
     }
 
-    pub fn answered(&mut self, spend: &Spend, answer: Answer) {
-        if matches!(answer, Answer::Renewal { .. }) {
+    pub fn answered(&mut self, spend: &SpendRequest, answer: OwnerResponse) {
+        if matches!(answer, OwnerResponse::Renewal { .. }) {
             self.sent.take_if(|sent| sent == spend);
         }
     }

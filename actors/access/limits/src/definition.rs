@@ -4,7 +4,7 @@ use troupe_protocol::limits::{LimitDefinition, LimitPeriod};
 use troupe_protocol::server::ServerName;
 
 use super::LimitError;
-use super::ledger::{Terms, Unit};
+use super::ledger::{QuotaTerms, QuotaUnit};
 
 /// Costs are counted in millionths.
 pub(super) const MICROS: f64 = 1_000_000.0;
@@ -24,7 +24,7 @@ const FOR_CALLS_ONLY: &str = "cannot be combined with `tokens` or `model_cost`";
 /// The counted quantity and its maximum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Quantity {
-    Within(Terms),
+    Within(QuotaTerms),
     AtOnce { max: u64 },
 }
 
@@ -82,11 +82,11 @@ pub(super) fn quantity(definition: &LimitDefinition) -> Result<Quantity, LimitEr
         }
     };
     let (unit, units_max) = match (calls, calls_at_once, cost, tokens, model_cost) {
-        (Some(calls), None, None, None, None) => (Unit::Calls, number("calls", calls)?),
+        (Some(calls), None, None, None, None) => (QuotaUnit::Calls, number("calls", calls)?),
         (None, Some(calls), None, None, None) => return at_once(calls, per),
-        (None, None, Some(cost), None, None) => (Unit::Cost, micros(budget("cost", cost)?)),
-        (None, None, None, Some(tokens), None) => (Unit::Tokens, number("tokens", tokens)?),
-        (None, None, None, None, Some(cost)) => (Unit::ModelCost, nanos(budget("model_cost", cost)?)),
+        (None, None, Some(cost), None, None) => (QuotaUnit::Cost, micros(budget("cost", cost)?)),
+        (None, None, None, Some(tokens), None) => (QuotaUnit::Tokens, number("tokens", tokens)?),
+        (None, None, None, None, Some(cost)) => (QuotaUnit::ModelCost, nanos(budget("model_cost", cost)?)),
         _ => {
             return Err(LimitError::Invalid {
                 field: "exactly one of `calls`, `calls_at_once`, `cost`, `tokens` and `model_cost`"
@@ -96,7 +96,7 @@ pub(super) fn quantity(definition: &LimitDefinition) -> Result<Quantity, LimitEr
         }
     };
     let missing = || LimitError::invalid("per", "is missing; allowed: second, minute, hour, day, month");
-    Ok(Quantity::Within(Terms {
+    Ok(Quantity::Within(QuotaTerms {
         units_max: units_max.max(1),
         period_ms: per.ok_or_else(missing)?.ms(),
         unit,

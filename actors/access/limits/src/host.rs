@@ -6,23 +6,23 @@ use std::sync::{Arc, Weak};
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use troupe_cluster::dispatcher::Owned;
+use troupe_cluster::dispatcher::OwnershipCheck;
 use troupe_cluster::{EntityContext, EntityHost, ServiceError};
 use troupe_protocol::cluster::{EntityKind, Epoch};
 
 use crate::clock::now_ms;
-use crate::owner::{Count, Owner};
+use crate::owner::{CountOwner, OwnedCount};
 use crate::shared::{LimitsContext, RPC};
-use crate::wire::{Answer, Question};
+use crate::wire::{OwnerRequest, OwnerResponse};
 
 pub(super) struct LimitsHost {
     /// The cluster holds this, and the context holds the cluster.
     context: Weak<LimitsContext>,
-    counts: Mutex<HashMap<String, Arc<tokio::sync::Mutex<Count>>>>,
+    counts: Mutex<HashMap<String, Arc<tokio::sync::Mutex<OwnedCount>>>>,
     /// When the owners of addresses last changed.
     changed_at: AtomicU64,
     /// What this node owns since then.
-    owned: Mutex<Option<Owned>>,
+    owned: Mutex<Option<OwnershipCheck>>,
 }
 
 impl LimitsHost {
@@ -53,23 +53,23 @@ impl LimitsHost {
 }
 
 impl EntityHost for LimitsHost {
-    type Request = Question;
+    type Request = OwnerRequest;
 
     fn ask(
         &self,
         key: String,
-        question: Question,
+        question: OwnerRequest,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Answer, ServiceError>> {
+    ) -> BoxFuture<'static, Result<OwnerResponse, ServiceError>> {
         let limits = self.context.upgrade();
         let count = Arc::clone(self.counts.lock().entry(key.clone()).or_default());
         let changed_at = self.changed_at.load(Ordering::Relaxed);
         Box::pin(async move {
             let limits = limits.ok_or_else(ServiceError::stopping)?;
             let Some(quantity) = limits.quantity_of(&key) else {
-                return Ok(Answer::UnknownLimit);
+                return Ok(OwnerResponse::UnknownLimit);
             };
-            let owner = Owner {
+            let owner = CountOwner {
                 limits: &limits,
                 key: &key,
                 changed_at,
@@ -80,7 +80,7 @@ impl EntityHost for LimitsHost {
         })
     }
 
-    fn settle(&self, _: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+    fn settle(&self, _: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()> {
         self.changed_at.store(now_ms(), Ordering::Relaxed);
         let before = self.owned.lock().replace(Arc::clone(&owned));
         // What has just come may have been asked for already, by a count that did not know when.

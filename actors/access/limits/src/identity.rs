@@ -10,12 +10,12 @@ use super::wire::Borrower;
 /// An owner takes a number that it knows for a repeated request. A node forgets idle counts and the owner does not, so all
 /// counts of a start draw their numbers from one sequence.
 #[derive(Debug, Clone)]
-pub(super) struct Identity {
+pub(super) struct BorrowerIdentity {
     pub borrower: Borrower,
     numbers: Arc<AtomicU64>,
 }
 
-impl Identity {
+impl BorrowerIdentity {
     pub fn new(node: NodeId, start: u64) -> Self {
         Self {
             borrower: Borrower { node, start },

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 
-use super::wire::{Answer, Borrow, Borrower, ClosedLoan, Spend};
+use super::wire::{Borrower, ClosedLease, LeaseRequest, OwnerResponse, SpendRequest};
 
 /// Into how many parts a period is divided: units spent within one part expire together.
 pub(super) const TICKS: u64 = 100;
@@ -40,16 +40,16 @@ const COUNTED_UNITS_MAX: u64 = u64::MAX / 4;
 
 /// How much may be spent within which period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Terms {
+pub(super) struct QuotaTerms {
     pub units_max: u64,
     pub period_ms: u64,
-    pub unit: Unit,
+    pub unit: QuotaUnit,
 }
 
 /// What a count counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Unit {
+pub enum QuotaUnit {
     Calls,
     /// Millionths of a budget's currency.
     Cost,
@@ -59,10 +59,10 @@ pub enum Unit {
     ModelCost,
 }
 
-impl Terms {
+impl QuotaTerms {
     /// Whether units are known only after they were spent, so that none are lent.
     pub fn is_paid_afterwards(self) -> bool {
-        matches!(self.unit, Unit::Tokens | Unit::ModelCost)
+        matches!(self.unit, QuotaUnit::Tokens | QuotaUnit::ModelCost)
     }
 
     /// Whether the count is written to the replicated store.
@@ -103,23 +103,23 @@ impl Terms {
 
 /// What was spent and lent of one count.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Ledger {
-    pub terms: Terms,
+pub(super) struct QuotaLedger {
+    pub terms: QuotaTerms,
     /// Spent units by when they no longer count.
     spent: BTreeMap<u64, u64>,
-    loans: BTreeMap<(Borrower, u64), Loan>,
+    loans: BTreeMap<(Borrower, u64), GrantedLease>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Loan {
+struct GrantedLease {
     units: u64,
     lasts_ms: u64,
     /// When the loan no longer counts without a report.
     forgotten_at: u64,
 }
 
-impl Ledger {
-    pub fn new(terms: Terms) -> Self {
+impl QuotaLedger {
+    pub fn new(terms: QuotaTerms) -> Self {
         Self {
             terms,
             spent: BTreeMap::new(),
@@ -128,7 +128,7 @@ impl Ledger {
     }
 
     /// A ledger whose earlier loans are unknown: nothing is free before the last unknown unit has expired.
-    pub fn all_spent_until(terms: Terms, until: u64, now: u64) -> Self {
+    pub fn all_spent_until(terms: QuotaTerms, until: u64, now: u64) -> Self {
         let mut ledger = Self::new(terms);
         if until > now {
             ledger.spent.insert(until, terms.units_max);
@@ -137,12 +137,12 @@ impl Ledger {
     }
 
     /// Takes the reports, and lends if enough is free.
-    pub fn borrow(&mut self, now: u64, request: &Borrow) -> Answer {
+    pub fn borrow(&mut self, now: u64, request: &LeaseRequest) -> OwnerResponse {
         self.close(now, request.borrower, &request.closed);
         let id = (request.borrower, request.number);
         if let Some(loan) = self.loans.get(&id) {
             // Asked twice: the borrower counts from when it asked first.
-            return Answer::Lent {
+            return OwnerResponse::Lent {
                 units: loan.units,
                 lasts_ms: loan.lasts_ms,
             };
@@ -150,23 +150,23 @@ impl Ledger {
         let free = self.free();
         if request.units == 0 || free < request.units {
             let retry_after_ms = self.free_in_ms(now, request.units);
-            return Answer::Refused { retry_after_ms };
+            return OwnerResponse::Refused { retry_after_ms };
         }
         let portion = (free / PORTION).min(request.expected);
         let portion = portion.max(self.terms.units_max / PORTION_MIN);
         let units = portion.max(request.units).min(free);
         let lasts_ms = self.terms.loan_ms(free);
-        let loan = Loan {
+        let loan = GrantedLease {
             units,
             lasts_ms,
             forgotten_at: now + self.terms.counted_ms(lasts_ms),
         };
         self.loans.insert(id, loan);
-        Answer::Lent { units, lasts_ms }
+        OwnerResponse::Lent { units, lasts_ms }
     }
 
     /// Replaces loans by what was spent of them.
-    pub fn close(&mut self, now: u64, borrower: Borrower, closed: &[ClosedLoan]) {
+    pub fn close(&mut self, now: u64, borrower: Borrower, closed: &[ClosedLease]) {
         self.forget(now);
         for report in closed {
             let Some(loan) = self.loans.remove(&(borrower, report.number)) else {
@@ -187,9 +187,9 @@ impl Ledger {
 
     /// Counts units that were spent without a loan, also beyond the limit. An empty loan keeps the number of the borrower's
     /// last report, so that a repeated report counts once.
-    pub fn spend(&mut self, now: u64, spend: &Spend) {
+    pub fn spend(&mut self, now: u64, spend: &SpendRequest) {
         self.forget(now);
-        let Spend { borrower, number, .. } = *spend;
+        let SpendRequest { borrower, number, .. } = *spend;
         let mut later = self.loans.range((borrower, number)..=(borrower, u64::MAX));
         if later.next().is_some() {
             return;
@@ -199,7 +199,7 @@ impl Ledger {
         let units = spend.units.min(COUNTED_UNITS_MAX.saturating_sub(self.counted()));
         *self.spent.entry(until).or_default() += units;
         self.loans.retain(|(other, _), _| *other != borrower);
-        let receipt = Loan {
+        let receipt = GrantedLease {
             units: 0,
             lasts_ms: 0,
             forgotten_at: until,
@@ -213,9 +213,9 @@ impl Ledger {
     }
 
     /// The units that are spent or lent, and when more is free than now.
-    pub fn renewal(&mut self, now: u64) -> Answer {
+    pub fn renewal(&mut self, now: u64) -> OwnerResponse {
         self.forget(now);
-        Answer::Renewal {
+        OwnerResponse::Renewal {
             units: self.counted(),
             renewed_in_ms: self.free_in_ms(now, self.free() + 1),
         }
@@ -272,7 +272,7 @@ impl Ledger {
     /// The record for the next owner.
     pub fn record(&self, now: u64, revision: u64, at: Timestamp) -> LedgerRecord {
         let left = |until: u64| until.saturating_sub(now);
-        let loans = self.loans.iter().map(|((borrower, number), loan)| LoanRecord {
+        let loans = self.loans.iter().map(|((borrower, number), loan)| LeaseRecord {
             borrower: *borrower,
             number: *number,
             units: loan.units,
@@ -294,7 +294,7 @@ impl Ledger {
     }
 
     /// The ledger of the former owner, at least `age_ms` after it was written down.
-    pub fn restore(terms: Terms, record: &LedgerRecord, age_ms: u64, now: u64) -> Self {
+    pub fn restore(terms: QuotaTerms, record: &LedgerRecord, age_ms: u64, now: u64) -> Self {
         let mut ledger = Self::new(terms);
         if record.period_ms != terms.period_ms || record.unit.is_some_and(|unit| unit != terms.unit) {
             return ledger; // the limit counts something else now
@@ -305,7 +305,7 @@ impl Ledger {
             }
         }
         for loan in record.loans.iter().filter(|loan| loan.left_ms > age_ms) {
-            let kept = Loan {
+            let kept = GrantedLease {
                 units: loan.units,
                 lasts_ms: loan.lasts_ms,
                 forgotten_at: now + loan.left_ms - age_ms,
@@ -332,14 +332,14 @@ pub struct LedgerRecord {
     pub period_ms: u64,
     /// Absent before cluster format 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unit: Option<Unit>,
+    pub unit: Option<QuotaUnit>,
     /// For how much longer how many spent units count.
     pub spent: Vec<(u64, u64)>,
-    pub loans: Vec<LoanRecord>,
+    pub loans: Vec<LeaseRecord>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LoanRecord {
+pub struct LeaseRecord {
     pub borrower: Borrower,
     pub number: u64,
     pub units: u64,
@@ -371,17 +371,17 @@ mod tests {
     use troupe_protocol::id::NodeId;
     use ulid::Ulid;
 
-    use super::super::wire::Spent;
+    use super::super::wire::SpentUnits;
     use super::*;
 
-    const TERMS: Terms = Terms {
+    const TERMS: QuotaTerms = QuotaTerms {
         units_max: 1_000,
         period_ms: 60_000,
-        unit: Unit::Calls,
+        unit: QuotaUnit::Calls,
     };
 
-    fn borrow(node: u128, number: u64, units: u64, closed: Vec<ClosedLoan>) -> Borrow {
-        Borrow {
+    fn borrow(node: u128, number: u64, units: u64, closed: Vec<ClosedLease>) -> LeaseRequest {
+        LeaseRequest {
             borrower: Borrower {
                 node: NodeId::from_ulid(Ulid(node)),
                 start: 1,
@@ -393,16 +393,16 @@ mod tests {
         }
     }
 
-    fn lent(answer: Answer) -> u64 {
+    fn lent(answer: OwnerResponse) -> u64 {
         match answer {
-            Answer::Lent { units, .. } => units,
+            OwnerResponse::Lent { units, .. } => units,
             _ => 0,
         }
     }
 
     #[test]
     fn loans_become_smaller_and_never_exceed_the_limit() {
-        let mut ledger = Ledger::new(TERMS);
+        let mut ledger = QuotaLedger::new(TERMS);
         let loans: Vec<u64> = (0..100)
             .map(|number| lent(ledger.borrow(0, &borrow(1, number, 1, Vec::new()))))
             .collect();
@@ -413,20 +413,20 @@ mod tests {
 
     #[test]
     fn what_is_given_back_is_free_at_once_and_what_was_spent_a_period_later() {
-        let mut ledger = Ledger::new(Terms {
+        let mut ledger = QuotaLedger::new(QuotaTerms {
             units_max: 10,
             ..TERMS
         });
         assert_eq!(lent(ledger.borrow(0, &borrow(1, 0, 10, Vec::new()))), 10);
         assert_eq!(
             ledger.borrow(5, &borrow(2, 0, 1, Vec::new())),
-            Answer::Refused {
+            OwnerResponse::Refused {
                 retry_after_ms: 120_464
             }
         );
-        let closed = ClosedLoan {
+        let closed = ClosedLease {
             number: 0,
-            spent: vec![Spent {
+            spent: vec![SpentUnits {
                 age_ms: 1_000,
                 units: 4,
             }],
@@ -435,7 +435,8 @@ mod tests {
             lent(ledger.borrow(2_000, &borrow(1, 1, 6, vec![closed.clone()]))),
             6
         );
-        let Answer::Refused { retry_after_ms } = ledger.borrow(2_000, &borrow(2, 1, 3, Vec::new())) else {
+        let OwnerResponse::Refused { retry_after_ms } = ledger.borrow(2_000, &borrow(2, 1, 3, Vec::new()))
+        else {
             panic!("nothing is free");
         };
         assert!((59_001..=59_700).contains(&retry_after_ms), "{retry_after_ms}");
@@ -449,20 +450,20 @@ mod tests {
 
     #[test]
     fn a_report_counts_wholly_and_once_also_at_the_next_owner() {
-        let spend = |number, units| Spend {
+        let spend = |number, units| SpendRequest {
             borrower: borrow(1, 0, 0, Vec::new()).borrower,
             number,
             units,
         };
-        let mut ledger = Ledger::new(TERMS);
+        let mut ledger = QuotaLedger::new(TERMS);
         ledger.spend(0, &spend(1, 300));
         ledger.spend(30_000, &spend(2, 1_500));
         let record = ledger.record(30_000, 7, Timestamp::default());
-        let mut next = Ledger::restore(TERMS, &record, 0, 30_000);
+        let mut next = QuotaLedger::restore(TERMS, &record, 0, 30_000);
         next.spend(30_000, &spend(2, 1_500));
         next.spend(30_000, &spend(1, 300));
         // The end of the first report frees nothing, because the second alone exceeds the limit.
-        let renewal = Answer::Renewal {
+        let renewal = OwnerResponse::Renewal {
             units: 1_800,
             renewed_in_ms: 60_600,
         };
@@ -472,11 +473,11 @@ mod tests {
 
     #[test]
     fn the_next_owner_counts_loans_and_what_was_spent() {
-        let mut ledger = Ledger::new(TERMS);
+        let mut ledger = QuotaLedger::new(TERMS);
         let first = lent(ledger.borrow(0, &borrow(1, 0, 1, Vec::new())));
-        let closed = ClosedLoan {
+        let closed = ClosedLease {
             number: 0,
-            spent: vec![Spent {
+            spent: vec![SpentUnits {
                 age_ms: 0,
                 units: first,
             }],
@@ -484,15 +485,15 @@ mod tests {
         let second = lent(ledger.borrow(10_000, &borrow(1, 1, 1, vec![closed])));
         let record = ledger.record(10_000, 7, Timestamp::default());
         // The next owner's clock shows something else.
-        let mut next = Ledger::restore(TERMS, &record, 5_000, 900_000);
+        let mut next = QuotaLedger::restore(TERMS, &record, 5_000, 900_000);
         assert_eq!(next.free(), 1_000 - first - second);
         next.forget(900_000 + 55_000 + 700);
         assert_eq!(next.free(), 1_000 - second, "what was spent counts for a minute");
         assert!(next.is_over(900_000 + record.counts_for_ms()));
-        let other_period = Terms {
+        let other_period = QuotaTerms {
             period_ms: 1,
             ..TERMS
         };
-        assert!(Ledger::restore(other_period, &record, 0, 0).is_over(0));
+        assert!(QuotaLedger::restore(other_period, &record, 0, 0).is_over(0));
     }
 }

@@ -60,7 +60,7 @@ pub use tokens::ModelCounts;
 pub use usage::CallerCount;
 
 use host::LimitsHost;
-use rules::Rules;
+use rules::LimitRules;
 use shared::LimitsContext;
 use storage::LimitTrees;
 use troupe_runtime::{
@@ -104,7 +104,7 @@ pub fn actor(
     let trees = LimitTrees::open(store);
     let context = Arc::new(LimitsContext::new(trees, cluster));
     // Calls are limited from the first one on.
-    let rules = Rules::new(context.trees.read_limits()?, &Rules::default());
+    let rules = LimitRules::new(context.trees.read_limits()?, &LimitRules::default());
     context.rules.store(Arc::new(rules));
     context.ages.read_all(&context.trees)?;
     let host = LimitsHost::register(&context);
@@ -112,7 +112,7 @@ pub fn actor(
         mailbox: mailbox.clone(),
         context: Arc::clone(&context),
     };
-    let child = ChildSpec::actor(mailbox, move || Limits {
+    let child = ChildSpec::actor(mailbox, move || LimitsActor {
         feed: context.trees.follow(),
         context: Arc::clone(&context),
         host: Arc::clone(&host),
@@ -121,14 +121,14 @@ pub fn actor(
     Ok((handle, child))
 }
 
-struct Limits {
+struct LimitsActor {
     context: Arc<LimitsContext>,
     host: Arc<LimitsHost>,
     feed: TreeFeed,
     ticks: u32,
 }
 
-impl Actor for Limits {
+impl Actor for LimitsActor {
     type Message = LimitsMessage;
     const KIND: &'static str = "limits";
 
@@ -181,7 +181,7 @@ impl Actor for Limits {
     }
 }
 
-impl Limits {
+impl LimitsActor {
     fn catch_up(&mut self) -> Result<(), StoreError> {
         let Some(changed) = self.feed.drain() else {
             return Ok(());
@@ -196,7 +196,9 @@ impl Limits {
     fn read_limits(&self) -> Result<(), StoreError> {
         let limits = self.context.trees.read_limits()?;
         let before = self.context.rules.load_full();
-        self.context.rules.store(Arc::new(Rules::new(limits, &before)));
+        self.context
+            .rules
+            .store(Arc::new(LimitRules::new(limits, &before)));
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use troupe_runtime::{Mailbox, Reply};
 use troupe_store::ReplicatedTree;
 use troupe_store::apply_changes::apply_here;
 
-use crate::account::Account;
+use crate::account::LimitAccount;
 use crate::shared::LimitsContext;
 
 /// Messages to the actor.
@@ -26,7 +26,7 @@ pub enum LimitsMessage {
 }
 
 /// A count that needs another loan.
-pub struct BorrowedCount(pub(super) Arc<Account>);
+pub struct BorrowedCount(pub(super) Arc<LimitAccount>);
 
 /// Reads and applies limits. Cheap to clone.
 #[derive(Clone)]
@@ -60,7 +60,7 @@ impl LimitsHandle {
     }
 
     /// Requests another loan, without delaying calls.
-    pub(super) fn refill(&self, account: &Arc<Account>) {
+    pub(super) fn refill(&self, account: &Arc<LimitAccount>) {
         // If the actor has no time, the next call that needs more asks by itself.
         let _ = self
             .mailbox

@@ -14,10 +14,12 @@ use troupe_store::{RecordBatch, WriteError};
 
 use crate::clock::now_ms;
 use crate::definition::Quantity;
-use crate::ledger::{Ledger, Terms};
-use crate::places::{HELD_MS, Places};
+use crate::ledger::{QuotaLedger, QuotaTerms};
+use crate::places::{ConcurrencySlots, HELD_MS};
 use crate::shared::LimitsContext;
-use crate::wire::{Answer, Borrow, Hold, Inquiry, Question, Spend, Told};
+use crate::wire::{
+    LeaseRequest, OwnerRequest, OwnerResponse, SlotRequest, SpendRequest, UsageRequest, UsageResponse,
+};
 
 /// When to ask again if another node has become the owner.
 const MOVED_MS: u64 = 50;
@@ -30,37 +32,37 @@ const RECALL_MS_MAX: u64 = 5_000;
 
 /// A count as its owner has it.
 #[derive(Default)]
-pub(super) struct Count {
-    kept: Kept,
+pub(super) struct OwnedCount {
+    kept: CountState,
     recalled_at: u64,
 }
 
 #[derive(Default)]
-enum Kept {
+enum CountState {
     /// To be read from the store, or asked of the others.
     #[default]
     Unknown,
     Recorded {
-        ledger: Ledger,
+        ledger: QuotaLedger,
         /// Of the record that says the same; nothing if there is none.
         version: Option<RecordVersion>,
     },
-    InMemory(Ledger),
-    Places(Places),
+    InMemory(QuotaLedger),
+    Places(ConcurrencySlots),
 }
 
-impl Count {
+impl OwnedCount {
     pub fn is_idle(&self, now: u64) -> bool {
         match &self.kept {
-            Kept::Unknown => true,
-            Kept::Recorded { ledger, .. } | Kept::InMemory(ledger) => ledger.is_over(now),
-            Kept::Places(places) => places.is_empty(now),
+            CountState::Unknown => true,
+            CountState::Recorded { ledger, .. } | CountState::InMemory(ledger) => ledger.is_over(now),
+            CountState::Places(places) => places.is_empty(now),
         }
     }
 }
 
 /// The owner, with a question in hand.
-pub(super) struct Owner<'a> {
+pub(super) struct CountOwner<'a> {
     pub limits: &'a LimitsContext,
     pub key: &'a str,
     /// When the owners of addresses last changed.
@@ -68,38 +70,38 @@ pub(super) struct Owner<'a> {
     pub deadline: Deadline,
 }
 
-impl Owner<'_> {
+impl CountOwner<'_> {
     pub async fn answer(
         &self,
-        count: &mut Count,
+        count: &mut OwnedCount,
         quantity: Quantity,
-        question: &Question,
-    ) -> Result<Answer, WriteError> {
+        question: &OwnerRequest,
+    ) -> Result<OwnerResponse, WriteError> {
         match (question, quantity) {
-            (Question::Borrow(request), Quantity::Within(terms)) if terms.is_recorded() => {
+            (OwnerRequest::Borrow(request), Quantity::Within(terms)) if terms.is_recorded() => {
                 self.lend_recorded(count, terms, request).await
             }
-            (Question::Spend(spend), Quantity::Within(terms)) if terms.is_paid_afterwards() => {
+            (OwnerRequest::Spend(spend), Quantity::Within(terms)) if terms.is_paid_afterwards() => {
                 self.count_spent(count, terms, spend).await
             }
-            (Question::Borrow(request), Quantity::Within(terms)) => {
+            (OwnerRequest::Borrow(request), Quantity::Within(terms)) => {
                 Ok(self.if_owner(self.lend(count, terms, request).await))
             }
-            (Question::Hold(hold), Quantity::AtOnce { max }) => {
+            (OwnerRequest::Hold(hold), Quantity::AtOnce { max }) => {
                 Ok(self.if_owner(self.give_places(count, max, hold).await))
             }
-            (Question::Renewal, quantity) => self.in_use(count, quantity).await,
+            (OwnerRequest::Renewal, quantity) => self.in_use(count, quantity).await,
             // The definition of the limit has changed, and not all nodes apply the new one yet.
-            _ => Ok(Answer::UnknownLimit),
+            _ => Ok(OwnerResponse::UnknownLimit),
         }
     }
 
     /// Lends nothing if another node has become the owner while this one asked the others.
-    fn if_owner(&self, answer: Answer) -> Answer {
+    fn if_owner(&self, answer: OwnerResponse) -> OwnerResponse {
         let address = Address::new(EntityKind::Limit, self.key);
         match self.limits.cluster.locate(&address) {
             ActorLocation::Here(_) => answer,
-            _ => Answer::Refused {
+            _ => OwnerResponse::Refused {
                 retry_after_ms: MOVED_MS,
             },
         }
@@ -107,10 +109,10 @@ impl Owner<'_> {
 
     async fn lend_recorded(
         &self,
-        count: &mut Count,
-        terms: Terms,
-        request: &Borrow,
-    ) -> Result<Answer, WriteError> {
+        count: &mut OwnedCount,
+        terms: QuotaTerms,
+        request: &LeaseRequest,
+    ) -> Result<OwnerResponse, WriteError> {
         let mut attempts = 1;
         loop {
             // `count.kept` changes only after the write, because the request may be cancelled at any moment.
@@ -121,7 +123,7 @@ impl Owner<'_> {
                 let others = ledger.other_borrowers(request.borrower.node);
                 self.recall_units(&mut ledger, others).await;
                 answer = ledger.borrow(now_ms(), request);
-                if terms.recalls_always() && matches!(answer, Answer::Lent { .. }) {
+                if terms.recalls_always() && matches!(answer, OwnerResponse::Lent { .. }) {
                     // The next call may need what this recall left at other nodes, or what was lent since.
                     count.recalled_at = 0;
                 }
@@ -132,7 +134,7 @@ impl Owner<'_> {
                 match self.write(&ledger, version).await {
                     Ok(version) => Some(version),
                     Err(error) => {
-                        count.kept = Kept::Unknown;
+                        count.kept = CountState::Unknown;
                         if matches!(error, WriteError::Conflict(_)) && attempts < ATTEMPTS_MAX {
                             attempts += 1;
                             continue;
@@ -141,7 +143,7 @@ impl Owner<'_> {
                     }
                 }
             };
-            count.kept = Kept::Recorded { ledger, version };
+            count.kept = CountState::Recorded { ledger, version };
             return Ok(answer);
         }
     }
@@ -149,27 +151,27 @@ impl Owner<'_> {
     /// After a failed write, the node that has spent the units reports them again.
     async fn count_spent(
         &self,
-        count: &mut Count,
-        terms: Terms,
-        spend: &Spend,
-    ) -> Result<Answer, WriteError> {
+        count: &mut OwnedCount,
+        terms: QuotaTerms,
+        spend: &SpendRequest,
+    ) -> Result<OwnerResponse, WriteError> {
         // The count is unknown until the write has ended, because the request may be cancelled at any moment.
         let (mut ledger, version) = self.recorded(&std::mem::take(&mut count.kept), terms).await?;
         ledger.terms = terms;
         ledger.spend(now_ms(), spend);
         let version = Some(self.write(&ledger, version).await?);
         let answer = ledger.renewal(now_ms());
-        count.kept = Kept::Recorded { ledger, version };
+        count.kept = CountState::Recorded { ledger, version };
         Ok(answer)
     }
 
-    async fn lend(&self, count: &mut Count, terms: Terms, request: &Borrow) -> Answer {
-        if !matches!(&count.kept, Kept::InMemory(ledger) if ledger.terms.continues(terms)) {
-            count.kept = Kept::InMemory(self.unknown(terms));
+    async fn lend(&self, count: &mut OwnedCount, terms: QuotaTerms, request: &LeaseRequest) -> OwnerResponse {
+        if !matches!(&count.kept, CountState::InMemory(ledger) if ledger.terms.continues(terms)) {
+            count.kept = CountState::InMemory(self.unknown(terms));
         }
-        let Count { kept, recalled_at } = count;
-        let Kept::InMemory(ledger) = kept else {
-            return Answer::UnknownLimit;
+        let OwnedCount { kept, recalled_at } = count;
+        let CountState::InMemory(ledger) = kept else {
+            return OwnerResponse::UnknownLimit;
         };
         ledger.terms = terms;
         let answer = ledger.borrow(now_ms(), request);
@@ -181,16 +183,16 @@ impl Owner<'_> {
         ledger.borrow(now_ms(), request)
     }
 
-    async fn recall_units(&self, ledger: &mut Ledger, nodes: Vec<NodeId>) {
+    async fn recall_units(&self, ledger: &mut QuotaLedger, nodes: Vec<NodeId>) {
         for told in self.recall(nodes).await.0 {
-            if let Told::Loans { borrower, closed } = told {
+            if let UsageResponse::Loans { borrower, closed } = told {
                 ledger.close(now_ms(), borrower, &closed);
             }
         }
     }
 
     /// How much counts at the moment. All nodes first give back what they do not use.
-    async fn in_use(&self, count: &mut Count, quantity: Quantity) -> Result<Answer, WriteError> {
+    async fn in_use(&self, count: &mut OwnedCount, quantity: Quantity) -> Result<OwnerResponse, WriteError> {
         Ok(match quantity {
             Quantity::Within(terms) if terms.is_recorded() => {
                 let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
@@ -200,23 +202,25 @@ impl Owner<'_> {
                 }
                 ledger.terms = terms;
                 let answer = ledger.renewal(now_ms());
-                count.kept = Kept::Recorded { ledger, version };
+                count.kept = CountState::Recorded { ledger, version };
                 answer
             }
             // The period is over before the answer arrives.
-            Quantity::Within(_) => Answer::UnknownLimit,
+            Quantity::Within(_) => OwnerResponse::UnknownLimit,
             Quantity::AtOnce { .. } => {
                 let mut nodes = self.limits.others();
                 nodes.push(self.limits.cluster.node_id());
                 let mut running = 0;
                 for told in self.recall(nodes).await.0 {
-                    let Told::Places(hold) = told else { continue };
+                    let UsageResponse::Places(hold) = told else {
+                        continue;
+                    };
                     running += hold.places;
-                    if let Kept::Places(places) = &mut count.kept {
+                    if let CountState::Places(places) = &mut count.kept {
                         places.note(now_ms(), &hold);
                     }
                 }
-                Answer::InUse { units: running }
+                OwnerResponse::InUse { units: running }
             }
         })
     }
@@ -224,11 +228,11 @@ impl Owner<'_> {
     /// The ledger in memory, or else the recorded one.
     async fn recorded(
         &self,
-        kept: &Kept,
-        terms: Terms,
-    ) -> Result<(Ledger, Option<RecordVersion>), WriteError> {
+        kept: &CountState,
+        terms: QuotaTerms,
+    ) -> Result<(QuotaLedger, Option<RecordVersion>), WriteError> {
         match kept {
-            Kept::Recorded { ledger, version } if ledger.terms.continues(terms) => {
+            CountState::Recorded { ledger, version } if ledger.terms.continues(terms) => {
                 Ok((ledger.clone(), *version))
             }
             _ => self.read(terms).await,
@@ -236,30 +240,30 @@ impl Owner<'_> {
     }
 
     /// The record of the former owner.
-    async fn read(&self, terms: Terms) -> Result<(Ledger, Option<RecordVersion>), WriteError> {
+    async fn read(&self, terms: QuotaTerms) -> Result<(QuotaLedger, Option<RecordVersion>), WriteError> {
         let Some(found) = self.limits.trees.loans.get_versioned(self.key)? else {
-            return Ok((Ledger::new(terms), None));
+            return Ok((QuotaLedger::new(terms), None));
         };
         let record = found.value;
         let age_ms = self.limits.age_ms(self.key, &record, self.deadline).await;
-        let ledger = Ledger::restore(terms, &record, age_ms, now_ms());
+        let ledger = QuotaLedger::restore(terms, &record, age_ms, now_ms());
         Ok((ledger, Some(found.version)))
     }
 
     /// A ledger of which it is not known what a former owner has lent.
-    fn unknown(&self, terms: Terms) -> Ledger {
+    fn unknown(&self, terms: QuotaTerms) -> QuotaLedger {
         let until = if self.limits.others().is_empty() {
             // This node may have been started again within the period.
             self.limits.started_at + terms.period_ms
         } else {
             self.changed_at + terms.forgotten_after_ms()
         };
-        Ledger::all_spent_until(terms, until, now_ms())
+        QuotaLedger::all_spent_until(terms, until, now_ms())
     }
 
     async fn write(
         &self,
-        ledger: &Ledger,
+        ledger: &QuotaLedger,
         version: Option<RecordVersion>,
     ) -> Result<RecordVersion, WriteError> {
         let loans = &self.limits.trees.loans;
@@ -274,13 +278,13 @@ impl Owner<'_> {
         written.ok_or(WriteError::OutcomeUnknown)
     }
 
-    async fn give_places(&self, count: &mut Count, max: u64, hold: &Hold) -> Answer {
-        if !matches!(count.kept, Kept::Places(_)) {
-            count.kept = Kept::Places(self.find_places(max, hold).await);
+    async fn give_places(&self, count: &mut OwnedCount, max: u64, hold: &SlotRequest) -> OwnerResponse {
+        if !matches!(count.kept, CountState::Places(_)) {
+            count.kept = CountState::Places(self.find_places(max, hold).await);
         }
-        let Count { kept, recalled_at } = count;
-        let Kept::Places(places) = kept else {
-            return Answer::UnknownLimit;
+        let OwnedCount { kept, recalled_at } = count;
+        let CountState::Places(places) = kept else {
+            return OwnerResponse::UnknownLimit;
         };
         places.max = max;
         let answer = places.hold(now_ms(), hold);
@@ -289,7 +293,7 @@ impl Owner<'_> {
         }
         let others = places.other_holders(hold.borrower.node);
         for told in self.recall(others).await.0 {
-            if let Told::Places(hold) = told {
+            if let UsageResponse::Places(hold) = told {
                 places.note(now_ms(), &hold);
             }
         }
@@ -298,15 +302,15 @@ impl Owner<'_> {
 
     /// Asks all nodes how many places they use. Where one does not answer, nothing new is given away until its places have
     /// ended.
-    async fn find_places(&self, max: u64, hold: &Hold) -> Places {
+    async fn find_places(&self, max: u64, hold: &SlotRequest) -> ConcurrencySlots {
         let mut nodes = self.limits.others();
         nodes.push(self.limits.cluster.node_id());
         nodes.retain(|node| *node != hold.borrower.node); // it says so itself
         let (told, is_complete) = self.recall(nodes).await;
         let unknown_until = if is_complete { 0 } else { self.changed_at + HELD_MS };
-        let mut places = Places::new(max, unknown_until);
+        let mut places = ConcurrencySlots::new(max, unknown_until);
         for told in told {
-            if let Told::Places(hold) = told {
+            if let UsageResponse::Places(hold) = told {
                 places.note(now_ms(), &hold);
             }
         }
@@ -314,8 +318,8 @@ impl Owner<'_> {
     }
 
     /// Asks nodes to give back what they do not use; and whether all have answered.
-    async fn recall(&self, nodes: Vec<NodeId>) -> (Vec<Told>, bool) {
-        let inquiry = Inquiry::GiveBack {
+    async fn recall(&self, nodes: Vec<NodeId>) -> (Vec<UsageResponse>, bool) {
+        let inquiry = UsageRequest::GiveBack {
             key: self.key.to_owned(),
         };
         self.limits.inquire(nodes, &inquiry, self.deadline).await
@@ -323,8 +327,8 @@ impl Owner<'_> {
 }
 
 /// Whether needed units were refused.
-fn is_short(answer: Answer, needed: u64) -> bool {
-    needed > 0 && !matches!(answer, Answer::Lent { .. })
+fn is_short(answer: OwnerResponse, needed: u64) -> bool {
+    needed > 0 && !matches!(answer, OwnerResponse::Lent { .. })
 }
 
 /// Whether unused units may be recalled again.

@@ -10,11 +10,11 @@ use tokio::time::Instant;
 use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::limits::{LimitShare, WhenUnavailable};
 
-use super::account::Account;
+use super::account::LimitAccount;
 use super::clock::now_ms;
 use super::messages::LimitsHandle;
-use super::purse::Take;
-use super::rules::{Charge, LimitedCall, Rule};
+use super::purse::SpendOutcome;
+use super::rules::{Charge, LimitRule, LimitedCall};
 
 /// How long a call waits for the owners of its limits.
 pub(super) const ADMITTED_WITHIN: Duration = Duration::from_secs(3);
@@ -24,11 +24,11 @@ const TOO_MANY_COUNTS_MS: u64 = 60_000;
 /// The right to make a call. Dropped when the call has ended.
 #[derive(Debug, Default)]
 #[must_use = "limits on calls at once count the call until the permit is dropped"]
-pub struct CallAllowance(SmallVec<[Taken; 2]>);
+pub struct CallAllowance(SmallVec<[TakenQuota; 2]>);
 
 #[derive(Debug)]
-struct Taken {
-    account: Arc<Account>,
+struct TakenQuota {
+    account: Arc<LimitAccount>,
     units: u64,
     at: u64,
 }
@@ -78,7 +78,7 @@ pub struct LimitReached {
 }
 
 /// Whose limit it is, in words.
-impl fmt::Display for Rule {
+impl fmt::Display for LimitRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let definition = &self.limit.definition;
         write!(f, "limit \"{}\" ({}", self.limit.name, definition.in_words())?;
@@ -90,12 +90,12 @@ impl fmt::Display for Rule {
     }
 }
 
-fn decider(rule: &Rule, what: &str) -> Box<Decider> {
+fn decider(rule: &LimitRule, what: &str) -> Box<Decider> {
     Decider::boxed(DeciderKind::Limit, &rule.limit.name, format!("{rule} {what}"))
 }
 
 impl LimitReached {
-    pub(super) fn of(rule: &Rule, retry_after_ms: u64) -> Self {
+    pub(super) fn of(rule: &LimitRule, retry_after_ms: u64) -> Self {
         Self {
             reason: format!("{rule} is reached"),
             retry_after_ms,
@@ -103,7 +103,7 @@ impl LimitReached {
         }
     }
 
-    fn price_too_high(rule: &Rule) -> Self {
+    fn price_too_high(rule: &LimitRule) -> Self {
         Self {
             reason: format!("the price of one call exceeds the {rule}; raise the limit"),
             retry_after_ms: u64::MAX,
@@ -111,7 +111,7 @@ impl LimitReached {
         }
     }
 
-    pub(super) fn unavailable(rule: &Rule, retry_after_ms: u64) -> Self {
+    pub(super) fn unavailable(rule: &LimitRule, retry_after_ms: u64) -> Self {
         Self {
             reason: format!(
                 "{rule} cannot be checked, because the node that counts the calls does not respond"
@@ -127,7 +127,7 @@ impl LimitReached {
 
 /// Whether a charge can be paid.
 #[derive(PartialEq, Eq)]
-enum Charged {
+enum ChargeOutcome {
     Paid,
     /// The owner has to be asked first.
     Empty,
@@ -161,7 +161,7 @@ impl LimitsHandle {
     fn pay(&self, charges: &[Charge]) -> Result<Option<CallAllowance>, LimitReached> {
         if charges.len() > 1 {
             for charge in charges {
-                if self.charge(charge, Account::look)? == Charged::Empty {
+                if self.charge(charge, LimitAccount::look)? == ChargeOutcome::Empty {
                     return Ok(None);
                 }
             }
@@ -171,18 +171,18 @@ impl LimitsHandle {
             let mut taken_at = None;
             let paid = self.charge(charge, |account, now, units| {
                 let taken = account.take(now, units);
-                taken_at = matches!(taken, Take::Taken { .. }).then_some(now);
+                taken_at = matches!(taken, SpendOutcome::Taken { .. }).then_some(now);
                 taken
             });
             if let Some((account, at)) = charge.account.as_ref().zip(taken_at) {
-                allowance.0.push(Taken {
+                allowance.0.push(TakenQuota {
                     account: Arc::clone(account),
                     units: charge.units,
                     at,
                 });
             }
             // Another call was faster since this one has looked.
-            if !matches!(paid, Ok(Charged::Paid)) {
+            if !matches!(paid, Ok(ChargeOutcome::Paid)) {
                 allowance.put_back();
                 return paid.map(|_| None);
             }
@@ -213,14 +213,14 @@ impl LimitsHandle {
     async fn borrow_missing(&self, charges: &[Charge]) -> Result<(), LimitReached> {
         for charge in charges {
             let Some(account) = &charge.account else { continue };
-            if self.charge(charge, Account::look)? != Charged::Empty {
+            if self.charge(charge, LimitAccount::look)? != ChargeOutcome::Empty {
                 continue;
             }
             // One call asks for all that wait.
             let _turn = account.asking.lock().await;
-            if self.charge(charge, Account::look)? == Charged::Empty {
+            if self.charge(charge, LimitAccount::look)? == ChargeOutcome::Empty {
                 self.context.ask_owner(account, charge.units).await;
-                self.charge(charge, Account::look)?;
+                self.charge(charge, LimitAccount::look)?;
             }
         }
         Ok(())
@@ -230,29 +230,29 @@ impl LimitsHandle {
     fn charge(
         &self,
         charge: &Charge,
-        take: impl FnOnce(&Account, u64, u64) -> Take,
-    ) -> Result<Charged, LimitReached> {
+        take: impl FnOnce(&LimitAccount, u64, u64) -> SpendOutcome,
+    ) -> Result<ChargeOutcome, LimitReached> {
         let rule = &charge.rule;
         if charge.units > rule.quantity.units_max() {
             return Err(LimitReached::price_too_high(rule));
         }
         let unavailable = |retry_after_ms| match rule.limit.definition.when_unavailable {
-            WhenUnavailable::Allow => Ok(Charged::Paid),
+            WhenUnavailable::Allow => Ok(ChargeOutcome::Paid),
             WhenUnavailable::Refuse => Err(LimitReached::unavailable(rule, retry_after_ms)),
         };
         let Some(account) = &charge.account else {
             return unavailable(TOO_MANY_COUNTS_MS);
         };
         match take(account, now_ms(), charge.units) {
-            Take::Taken { refill } => {
+            SpendOutcome::Taken { refill } => {
                 if refill {
                     self.refill(account);
                 }
-                Ok(Charged::Paid)
+                Ok(ChargeOutcome::Paid)
             }
-            Take::Empty => Ok(Charged::Empty),
-            Take::Refused { retry_after_ms } => Err(LimitReached::of(rule, retry_after_ms)),
-            Take::Unavailable { retry_after_ms } => unavailable(retry_after_ms),
+            SpendOutcome::Empty => Ok(ChargeOutcome::Empty),
+            SpendOutcome::Refused { retry_after_ms } => Err(LimitReached::of(rule, retry_after_ms)),
+            SpendOutcome::Unavailable { retry_after_ms } => unavailable(retry_after_ms),
         }
     }
 }

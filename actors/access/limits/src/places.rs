@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 
 use troupe_protocol::id::NodeId;
 
-use super::identity::Identity;
-use super::purse::Take;
-use super::wire::{Answer, Borrower, Hold};
+use super::identity::BorrowerIdentity;
+use super::purse::SpendOutcome;
+use super::wire::{Borrower, OwnerResponse, SlotRequest};
 
 /// How long a node may use its places without hearing of the owner.
 pub(super) const HELD_MS: u64 = 10_000;
@@ -22,27 +22,27 @@ const PORTION: u64 = 8;
 const RETRY_MS: u64 = 1_000;
 /// For how long a refusal is believed.
 const REFUSED_MS: u64 = 50;
-const REFUSED: Answer = Answer::Refused {
+const REFUSED: OwnerResponse = OwnerResponse::Refused {
     retry_after_ms: RETRY_MS,
 };
 
 /// The owner's side.
 #[derive(Debug)]
-pub(super) struct Places {
+pub(super) struct ConcurrencySlots {
     pub max: u64,
-    holders: BTreeMap<Borrower, Holder>,
+    holders: BTreeMap<Borrower, SlotHolder>,
     /// Until then, nodes may use places that this owner does not know of.
     unknown_until: u64,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Holder {
+struct SlotHolder {
     places: u64,
     number: u64,
     until: u64,
 }
 
-impl Places {
+impl ConcurrencySlots {
     pub fn new(max: u64, unknown_until: u64) -> Self {
         Self {
             max,
@@ -52,7 +52,7 @@ impl Places {
     }
 
     /// Notes how many places a node keeps, and gives it more if enough are free.
-    pub fn hold(&mut self, now: u64, hold: &Hold) -> Answer {
+    pub fn hold(&mut self, now: u64, hold: &SlotRequest) -> OwnerResponse {
         if self.note(now, hold) {
             self.give(now, hold)
         } else {
@@ -61,11 +61,11 @@ impl Places {
     }
 
     /// Gives a node more places, if enough are free and this is its latest report.
-    pub fn give(&mut self, now: u64, hold: &Hold) -> Answer {
+    pub fn give(&mut self, now: u64, hold: &SlotRequest) -> OwnerResponse {
         let counted: u64 = self.holders.values().map(|holder| holder.places).sum();
         // The limit was lowered, or a node is back whose places were given away.
         let Some(free) = self.max.checked_sub(counted) else {
-            return Answer::InUse { units: counted };
+            return OwnerResponse::InUse { units: counted };
         };
         let more = match hold.more {
             0 => 0,
@@ -76,20 +76,20 @@ impl Places {
             Some(holder) if holder.number == hold.number => holder.places += more,
             _ => return REFUSED,
         }
-        Answer::Lent {
+        OwnerResponse::Lent {
             units: more,
             lasts_ms: HELD_MS,
         }
     }
 
     /// Notes how many places a node keeps, unless a later report has arrived.
-    pub fn note(&mut self, now: u64, hold: &Hold) -> bool {
+    pub fn note(&mut self, now: u64, hold: &SlotRequest) -> bool {
         self.holders.retain(|_, holder| holder.until > now);
         let known = self.holders.get(&hold.borrower);
         if known.is_some_and(|known| known.number >= hold.number) {
             return false;
         }
-        let holder = Holder {
+        let holder = SlotHolder {
             places: hold.places,
             number: hold.number,
             until: now + HELD_MS + HELD_MARGIN_MS,
@@ -117,7 +117,7 @@ impl Places {
 /// A node's side.
 #[derive(Debug)]
 pub(super) struct HeldPlaces {
-    identity: Identity,
+    identity: BorrowerIdentity,
     places: u64,
     used: u64,
     /// The most places in use since the last report to the owner.
@@ -130,7 +130,7 @@ pub(super) struct HeldPlaces {
 }
 
 impl HeldPlaces {
-    pub fn new(identity: Identity) -> Self {
+    pub fn new(identity: BorrowerIdentity) -> Self {
         Self {
             identity,
             places: 0,
@@ -144,9 +144,9 @@ impl HeldPlaces {
     }
 
     /// Takes places for a call that begins.
-    pub fn take(&mut self, now: u64, places: u64) -> Take {
+    pub fn take(&mut self, now: u64, places: u64) -> SpendOutcome {
         let looked = self.look(now, places);
-        if let Take::Taken { .. } = looked {
+        if let SpendOutcome::Taken { .. } = looked {
             self.used += places;
             self.peak = self.peak.max(self.used);
         }
@@ -154,21 +154,21 @@ impl HeldPlaces {
     }
 
     /// Whether so many places could be taken.
-    pub fn look(&self, now: u64, places: u64) -> Take {
+    pub fn look(&self, now: u64, places: u64) -> SpendOutcome {
         if now < self.until && self.used + places <= self.places {
-            return Take::Taken { refill: false };
+            return SpendOutcome::Taken { refill: false };
         }
         if now < self.refused_until {
-            return Take::Refused {
+            return SpendOutcome::Refused {
                 retry_after_ms: RETRY_MS,
             };
         }
         if now < self.unavailable_until {
-            return Take::Unavailable {
+            return SpendOutcome::Unavailable {
                 retry_after_ms: RETRY_MS,
             };
         }
-        Take::Empty
+        SpendOutcome::Empty
     }
 
     /// A call has ended.
@@ -177,7 +177,7 @@ impl HeldPlaces {
     }
 
     /// The report to the owner, with a request for more places; with zero, only to keep those in use.
-    pub fn request(&mut self, now: u64, more: u64) -> Hold {
+    pub fn request(&mut self, now: u64, more: u64) -> SlotRequest {
         if now >= self.until {
             self.places = self.used; // the others may be another node's by now
         }
@@ -187,7 +187,7 @@ impl HeldPlaces {
     }
 
     /// Returns unused places, because another node needs them.
-    pub fn give_back(&mut self) -> Hold {
+    pub fn give_back(&mut self) -> SlotRequest {
         self.places = self.used;
         self.say(0)
     }
@@ -199,9 +199,9 @@ impl HeldPlaces {
         self.refused_until = 0;
     }
 
-    fn say(&mut self, more: u64) -> Hold {
+    fn say(&mut self, more: u64) -> SlotRequest {
         self.number = self.identity.next_number();
-        Hold {
+        SlotRequest {
             borrower: self.identity.borrower,
             number: self.number,
             places: self.places,
@@ -210,22 +210,24 @@ impl HeldPlaces {
     }
 
     /// Applies the owner's answer to the report of `asked_at`.
-    pub fn answered(&mut self, now: u64, asked_at: u64, hold: &Hold, answer: Answer) {
+    pub fn answered(&mut self, now: u64, asked_at: u64, hold: &SlotRequest, answer: OwnerResponse) {
         if hold.number != self.number {
             return; // there is a later report
         }
         match answer {
-            Answer::Lent { units, lasts_ms } => {
+            OwnerResponse::Lent { units, lasts_ms } => {
                 self.places = hold.places + units;
                 self.until = asked_at + lasts_ms;
                 self.refused_until = 0;
             }
-            Answer::Refused { .. } => {
+            OwnerResponse::Refused { .. } => {
                 self.until = asked_at + HELD_MS;
                 self.refused_until = now + REFUSED_MS;
             }
-            Answer::InUse { .. } => (self.until, self.refused_until) = (0, now + REFUSED_MS),
-            Answer::UnknownLimit | Answer::Renewal { .. } => self.refused_until = now + REFUSED_MS,
+            OwnerResponse::InUse { .. } => (self.until, self.refused_until) = (0, now + REFUSED_MS),
+            OwnerResponse::UnknownLimit | OwnerResponse::Renewal { .. } => {
+                self.refused_until = now + REFUSED_MS
+            }
         }
     }
 
@@ -251,23 +253,23 @@ mod tests {
     use super::*;
 
     fn node(number: u128) -> HeldPlaces {
-        HeldPlaces::new(Identity::new(NodeId::from_ulid(Ulid(number)), 0))
+        HeldPlaces::new(BorrowerIdentity::new(NodeId::from_ulid(Ulid(number)), 0))
     }
 
     /// Takes a place, after asking if need be.
-    fn take(node: &mut HeldPlaces, owner: &mut Places, now: u64) -> bool {
-        if let Take::Taken { .. } = node.take(now, 1) {
+    fn take(node: &mut HeldPlaces, owner: &mut ConcurrencySlots, now: u64) -> bool {
+        if let SpendOutcome::Taken { .. } = node.take(now, 1) {
             return true;
         }
         let hold = node.request(now, 1);
         let answer = owner.hold(now, &hold);
         node.answered(now, now, &hold, answer);
-        matches!(node.take(now, 1), Take::Taken { .. })
+        matches!(node.take(now, 1), SpendOutcome::Taken { .. })
     }
 
     #[test]
     fn calls_at_once_are_counted_over_all_nodes() {
-        let mut owner = Places::new(10, 0);
+        let mut owner = ConcurrencySlots::new(10, 0);
         let mut one = node(1);
         let mut other = node(2);
         let calls = (0..20).filter(|turn| {
@@ -287,24 +289,24 @@ mod tests {
 
     #[test]
     fn places_that_were_given_back_are_not_used_when_an_answer_comes_late() {
-        let mut owner = Places::new(1, 0);
+        let mut owner = ConcurrencySlots::new(1, 0);
         let mut node = node(1);
         let hold = node.request(1, 1);
         let answer = owner.hold(1, &hold);
         assert!(owner.note(2, &node.give_back()));
         node.answered(3, 1, &hold, answer);
-        assert_eq!(node.take(3, 1), Take::Empty);
+        assert_eq!(node.take(3, 1), SpendOutcome::Empty);
     }
 
     #[test]
     fn places_of_a_silent_node_are_free_after_a_while() {
-        let mut owner = Places::new(1, 0);
+        let mut owner = ConcurrencySlots::new(1, 0);
         let mut silent = node(1);
         let mut other = node(2);
         assert!(take(&mut silent, &mut owner, 0));
         assert!(!take(&mut other, &mut owner, HELD_MS));
         silent.release(1);
-        assert_eq!(silent.take(HELD_MS, 1), Take::Empty);
+        assert_eq!(silent.take(HELD_MS, 1), SpendOutcome::Empty);
         assert!(take(&mut other, &mut owner, HELD_MS + HELD_MARGIN_MS + 100));
     }
 
@@ -312,7 +314,7 @@ mod tests {
     fn a_node_that_is_back_does_not_use_places_that_were_given_away() {
         let later = HELD_MS + HELD_MARGIN_MS + 100;
         for ends_before_it_is_back in [true, false] {
-            let mut owner = Places::new(1, 0);
+            let mut owner = ConcurrencySlots::new(1, 0);
             let mut paused = node(1);
             let mut other = node(2);
             assert!(take(&mut paused, &mut owner, 0));
@@ -327,7 +329,7 @@ mod tests {
 
     #[test]
     fn a_count_that_was_forgotten_gets_places_at_once() {
-        let mut owner = Places::new(1, 0);
+        let mut owner = ConcurrencySlots::new(1, 0);
         let mut before = node(1);
         assert!(take(&mut before, &mut owner, 0));
         before.release(1);
@@ -337,7 +339,7 @@ mod tests {
 
     #[test]
     fn a_new_owner_gives_nothing_away_before_it_knows_all() {
-        let mut owner = Places::new(5, 1_000);
+        let mut owner = ConcurrencySlots::new(5, 1_000);
         let mut node = node(1);
         assert!(!take(&mut node, &mut owner, 500));
         assert!(take(&mut node, &mut owner, 1_000));

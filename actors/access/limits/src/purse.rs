@@ -3,9 +3,9 @@
 
 use std::collections::VecDeque;
 
-use super::identity::Identity;
+use super::identity::BorrowerIdentity;
 use super::ledger::TICKS;
-use super::wire::{Answer, Borrow, Borrower, ClosedLoan, Spent};
+use super::wire::{Borrower, ClosedLease, LeaseRequest, OwnerResponse, SpentUnits};
 
 /// A new loan is asked for when less than this part of the last one is left.
 const REFILL_BELOW: u64 = 4;
@@ -21,7 +21,7 @@ const REFUSED_MS_MAX: u64 = 5_000;
 
 /// The outcome of an attempt to spend.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Take {
+pub(super) enum SpendOutcome {
     Taken {
         /// Little is left: the owner should be asked before the next call needs it.
         refill: bool,
@@ -35,13 +35,13 @@ pub(super) enum Take {
 }
 
 #[derive(Debug)]
-pub(super) struct Purse {
-    identity: Identity,
+pub(super) struct LocalQuota {
+    identity: BorrowerIdentity,
     period_ms: u64,
     /// Open loans, oldest first.
-    loans: VecDeque<Loan>,
+    loans: VecDeque<QuotaLease>,
     /// Closed loans that the owner may not know to be closed.
-    closed: Vec<Loan>,
+    closed: Vec<QuotaLease>,
     /// The loan that was asked for and not answered.
     asked: Option<u64>,
     last_units: u64,
@@ -55,7 +55,7 @@ pub(super) struct Purse {
 }
 
 #[derive(Debug, Clone)]
-struct Loan {
+struct QuotaLease {
     number: u64,
     left: u64,
     until: u64,
@@ -63,8 +63,8 @@ struct Loan {
     spent: Vec<(u64, u64)>,
 }
 
-impl Purse {
-    pub fn new(identity: Identity, period_ms: u64) -> Self {
+impl LocalQuota {
+    pub fn new(identity: BorrowerIdentity, period_ms: u64) -> Self {
         Self {
             identity,
             period_ms,
@@ -84,17 +84,17 @@ impl Purse {
     }
 
     /// Whether so many units could be taken.
-    pub fn look(&mut self, now: u64, units: u64) -> Take {
+    pub fn look(&mut self, now: u64, units: u64) -> SpendOutcome {
         self.close_ended(now);
         match self.refused {
-            _ if self.left() >= units => Take::Taken { refill: false },
-            Some((until, free_at)) if now < until => Take::Refused {
+            _ if self.left() >= units => SpendOutcome::Taken { refill: false },
+            Some((until, free_at)) if now < until => SpendOutcome::Refused {
                 retry_after_ms: free_at.saturating_sub(now).max(1),
             },
-            _ if now < self.unavailable_until => Take::Unavailable {
+            _ if now < self.unavailable_until => SpendOutcome::Unavailable {
                 retry_after_ms: self.unavailable_until - now,
             },
-            _ => Take::Empty,
+            _ => SpendOutcome::Empty,
         }
     }
 
@@ -103,9 +103,9 @@ impl Purse {
     }
 
     /// Spends units, all or none.
-    pub fn take(&mut self, now: u64, units: u64) -> Take {
+    pub fn take(&mut self, now: u64, units: u64) -> SpendOutcome {
         let looked = self.look(now, units);
-        if !matches!(looked, Take::Taken { .. }) {
+        if !matches!(looked, SpendOutcome::Taken { .. }) {
             return looked;
         }
         self.spent += units;
@@ -130,7 +130,7 @@ impl Purse {
         let is_asking = self.asked.is_some() || is_refused || now < self.unavailable_until;
         // Single units are lent for the call that needs one: kept in stock, the last ones would be missing at other nodes.
         let has_portions = self.last_units > 1;
-        Take::Taken {
+        SpendOutcome::Taken {
             refill: !is_asking && has_portions && self.left() < self.last_units.div_ceil(REFILL_BELOW),
         }
     }
@@ -150,7 +150,7 @@ impl Purse {
     }
 
     /// The request to the owner for at least this many units; with zero, only a report on loans.
-    pub fn request(&mut self, now: u64, units: u64) -> Borrow {
+    pub fn request(&mut self, now: u64, units: u64) -> LeaseRequest {
         self.close_ended(now);
         if self.left() < units {
             // Too little for this call: the rest is worth more at the owner.
@@ -164,7 +164,7 @@ impl Purse {
         self.spent = 0;
         let number = self.identity.next_number();
         self.asked = Some(number);
-        Borrow {
+        LeaseRequest {
             borrower: self.borrower(),
             number,
             units,
@@ -175,7 +175,7 @@ impl Purse {
 
     /// Expects no answer to the last request any more. What the owner may have lent for it is reported as unspent.
     pub fn give_up(&mut self, now: u64) {
-        self.closed.extend(self.asked.take().map(|number| Loan {
+        self.closed.extend(self.asked.take().map(|number| QuotaLease {
             number,
             left: 0,
             until: now,
@@ -184,29 +184,29 @@ impl Purse {
     }
 
     /// The owner has answered a request that was made at `asked_at`.
-    pub fn answered(&mut self, now: u64, asked_at: u64, request: &Borrow, answer: Answer) {
+    pub fn answered(&mut self, now: u64, asked_at: u64, request: &LeaseRequest, answer: OwnerResponse) {
         if self.asked != Some(request.number) {
             return; // given up, and reported as such
         }
         self.asked = None;
-        if answer != Answer::UnknownLimit {
+        if answer != OwnerResponse::UnknownLimit {
             self.closed
                 .retain(|loan| !request.closed.iter().any(|known| known.number == loan.number));
         }
         match answer {
             _ if request.units == 0 => {}
-            Answer::Lent { units, lasts_ms } => {
+            OwnerResponse::Lent { units, lasts_ms } => {
                 self.refused = None;
                 self.last_units = units;
-                self.loans.push_back(Loan {
+                self.loans.push_back(QuotaLease {
                     number: request.number,
                     left: units,
                     until: asked_at + lasts_ms,
                     spent: Vec::new(),
                 });
             }
-            Answer::Refused { retry_after_ms } => self.refuse(now, retry_after_ms),
-            Answer::UnknownLimit | Answer::InUse { .. } | Answer::Renewal { .. } => {
+            OwnerResponse::Refused { retry_after_ms } => self.refuse(now, retry_after_ms),
+            OwnerResponse::UnknownLimit | OwnerResponse::InUse { .. } | OwnerResponse::Renewal { .. } => {
                 self.refuse(now, REFUSED_MS_MIN)
             }
         }
@@ -229,7 +229,7 @@ impl Purse {
     }
 
     /// Closes all loans, because another node needs the unspent units.
-    pub fn give_back(&mut self, now: u64) -> Vec<ClosedLoan> {
+    pub fn give_back(&mut self, now: u64) -> Vec<ClosedLease> {
         self.close_all();
         self.reports(now)
     }
@@ -251,7 +251,7 @@ impl Purse {
         self.give_up(now);
         self.close_ended(now);
         // What was never reported is counted as spent at the end of its loan.
-        let is_forgotten = |loan: &Loan| loan.until + 2 * self.period_ms < now;
+        let is_forgotten = |loan: &QuotaLease| loan.until + 2 * self.period_ms < now;
         self.loans.is_empty() && self.closed.iter().all(is_forgotten)
     }
 
@@ -265,7 +265,7 @@ impl Purse {
         self.closed.extend(self.loans.drain(..));
     }
 
-    fn reports(&mut self, now: u64) -> Vec<ClosedLoan> {
+    fn reports(&mut self, now: u64) -> Vec<ClosedLease> {
         self.close_ended(now);
         // A used-up loan is closed as well.
         while let Some(index) = self.loans.iter().position(|loan| loan.left == 0) {
@@ -274,13 +274,13 @@ impl Purse {
         // After so long the owner has forgotten them.
         let period_ms = self.period_ms;
         self.closed.retain(|loan| loan.until + 2 * period_ms >= now);
-        let report = |loan: &Loan| ClosedLoan {
+        let report = |loan: &QuotaLease| ClosedLease {
             number: loan.number,
             spent: loan
                 .spent
                 .iter()
                 .filter(|(_, units)| *units > 0)
-                .map(|(at, units)| Spent {
+                .map(|(at, units)| SpentUnits {
                     age_ms: now.saturating_sub(*at),
                     units: *units,
                 })

@@ -10,10 +10,10 @@ use troupe_protocol::pattern::{matches, names_tool};
 use troupe_runtime::FastMap;
 
 use crate::LIMITS_MAX;
-use crate::account::Account;
-use crate::accounts::Accounts;
+use crate::account::LimitAccount;
+use crate::accounts::LimitAccounts;
 use crate::definition::{Quantity, quantity};
-use crate::identity::Identity;
+use crate::identity::BorrowerIdentity;
 use crate::prices::Prices;
 
 /// Subjects that are longer are hashed, so that the key of a record fits.
@@ -50,15 +50,15 @@ impl<'a> LimitedCall<'a> {
 
 /// A limit with the counts that this node takes part in.
 #[derive(Debug)]
-pub(super) struct Rule {
+pub(super) struct LimitRule {
     pub limit: Limit,
     pub quantity: Quantity,
     /// Nothing where calls are counted, and not their cost.
     prices: Option<Prices>,
-    accounts: Arc<Accounts>,
+    accounts: Arc<LimitAccounts>,
 }
 
-impl Rule {
+impl LimitRule {
     /// How much of the limit a call uses; zero if the limit is not about it.
     fn units(&self, call: &LimitedCall<'_>) -> u64 {
         let definition = &self.limit.definition;
@@ -93,9 +93,14 @@ impl Rule {
     }
 
     /// The count of this caller; nothing if this node has too many counts of the limit.
-    pub fn account(&self, user: &str, key: Option<&str>, identity: &Identity) -> Option<Arc<Account>> {
+    pub fn account(
+        &self,
+        user: &str,
+        key: Option<&str>,
+        identity: &BorrowerIdentity,
+    ) -> Option<Arc<LimitAccount>> {
         let subject = self.subject(user, key);
-        let make = || Account::new(key_of(&self.limit.name, subject), self.quantity, identity.clone());
+        let make = || LimitAccount::new(key_of(&self.limit.name, subject), self.quantity, identity.clone());
         self.accounts.get_or_make(subject, make)
     }
 
@@ -111,28 +116,28 @@ impl Rule {
 
 /// What a call uses of a limit.
 pub(super) struct Charge {
-    pub rule: Arc<Rule>,
+    pub rule: Arc<LimitRule>,
     /// Nothing if this node has too many counts of the limit.
-    pub account: Option<Arc<Account>>,
+    pub account: Option<Arc<LimitAccount>>,
     pub units: u64,
 }
 
 /// All limits at one moment.
 #[derive(Debug, Default)]
-pub(super) struct Rules {
-    by_name: BTreeMap<String, Arc<Rule>>,
+pub(super) struct LimitRules {
+    by_name: BTreeMap<String, Arc<LimitRule>>,
     /// Each limit is in one of these, so that a call looks only at limits that may be about it.
-    of_user: FastMap<String, Vec<Arc<Rule>>>,
-    of_key: FastMap<String, Vec<Arc<Rule>>>,
-    of_server: FastMap<String, Vec<Arc<Rule>>>,
-    general: Vec<Arc<Rule>>,
+    of_user: FastMap<String, Vec<Arc<LimitRule>>>,
+    of_key: FastMap<String, Vec<Arc<LimitRule>>>,
+    of_server: FastMap<String, Vec<Arc<LimitRule>>>,
+    general: Vec<Arc<LimitRule>>,
     /// Limits on requests to language models, for which no call counts.
-    pub of_models: Vec<Arc<Rule>>,
+    pub of_models: Vec<Arc<LimitRule>>,
     /// Removed limits with loans or running calls, which count again if the limit is set again.
-    removed: BTreeMap<String, Arc<Rule>>,
+    removed: BTreeMap<String, Arc<LimitRule>>,
 }
 
-impl Rules {
+impl LimitRules {
     /// The rules for these limits. Counts go on where a limit still counts the same.
     pub fn new(limits: impl IntoIterator<Item = Limit>, before: &Self) -> Self {
         let mut rules = Self::default();
@@ -159,7 +164,7 @@ impl Rules {
         }
         let accounts = known.map(|known| Arc::clone(&known.accounts)).unwrap_or_default();
         let prices = &limit.definition.prices;
-        let rule = Arc::new(Rule {
+        let rule = Arc::new(LimitRule {
             prices: (!prices.is_empty()).then(|| Prices::new(prices)),
             quantity,
             accounts,
@@ -182,12 +187,12 @@ impl Rules {
         self.by_name.is_empty()
     }
 
-    pub fn get(&self, name: &str) -> Option<&Arc<Rule>> {
+    pub fn get(&self, name: &str) -> Option<&Arc<LimitRule>> {
         self.by_name.get(name)
     }
 
     /// All rules, by name.
-    pub fn all(&self) -> impl Iterator<Item = &Arc<Rule>> {
+    pub fn all(&self) -> impl Iterator<Item = &Arc<LimitRule>> {
         self.by_name.values()
     }
 
@@ -196,7 +201,11 @@ impl Rules {
     }
 
     /// What a call is charged, limit by limit.
-    pub fn charges(&self, call: &LimitedCall<'_>, identity: &Identity) -> impl Iterator<Item = Charge> {
+    pub fn charges(
+        &self,
+        call: &LimitedCall<'_>,
+        identity: &BorrowerIdentity,
+    ) -> impl Iterator<Item = Charge> {
         let of_user = self.of_user.get(call.user);
         let of_key = call.key.and_then(|key| self.of_key.get(key));
         let of_server = self.of_server.get(call.server);
@@ -220,7 +229,7 @@ impl Rules {
     }
 
     /// The count with this key, if this node takes part in it.
-    pub fn account(&self, key: &str) -> Option<Arc<Account>> {
+    pub fn account(&self, key: &str) -> Option<Arc<LimitAccount>> {
         let (name, subject) = key.split_once('/')?;
         let accounts = &self.get(name)?.accounts;
         let hashed = || subject.starts_with('#').then(|| accounts.with_key(key));
@@ -228,17 +237,17 @@ impl Rules {
     }
 
     /// Counts of calls that run at the same time, in which this node takes part.
-    pub fn places_in_use(&self) -> Vec<Arc<Account>> {
-        let at_once = |rule: &&Arc<Rule>| matches!(rule.quantity, Quantity::AtOnce { .. });
+    pub fn places_in_use(&self) -> Vec<Arc<LimitAccount>> {
+        let at_once = |rule: &&Arc<LimitRule>| matches!(rule.quantity, Quantity::AtOnce { .. });
         let rules = self.by_name.values().filter(at_once);
         rules
-            .flat_map(|rule| rule.accounts.matching(Account::has_places))
+            .flat_map(|rule| rule.accounts.matching(LimitAccount::has_places))
             .collect()
     }
 
     /// Counts with loans that are over, of which their owners do not know.
-    pub fn unreported(&self) -> Vec<Arc<Account>> {
-        let unreported = |rule: &Arc<Rule>| rule.accounts.matching(Account::has_reports);
+    pub fn unreported(&self) -> Vec<Arc<LimitAccount>> {
+        let unreported = |rule: &Arc<LimitRule>| rule.accounts.matching(LimitAccount::has_reports);
         self.all().flat_map(unreported).collect()
     }
 
@@ -290,7 +299,7 @@ mod tests {
         }
     }
 
-    fn charged(rules: &Rules, user: &str, server: &str, tool: &str) -> Vec<(String, u64)> {
+    fn charged(rules: &LimitRules, user: &str, server: &str, tool: &str) -> Vec<(String, u64)> {
         let call = LimitedCall {
             user,
             key: Some("laptop"),
@@ -303,8 +312,8 @@ mod tests {
         charged_for(rules, &call)
     }
 
-    fn charged_for(rules: &Rules, call: &LimitedCall<'_>) -> Vec<(String, u64)> {
-        let identity = Identity::new(NodeId::from_ulid(Ulid(1)), 0);
+    fn charged_for(rules: &LimitRules, call: &LimitedCall<'_>) -> Vec<(String, u64)> {
+        let identity = BorrowerIdentity::new(NodeId::from_ulid(Ulid(1)), 0);
         let charges = rules.charges(call, &identity);
         let mut charged: Vec<(String, u64)> = charges
             .filter_map(|charge| Some((charge.account?.key.clone(), charge.units)))
@@ -315,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_call_is_charged_to_every_limit_that_is_about_it() {
-        let rules = Rules::new(
+        let rules = LimitRules::new(
             [
                 limit("all", calls(5)),
                 limit(
@@ -350,7 +359,7 @@ mod tests {
                     },
                 ),
             ],
-            &Rules::default(),
+            &LimitRules::default(),
         );
         let key = |name: &str, units| (name.to_owned(), units);
         assert_eq!(
@@ -389,7 +398,7 @@ mod tests {
             ("orders", about(|limit| limit.tool = Some("*order*".into()))),
         ];
         let limits = limits.map(|(name, definition)| limit(name, definition));
-        let rules = Rules::new(limits, &Rules::default());
+        let rules = LimitRules::new(limits, &LimitRules::default());
         let names = |user, server, tool| -> Vec<String> {
             let charged = charged(&rules, user, server, tool).into_iter();
             charged.map(|(key, _)| key.replace('/', "")).collect()
@@ -429,7 +438,7 @@ mod tests {
             ),
         ];
         let limits = limits.map(|(name, definition)| limit(name, definition));
-        let rules = Rules::new(limits, &Rules::default());
+        let rules = LimitRules::new(limits, &LimitRules::default());
         let names = |is_further_search| -> Vec<String> {
             let call = LimitedCall {
                 user: "ana",
@@ -451,15 +460,15 @@ mod tests {
 
     #[test]
     fn counts_go_on_when_a_limit_is_raised() {
-        let before = Rules::new([limit("all", calls(5))], &Rules::default());
+        let before = LimitRules::new([limit("all", calls(5))], &LimitRules::default());
         charged(&before, "ana", "time", "now");
-        let raised = Rules::new([limit("all", calls(6))], &before);
+        let raised = LimitRules::new([limit("all", calls(6))], &before);
         assert!(raised.account("all/").is_some());
         let per_hour = LimitDefinition {
             per: Some(LimitPeriod::Hour),
             ..calls(6)
         };
-        let other = Rules::new([limit("all", per_hour)], &raised);
+        let other = LimitRules::new([limit("all", per_hour)], &raised);
         assert!(other.account("all/").is_none());
     }
 }

@@ -12,14 +12,14 @@ use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 
-use crate::account::Account;
+use crate::account::LimitAccount;
 use crate::clock::now_ms;
 use crate::definition::Quantity;
-use crate::identity::Identity;
+use crate::identity::BorrowerIdentity;
 use crate::ledger::LedgerRecord;
-use crate::rules::Rules;
-use crate::storage::{Age, Ages, LimitTrees, wall_age_ms};
-use crate::wire::{Answer, Inquiry, Told};
+use crate::rules::LimitRules;
+use crate::storage::{LimitTrees, RecordAge, RecordAges, wall_age_ms};
+use crate::wire::{OwnerResponse, UsageRequest, UsageResponse};
 
 /// How long the owner of a count may take to answer. Beyond this, the limit counts as unavailable.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
@@ -34,10 +34,10 @@ const REPORTS_AT_ONCE_MAX: usize = 16;
 
 pub(super) struct LimitsContext {
     pub trees: LimitTrees,
-    pub ages: Ages,
-    pub rules: ArcSwap<Rules>,
+    pub ages: RecordAges,
+    pub rules: ArcSwap<LimitRules>,
     pub cluster: ClusterHandle,
-    pub identity: Identity,
+    pub identity: BorrowerIdentity,
     pub started_at: u64,
 }
 
@@ -45,9 +45,9 @@ impl LimitsContext {
     pub fn new(trees: LimitTrees, cluster: ClusterHandle) -> Self {
         Self {
             trees,
-            ages: Ages::default(),
+            ages: RecordAges::default(),
             rules: ArcSwap::default(),
-            identity: Identity::new(cluster.node_id(), fastrand::u64(..)),
+            identity: BorrowerIdentity::new(cluster.node_id(), fastrand::u64(..)),
             cluster,
             started_at: now_ms(),
         }
@@ -68,8 +68,8 @@ impl LimitsContext {
     }
 
     /// Tells the owners of these counts what this node has used.
-    pub async fn report(&self, accounts: Vec<Arc<Account>>) {
-        let report = |account: Arc<Account>| async move {
+    pub async fn report(&self, accounts: Vec<Arc<LimitAccount>>) {
+        let report = |account: Arc<LimitAccount>| async move {
             let _turn = account.asking.lock().await;
             self.ask_owner(&account, 0).await;
         };
@@ -78,7 +78,7 @@ impl LimitsContext {
     }
 
     /// Borrows at least this many units or places; with zero, only reports their use. The answer goes into the account.
-    pub async fn ask_owner(&self, account: &Account, units: u64) -> Option<Answer> {
+    pub async fn ask_owner(&self, account: &LimitAccount, units: u64) -> Option<OwnerResponse> {
         let asked_at = now_ms();
         let question = account.question(asked_at, units);
         let address = Address::new(EntityKind::Limit, account.key.as_str());
@@ -101,17 +101,17 @@ impl LimitsContext {
     pub async fn age_ms(&self, key: &str, record: &LedgerRecord, deadline: Deadline) -> u64 {
         let by_wall_clock = wall_age_ms(record.at);
         let own = match self.ages.of(key, record.revision) {
-            Age::AtLeast(ms) if ms + AGE_DOUBT_MS >= by_wall_clock => return ms,
-            Age::AtLeast(ms) => Some(ms),
-            Age::Unknown => None,
+            RecordAge::AtLeast(ms) if ms + AGE_DOUBT_MS >= by_wall_clock => return ms,
+            RecordAge::AtLeast(ms) => Some(ms),
+            RecordAge::Unknown => None,
         };
-        let inquiry = Inquiry::Age {
+        let inquiry = UsageRequest::Age {
             key: key.to_owned(),
             revision: record.revision,
         };
         let (told, _) = self.inquire(self.others(), &inquiry, deadline).await;
         let ages = told.into_iter().filter_map(|told| match told {
-            Told::Age { ms } => Some(ms),
+            UsageResponse::Age { ms } => Some(ms),
             _ => None,
         });
         ages.chain(own).max().unwrap_or(by_wall_clock)
@@ -121,33 +121,33 @@ impl LimitsContext {
     pub async fn inquire(
         &self,
         nodes: Vec<NodeId>,
-        inquiry: &Inquiry,
+        inquiry: &UsageRequest,
         deadline: Deadline,
-    ) -> (Vec<Told>, bool) {
+    ) -> (Vec<UsageResponse>, bool) {
         let deadline = deadline.earlier(Deadline::within(self.cluster.with_stall(TOLD_WITHIN)));
         let asked = nodes.len();
         let told = nodes
             .into_iter()
             .map(|node| self.cluster.ask_node(node, RPC, inquiry, deadline));
-        let told: Vec<Told> = join_all(told).await.into_iter().filter_map(Result::ok).collect();
+        let told: Vec<UsageResponse> = join_all(told).await.into_iter().filter_map(Result::ok).collect();
         let is_complete = told.len() == asked;
         (told, is_complete)
     }
 
     /// Answers the owner of a count.
-    pub fn tell(&self, inquiry: Inquiry) -> Told {
+    pub fn tell(&self, inquiry: UsageRequest) -> UsageResponse {
         match inquiry {
-            Inquiry::GiveBack { key } => {
+            UsageRequest::GiveBack { key } => {
                 let account = self.rules.load().account(&key);
-                account.map_or(Told::Nothing, |account| account.give_back())
+                account.map_or(UsageResponse::Nothing, |account| account.give_back())
             }
-            Inquiry::Age { key, revision } => match self.ages.of(&key, revision) {
-                Age::AtLeast(ms) => Told::Age { ms },
-                Age::Unknown => Told::Nothing,
+            UsageRequest::Age { key, revision } => match self.ages.of(&key, revision) {
+                RecordAge::AtLeast(ms) => UsageResponse::Age { ms },
+                RecordAge::Unknown => UsageResponse::Nothing,
             },
         }
     }
 }
 
 /// What other nodes ask this one about its part in counts.
-pub(super) const RPC: Rpc<Inquiry, Told> = Rpc::new("limits");
+pub(super) const RPC: Rpc<UsageRequest, UsageResponse> = Rpc::new("limits");

@@ -58,10 +58,10 @@ impl LimitTrees {
 
 /// When this node applied each record of loans: clocks of different nodes are not compared, so a new owner goes by this.
 #[derive(Debug, Default)]
-pub(super) struct Ages(Mutex<HashMap<String, Applied>>);
+pub(super) struct RecordAges(Mutex<HashMap<String, AppliedVersion>>);
 
 #[derive(Debug, Clone, Copy)]
-struct Applied {
+struct AppliedVersion {
     revision: u64,
     /// Nothing for a record from before this node started.
     at: Option<u64>,
@@ -71,13 +71,13 @@ struct Applied {
 
 /// How old a record is, as far as this node knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Age {
+pub(super) enum RecordAge {
     AtLeast(u64),
     /// It is from before this node started.
     Unknown,
 }
 
-impl Ages {
+impl RecordAges {
     /// Reads all records. Those that are not known are from before the start.
     pub fn read_all(&self, trees: &LimitTrees) -> Result<(), StoreError> {
         let now = now_ms();
@@ -87,7 +87,7 @@ impl Ages {
             let (key, record) = record?;
             let known = ages.get(&key).filter(|known| known.revision == record.revision);
             let since_written = wall_age_ms(record.at);
-            let applied = known.copied().unwrap_or(Applied {
+            let applied = known.copied().unwrap_or(AppliedVersion {
                 revision: record.revision,
                 at: None,
                 over_at: now + record.counts_for_ms().saturating_sub(since_written),
@@ -112,7 +112,7 @@ impl Ages {
                     ages.remove(&changed.key);
                 }
                 Some(record) => {
-                    let applied = Applied {
+                    let applied = AppliedVersion {
                         revision: record.revision,
                         at: Some(now),
                         over_at: now + record.counts_for_ms(),
@@ -128,12 +128,12 @@ impl Ages {
     }
 
     /// How old this revision is. One that was not noted yet has just been applied.
-    pub fn of(&self, key: &str, revision: u64) -> Age {
+    pub fn of(&self, key: &str, revision: u64) -> RecordAge {
         let ages = self.0.lock();
         match ages.get(key).filter(|known| known.revision == revision) {
-            None => Age::AtLeast(0),
-            Some(Applied { at: Some(at), .. }) => Age::AtLeast(now_ms().saturating_sub(*at)),
-            Some(Applied { at: None, .. }) => Age::Unknown,
+            None => RecordAge::AtLeast(0),
+            Some(AppliedVersion { at: Some(at), .. }) => RecordAge::AtLeast(now_ms().saturating_sub(*at)),
+            Some(AppliedVersion { at: None, .. }) => RecordAge::Unknown,
         }
     }
 

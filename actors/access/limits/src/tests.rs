@@ -11,7 +11,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::limits::{Limit, LimitDefinition, LimitPeriod, LimitShare, WhenUnavailable};
 use troupe_runtime::clock;
 use troupe_runtime::{Root, SystemConfig, testkit};
-use troupe_store::replicated::testkit::{Together, join, part};
+use troupe_store::replicated::testkit::{TestLog, join, part};
 use troupe_store::{Store, WriteError};
 
 use super::*;
@@ -24,7 +24,7 @@ const HANGS_AFTER: Duration = Duration::from_secs(60);
 
 struct Bed {
     net: Net,
-    log: Arc<Together>,
+    log: Arc<TestLog>,
     nodes: Vec<(LimitsHandle, Root)>,
     stores: Vec<Store>,
     _folders: Vec<TempDir>,

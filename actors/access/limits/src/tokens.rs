@@ -15,19 +15,19 @@ use troupe_protocol::limits::WhenUnavailable;
 use troupe_protocol::pattern::matches;
 use troupe_runtime::Deadline;
 
-use crate::account::Account;
+use crate::account::LimitAccount;
 use crate::definition::nanos;
 use crate::gate::user_of;
 use crate::messages::LimitsHandle;
 use crate::permit::{ADMITTED_WITHIN, LimitReached};
-use crate::rules::Rule;
-use crate::wire::Answer;
+use crate::rules::LimitRule;
+use crate::wire::OwnerResponse;
 
 /// When to try again if the owner of a count did not respond.
 const UNAVAILABLE_MS: u64 = 1_000;
 
 /// The counts to which a caller's requests to one model belong.
-pub struct ModelCounts(Vec<(Arc<Rule>, Option<Arc<Account>>)>);
+pub struct ModelCounts(Vec<(Arc<LimitRule>, Option<Arc<LimitAccount>>)>);
 
 impl ModelCounts {
     /// Notes a request on this node. The owners learn of it before the next request, or within a minute.
@@ -53,14 +53,15 @@ impl LimitsHandle {
     pub fn model_counts(&self, caller: &Caller<'_>, model: &str, is_free: bool) -> ModelCounts {
         let user = user_of(caller);
         let key = caller.key().map(|key| key.name.as_str());
-        let is_about = |rule: &&Arc<Rule>| {
+        let is_about = |rule: &&Arc<LimitRule>| {
             let definition = &rule.limit.definition;
             let mut patterns = definition.model.iter();
             (definition.tokens.is_some() || !is_free)
                 && patterns.all(|pattern| matches(pattern, model))
                 && rule.is_about_caller(&user, key, &|group| caller.is_member_of(group))
         };
-        let count = |rule: &Arc<Rule>| (Arc::clone(rule), rule.account(&user, key, &self.context.identity));
+        let count =
+            |rule: &Arc<LimitRule>| (Arc::clone(rule), rule.account(&user, key, &self.context.identity));
         let rules = self.context.rules.load();
         ModelCounts(rules.of_models.iter().filter(is_about).map(count).collect())
     }
@@ -105,14 +106,14 @@ impl LimitsHandle {
     }
 
     /// Reports what this node has spent. Returns the units that count, and in how many milliseconds more is free.
-    async fn settle(&self, account: Option<&Account>, deadline: Deadline) -> Option<(u64, u64)> {
+    async fn settle(&self, account: Option<&LimitAccount>, deadline: Deadline) -> Option<(u64, u64)> {
         let account = account?;
         let settled = async {
             let _turn = account.asking.lock().await;
             loop {
                 match self.context.ask_owner(account, 0).await? {
-                    Answer::Renewal { .. } if account.has_reports() => {}
-                    Answer::Renewal { units, renewed_in_ms } => return Some((units, renewed_in_ms)),
+                    OwnerResponse::Renewal { .. } if account.has_reports() => {}
+                    OwnerResponse::Renewal { units, renewed_in_ms } => return Some((units, renewed_in_ms)),
                     _ => return None,
                 }
             }

@@ -16,9 +16,9 @@ use troupe_runtime::clock;
 use crate::definition::{MICROS, NANOS};
 use crate::gate::user_of;
 use crate::messages::LimitsHandle;
-use crate::rules::{Rule, key_of};
-use crate::storage::{Age, wall_age_ms};
-use crate::wire::{Answer, Question};
+use crate::rules::{LimitRule, key_of};
+use crate::storage::{RecordAge, wall_age_ms};
+use crate::wire::{OwnerRequest, OwnerResponse};
 
 /// How long the owner of a count may take to answer.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ const COUNTS_MAX: usize = 10_000;
 /// A count to which calls of one caller belong.
 #[derive(Debug)]
 pub struct CallerCount {
-    rule: Arc<Rule>,
+    rule: Arc<LimitRule>,
     /// The API key, if the count depends on it.
     key: Option<String>,
     subject: String,
@@ -129,10 +129,10 @@ impl LimitsHandle {
         let cluster = &self.context.cluster;
         let address = Address::new(EntityKind::Limit, key);
         let deadline = Deadline::within(cluster.with_stall(ANSWERED_WITHIN));
-        let answer = cluster.ask(&address, &Question::Renewal, deadline).await;
+        let answer = cluster.ask(&address, &OwnerRequest::Renewal, deadline).await;
         let (units, renewed_in_ms) = match answer.ok()? {
-            Answer::Renewal { units, renewed_in_ms } => (units, (units > 0).then_some(renewed_in_ms)),
-            Answer::InUse { units } => (units, None),
+            OwnerResponse::Renewal { units, renewed_in_ms } => (units, (units > 0).then_some(renewed_in_ms)),
+            OwnerResponse::InUse { units } => (units, None),
             _ => return None,
         };
         let now = clock::unix_ms();
@@ -146,8 +146,8 @@ impl LimitsHandle {
         let counts = records.take(COUNTS_MAX).filter_map(|record| {
             let (key, record) = record.ok()?;
             let age_ms = match self.context.ages.of(&key, record.revision) {
-                Age::AtLeast(ms) => ms,
-                Age::Unknown => wall_age_ms(record.at),
+                RecordAge::AtLeast(ms) => ms,
+                RecordAge::Unknown => wall_age_ms(record.at),
             };
             Some((record.counted(age_ms), key))
         });

@@ -14,25 +14,25 @@ pub struct Borrower {
 
 /// A question to the owner of a count.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Question {
-    Borrow(Borrow),
-    Hold(Hold),
+pub enum OwnerRequest {
+    Borrow(LeaseRequest),
+    Hold(SlotRequest),
     /// No longer sent; keeps the numbers of the later variants.
     Usage,
     /// How much counts at the moment, and when the next unit is free.
     Renewal,
     /// Answered as `Renewal`.
-    Spend(Spend),
+    Spend(SpendRequest),
 }
 
-impl EntityRequest for Question {
-    type Response = Answer;
+impl EntityRequest for OwnerRequest {
+    type Response = OwnerResponse;
     type Partial = ();
 }
 
 /// Reports units that were spent without a loan. Reporting them again does no harm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Spend {
+pub struct SpendRequest {
     pub borrower: Borrower,
     /// Rises with each report. A node sends the next report only when this one is answered.
     pub number: u64,
@@ -41,7 +41,7 @@ pub struct Spend {
 
 /// Asks for a loan, and reports on earlier ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Borrow {
+pub struct LeaseRequest {
     pub borrower: Borrower,
     /// The number of the new loan, given by the borrower and never used again.
     pub number: u64,
@@ -49,26 +49,26 @@ pub struct Borrow {
     pub units: u64,
     /// How many it expects to spend within the next moments.
     pub expected: u64,
-    pub closed: Vec<ClosedLoan>,
+    pub closed: Vec<ClosedLease>,
 }
 
-impl Borrow {
+impl LeaseRequest {
     /// Whether the owner writes its record before it gives this answer. A borrower forgets a report once it is answered.
-    pub(super) fn must_be_recorded(&self, answer: Answer) -> bool {
-        matches!(answer, Answer::Lent { .. }) || !self.closed.is_empty()
+    pub(super) fn must_be_recorded(&self, answer: OwnerResponse) -> bool {
+        matches!(answer, OwnerResponse::Lent { .. }) || !self.closed.is_empty()
     }
 }
 
 /// A loan from which nothing more is spent. Reporting it again does no harm.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClosedLoan {
+pub struct ClosedLease {
     pub number: u64,
-    pub spent: Vec<Spent>,
+    pub spent: Vec<SpentUnits>,
 }
 
 /// Units that were spent at about the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Spent {
+pub struct SpentUnits {
     /// How long ago the last of them was spent when this was sent.
     pub age_ms: u64,
     pub units: u64,
@@ -76,7 +76,7 @@ pub struct Spent {
 
 /// Says how many places for running calls a node keeps, and asks for more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hold {
+pub struct SlotRequest {
     pub borrower: Borrower,
     /// Rises with each report of the node on this count. Earlier reports no longer count.
     pub number: u64,
@@ -86,14 +86,14 @@ pub struct Hold {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
+pub enum OwnerResponse {
     /// Units of the loan, or further places. They may be used for so long after the question was sent.
     Lent { units: u64, lasts_ms: u64 },
     /// All are in use; when the next ones may be free.
     Refused { retry_after_ms: u64 },
     /// The owner does not know the limit: it was removed, or was set a moment ago.
     UnknownLimit,
-    /// Units that count at the moment, or places of running calls. As the answer to a [`Hold`]: more places are in use
+    /// Units that count at the moment, or places of running calls. As the answer to a [`SlotRequest`]: more places are in use
     /// than the limit allows, so the node's places are not renewed.
     InUse { units: u64 },
     /// Units that count at the moment, and when one more is free than now.
@@ -102,7 +102,7 @@ pub enum Answer {
 
 /// A question to a node about its part in a count.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Inquiry {
+pub enum UsageRequest {
     /// Close the loans and give back unused places.
     GiveBack { key: String },
     /// How long ago this revision of the count's record was applied there.
@@ -110,14 +110,14 @@ pub enum Inquiry {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Told {
+pub enum UsageResponse {
     /// The node has nothing of the count.
     Nothing,
     Loans {
         borrower: Borrower,
-        closed: Vec<ClosedLoan>,
+        closed: Vec<ClosedLease>,
     },
-    Places(Hold),
+    Places(SlotRequest),
     Age {
         ms: u64,
     },
@@ -131,10 +131,10 @@ mod tests {
     #[test]
     fn messages_are_pinned() {
         Pinned::new("limits")
-            .with::<Question>("question")
-            .with::<Answer>("answer")
-            .with::<Inquiry>("inquiry")
-            .with::<Told>("answer to an inquiry")
+            .with::<OwnerRequest>("question")
+            .with::<OwnerResponse>("answer")
+            .with::<UsageRequest>("inquiry")
+            .with::<UsageResponse>("answer to an inquiry")
             .check();
     }
 }

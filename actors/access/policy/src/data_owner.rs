@@ -17,10 +17,10 @@ use troupe_runtime::clock;
 use crate::audit::AuditHandle;
 use crate::call_records::{CallRecordError, CallRecordsHandle, erase_former_records};
 use crate::erasure::Erasure;
-use crate::kept::KeptHandle;
+use crate::kept::ResultsHandle;
 
 /// A step that can be repeated.
-pub type Step<'a, T = ()> = BoxFuture<'a, Result<T, ServiceError>>;
+pub type MaintenanceStep<'a, T = ()> = BoxFuture<'a, Result<T, ServiceError>>;
 
 /// All owners of a node, in the order of their steps.
 pub type DataOwners = Arc<[Box<dyn DataOwner>]>;
@@ -28,22 +28,22 @@ pub type DataOwners = Arc<[Box<dyn DataOwner>]>;
 /// An owner implements the steps that concern its data.
 pub trait DataOwner: Send + Sync {
     /// Removes what has expired, and otherwise waits for a timer.
-    fn sweep(&self) -> Step<'_> {
+    fn sweep(&self) -> MaintenanceStep<'_> {
         Box::pin(ready(Ok(())))
     }
 
     /// Rewrites the files that still have deleted data.
-    fn compact(&self) -> Step<'_, Remains> {
-        Box::pin(ready(Ok(Remains::default())))
+    fn compact(&self) -> MaintenanceStep<'_, ResidualData> {
+        Box::pin(ready(Ok(ResidualData::default())))
     }
 
     /// Erases a person's replicated data, and counts it. One node does this.
-    fn erase<'a>(&'a self, _: &'a Erasure, _: &'a mut ErasedUser) -> Step<'a> {
+    fn erase<'a>(&'a self, _: &'a Erasure, _: &'a mut ErasedUser) -> MaintenanceStep<'a> {
         Box::pin(ready(Ok(())))
     }
 
     /// Erases a person's data on this node. Returns whether all of it is gone.
-    fn erase_local<'a>(&'a self, _: &'a LocalErasure) -> Step<'a, bool> {
+    fn erase_local<'a>(&'a self, _: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         Box::pin(ready(Ok(true)))
     }
 
@@ -53,14 +53,14 @@ pub trait DataOwner: Send + Sync {
     }
 
     /// Copies the data of a leaving node to this one, as far as the staying nodes lack it.
-    fn take_over<'a>(&'a self, _leaving: NodeId, _staying: &'a BTreeSet<NodeId>) -> Step<'a> {
+    fn take_over<'a>(&'a self, _leaving: NodeId, _staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
         Box::pin(ready(Ok(())))
     }
 }
 
 /// Deleted data that is still on the disk.
 #[derive(Default)]
-pub struct Remains {
+pub struct ResidualData {
     /// Files that their owner is about to remove.
     pub files: BTreeSet<PathBuf>,
     /// What cannot be removed safely yet, in words.
@@ -78,16 +78,16 @@ pub fn failed(error: impl Coded) -> ServiceError {
     ServiceError::from(&error)
 }
 
-impl DataOwner for KeptHandle {
-    fn sweep(&self) -> Step<'_> {
+impl DataOwner for ResultsHandle {
+    fn sweep(&self) -> MaintenanceStep<'_> {
         Box::pin(async { self.sweep().await.map(drop).map_err(failed) })
     }
 
-    fn compact(&self) -> Step<'_, Remains> {
+    fn compact(&self) -> MaintenanceStep<'_, ResidualData> {
         let kept = self.clone();
         Box::pin(async move {
             Ok(blocking(move || {
-                let mut remains = Remains::default();
+                let mut remains = ResidualData::default();
                 if let Some(time) = kept.expired_remain_for() {
                     let end = clock::now().plus(time);
                     remains.notes.push(format!(
@@ -100,21 +100,21 @@ impl DataOwner for KeptHandle {
         })
     }
 
-    fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> Step<'a> {
+    fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> MaintenanceStep<'a> {
         Box::pin(async {
             erased.kept_results = self.erase(&erasure.identities()).await.map_err(failed)?;
             Ok(())
         })
     }
 
-    fn erase_local<'a>(&'a self, _: &'a LocalErasure) -> Step<'a, bool> {
+    fn erase_local<'a>(&'a self, _: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         Box::pin(async {
             self.sweep().await.map_err(failed)?;
             Ok(true)
         })
     }
 
-    fn take_over<'a>(&'a self, leaving: NodeId, staying: &'a BTreeSet<NodeId>) -> Step<'a> {
+    fn take_over<'a>(&'a self, leaving: NodeId, staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
         Box::pin(async move {
             let missing = self.copy_results_of(leaving, staying).await.map_err(failed)?;
             if missing > 0 {
@@ -127,18 +127,18 @@ impl DataOwner for KeptHandle {
 }
 
 impl DataOwner for CallRecordsHandle {
-    fn sweep(&self) -> Step<'_> {
+    fn sweep(&self) -> MaintenanceStep<'_> {
         Box::pin(async { self.sweep().await.map(drop).map_err(failed) })
     }
 
-    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {
+    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         Box::pin(async {
             self.erase(local.erasure.clone()).await.map_err(failed)?;
             Ok(true)
         })
     }
 
-    fn take_over<'a>(&'a self, leaving: NodeId, staying: &'a BTreeSet<NodeId>) -> Step<'a> {
+    fn take_over<'a>(&'a self, leaving: NodeId, staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
         Box::pin(async move {
             self.copy_history_of(leaving, staying)
                 .await
@@ -152,7 +152,7 @@ impl DataOwner for CallRecordsHandle {
 pub struct FormerCallRecords(pub PathBuf);
 
 impl DataOwner for FormerCallRecords {
-    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {
+    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         let data = self.0.clone();
         let erasure = local.erasure.clone();
         Box::pin(async {
@@ -164,14 +164,14 @@ impl DataOwner for FormerCallRecords {
 }
 
 impl DataOwner for AuditHandle {
-    fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> Step<'a> {
+    fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> MaintenanceStep<'a> {
         Box::pin(async {
             erased.audit_entries = self.erase_in_chain(erasure).await.map_err(failed)?;
             Ok(())
         })
     }
 
-    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {
+    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         Box::pin(async {
             self.erase_here(&local.erasure).await.map_err(failed)?;
             Ok(true)

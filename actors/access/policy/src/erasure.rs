@@ -75,7 +75,7 @@ impl HeldName {
 
 /// A user had a name at a time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Sighting {
+pub struct NameUse {
     pub at: Timestamp,
     pub user: UserId,
     pub name: String,
@@ -123,7 +123,7 @@ impl Erasure {
     }
 
     /// Notes the person's names, from the sightings of all users in the order of time.
-    pub fn learn_names(&mut self, sightings: &[Sighting]) {
+    pub fn learn_names(&mut self, sightings: &[NameUse]) {
         for seen in sightings {
             if !self.covers(seen.user) {
                 self.end_name(&seen.name, seen.at);
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn a_name_means_the_person_only_between_its_other_holders() {
-        let seen = |at_ms: i64, user: u128, name: &str| Sighting {
+        let seen = |at_ms: i64, user: u128, name: &str| NameUse {
             at: Timestamp::from_unix_ms(at_ms),
             user: UserId::from_ulid(Ulid(user)),
             name: name.to_owned(),

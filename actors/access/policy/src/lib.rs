@@ -30,7 +30,7 @@ mod tests;
 pub use call::recorder::{
     CallCause, CallEnd, CallOutcome, CallRecorder, CallSource, FinishedCall, RunningId,
 };
-pub use call::{ApprovalNeeded, Approved, CallContext, params};
+pub use call::{ApprovalNeeded, ApprovalProof, CallContext, params};
 pub use gate::interruptions::{InterruptedCalls, Interruptions};
 pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};
 pub use gate::meter::{CallDurations, CallFigures, CallMeter, ClientCalls, OTHER, ToolCalls};
@@ -43,7 +43,7 @@ pub use rules::caller::{Caller, ConsentFacts, GroupRemoval, KeyFacts, PersonFact
 pub use rules::condition::{CallerUse, check_condition};
 pub use rules::condition_arguments::arguments_read_by;
 pub use rules::condition_paths::compares_paths_as_text;
-pub use rules::decision::{Decision, Policy, PolicyRecords, Reason};
+pub use rules::decision::{Decision, DecisionReason, Policy, PolicyRecords};
 pub use rules::handle::PolicyHandle;
-pub use rules::impact::{Known, impact_of};
+pub use rules::impact::{ImpactScope, impact_of};
 pub use rules::pinned::PinnedCaller;

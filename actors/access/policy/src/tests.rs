@@ -110,13 +110,13 @@ fn tool(name: &str) -> Action<'_> {
     }
 }
 
-fn reason(policy: &Policy, who: &Principal, server: &str, action: &Action<'_>) -> Reason {
+fn reason(policy: &Policy, who: &Principal, server: &str, action: &Action<'_>) -> DecisionReason {
     let decision = policy.decide(&policy.caller(who), server, action);
     assert_eq!(
         decision.allowed,
         matches!(
             decision.reason,
-            Reason::Allowed | Reason::Unrestricted | Reason::Asks
+            DecisionReason::Allowed | DecisionReason::Unrestricted | DecisionReason::Asks
         )
     );
     decision.reason
@@ -145,7 +145,10 @@ fn without_rules_everything_is_permitted() {
     let Team { records, ada } = team(Vec::new());
     let policy = Policy::new(records);
     for who in [&ada, &Principal::anonymous(), &Principal::node()] {
-        assert_eq!(reason(&policy, who, "crm", &tool("delete")), Reason::Unrestricted);
+        assert_eq!(
+            reason(&policy, who, "crm", &tool("delete")),
+            DecisionReason::Unrestricted
+        );
     }
 }
 
@@ -159,31 +162,37 @@ fn a_deny_rule_wins_and_an_allow_rule_closes_its_server_to_all_others() {
     let Team { records, ada } = team(rules);
     let policy = Policy::new(records);
     let anonymous = Principal::anonymous();
-    assert_eq!(reason(&policy, &ada, "crm", &tool("get_order")), Reason::Allowed);
+    assert_eq!(
+        reason(&policy, &ada, "crm", &tool("get_order")),
+        DecisionReason::Allowed
+    );
     assert_eq!(
         reason(&policy, &ada, "crm", &tool("delete_order")),
-        Reason::Denied
+        DecisionReason::Denied
     );
-    assert_eq!(reason(&policy, &ada, "crm", &Action::Read), Reason::Allowed);
+    assert_eq!(
+        reason(&policy, &ada, "crm", &Action::Read),
+        DecisionReason::Allowed
+    );
     assert_eq!(
         reason(&policy, &anonymous, "crm", &tool("get_order")),
-        Reason::NotAllowed
+        DecisionReason::NotAllowed
     );
     assert_eq!(
         reason(&policy, &anonymous, "crm", &Action::Anything),
-        Reason::NotAllowed
+        DecisionReason::NotAllowed
     );
     assert_eq!(
         reason(&policy, &anonymous, "wiki", &tool("edit")),
-        Reason::Unrestricted
+        DecisionReason::Unrestricted
     );
     assert_eq!(
         reason(&policy, &ada, "payroll", &Action::Anything),
-        Reason::Denied
+        DecisionReason::Denied
     );
     assert_eq!(
         reason(&policy, &anonymous, "payroll", &tool("show")),
-        Reason::Unrestricted
+        DecisionReason::Unrestricted
     );
 }
 
@@ -197,12 +206,18 @@ fn rules_can_name_annotations_of_tools() {
         annotations: ToolAnnotations::READ,
         arguments: Arguments::Any,
     };
-    assert_eq!(reason(&policy, &ada, "crm", &read_only), Reason::Allowed);
-    assert_eq!(reason(&policy, &ada, "crm", &Action::Read), Reason::Allowed);
-    assert_eq!(reason(&policy, &ada, "crm", &tool("get")), Reason::NotAllowed);
+    assert_eq!(reason(&policy, &ada, "crm", &read_only), DecisionReason::Allowed);
+    assert_eq!(
+        reason(&policy, &ada, "crm", &Action::Read),
+        DecisionReason::Allowed
+    );
+    assert_eq!(
+        reason(&policy, &ada, "crm", &tool("get")),
+        DecisionReason::NotAllowed
+    );
     assert_eq!(
         reason(&policy, &ada, "troupe", &tool("call_tool")),
-        Reason::Unrestricted,
+        DecisionReason::Unrestricted,
         "it calls only what the caller may"
     );
 }
@@ -245,23 +260,32 @@ fn revoked_expired_and_restricted_keys_and_deactivated_users_are_refused() {
         change(&mut records);
         reason(&Policy::new(records), &ada, "crm", action)
     };
-    assert_eq!(decided(|_| {}, &tool("get")), Reason::Allowed);
-    assert_eq!(decided(|all| all.keys.clear(), &tool("get")), Reason::KeyRevoked);
+    assert_eq!(decided(|_| {}, &tool("get")), DecisionReason::Allowed);
+    assert_eq!(
+        decided(|all| all.keys.clear(), &tool("get")),
+        DecisionReason::KeyRevoked
+    );
     let ended = |all: &mut PolicyRecords| all.keys[0].expires_at = Some(then());
-    assert_eq!(decided(ended, &tool("get")), Reason::KeyExpired);
+    assert_eq!(decided(ended, &tool("get")), DecisionReason::KeyExpired);
     let deactivated = |all: &mut PolicyRecords| all.users[0].is_deactivated = true;
-    assert_eq!(decided(deactivated, &tool("get")), Reason::UserDeactivated);
+    assert_eq!(
+        decided(deactivated, &tool("get")),
+        DecisionReason::UserDeactivated
+    );
     assert_eq!(
         decided(|all| all.users.clear(), &tool("get")),
-        Reason::UserDeactivated
+        DecisionReason::UserDeactivated
     );
     let scope = |all: &mut PolicyRecords| all.keys[0].scope.tools = vec!["get_*".to_owned()];
-    assert_eq!(decided(scope, &tool("get_order")), Reason::Allowed);
-    assert_eq!(decided(scope, &tool("set_order")), Reason::OutOfScope);
-    assert_eq!(decided(scope, &Action::Read), Reason::OutOfScope);
+    assert_eq!(decided(scope, &tool("get_order")), DecisionReason::Allowed);
+    assert_eq!(decided(scope, &tool("set_order")), DecisionReason::OutOfScope);
+    assert_eq!(decided(scope, &Action::Read), DecisionReason::OutOfScope);
     let read_only = |all: &mut PolicyRecords| all.keys[0].scope.read_only = true;
-    assert_eq!(decided(read_only, &tool("get_order")), Reason::NotReadOnly);
-    assert_eq!(decided(read_only, &Action::Read), Reason::Allowed);
+    assert_eq!(
+        decided(read_only, &tool("get_order")),
+        DecisionReason::NotReadOnly
+    );
+    assert_eq!(decided(read_only, &Action::Read), DecisionReason::Allowed);
 }
 
 #[test]
@@ -295,8 +319,14 @@ fn accounts_are_in_the_groups_of_their_claims() {
     };
     let bob = account(&["Finance EU"]);
     let eve = account(&["finance"]);
-    assert_eq!(reason(&policy, &bob, "ledger", &tool("sum")), Reason::Allowed);
-    assert_eq!(reason(&policy, &eve, "ledger", &tool("sum")), Reason::NotAllowed);
+    assert_eq!(
+        reason(&policy, &bob, "ledger", &tool("sum")),
+        DecisionReason::Allowed
+    );
+    assert_eq!(
+        reason(&policy, &eve, "ledger", &tool("sum")),
+        DecisionReason::NotAllowed
+    );
     assert_eq!(policy.caller(&bob).groups().collect::<Vec<_>>(), ["finance"]);
 }
 
@@ -322,6 +352,12 @@ fn the_matching_rules_decide_among_hundreds() {
     rules.extend((0..10).map(|n| with_tools(deny("group:interns", "*"), &[&format!("delete_{n}")])));
     let Team { records, ada } = team(rules);
     let policy = Policy::new(records);
-    assert_eq!(reason(&policy, &ada, "server-7", &tool("get")), Reason::Allowed);
-    assert_ne!(reason(&policy, &ada, "server-300", &tool("get")), Reason::Allowed);
+    assert_eq!(
+        reason(&policy, &ada, "server-7", &tool("get")),
+        DecisionReason::Allowed
+    );
+    assert_ne!(
+        reason(&policy, &ada, "server-300", &tool("get")),
+        DecisionReason::Allowed
+    );
 }

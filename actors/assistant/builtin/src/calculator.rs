@@ -46,7 +46,7 @@ static NUMBER: LazyLock<Regex> = LazyLock::new(|| constant(r"[0-9]+(\.[0-9]+)?")
 
 /// Arguments of `calculate`.
 #[derive(Deserialize)]
-pub(super) struct Calculate {
+pub(super) struct CalculateArguments {
     pub expression: String,
 }
 

@@ -9,7 +9,9 @@ use troupe_reading::tables::unsure::Unsure;
 use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failed, failure, read, said, structured};
-use troupe_documents::{CHECK_THE_PAGE, DocumentError, DocumentsHandle, Search, SearchResult, quoting};
+use troupe_documents::{
+    CHECK_THE_PAGE, DocumentError, DocumentsHandle, SearchRequest, SearchResult, quoting,
+};
 use troupe_tools::results::{CONFIDENCE, SHORT_ANSWER};
 use troupe_words::analysis;
 
@@ -61,7 +63,7 @@ pub async fn search(
         Ok(ids) => ids,
         Err(error) => return Ok(failure(&error)),
     };
-    let search = Search {
+    let search = SearchRequest {
         text: query,
         collection,
         documents: wanted,
@@ -111,7 +113,7 @@ pub async fn search(
 /// The answer to a query of stop words, such as "what is this?": the first passages of the named documents.
 async fn beginnings(
     documents: &DocumentsHandle,
-    search: &Search,
+    search: &SearchRequest,
     principal: &Principal,
 ) -> Result<(Vec<FoundPassage>, String, f32), DocumentError> {
     let each = search.limit.unwrap_or(PASSAGES_DEFAULT) / search.documents.len().max(1) as u32;

@@ -19,6 +19,6 @@ pub mod script;
 pub mod server;
 
 pub use screen::SCREEN;
-pub use server::{Builtin, BuiltinServices};
+pub use server::{BuiltinServices, BuiltinTools};
 pub use troupe_tools::builtin as tools;
 pub use troupe_tools::builtin::{SERVER_NAME, document};

@@ -14,7 +14,9 @@ use troupe_runtime::blocking;
 use super::results;
 use super::server::{BuiltinServices, failure, refused, said, shown, structured};
 use troupe_conversation::is_result_name;
-use troupe_documents::{DocumentError, DocumentsHandle, Excerpt, Length, QueryError, ResultTables, Start};
+use troupe_documents::{
+    DocumentError, DocumentsHandle, Excerpt, ExcerptLength, ExcerptStart, QueryError, ResultTables,
+};
 use troupe_runtime::Deadline;
 use troupe_tools::general::READ_CHARS_DEFAULT;
 use troupe_tools::results::TEXT_IS_COMPLETE;
@@ -144,10 +146,10 @@ pub async fn document(
 ) -> Value {
     // Some models fill in every argument.
     let start = match (arguments.offset, arguments.page) {
-        (0, Some(page)) if page > 1 => Start::Page(page),
-        (offset, _) => Start::Offset(offset),
+        (0, Some(page)) if page > 1 => ExcerptStart::Page(page),
+        (offset, _) => ExcerptStart::Offset(offset),
     };
-    let length = Length::Chars(arguments.length.unwrap_or(READ_CHARS_DEFAULT));
+    let length = ExcerptLength::Chars(arguments.length.unwrap_or(READ_CHARS_DEFAULT));
     let read = async {
         let id = documents.find(&arguments.document, principal).await?;
         documents.read(id, start, length, principal, deadline).await

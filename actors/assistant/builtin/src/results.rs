@@ -13,7 +13,7 @@ use troupe_reading::sql::names;
 use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failure, refused, stopping};
-use troupe_conversation::{KeptResult, ResultError, is_result_name};
+use troupe_conversation::{ConversationResult, ResultError, is_result_name};
 use troupe_documents::{DocumentError, QueryError, ResultTables};
 use troupe_tools::results::data::link_of_guard;
 
@@ -37,7 +37,7 @@ pub(super) async fn kept(
     name: &str,
     principal: &Principal,
     deadline: Deadline,
-) -> Result<KeptResult, Value> {
+) -> Result<ConversationResult, Value> {
     let (upstreams, conversations) = (services.upstreams)()
         .zip((services.conversations)())
         .ok_or_else(stopping)?;
@@ -47,17 +47,17 @@ pub(super) async fn kept(
         && let Ok(id) = link.parse()
         && let Some(result) = of_long_call(&upstreams, id, principal).await?
     {
-        kept = Ok(KeptResult::Whole(result));
+        kept = Ok(ConversationResult::Whole(result));
     }
-    if let Ok(KeptResult::Whole(result)) = &kept {
+    if let Ok(ConversationResult::Whole(result)) = &kept {
         link = link_of_guard(result).unwrap_or_default();
     }
     let linked = upstreams.kept_result(&link, principal, deadline).await;
     if let Some(result) = linked.and_then(|text| serde_json::from_str(&text).ok()) {
-        return Ok(KeptResult::Whole(result));
+        return Ok(ConversationResult::Whole(result));
     }
     match kept.map_err(|error| failure(&error))? {
-        expired if is_kept(&link) => Ok(KeptResult::Part(expired.into_text())),
+        expired if is_kept(&link) => Ok(ConversationResult::Part(expired.into_text())),
         kept => Ok(kept),
     }
 }

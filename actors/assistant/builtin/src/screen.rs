@@ -7,7 +7,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 
 use super::server::{BuiltinServices, failure, refused, shown, stopping};
-use troupe_glazyr::Want;
+use troupe_glazyr::WantedParts;
 use troupe_providers::Picture;
 use troupe_runtime::Deadline;
 
@@ -26,13 +26,17 @@ pub async fn look(services: &BuiltinServices, principal: &Principal, deadline: D
         return stopping();
     };
     let within = || deadline.earlier(Deadline::within(LOOK_WITHIN));
-    let with_frame = Want {
+    let with_frame = WantedParts {
         frame: true,
-        ..Want::WORDS
+        ..WantedParts::WORDS
     };
     let looked = match screens.look(principal, with_frame, AGE_MAX, within()).await {
         // A source may fail at the picture, and still have the text.
-        Err(_) => screens.look(principal, Want::WORDS, AGE_MAX, within()).await,
+        Err(_) => {
+            screens
+                .look(principal, WantedParts::WORDS, AGE_MAX, within())
+                .await
+        }
         looked => looked,
     };
     let context = match looked {

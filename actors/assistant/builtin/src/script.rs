@@ -26,9 +26,9 @@ use troupe_protocol::mcp::method;
 use troupe_protocol::mcp::names::READ_RESULT;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
-use troupe_script::engine::{self, Sender};
-use troupe_script::messages::{Answer, Message, Start, Want};
-use troupe_script::report::Report;
+use troupe_script::engine::{self, MessageSender};
+use troupe_script::messages::{HostRequest, HostResponse, ScriptMessage, StartMessage};
+use troupe_script::report::ScriptReport;
 use troupe_script::{MEMORY_BYTES_MAX, MESSAGE_BYTES_MAX, ScriptError, WORK_SECONDS_MAX};
 
 use super::calculator::hidden_command;
@@ -55,20 +55,20 @@ pub(super) struct RunScript {
 
 /// Arguments of `wait`.
 #[derive(Deserialize)]
-pub(super) struct Wait {
+pub(super) struct WaitArguments {
     seconds: u64,
 }
 
 /// Starts scripts. Cheap to clone.
 #[derive(Clone)]
-pub struct Scripts {
+pub struct ScriptLauncher {
     program: PathBuf,
     places: Arc<Semaphore>,
     /// By the identities of the callers that have scripts.
     places_of_callers: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
 }
 
-impl Scripts {
+impl ScriptLauncher {
     /// `program` understands [`COMMAND`].
     pub fn new(program: PathBuf) -> Self {
         Self {
@@ -121,12 +121,12 @@ pub(super) async fn run(
         Ok(process) => process,
         Err(error) => return refused(Code::Internal, format!("cannot start the script: {error}")),
     };
-    let mut run = Run {
+    let mut run = ScriptRun {
         services,
         principal,
         host,
         deadline,
-        report: Report::default(),
+        report: ScriptReport::default(),
     };
     let left = deadline.remaining();
     let time_max = left - REPORTED_WITHIN.min(left / 5);
@@ -139,21 +139,21 @@ pub(super) async fn run(
 }
 
 /// One run of a script.
-struct Run<'a> {
+struct ScriptRun<'a> {
     services: &'a BuiltinServices,
     principal: &'a Principal,
     host: &'a dyn ScriptHost,
     deadline: Deadline,
-    report: Report,
+    report: ScriptReport,
 }
 
-impl Run<'_> {
+impl ScriptRun<'_> {
     /// Serves the process until the script ends, and returns what the script returned.
     async fn drive(&mut self, mut process: Child, code: String) -> Result<Option<String>, ScriptError> {
         let mut input = process.stdin.take().ok_or(ScriptError::Died)?;
         let mut output = BufReader::new(process.stdout.take().ok_or(ScriptError::Died)?);
         let start = self.host.start();
-        let mut to_send = Some(format!("{}\n", json!(Start { code, start })));
+        let mut to_send = Some(format!("{}\n", json!(StartMessage { code, start })));
         loop {
             if let Some(line) = to_send.take() {
                 let sent = input.write_all(line.as_bytes()).await;
@@ -168,21 +168,21 @@ impl Run<'_> {
             if received.is_err() || !line.ends_with(b"\n") {
                 return Err(ScriptError::Died);
             }
-            let message = serde_json::from_slice::<Message>(&line);
+            let message = serde_json::from_slice::<ScriptMessage>(&line);
             match message.map_err(|error| ScriptError::Unreadable(error.to_string()))? {
-                Message::Print(text) => self.report.print(&text),
-                Message::File(file) => self.report.add_file(file, create_file)?,
-                Message::Wants(wants) => to_send = Some(self.answer(wants).await?),
-                Message::Returned(text) => return Ok(text),
-                Message::Failed(error) => return Err(ScriptError::Thrown(error)),
-                Message::OutOfTime => return Err(ScriptError::OutOfTime),
-                Message::OutOfMemory => return Err(ScriptError::OutOfMemory),
+                ScriptMessage::Print(text) => self.report.print(&text),
+                ScriptMessage::File(file) => self.report.add_file(file, create_file)?,
+                ScriptMessage::Wants(wants) => to_send = Some(self.answer(wants).await?),
+                ScriptMessage::Returned(text) => return Ok(text),
+                ScriptMessage::Failed(error) => return Err(ScriptError::Thrown(error)),
+                ScriptMessage::OutOfTime => return Err(ScriptError::OutOfTime),
+                ScriptMessage::OutOfMemory => return Err(ScriptError::OutOfMemory),
             }
         }
     }
 
     /// The line with the answers to a batch.
-    async fn answer(&mut self, wants: Vec<Want>) -> Result<String, ScriptError> {
+    async fn answer(&mut self, wants: Vec<HostRequest>) -> Result<String, ScriptError> {
         let calls = self.report.begin_calls(&wants)?;
         let mut outcomes = self.host.call(calls).await.ok_or(ScriptError::Suspended)?;
         for (index, outcome) in outcomes.iter_mut().enumerate() {
@@ -198,8 +198,8 @@ impl Run<'_> {
         let mut answers = Vec::new();
         for want in wants {
             let mut answer = match want {
-                Want::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
-                Want::Result(name) => self.stored(&name).await,
+                HostRequest::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
+                HostRequest::Result(name) => self.stored(&name).await,
             };
             // A script must not compute with the beginning of a result.
             if let Some(link) = answer.as_ref().ok().and_then(link_of_guard) {
@@ -212,7 +212,7 @@ impl Run<'_> {
     }
 
     /// A result that the script names. For rules with `after`, this counts as a call of `read_result`.
-    async fn stored(&self, name: &str) -> Answer {
+    async fn stored(&self, name: &str) -> HostResponse {
         self.host.note_stored_result();
         let upstreams = (self.services.upstreams)().ok_or("the node is stopping")?;
         let server = ServerName::new(SERVER_NAME).map_err(|error| error.to_string())?;
@@ -230,7 +230,7 @@ impl Run<'_> {
     }
 
     /// An earlier `CallToolResult`.
-    async fn earlier(&self, name: &str) -> Answer {
+    async fn earlier(&self, name: &str) -> HostResponse {
         let (Ok(result) | Err(result)) =
             results::whole(self.services, name, self.principal, self.deadline).await;
         failure_of(&result).map_or(Ok(result), Err)
@@ -254,7 +254,7 @@ fn failure_of(result: &Value) -> Option<String> {
 }
 
 /// Waits, unless the call would time out first.
-pub(super) async fn wait(Wait { seconds }: Wait, deadline: Deadline) -> Value {
+pub(super) async fn wait(WaitArguments { seconds }: WaitArguments, deadline: Deadline) -> Value {
     let time = Duration::from_secs(seconds);
     let left = deadline.remaining();
     if time >= left {
@@ -272,7 +272,7 @@ pub(super) async fn wait(Wait { seconds }: Wait, deadline: Deadline) -> Value {
 pub fn serve_process() -> ExitCode {
     // The engine's own limits come first. These end the work that the engine cannot interrupt.
     limit_process(2 * MEMORY_BYTES_MAX as u64, WORK_SECONDS_MAX + 2);
-    let send: Sender = Rc::new(|line: &str| {
+    let send: MessageSender = Rc::new(|line: &str| {
         // The node may be gone.
         let _ = writeln!(io::stdout(), "{line}");
     });

@@ -18,11 +18,11 @@ use troupe_protocol::mcp::arguments::DROP_ADVICE;
 use troupe_protocol::mcp::{Era, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use troupe_registry::{Health, RegistryHandle, VirtualServersHandle};
+use troupe_registry::{HealthByServer, RegistryHandle, VirtualServersHandle};
 use troupe_runtime::Deadline;
 
 use super::calculator::Calculator;
-use super::script::{self, Scripts};
+use super::script::{self, ScriptLauncher};
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
 use super::{chats, clock, documents, files, reading, screen};
 use troupe_conversation::ConversationsHandle;
@@ -55,7 +55,7 @@ pub struct BuiltinServices {
     /// Of which servers a caller may see all tools.
     pub shows_all_tools: ServerFilter,
     /// Their current health.
-    pub health: Arc<dyn Fn() -> Arc<Health> + Send + Sync>,
+    pub health: Arc<dyn Fn() -> Arc<HealthByServer> + Send + Sync>,
     /// The servers whose calls fail.
     pub failing: Arc<dyn Fn() -> BoxFuture<'static, BTreeSet<String>> + Send + Sync>,
     /// Finds tools, and knows who may use which.
@@ -68,7 +68,7 @@ pub struct BuiltinServices {
     pub conversations: WeakService<ConversationsHandle>,
     pub screens: WeakService<GlazyrHandle>,
     pub calculator: Calculator,
-    pub scripts: Scripts,
+    pub scripts: ScriptLauncher,
     /// The node's status as the API shows it.
     pub status: Arc<dyn Fn() -> Value + Send + Sync>,
     /// The instructions of servers that clients have not read in full.
@@ -76,13 +76,13 @@ pub struct BuiltinServices {
 }
 
 /// The server `troupe`.
-pub struct Builtin {
+pub struct BuiltinTools {
     services: BuiltinServices,
     info: Arc<UpstreamInfo>,
     tools: Arc<Vec<ToolDescriptor>>,
 }
 
-impl fmt::Debug for Builtin {
+impl fmt::Debug for BuiltinTools {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Builtin({} tools)", self.tools.len())
     }
@@ -95,7 +95,7 @@ struct FindTools {
     limit: Option<usize>,
 }
 
-impl Builtin {
+impl BuiltinTools {
     /// The server over these services.
     pub fn new(services: BuiltinServices) -> Self {
         let info = UpstreamInfo {
@@ -224,7 +224,7 @@ impl Builtin {
             }
             "current_time" => clock::current_time(read(arguments)?, troupe_runtime::clock::precise()),
             "calculate" => {
-                let super::calculator::Calculate { expression } = read(arguments)?;
+                let super::calculator::CalculateArguments { expression } = read(arguments)?;
                 Ok(self.services.calculator.calculate(&expression).await)
             }
             "query_tables" => Ok(reading::tables(&self.services, read(arguments)?, reader, deadline).await),
@@ -245,7 +245,7 @@ impl Builtin {
     }
 }
 
-impl BuiltinServer for Builtin {
+impl BuiltinServer for BuiltinTools {
     fn info(&self) -> Arc<UpstreamInfo> {
         Arc::clone(&self.info)
     }

@@ -15,20 +15,20 @@ use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 use troupe_store::WriteError;
 
 use super::calling::forms::OpenForm;
-use super::eviction::Activity;
-use super::messages::{Answer, ConversationMessage, MessageDetails};
+use super::eviction::ActorActivity;
+use super::messages::{ConversationMessage, ConversationReply, MessageDetails};
 use super::shared::{ConversationContext, EventSender};
-use super::state::{ConversationState, Effect};
-use super::steps::holding::Held;
+use super::state::{ConversationState, TurnEffect};
+use super::steps::holding::BufferedSteps;
 use super::storage::fitting;
-use super::work::{Start, wait_of};
+use super::work::{CallStart, wait_of};
 use super::write_failures::UnwrittenEnd;
 
 /// The actor of one conversation.
 pub(super) struct ConversationActor {
     pub id: ConversationId,
     pub shared: Arc<ConversationContext>,
-    pub activity: Arc<Activity>,
+    pub activity: Arc<ActorActivity>,
     pub events: EventSender,
     pub state: ConversationState,
     pub current: Option<CurrentTurn>,
@@ -38,9 +38,9 @@ pub(super) struct ConversationActor {
     pub is_overtaken: bool,
     /// The end of the last turn, if watchers have it but the store does not.
     pub unwritten: Option<UnwrittenEnd>,
-    pub held: Held,
+    pub held: BufferedSteps,
     /// Waits until the question of this turn is stored.
-    pub asker: Option<(Answer<TurnId>, TurnId)>,
+    pub asker: Option<(ConversationReply<TurnId>, TurnId)>,
     /// Why a new turn could not be stored.
     pub refusal: Option<WriteError>,
 }
@@ -93,7 +93,7 @@ impl Drop for CurrentTurn {
 }
 
 impl ConversationActor {
-    pub fn new(id: ConversationId, shared: Arc<ConversationContext>, activity: Arc<Activity>) -> Self {
+    pub fn new(id: ConversationId, shared: Arc<ConversationContext>, activity: Arc<ActorActivity>) -> Self {
         let events = shared.channel(id);
         Self {
             id,
@@ -105,25 +105,25 @@ impl ConversationActor {
             resting: Vec::new(),
             is_overtaken: false,
             unwritten: None,
-            held: Held::default(),
+            held: BufferedSteps::default(),
             asker: None,
             refusal: None,
         }
     }
 
-    pub async fn perform(&mut self, effects: Vec<Effect>, ctx: &Context<Self>) {
+    pub async fn perform(&mut self, effects: Vec<TurnEffect>, ctx: &Context<Self>) {
         let mut effects = std::collections::VecDeque::from(effects);
         while let Some(effect) = effects.pop_front() {
             match effect {
-                Effect::Write(step) => {
+                TurnEffect::Write(step) => {
                     // Consecutive steps are stored with one write.
                     let mut steps = vec![step];
-                    while let Some(Effect::Write(_)) = effects.front() {
-                        steps.extend(effects.pop_front().and_then(Effect::into_step));
+                    while let Some(TurnEffect::Write(_)) = effects.front() {
+                        steps.extend(effects.pop_front().and_then(TurnEffect::into_step));
                     }
                     let mut events: Vec<_> = steps.into_iter().filter_map(|step| self.event(step)).collect();
                     for later in events.split_off(fitting(&events)).into_iter().rev() {
-                        effects.push_front(Effect::Write(later.step));
+                        effects.push_front(TurnEffect::Write(later.step));
                     }
                     if !self.hold(&events, ctx)
                         && let Err(error) = self.write(events).await
@@ -131,13 +131,13 @@ impl ConversationActor {
                         return self.not_written(error, ctx);
                     }
                 }
-                Effect::Look(glance) => self.look(glance, ctx),
-                Effect::Run(submission) => self.run(*submission, ctx),
-                Effect::Think { may_call } => self.think(may_call, ctx),
-                Effect::Judge => self.judge(ctx),
-                Effect::Call { number } => self.call(number, Start::Send, ctx),
-                Effect::GoOn => effects.extend(self.state.go_on()),
-                Effect::Abort => {
+                TurnEffect::Look(glance) => self.look(glance, ctx),
+                TurnEffect::Run(submission) => self.run(*submission, ctx),
+                TurnEffect::Think { may_call } => self.think(may_call, ctx),
+                TurnEffect::Judge => self.judge(ctx),
+                TurnEffect::Call { number } => self.call(number, CallStart::Send, ctx),
+                TurnEffect::GoOn => effects.extend(self.state.go_on()),
+                TurnEffect::Abort => {
                     if let Some(current) = self.current.as_mut() {
                         current.abort();
                     }
@@ -148,8 +148,8 @@ impl ConversationActor {
     }
 
     /// Makes this the running turn. `said` is the part of its answer that is already written.
-    pub fn take(&mut self, turn: Assignment, said: String, ctx: &Context<Self>) {
-        let Assignment {
+    pub fn take(&mut self, turn: PendingTurn, said: String, ctx: &Context<Self>) {
+        let PendingTurn {
             turn_id,
             correlation_id,
             scope,
@@ -182,7 +182,7 @@ impl ConversationActor {
     /// Ends the running turn early. Returns whether there was one.
     pub async fn break_off(
         &mut self,
-        end: fn(&mut ConversationState) -> Vec<Effect>,
+        end: fn(&mut ConversationState) -> Vec<TurnEffect>,
         ctx: &Context<Self>,
     ) -> bool {
         if let Some(current) = &self.current {
@@ -237,7 +237,7 @@ impl ConversationActor {
 }
 
 /// A turn that is about to run.
-pub(super) struct Assignment {
+pub(super) struct PendingTurn {
     pub turn_id: TurnId,
     pub correlation_id: CorrelationId,
     pub scope: Scope,
@@ -248,7 +248,7 @@ pub(super) struct Assignment {
     pub may_hold: bool,
 }
 
-impl Assignment {
+impl PendingTurn {
     pub fn new(
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -343,7 +343,7 @@ impl ConversationActor {
         let waited: Duration = turn.calls.iter().map(wait_of).sum();
         let within = self.shared.services.settings.turn_within + waited;
         let has_had_its_time = u128::try_from(age_ms).is_ok_and(|age_ms| age_ms >= within.as_millis());
-        let turn = Assignment {
+        let turn = PendingTurn {
             turn_id,
             correlation_id,
             scope: unfinished.scope,
@@ -361,7 +361,7 @@ impl ConversationActor {
         } else {
             for number in long_calls {
                 self.state.rejoined(number);
-                self.call(number, Start::Rejoin, ctx);
+                self.call(number, CallStart::Rejoin, ctx);
             }
             let effects = self.resumed();
             self.perform(effects, ctx).await;
@@ -370,7 +370,7 @@ impl ConversationActor {
     }
 
     /// What continues the interrupted turn.
-    fn resumed(&mut self) -> Vec<Effect> {
+    fn resumed(&mut self) -> Vec<TurnEffect> {
         let Some(current) = &self.current else {
             return Vec::new();
         };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use troupe_policy::data_owner::{DataOwner, Step, failed};
+use troupe_policy::data_owner::{DataOwner, MaintenanceStep, failed};
 use troupe_policy::erasure::Erasure;
 use troupe_protocol::access::{ErasedUser, Principal, Role};
 use troupe_runtime::Deadline;
@@ -14,7 +14,7 @@ use crate::{ConversationError, ConversationsHandle};
 const SWEPT_WITHIN: Duration = Duration::from_secs(180);
 
 impl DataOwner for ConversationsHandle {
-    fn sweep(&self) -> Step<'_> {
+    fn sweep(&self) -> MaintenanceStep<'_> {
         Box::pin(async {
             let deadline = Deadline::within(SWEPT_WITHIN);
             for kind in ConversationKind::ALL {
@@ -24,7 +24,7 @@ impl DataOwner for ConversationsHandle {
         })
     }
 
-    fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> Step<'a> {
+    fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> MaintenanceStep<'a> {
         Box::pin(async {
             erased.chats = erase_chats(self, erasure).await.map_err(failed)?;
             Ok(())

@@ -21,11 +21,13 @@ use troupe_runtime::clock;
 
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
-use super::keeper::KeeperMessage;
+use super::keeper::ReconcilerMessage;
 use super::messages::MessageDetails;
 use super::placed::ConversationRequest;
 use super::shared::EventReceiver;
-use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner, ThreadKey};
+use super::storage::record::{
+    ConversationKind, ConversationOwner, ConversationRecord, EphemeralConversation, ThreadKey,
+};
 use super::turns_by_id::TurnPosition;
 
 /// How long conversations of a kind stay, and how many.
@@ -213,7 +215,7 @@ impl ConversationsHandle {
         find: impl Fn(&ConversationRecord) -> Option<T>,
     ) -> Option<T> {
         let index = &self.shared.trees.index;
-        let owners = Owner::all_of(principal);
+        let owners = ConversationOwner::all_of(principal);
         let now = clock::now();
         let kinds = [ConversationKind::ByThread, ConversationKind::SingleQuestion];
         kinds.into_iter().find_map(|kind| {
@@ -409,7 +411,7 @@ impl Drop for TurnStream {
                 .conversations
                 .shared
                 .keeper
-                .tell(KeeperMessage::Abandon(self.id));
+                .tell(ReconcilerMessage::Abandon(self.id));
         }
     }
 }

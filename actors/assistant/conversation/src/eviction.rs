@@ -32,7 +32,7 @@ pub fn idle_time(kind: ConversationKind) -> Duration {
 }
 
 /// Whether an actor is in use: by its own report, and by the requests that wait for it.
-pub struct Activity {
+pub struct ActorActivity {
     /// Requests that wait for the actor's answer.
     requests: AtomicUsize,
     /// A turn is running, or its end is not written down yet.
@@ -41,7 +41,7 @@ pub struct Activity {
     idle_time: Duration,
 }
 
-impl Activity {
+impl ActorActivity {
     /// The activity of an actor that is about to start.
     pub fn new(idle_time: Duration, now: Instant) -> Arc<Self> {
         Arc::new(Self {
@@ -70,7 +70,7 @@ impl Activity {
 }
 
 /// A request that waits for an actor's answer: until it is dropped, the actor does not stop.
-pub struct RequestInFlight(Arc<Activity>);
+pub struct RequestInFlight(Arc<ActorActivity>);
 
 impl Drop for RequestInFlight {
     fn drop(&mut self) {
@@ -83,7 +83,7 @@ impl Drop for RequestInFlight {
 #[derive(Clone)]
 pub struct AwakeActor {
     pub mailbox: Mailbox<ConversationMessage>,
-    pub activity: Arc<Activity>,
+    pub activity: Arc<ActorActivity>,
 }
 
 /// The actors that this node runs.
@@ -121,7 +121,7 @@ impl AwakeActors {
 
     /// Removes the actors whose idle time is over.
     pub fn take_idle(&mut self, now: Instant) -> Vec<AwakeActor> {
-        let is_over = |activity: &Activity| {
+        let is_over = |activity: &ActorActivity| {
             activity.is_idle() && now.saturating_duration_since(*activity.last.lock()) >= activity.idle_time
         };
         self.0
@@ -155,7 +155,7 @@ mod tests {
             let path = ActorPath::new("node/conversations").child(id(number));
             let actor = AwakeActor {
                 mailbox: Mailbox::new(&system, path, 4),
-                activity: Activity::new(idle_time(*kind), Instant::now()),
+                activity: ActorActivity::new(idle_time(*kind), Instant::now()),
             };
             actors.insert(id(number), actor);
         }

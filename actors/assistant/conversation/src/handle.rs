@@ -13,23 +13,23 @@ use troupe_protocol::id::{ActorPath, ConversationId, CorrelationId, TurnId};
 use troupe_protocol::text::with_visible_marks;
 use troupe_protocol::wire::AsJson;
 use troupe_registry::VirtualServersHandle;
-use troupe_runtime::{ChildSpec, Intensity, Mailbox, SupervisorSpec, System, trace};
+use troupe_runtime::{ChildSpec, Mailbox, RestartIntensity, SupervisorSpec, System, trace};
 use troupe_store::Store;
 use ulid::Ulid;
 
 use super::calling::toolbox::ToolboxServices;
 use super::error::ConversationError;
-use super::keeper::Keeper;
+use super::keeper::ConversationReconciler;
 use super::live::MAILBOX_MESSAGES_MAX;
 use super::messages::MessageDetails;
-use super::placed::{Answer, ConversationRequest, ConversationsHost};
+use super::placed::{ConversationRequest, ConversationResponse, ConversationsHost};
 use super::settings::ConversationSettings;
 use super::shared::{ConversationContext, EventReceiver};
-use super::storage::record::{ConversationKind, ConversationRecord, Owner};
+use super::storage::record::{ConversationKind, ConversationOwner, ConversationRecord};
 use super::thinking::beginning;
 use super::thinking::services::ModelServices;
-use troupe_documents::attachments::FileKeeper;
-use troupe_glazyr::Eyes;
+use troupe_documents::attachments::ResultFileStore;
+use troupe_glazyr::ScreenReader;
 use troupe_router::RouterHandle;
 use troupe_router::responder::Responder;
 use troupe_tool_calls::ToolCaller;
@@ -54,7 +54,7 @@ pub struct ConversationServices {
     pub router: RouterHandle,
     pub caller: Arc<dyn ToolCaller>,
     /// Reads the caller's screen.
-    pub eyes: Arc<dyn Eyes>,
+    pub eyes: Arc<dyn ScreenReader>,
     /// The operator's settings.
     pub settings: ConversationSettings,
     /// Selections of tools to which a turn may be limited.
@@ -64,7 +64,7 @@ pub struct ConversationServices {
     /// Stands in for a language model.
     pub phrasebook: Arc<dyn Responder>,
     /// Stores the files of results. Without it, they stay in the results only.
-    pub files: Option<Arc<dyn FileKeeper>>,
+    pub files: Option<Arc<dyn ResultFileStore>>,
     pub for_tools: ToolboxServices,
     pub for_model: ModelServices,
 }
@@ -95,13 +95,13 @@ impl ConversationsHandle {
     ) -> Result<(Self, ChildSpec), ConversationError> {
         let keeper = Mailbox::new(system, path.child(".keeper"), MAILBOX_MESSAGES_MAX);
         // A conversation that fails repeatedly, for example at an unreadable step, must not end the others.
-        let supervisor = SupervisorSpec::new(system, path).intensity(Intensity::UNLIMITED);
+        let supervisor = SupervisorSpec::new(system, path).intensity(RestartIntensity::UNLIMITED);
         let shared = ConversationContext::new(system, services, supervisor.handle(), keeper.clone())?;
         let shared = Arc::new(shared);
         ConversationsHost::register(&shared);
         let handle = Self { shared };
         let of_keeper = handle.clone();
-        let child = ChildSpec::actor(keeper, move || Keeper::new(of_keeper.clone()));
+        let child = ChildSpec::actor(keeper, move || ConversationReconciler::new(of_keeper.clone()));
         Ok((handle, ChildSpec::supervisor(supervisor.child(child))))
     }
 
@@ -184,7 +184,7 @@ impl ConversationsHandle {
             details: AsJson(details),
         };
         match self.question(id, said).await? {
-            Answer::Said(turn_id) => Ok(turn_id),
+            ConversationResponse::Said(turn_id) => Ok(turn_id),
             _ => Err(ConversationError::unexpected()),
         }
     }
@@ -226,7 +226,7 @@ impl ConversationsHandle {
             return Err(ConversationError::RejectedWithoutNumber);
         };
         match self.question(id, decided).await? {
-            Answer::Said(turn_id) => Ok(turn_id),
+            ConversationResponse::Said(turn_id) => Ok(turn_id),
             _ => Err(ConversationError::unexpected()),
         }
     }
@@ -250,7 +250,8 @@ impl ConversationsHandle {
 
     /// Whether this node knows the conversation as one of the principal's.
     pub fn belongs_to(&self, id: ConversationId, principal: &Principal) -> bool {
-        let is_own = |record: ConversationRecord| Owner::all_of(principal).contains(&record.owner);
+        let is_own =
+            |record: ConversationRecord| ConversationOwner::all_of(principal).contains(&record.owner);
         self.shared.record(id).is_some_and(is_own)
     }
 
@@ -270,7 +271,7 @@ impl ConversationsHandle {
     ) -> Result<Conversation, ConversationError> {
         self.check_owner(id, principal).await?;
         match self.question(id, ConversationRequest::Read).await? {
-            Answer::Whole(conversation) => Ok(*conversation),
+            ConversationResponse::Whole(conversation) => Ok(*conversation),
             _ => Err(ConversationError::unexpected()),
         }
     }
@@ -281,7 +282,7 @@ impl ConversationsHandle {
     /// When the store cannot be read.
     pub fn list(&self, principal: &Principal) -> Result<Vec<ConversationSummary>, ConversationError> {
         let mut summaries = Vec::new();
-        for owner in Owner::all_of(principal) {
+        for owner in ConversationOwner::all_of(principal) {
             for record in self.shared.trees.index.of_owner(&owner, ConversationKind::Saved) {
                 summaries.push(record?.summary);
             }
@@ -296,7 +297,7 @@ impl ConversationsHandle {
     /// When the store cannot be read.
     pub fn all_of(&self, principal: &Principal) -> Result<Vec<ConversationId>, ConversationError> {
         let mut ids = Vec::new();
-        for owner in Owner::all_of(principal) {
+        for owner in ConversationOwner::all_of(principal) {
             for kind in ConversationKind::ALL {
                 for record in self.shared.trees.index.of_owner(&owner, kind) {
                     ids.push(record?.summary.id);
@@ -325,7 +326,7 @@ impl ConversationsHandle {
             .question(id, ConversationRequest::Change { title, pinned })
             .await?
         {
-            Answer::Changed(summary) => Ok(summary),
+            ConversationResponse::Changed(summary) => Ok(summary),
             _ => Err(ConversationError::unexpected()),
         }
     }
@@ -346,14 +347,14 @@ impl ConversationsHandle {
     pub async fn cancel(&self, id: ConversationId, principal: &Principal) -> Result<bool, ConversationError> {
         self.check_owner(id, principal).await?;
         match self.question(id, ConversationRequest::Cancel).await? {
-            Answer::Cancelled(was_running) => Ok(was_running),
+            ConversationResponse::Cancelled(was_running) => Ok(was_running),
             _ => Err(ConversationError::unexpected()),
         }
     }
 
     pub(super) async fn remove(&self, id: ConversationId) -> Result<(), ConversationError> {
         match self.question(id, ConversationRequest::Remove).await? {
-            Answer::Removed => Ok(()),
+            ConversationResponse::Removed => Ok(()),
             _ => Err(ConversationError::unexpected()),
         }
     }
@@ -365,7 +366,7 @@ impl ConversationsHandle {
         id: ConversationId,
         principal: &Principal,
     ) -> Result<(), ConversationError> {
-        let owners = Owner::all_of(principal);
+        let owners = ConversationOwner::all_of(principal);
         let is_alone = self.shared.services.cluster.membership().members.len() <= 1;
         let until = tokio::time::Instant::now() + KNOWN_WITHIN;
         loop {

@@ -8,8 +8,8 @@ use troupe_store::WriteError;
 use ulid::Ulid;
 
 use super::calling::received::store_reads;
-use super::storage::contents::{ContentName, Contents};
-use super::thinking::{Entry, Reading, Reply, Transcript};
+use super::storage::contents::{ContentName, ContentStore};
+use super::thinking::{ResultReader, Transcript, TranscriptEntry, TranscriptReply};
 use super::{ConversationsHandle, TurnPosition};
 
 /// The newest messages that are kept of a client's history: more than any model reads.
@@ -30,13 +30,13 @@ impl ConversationsHandle {
             bytes > HISTORY_BYTES_MAX
         });
         let entry = |(speaker, text): &(Speaker, String)| match (speaker, text.clone()) {
-            (Speaker::User, text) => Entry::Person(Reading {
+            (Speaker::User, text) => TranscriptEntry::Person(ResultReader {
                 text,
-                ..Reading::default()
+                ..ResultReader::default()
             }),
-            (Speaker::Assistant, text) => Entry::Reply(Reply {
+            (Speaker::Assistant, text) => TranscriptEntry::Reply(TranscriptReply {
                 text,
-                ..Reply::default()
+                ..TranscriptReply::default()
             }),
         };
         let entries = history[too_old.map_or(0, |place| place + 1)..].iter().map(entry);
@@ -70,7 +70,7 @@ impl ConversationsHandle {
         to: ConversationId,
     ) -> Result<(), WriteError> {
         let contents = &self.shared.trees.contents;
-        let memo_of = |id| Contents::key(id, from.turn_id, ContentName::Memo);
+        let memo_of = |id| ContentStore::key(id, from.turn_id, ContentName::Memo);
         if let Some(memo) = contents.get::<serde_json::Value>(&memo_of(from.conversation_id)) {
             contents.put(memo_of(to), &memo).await?;
         }
@@ -85,7 +85,7 @@ impl ConversationsHandle {
         // Without its record, the page would never expire.
         self.shared.trees.ensure_stored(id).await?;
         // This page comes before those of all turns.
-        let key = Contents::key(id, TurnId::from_ulid(Ulid::nil()), ContentName::Page(0));
+        let key = ContentStore::key(id, TurnId::from_ulid(Ulid::nil()), ContentName::Page(0));
         self.shared.trees.contents.put(key, &transcript.into_page()).await
     }
 }

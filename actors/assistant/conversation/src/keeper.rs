@@ -23,11 +23,11 @@ const SWEEP_EVERY: Duration = Duration::from_secs(60);
 const SAVED_SWEEP_AFTER: u32 = 60;
 
 /// Starts the conversations that were interrupted.
-pub(super) struct Keeper {
+pub(super) struct ConversationReconciler {
     conversations: ConversationsHandle,
 }
 
-impl Keeper {
+impl ConversationReconciler {
     pub fn new(conversations: ConversationsHandle) -> Self {
         Self { conversations }
     }
@@ -35,7 +35,7 @@ impl Keeper {
 
 /// Messages of the keeper.
 #[derive(strum::IntoStaticStr)]
-pub(super) enum KeeperMessage {
+pub(super) enum ReconcilerMessage {
     /// Conversations may have come to this node.
     TakeOver,
     /// Conversations were opened, changed or deleted, perhaps on other nodes.
@@ -48,8 +48,8 @@ pub(super) enum KeeperMessage {
     Follow(ConversationId),
 }
 
-impl Actor for Keeper {
-    type Message = KeeperMessage;
+impl Actor for ConversationReconciler {
+    type Message = ReconcilerMessage;
     const KIND: &'static str = "conversations";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
@@ -74,17 +74,17 @@ impl Actor for Keeper {
         Ok(())
     }
 
-    async fn handle(&mut self, message: KeeperMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: ReconcilerMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            KeeperMessage::TakeOver => self.resume(ctx),
-            KeeperMessage::RecordsChanged => self.conversations.shared.catch_up()?,
-            KeeperMessage::Abandon(id) => {
+            ReconcilerMessage::TakeOver => self.resume(ctx),
+            ReconcilerMessage::RecordsChanged => self.conversations.shared.catch_up()?,
+            ReconcilerMessage::Abandon(id) => {
                 let conversations = self.conversations.clone();
                 ctx.spawn("cancel abandoned work", async move {
                     conversations.cancel_abandoned(id).await;
                 });
             }
-            KeeperMessage::CancelLongCall(id) => {
+            ReconcilerMessage::CancelLongCall(id) => {
                 if let Some(upstreams) = self.conversations.shared.services.caller.upstreams().cloned() {
                     ctx.spawn(
                         "cancel a long call",
@@ -92,7 +92,7 @@ impl Actor for Keeper {
                     );
                 }
             }
-            KeeperMessage::Follow(id) => {
+            ReconcilerMessage::Follow(id) => {
                 // Goes on until the last watcher leaves: as a step of the question, it would end as cancelled.
                 ctx.spawn_untraced("bring events here", watch::follow(self.conversations.clone(), id));
             }
@@ -106,7 +106,7 @@ impl Actor for Keeper {
     }
 }
 
-impl Keeper {
+impl ConversationReconciler {
     fn resume(&self, ctx: &Context<Self>) {
         let conversations = self.conversations.clone();
         // In the background: the supervisor, which starts the other actors, waits until this one has started.

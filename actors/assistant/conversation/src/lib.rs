@@ -65,7 +65,7 @@ pub use ephemeral::{NewTurn, TurnStream};
 pub use error::ConversationError;
 pub use handle::{ConversationServices, ConversationsHandle};
 pub use messages::{ConversationMessage, MessageDetails};
-pub use results::keeping::KeptResult;
+pub use results::keeping::ConversationResult;
 pub use results::{ResultError, is_result_name};
 pub use searching::FoundTurn;
 pub use settings::ConversationSettings;

@@ -7,15 +7,15 @@ use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::ConversationId;
 use troupe_runtime::{
-    AskError, ChildSpec, Deadline, Mailbox, Message, Reply, Restart, SendError, StartChildError,
+    AskError, ChildSpec, Deadline, Mailbox, Message, Reply, RestartPolicy, SendError, StartChildError,
 };
 use troupe_store::replicated::nudge;
 
 use super::actor::ConversationActor;
 use super::error::ConversationError;
-use super::eviction::{Activity, AwakeActor, RequestInFlight, idle_time};
+use super::eviction::{ActorActivity, AwakeActor, RequestInFlight, idle_time};
 use super::handle::{ANSWER_WITHIN, ConversationsHandle};
-use super::keeper::KeeperMessage;
+use super::keeper::ReconcilerMessage;
 use super::messages::ConversationMessage;
 use super::storage::record::ConversationKind;
 
@@ -34,13 +34,16 @@ impl ConversationsHandle {
     /// Wakes the keeper when conversations have changed, until it ends.
     pub(super) async fn nudge_keeper(&self) {
         let feed = self.shared.trees.follow();
-        nudge(feed, self.shared.keeper.clone(), || KeeperMessage::RecordsChanged).await;
+        nudge(feed, self.shared.keeper.clone(), || {
+            ReconcilerMessage::RecordsChanged
+        })
+        .await;
     }
 
     /// Conversations may have come to this node: those that were interrupted go on here.
     pub(super) fn take_over(&self) {
         // A refused message becomes a dead letter; the next request to a conversation resumes it, too.
-        let _ = self.shared.keeper.tell(KeeperMessage::TakeOver);
+        let _ = self.shared.keeper.tell(ReconcilerMessage::TakeOver);
     }
 
     /// Starts the actors of this node's interrupted conversations, which then continue by themselves.
@@ -50,7 +53,7 @@ impl ConversationsHandle {
                 continue;
             }
             if self.shared.record(id).is_some() {
-                self.actor(id, Need::Resume).await?;
+                self.actor(id, StartReason::Resume).await?;
             } else if !self.shared.trees.has(id)? {
                 self.shared.trees.end(id).await?;
             }
@@ -63,7 +66,7 @@ impl ConversationsHandle {
     async fn repair_summaries(&self) -> Result<(), ConversationError> {
         for id in self.shared.trees.index.without_turns()? {
             if self.is_here(id) && self.shared.trees.has_steps(id)? {
-                self.actor(id, Need::Resume).await?;
+                self.actor(id, StartReason::Resume).await?;
             }
         }
         Ok(())
@@ -114,7 +117,7 @@ impl ConversationsHandle {
     ) -> Result<T, ConversationError> {
         let deadline = Deadline::within(ANSWER_WITHIN);
         let (reply, answer) = Reply::channel();
-        let (mailbox, _in_flight) = self.actor(id, Need::Request).await?;
+        let (mailbox, _in_flight) = self.actor(id, StartReason::Request).await?;
         let message = question(reply);
         let name = Message::name(&message);
         let actor = mailbox.path().clone();
@@ -145,7 +148,7 @@ impl ConversationsHandle {
     async fn actor(
         &self,
         id: ConversationId,
-        need: Need,
+        need: StartReason,
     ) -> Result<(Mailbox<ConversationMessage>, RequestInFlight), ConversationError> {
         let mut awake = self.shared.awake.lock().await;
         // Checked under the lock, under which conversations are removed that move to another node.
@@ -163,7 +166,7 @@ impl ConversationsHandle {
             match awake.take_longest_idle() {
                 Some(actor) => put_to_sleep(&actor),
                 // Interrupted turns continue in any case, since they were accepted before.
-                None if need == Need::Resume => {}
+                None if need == StartReason::Resume => {}
                 None => return Err(ConversationError::TooManyAtWork),
             }
         }
@@ -171,7 +174,7 @@ impl ConversationsHandle {
             .shared
             .record(id)
             .map_or(ConversationKind::Saved, |record| record.kind());
-        let activity = Activity::new(idle_time(kind), tokio::time::Instant::now());
+        let activity = ActorActivity::new(idle_time(kind), tokio::time::Instant::now());
         let in_flight = activity.request();
         let path = self.shared.supervisor.path().child(id);
         let mailbox = Mailbox::new(&self.shared.system, path, MAILBOX_MESSAGES_MAX);
@@ -180,7 +183,7 @@ impl ConversationsHandle {
             let (shared, activity) = of_actor.clone();
             ConversationActor::new(id, shared, activity)
         })
-        .restart(Restart::Transient);
+        .restart(RestartPolicy::Transient);
         self.start(spec).await?;
         let started = AwakeActor {
             mailbox: mailbox.clone(),
@@ -194,7 +197,7 @@ impl ConversationsHandle {
 
 /// Why an actor is started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Need {
+enum StartReason {
     /// A request waits for its answer.
     Request,
     /// An interrupted turn continues.

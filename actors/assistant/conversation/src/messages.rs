@@ -16,7 +16,7 @@ use troupe_router::responder::{PlannedCall, Response};
 use troupe_runtime::Reply;
 use troupe_tool_calls::CallFailure;
 
-pub(super) type Answer<T> = Reply<Result<T, ConversationError>>;
+pub(super) type ConversationReply<T> = Reply<Result<T, ConversationError>>;
 
 /// The parts of a message beside its text. Sent between nodes as JSON, so that later releases can add members.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -48,7 +48,7 @@ pub enum ConversationMessage {
         /// The turn whose question for approval it answers, if it does.
         answers: Option<TurnId>,
         /// Answered when the message is stored.
-        reply: Answer<TurnId>,
+        reply: ConversationReply<TurnId>,
     },
     /// Continues the paused turn.
     Decision {
@@ -57,7 +57,7 @@ pub enum ConversationMessage {
         details: MessageDetails,
         principal: Box<Principal>,
         /// Answered when the decision is stored.
-        reply: Answer<TurnId>,
+        reply: ConversationReply<TurnId>,
     },
     /// The screen was read, or could not be.
     Seen {
@@ -94,7 +94,7 @@ pub enum ConversationMessage {
     /// A form was not answered within the time limit of the turn.
     FormExpired { turn_id: TurnId },
     /// The user's reply to a form.
-    AnswerForm(FormReply, Answer<()>),
+    AnswerForm(FormReply, ConversationReply<()>),
     /// A call has ended.
     CallEnded {
         turn_id: TurnId,
@@ -128,7 +128,7 @@ pub enum ConversationMessage {
         title: Option<String>,
         /// Whether to keep it on top.
         pinned: Option<bool>,
-        reply: Answer<ConversationSummary>,
+        reply: ConversationReply<ConversationSummary>,
     },
     /// Store the steps that wait for the next ones.
     StepsDue,

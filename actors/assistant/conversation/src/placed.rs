@@ -21,11 +21,12 @@ use super::handle::ConversationsHandle;
 use super::messages::{ConversationMessage, MessageDetails};
 use super::shared::ConversationContext;
 use super::watch;
-use troupe_cluster::dispatcher::Owned;
+use troupe_cluster::dispatcher::OwnershipCheck;
 use troupe_cluster::pieces::{append, send_ahead};
 use troupe_cluster::retry_budget::RetryBudget;
 use troupe_cluster::{
-    ActorLocation, ClusterError, ClusterHandle, EntityContext, EntityHost, Nowhere, ServiceError, Streamed,
+    ActorLocation, ClusterError, ClusterHandle, EntityContext, EntityHost, NoOwnerReason, ServiceError,
+    StreamItem,
 };
 use troupe_runtime::{Deadline, boxed_future};
 
@@ -46,16 +47,16 @@ pub(super) enum ConversationRequest {
         text: String,
         principal: AsJson<Principal>,
     },
-    /// [`Answer::Whole`]
+    /// [`ConversationResponse::Whole`]
     Read,
-    /// [`Answer::Changed`]
+    /// [`ConversationResponse::Changed`]
     Change {
         title: Option<String>,
         pinned: Option<bool>,
     },
-    /// [`Answer::Cancelled`]
+    /// [`ConversationResponse::Cancelled`]
     Cancel,
-    /// [`Answer::Removed`]
+    /// [`ConversationResponse::Removed`]
     Remove,
     /// Its events as parts, until it moves to another node.
     Watch,
@@ -67,7 +68,7 @@ pub(super) enum ConversationRequest {
         principal: AsJson<Principal>,
         scope: AsJson<Scope>,
     },
-    /// Replies "Yes" or "No" to what a turn has asked for: [`Answer::Said`].
+    /// Replies "Yes" or "No" to what a turn has asked for: [`ConversationResponse::Said`].
     Decide {
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -84,7 +85,7 @@ pub(super) enum ConversationRequest {
         scope: AsJson<Scope>,
         attachments: AsJson<Vec<Attachment>>,
     },
-    /// A person's message: [`Answer::Said`]. A repeated request sends it once.
+    /// A person's message: [`ConversationResponse::Said`]. A repeated request sends it once.
     SayDetailed {
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -92,24 +93,24 @@ pub(super) enum ConversationRequest {
         principal: AsJson<Principal>,
         details: AsJson<MessageDetails>,
     },
-    /// Continues a paused turn with a decision: [`Answer::Said`].
+    /// Continues a paused turn with a decision: [`ConversationResponse::Said`].
     Continue {
         correlation_id: CorrelationId,
         decision: AsJson<ApprovalDecision>,
         principal: AsJson<Principal>,
     },
-    /// Replies to the form of a running call: [`Answer::Ended`].
+    /// Replies to the form of a running call: [`ConversationResponse::Ended`].
     AnswerForm { reply: AsJson<FormReply> },
 }
 
 impl EntityRequest for ConversationRequest {
-    type Response = Answered;
-    type Partial = Part;
+    type Response = EncodedResponse;
+    type Partial = PartialResponse;
 }
 
 /// The answer to a [`ConversationRequest`]. Travels as JSON: results of tools are any JSON.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Answer {
+pub(super) enum ConversationResponse {
     Said(TurnId),
     Whole(Box<Conversation>),
     Changed(ConversationSummary),
@@ -120,7 +121,7 @@ pub(super) enum Answer {
 
 /// A part of an answer before its end.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Part {
+pub(super) enum PartialResponse {
     /// A piece of the answer, or of an event.
     Piece(String),
     /// The end of an event's JSON text, after its pieces.
@@ -128,7 +129,7 @@ pub(super) enum Part {
 }
 
 /// The end of an answer: the rest of its JSON text, or the error's code and text.
-pub(super) type Answered = Result<String, (Code, String)>;
+pub(super) type EncodedResponse = Result<String, (Code, String)>;
 
 pub(super) fn address_of(id: ConversationId) -> Address {
     Address::new(EntityKind::Conversation, id.to_string())
@@ -143,7 +144,7 @@ impl ConversationsHandle {
         &self,
         id: ConversationId,
         question: ConversationRequest,
-    ) -> Result<Answer, ConversationError> {
+    ) -> Result<ConversationResponse, ConversationError> {
         let cluster = &self.shared.services.cluster;
         let within = cluster.with_failover(super::handle::ANSWER_WITHIN);
         let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(within));
@@ -163,7 +164,7 @@ impl ConversationsHandle {
                         Ok(answered) => return answered.map_err(|(code, detail)| elsewhere(code, detail)),
                     }
                 }
-                ActorLocation::Nowhere(Nowhere::NoLease) => ClusterError::NoQuorum {
+                ActorLocation::Nowhere(NoOwnerReason::NoLease) => ClusterError::NoQuorum {
                     address: address_of(id),
                 },
                 ActorLocation::Nowhere(reason) => ClusterError::Elsewhere {
@@ -181,22 +182,22 @@ impl ConversationsHandle {
         &self,
         id: ConversationId,
         question: &ConversationRequest,
-    ) -> Result<Result<Answer, (Code, String)>, ClusterError> {
+    ) -> Result<Result<ConversationResponse, (Code, String)>, ClusterError> {
         let cluster = &self.shared.services.cluster;
         let deadline = Deadline::within(cluster.with_failover(super::handle::ANSWER_WITHIN));
         let mut stream = cluster.stream(&address_of(id), question, deadline)?;
         let mut text = String::new();
         loop {
             let (piece, is_end) = match stream.next().await? {
-                Streamed::Part(Part::Event(_)) => continue,
-                Streamed::Part(Part::Piece(piece)) => (piece, false),
-                Streamed::End(Ok(rest)) => (rest, true),
-                Streamed::End(Err((Code::PlacedElsewhere, _))) => {
+                StreamItem::Part(PartialResponse::Event(_)) => continue,
+                StreamItem::Part(PartialResponse::Piece(piece)) => (piece, false),
+                StreamItem::End(Ok(rest)) => (rest, true),
+                StreamItem::End(Err((Code::PlacedElsewhere, _))) => {
                     let address = address_of(id);
                     let detail = "another node has taken over".to_owned();
                     return Err(ClusterError::Elsewhere { address, detail });
                 }
-                Streamed::End(Err(error)) => return Ok(Err(error)),
+                StreamItem::End(Err(error)) => return Ok(Err(error)),
             };
             if append(&mut text, &piece, CONVERSATION_BYTES_MAX).is_break() {
                 return Err(ClusterError::Wire(format!(
@@ -218,7 +219,7 @@ impl ConversationsHandle {
         &self,
         id: ConversationId,
         question: ConversationRequest,
-    ) -> Result<Answer, ConversationError> {
+    ) -> Result<ConversationResponse, ConversationError> {
         match question {
             ConversationRequest::Say { .. }
             | ConversationRequest::SayWithin { .. }
@@ -250,7 +251,7 @@ impl ConversationsHandle {
                     answers: Some(asked),
                     reply,
                 });
-                decided.await?.map(Answer::Said)
+                decided.await?.map(ConversationResponse::Said)
             }
             ConversationRequest::Continue {
                 correlation_id,
@@ -264,26 +265,26 @@ impl ConversationsHandle {
                     principal: Box::new(principal.0),
                     reply,
                 });
-                decided.await?.map(Answer::Said)
+                decided.await?.map(ConversationResponse::Said)
             }
             ConversationRequest::AnswerForm { reply: form } => {
                 let answered = self.ask_actor(id, |reply| ConversationMessage::AnswerForm(form.0, reply));
-                answered.await?.map(|()| Answer::Ended)
+                answered.await?.map(|()| ConversationResponse::Ended)
             }
             ConversationRequest::Read => {
                 let conversation = self.ask_actor(id, ConversationMessage::Read).await?;
-                Ok(Answer::Whole(Box::new(conversation)))
+                Ok(ConversationResponse::Whole(Box::new(conversation)))
             }
             ConversationRequest::Change { title, pinned } => {
                 let changed =
                     self.ask_actor(id, |reply| ConversationMessage::Change { title, pinned, reply });
-                changed.await?.map(Answer::Changed)
+                changed.await?.map(ConversationResponse::Changed)
             }
-            ConversationRequest::Cancel => Ok(Answer::Cancelled(
+            ConversationRequest::Cancel => Ok(ConversationResponse::Cancelled(
                 self.ask_actor(id, ConversationMessage::Cancel).await?,
             )),
-            ConversationRequest::Remove => self.remove_here(id).await.map(|()| Answer::Removed),
-            ConversationRequest::Watch => Ok(Answer::Ended),
+            ConversationRequest::Remove => self.remove_here(id).await.map(|()| ConversationResponse::Removed),
+            ConversationRequest::Watch => Ok(ConversationResponse::Ended),
         }
     }
 
@@ -294,7 +295,7 @@ impl ConversationsHandle {
         text: String,
         principal: Principal,
         details: MessageDetails,
-    ) -> Result<Answer, ConversationError> {
+    ) -> Result<ConversationResponse, ConversationError> {
         let said = self.ask_actor(id, |reply| ConversationMessage::UserInput {
             turn_id,
             correlation_id,
@@ -304,7 +305,7 @@ impl ConversationsHandle {
             answers: None,
             reply,
         });
-        said.await?.map(Answer::Said)
+        said.await?.map(ConversationResponse::Said)
     }
 
     /// Waits until this node owns the conversation. If another node owns it, the wait ends with the actor.
@@ -358,7 +359,7 @@ impl EntityHost for ConversationsHost {
         key: String,
         question: ConversationRequest,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Answered, ServiceError>> {
+    ) -> BoxFuture<'static, Result<EncodedResponse, ServiceError>> {
         let handle = self.handle();
         Box::pin(async move {
             let handle = handle.ok_or_else(ServiceError::stopping)?;
@@ -371,13 +372,13 @@ impl EntityHost for ConversationsHost {
             let answered = match question {
                 ConversationRequest::Watch => {
                     watch::serve(&handle, id, &context.parts).await;
-                    Ok(Answer::Ended)
+                    Ok(ConversationResponse::Ended)
                 }
                 question => handle.answer_here(id, question).await,
             };
-            let answered: Answered = match answered {
+            let answered: EncodedResponse = match answered {
                 Ok(answer) => match serde_json::to_string(&answer) {
-                    Ok(text) => Ok(send_ahead(text, &context.parts, Part::Piece).await),
+                    Ok(text) => Ok(send_ahead(text, &context.parts, PartialResponse::Piece).await),
                     Err(error) => Err((Code::Internal, error.to_string())),
                 },
                 Err(error) => Err((error.code(), error.to_string())),
@@ -386,7 +387,7 @@ impl EntityHost for ConversationsHost {
         })
     }
 
-    fn settle(&self, _: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+    fn settle(&self, _: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()> {
         let handle = self.handle();
         Box::pin(async move {
             if let Some(handle) = handle {
@@ -403,7 +404,7 @@ impl EntityHost for ConversationsHost {
 
 impl ConversationsHandle {
     /// Stops the actors of conversations that are not this node's any more, between two turns if that comes soon.
-    async fn give_away(&self, owned: &Owned) {
+    async fn give_away(&self, owned: &OwnershipCheck) {
         // Without a lease, nothing new begins here, and the next owner is unknown.
         let cluster = self.shared.services.cluster.clone();
         let is_elsewhere =
@@ -451,8 +452,8 @@ mod tests {
                 content: None,
             })
             .with::<ConversationRequest>("question")
-            .with::<Part>("part")
-            .with::<Answered>("answer")
+            .with::<PartialResponse>("part")
+            .with::<EncodedResponse>("answer")
             .check();
     }
 }

@@ -6,10 +6,10 @@ use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::TurnId;
 use troupe_runtime::clock;
 
-use super::actor::{Assignment, ConversationActor};
+use super::actor::{ConversationActor, PendingTurn};
 use super::calling::forms::OpenForm;
 use super::error::ConversationError;
-use super::messages::{Answer, ConversationMessage, MessageDetails};
+use super::messages::{ConversationMessage, ConversationReply, MessageDetails};
 use super::replacing;
 use super::state::{ApprovalChoice, ConversationState, TURNS_MAX};
 use super::write_failures::WRITE_AGAIN_AFTER;
@@ -64,7 +64,7 @@ impl ConversationActor {
                     // A decision names no client.
                     details.client = self.state.last_turn().and_then(|turn| turn.client.clone());
                 }
-                let turn = Assignment::new(turn_id, correlation_id, &details, *principal);
+                let turn = PendingTurn::new(turn_id, correlation_id, &details, *principal);
                 return self.begin_turn(turn, &text, details, reply, ctx).await;
             }
             ConversationMessage::Decision {
@@ -74,7 +74,7 @@ impl ConversationActor {
                 principal,
                 reply,
             } => {
-                let turn = Assignment::new(decision.turn_id, correlation_id, &details, *principal);
+                let turn = PendingTurn::new(decision.turn_id, correlation_id, &details, *principal);
                 self.continue_turn(turn, &decision, reply, ctx).await;
             }
             ConversationMessage::AnswerForm(form, reply) => reply.send(self.answer_form(form, ctx)),
@@ -137,10 +137,10 @@ impl ConversationActor {
     /// Begins a turn with a person's message, in place of the turns that the message replaces.
     async fn begin_turn(
         &mut self,
-        mut turn: Assignment,
+        mut turn: PendingTurn,
         text: &str,
         details: MessageDetails,
-        reply: Answer<TurnId>,
+        reply: ConversationReply<TurnId>,
         ctx: &Context<Self>,
     ) -> Result<(), ActorError> {
         if let Err(error) = self.write_end().await {
@@ -179,9 +179,9 @@ impl ConversationActor {
     /// Continues the paused turn with the person's decision.
     async fn continue_turn(
         &mut self,
-        turn: Assignment,
+        turn: PendingTurn,
         decision: &ApprovalDecision,
-        reply: Answer<TurnId>,
+        reply: ConversationReply<TurnId>,
         ctx: &Context<Self>,
     ) {
         let is_pending = decision

@@ -10,10 +10,10 @@ use troupe_protocol::id::TurnId;
 
 use super::actor::ConversationActor;
 use super::error::ConversationError;
-use super::state::{ConversationState, Effect};
+use super::state::{ConversationState, TurnEffect};
 
 /// What a new question replaces.
-pub(super) struct Replaced {
+pub(super) struct ReplacedTurns {
     /// The former conversation, in case the question cannot be stored.
     before: ConversationState,
     pub first: TurnId,
@@ -23,12 +23,12 @@ pub(super) struct Replaced {
 
 /// Stores with the question which turn it replaces, and its client.
 pub(super) fn noted(
-    mut effects: Vec<Effect>,
+    mut effects: Vec<TurnEffect>,
     replaced: Option<TurnId>,
     from: Option<&ChatClientInfo>,
-) -> Vec<Effect> {
+) -> Vec<TurnEffect> {
     for effect in &mut effects {
-        if let Effect::Write(FlowStep::UserQueryReceived { replaces, client, .. }) = effect {
+        if let TurnEffect::Write(FlowStep::UserQueryReceived { replaces, client, .. }) = effect {
             *client = from.cloned();
             *replaces = replaced;
         }
@@ -41,7 +41,7 @@ impl ConversationActor {
     ///
     /// # Errors
     /// When there is no such turn, or the steps cannot be read.
-    pub(super) fn take_back(&mut self, first: TurnId) -> Result<Replaced, ConversationError> {
+    pub(super) fn take_back(&mut self, first: TurnId) -> Result<ReplacedTurns, ConversationError> {
         if !self.has_turn(first) {
             return Err(ConversationError::TurnNotFound(first));
         }
@@ -54,11 +54,11 @@ impl ConversationActor {
         let before = std::mem::replace(&mut self.state, state);
         let turns = before.turns().map(|turn| turn.id);
         let turns = turns.filter(|id| !self.has_turn(*id)).collect();
-        Ok(Replaced { before, first, turns })
+        Ok(ReplacedTurns { before, first, turns })
     }
 
     /// Deletes the replaced turns, or restores them if the new question could not be stored.
-    pub(super) async fn settle_replaced(&mut self, replaced: Replaced, is_written: bool) {
+    pub(super) async fn settle_replaced(&mut self, replaced: ReplacedTurns, is_written: bool) {
         if !is_written {
             self.state = replaced.before;
             return;

@@ -17,14 +17,14 @@ use super::actor::{ConversationActor, CurrentTurn};
 use super::calling::submission;
 use super::calling::toolbox::TurnTools;
 use super::state::ConversationState;
-use super::storage::contents::{ContentName, Contents};
-use super::thinking::{AnswerStream, Thinking};
+use super::storage::contents::{ContentName, ContentStore};
+use super::thinking::{AnswerStream, ModelTurn};
 use super::work::{guarded, stored};
 use troupe_router::RouterHandle;
-use troupe_router::responder::{PlannedCall, Request, Responder, Response, Step, Toolbox};
+use troupe_router::responder::{PlannedCall, Responder, ResponderRequest, Response, Toolbox, TurnStep};
 use troupe_runtime::{Context, Deadline};
 use troupe_tool_calls::FormAsker;
-use troupe_tools::form::Submission;
+use troupe_tools::form::FormSubmission;
 
 /// How much of a turn's remaining time a language model may take. Then there is time to answer without it.
 const MODEL_SHARE: f64 = 0.9;
@@ -33,30 +33,30 @@ const INDEX_WITHIN: Duration = Duration::from_secs(10);
 /// The last turns, in which a memo is looked for. Forms and denied calls leave none.
 const MEMO_TURNS: usize = 4;
 
-enum Task {
+enum ResponderTask {
     Respond {
         may_call: bool,
     },
     Judge,
     /// A form, and the request for which it was offered.
-    Run(Submission, String),
+    Run(FormSubmission, String),
 }
 
 impl ConversationActor {
     pub(super) fn think(&mut self, may_call: bool, ctx: &Context<Self>) {
-        self.respond(Task::Respond { may_call }, ctx);
+        self.respond(ResponderTask::Respond { may_call }, ctx);
     }
 
     pub(super) fn judge(&mut self, ctx: &Context<Self>) {
-        self.respond(Task::Judge, ctx);
+        self.respond(ResponderTask::Judge, ctx);
     }
 
-    pub(super) fn run(&mut self, form: Submission, ctx: &Context<Self>) {
+    pub(super) fn run(&mut self, form: FormSubmission, ctx: &Context<Self>) {
         let request = self.state.request_behind(&form).to_owned();
-        self.respond(Task::Run(form, request), ctx);
+        self.respond(ResponderTask::Run(form, request), ctx);
     }
 
-    fn respond(&mut self, task: Task, ctx: &Context<Self>) {
+    fn respond(&mut self, task: ResponderTask, ctx: &Context<Self>) {
         let Some(current) = &self.current else {
             return;
         };
@@ -98,13 +98,16 @@ impl ConversationActor {
             let mut model = model.map(|thinking| thinking(&tools));
             let message = turns.last().map_or("", |turn| &turn.question);
             let step = match &task {
-                Task::Respond { may_call } => {
+                ResponderTask::Respond { may_call } => {
                     let memo_turns = if model.is_none() { MEMO_TURNS } else { 0 };
                     let mut recent = turns.iter().rev().take(memo_turns);
                     let memo: Option<Value> = recent.find_map(|turn| {
-                        contents.get_or(&Contents::key(id, turn.id, ContentName::Memo), held_memo.as_ref())
+                        contents.get_or(
+                            &ContentStore::key(id, turn.id, ContentName::Memo),
+                            held_memo.as_ref(),
+                        )
                     });
-                    let request = Request {
+                    let request = ResponderRequest {
                         turns: &turns,
                         memo: memo.as_ref(),
                         tools: &tools,
@@ -117,26 +120,26 @@ impl ConversationActor {
                     responder.respond(request).await
                 }
                 // The phrasebook costs nothing, and knows the usual replies.
-                Task::Judge => match (phrasebook.judge(message).await, &model) {
+                ResponderTask::Judge => match (phrasebook.judge(message).await, &model) {
                     (Response::Judged(None), Some(model)) => model.judge(message).await.into(),
                     (judged, _) => judged.into(),
                 },
-                Task::Run(form, _) => {
+                ResponderTask::Run(form, _) => {
                     model = None;
                     submission::response(form, &tools).into()
                 }
             };
-            let Step { mut response, memo } = step;
+            let TurnStep { mut response, memo } = step;
             let (form, request) = match &task {
-                Task::Run(form, request) => (Some(form), request.as_str()),
+                ResponderTask::Run(form, request) => (Some(form), request.as_str()),
                 _ => (None, message),
             };
             let is_approved = form.is_some_and(|form| form.is_offered);
             if let Response::Calls { planned, .. } = &mut response {
                 check(planned, request, is_approved, model.is_some(), phrasebook, &tools).await;
             }
-            let (page, model) = model.map(Thinking::into_parts).unzip();
-            let key = |name| Contents::key(id, turn_id, name);
+            let (page, model) = model.map(ModelTurn::into_parts).unzip();
+            let key = |name| ContentStore::key(id, turn_id, name);
             let kept = match (page.flatten(), memo) {
                 (Some(page), _) => stored(contents, key(ContentName::Page(steps)), &page).await,
                 (_, Some(memo)) => stored(contents, key(ContentName::Memo), &memo).await,
@@ -160,7 +163,7 @@ impl ConversationActor {
         &self,
         current: &CurrentTurn,
         turns: Arc<[Turn]>,
-    ) -> impl FnOnce(&TurnTools) -> Thinking + use<> {
+    ) -> impl FnOnce(&TurnTools) -> ModelTurn + use<> {
         let services = &self.shared.services;
         let connected = services.router.language_models().all();
         let mut models = connected.in_order(current.model.as_deref());
@@ -202,7 +205,7 @@ impl ConversationActor {
         let deadline = Deadline::within(current.deadline.remaining().mul_f64(MODEL_SHARE));
         let system = self.shared.system.clone();
         let path = self.shared.supervisor.path().child(self.id);
-        move |tools| Thinking {
+        move |tools| ModelTurn {
             models,
             services: for_model,
             router: tools.router.clone(),

@@ -19,7 +19,9 @@ use super::error::ConversationError;
 use super::handle::{ConversationsHandle, valid_title};
 use super::shared::SAVING_LOCKS;
 use super::storage::ToSave;
-use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner};
+use super::storage::record::{
+    ConversationKind, ConversationOwner, ConversationRecord, EphemeralConversation,
+};
 
 /// Attempts to save a conversation while other nodes save conversations of the same owner.
 const SAVE_TRIES: u32 = 16;
@@ -119,7 +121,7 @@ impl ConversationsHandle {
     /// asked several times; without a record, there is nothing to save.
     async fn save(
         &self,
-        owner: &Owner,
+        owner: &ConversationOwner,
         record: impl Fn() -> Result<Option<ToSave>, StoreError>,
     ) -> Result<(), ConversationError> {
         let mut hasher = DefaultHasher::new();
@@ -151,7 +153,11 @@ impl ConversationsHandle {
     }
 
     /// The oldest conversations of this kind that leave no room for another.
-    fn surplus(&self, owner: &Owner, kind: ConversationKind) -> Result<Vec<ConversationId>, StoreError> {
+    fn surplus(
+        &self,
+        owner: &ConversationOwner,
+        kind: ConversationKind,
+    ) -> Result<Vec<ConversationId>, StoreError> {
         let Some(expiry) = expiry(kind) else {
             return Ok(Vec::new());
         };
@@ -180,7 +186,7 @@ fn new_record(principal: &Principal, passing: Option<EphemeralConversation>) -> 
         model: None,
     };
     ConversationRecord {
-        owner: Owner::of(principal),
+        owner: ConversationOwner::of(principal),
         summary,
         passing,
     }

@@ -21,7 +21,7 @@ use super::calling::toolbox::TurnTools;
 use super::defaults;
 use super::eviction::{AwakeActor, AwakeActors};
 use super::handle::{ANSWER_WITHIN, ConversationServices};
-use super::keeper::KeeperMessage;
+use super::keeper::ReconcilerMessage;
 use super::messages::ConversationMessage;
 use super::storage::ConversationTrees;
 use super::storage::record::ConversationRecord;
@@ -57,7 +57,7 @@ pub(super) struct ConversationContext {
     awake_count: AtomicUsize,
     /// Held while a conversation is saved, so that requests of one owner at this node do not conflict with each other.
     pub saving: [tokio::sync::Mutex<()>; SAVING_LOCKS],
-    pub keeper: Mailbox<KeeperMessage>,
+    pub keeper: Mailbox<ReconcilerMessage>,
     /// Which records have changed.
     pub feed: Mutex<TreeFeed>,
     /// The conversations whose events are requested from other nodes.
@@ -143,7 +143,7 @@ impl ConversationContext {
         system: &System,
         services: ConversationServices,
         supervisor: SupervisorHandle,
-        keeper: Mailbox<KeeperMessage>,
+        keeper: Mailbox<ReconcilerMessage>,
     ) -> Result<Self, StoreError> {
         let trees = ConversationTrees::open(&services.store)?;
         let feed = trees.follow();
@@ -240,7 +240,7 @@ impl ConversationContext {
         let is_alone = self.services.cluster.membership().members.len() <= 1;
         if !is_alone
             && self.followed.lock().insert(id)
-            && self.keeper.tell(KeeperMessage::Follow(id)).is_err()
+            && self.keeper.tell(ReconcilerMessage::Follow(id)).is_err()
         {
             self.followed.lock().remove(&id);
         }

@@ -12,10 +12,12 @@ use troupe_protocol::conversation::{Conversation, ConversationEvent};
 use troupe_protocol::id::ConversationId;
 
 use super::handle::ConversationsHandle;
-use super::placed::{Answer, CONVERSATION_BYTES_MAX, ConversationRequest, Part, address_of};
+use super::placed::{
+    CONVERSATION_BYTES_MAX, ConversationRequest, ConversationResponse, PartialResponse, address_of,
+};
 use troupe_cluster::dispatcher::NobodyListens;
 use troupe_cluster::pieces::{append, send_ahead};
-use troupe_cluster::{ActorLocation, ClusterError, Parts, Streamed};
+use troupe_cluster::{ActorLocation, ClusterError, PartialSender, StreamItem};
 use troupe_runtime::Deadline;
 
 /// How long one stream lasts; another follows.
@@ -35,7 +37,7 @@ pub(super) async fn follow(conversations: ConversationsHandle, id: ConversationI
         match cluster.locate(&address_of(id)) {
             ActorLocation::Here(_) => {
                 if std::mem::take(&mut was_elsewhere)
-                    && let Ok(Answer::Whole(conversation)) =
+                    && let Ok(ConversationResponse::Whole(conversation)) =
                         conversations.answer_here(id, ConversationRequest::Read).await
                 {
                     tell(&conversations, id, standing(&conversation));
@@ -63,8 +65,8 @@ async fn listen(conversations: &ConversationsHandle, id: ConversationId) -> Resu
     while conversations.shared.has_watchers(id) {
         match timeout(LOOK_EVERY, stream.next()).await {
             Err(_) => {}
-            Ok(Ok(Streamed::Part(part))) => tell(conversations, id, put_together(&mut arriving, part)?),
-            Ok(Ok(Streamed::End(_))) => return Ok(()),
+            Ok(Ok(StreamItem::Part(part))) => tell(conversations, id, put_together(&mut arriving, part)?),
+            Ok(Ok(StreamItem::End(_))) => return Ok(()),
             Ok(Err(error)) => return Err(error),
         }
     }
@@ -72,10 +74,13 @@ async fn listen(conversations: &ConversationsHandle, id: ConversationId) -> Resu
 }
 
 /// Puts a part to those before it; gives the event of which it was the last.
-fn put_together(arriving: &mut String, part: Part) -> Result<Option<ConversationEvent>, ClusterError> {
+fn put_together(
+    arriving: &mut String,
+    part: PartialResponse,
+) -> Result<Option<ConversationEvent>, ClusterError> {
     let (text, is_end) = match part {
-        Part::Piece(piece) => (piece, false),
-        Part::Event(rest) => (rest, true),
+        PartialResponse::Piece(piece) => (piece, false),
+        PartialResponse::Event(rest) => (rest, true),
     };
     if append(arriving, &text, CONVERSATION_BYTES_MAX).is_break() {
         return Err(ClusterError::Wire(format!(
@@ -92,11 +97,11 @@ fn put_together(arriving: &mut String, part: Part) -> Result<Option<Conversation
 }
 
 /// Sends an event, in as many parts as it takes.
-async fn send(event: &ConversationEvent, parts: &Parts) -> Result<(), NobodyListens> {
+async fn send(event: &ConversationEvent, parts: &PartialSender) -> Result<(), NobodyListens> {
     match serde_json::to_string(event) {
         Ok(text) => {
-            let rest = send_ahead(text, parts, Part::Piece).await;
-            parts.send(&Part::Event(rest)).await
+            let rest = send_ahead(text, parts, PartialResponse::Piece).await;
+            parts.send(&PartialResponse::Event(rest)).await
         }
         Err(error) => {
             tracing::warn!(%error, "cannot encode an event of a conversation as JSON");
@@ -113,13 +118,13 @@ fn tell(conversations: &ConversationsHandle, id: ConversationId, event: Option<C
 }
 
 /// Sends events to another node's watchers while the conversation is on this node.
-pub(super) async fn serve(conversations: &ConversationsHandle, id: ConversationId, parts: &Parts) {
+pub(super) async fn serve(conversations: &ConversationsHandle, id: ConversationId, parts: &PartialSender) {
     let mut events = conversations.shared.receiver(id);
     let mut epochs = conversations.shared.services.cluster.epochs();
     let mut is_behind = true;
     while conversations.is_here(id) {
         if std::mem::take(&mut is_behind) {
-            let Ok(Answer::Whole(conversation)) =
+            let Ok(ConversationResponse::Whole(conversation)) =
                 conversations.answer_here(id, ConversationRequest::Read).await
             else {
                 return;
@@ -170,7 +175,7 @@ mod tests {
             offset: 0,
             text: "ä€".repeat(characters / 2),
         };
-        let (parts, mut received) = Parts::channel();
+        let (parts, mut received) = PartialSender::channel();
         let mut arriving = String::new();
         for sent in [event(2), event(600_000), event(4)] {
             send(&sent, &parts).await.unwrap();

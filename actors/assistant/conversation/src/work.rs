@@ -16,12 +16,12 @@ use troupe_store::WriteError;
 use super::actor::ConversationActor;
 use super::calling::files::keep_files;
 use super::calling::received::{ReceivedData, store_reads};
-use super::calling::script::{Stage, StageHost};
+use super::calling::script::{ScriptStage, StageHost};
 use super::responding::{check, wait_for_servers};
-use super::results::keeping::{Keeping, with_whole_result};
+use super::results::keeping::{ResultWriter, with_whole_result};
 use super::shared::ConversationContext;
-use super::state::{CallResult, Glance};
-use super::storage::contents::{ContentName, Contents, PreparedContent};
+use super::state::{CallResult, ScreenRequest};
+use super::storage::contents::{ContentName, ContentStore, PreparedContent};
 use super::thinking::ResultId;
 use super::{ConversationMessage, ConversationsHandle};
 use troupe_router::responder::PlannedCall;
@@ -35,7 +35,7 @@ const LOOK_WITHIN: Duration = Duration::from_secs(10);
 
 /// How the wait for a call begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Start {
+pub(super) enum CallStart {
     Send,
     /// An earlier actor has begun this long call.
     Rejoin,
@@ -47,7 +47,7 @@ struct CallWork {
     conversation: ConversationId,
     id: ResultId,
     call: ToolCall,
-    start: Start,
+    start: CallStart,
     scope: Scope,
     principal: Principal,
     received: ReceivedData,
@@ -67,13 +67,13 @@ struct ScriptSoFar {
     is_resumed: bool,
 }
 
-enum Called {
+enum FinishedCall {
     Result(Value),
     ScriptWaits(Vec<PlannedCall>, PreparedContent),
 }
 
 impl ConversationActor {
-    pub(super) fn look(&mut self, glance: Glance, ctx: &Context<Self>) {
+    pub(super) fn look(&mut self, glance: ScreenRequest, ctx: &Context<Self>) {
         let Some(current) = self.current.as_mut() else {
             return;
         };
@@ -103,7 +103,7 @@ impl ConversationActor {
             .push(ctx.spawn_to_self("look at the screen", guarded(turn_id, work)));
     }
 
-    pub(super) fn call(&mut self, number: u32, start: Start, ctx: &Context<Self>) {
+    pub(super) fn call(&mut self, number: u32, start: CallStart, ctx: &Context<Self>) {
         let call = self
             .state
             .last_turn()
@@ -135,7 +135,7 @@ impl ConversationActor {
             turn: turn_id,
             call: number,
         };
-        let keeping = Keeping {
+        let keeping = ResultWriter {
             contents: self.shared.trees.contents.clone(),
             conversation: self.id,
             id,
@@ -176,21 +176,21 @@ impl ConversationActor {
 }
 
 impl CallWork {
-    async fn run(self, script: Option<ScriptSoFar>, keeping: Keeping) -> ConversationMessage {
+    async fn run(self, script: Option<ScriptSoFar>, keeping: ResultWriter) -> ConversationMessage {
         let turn_id = self.id.turn;
         let number = self.id.call;
         ConversationsHandle::until_here(&self.shared.services.cluster, self.conversation).await;
         let began = Instant::now();
         let called = match script {
             Some(script) => self.run_stage(script).await,
-            None => self.call(self.extras.clone()).await.map(Called::Result),
+            None => self.call(self.extras.clone()).await.map(FinishedCall::Result),
         };
         let duration_ms = match (self.start, self.call.started_at) {
-            (Start::Rejoin, Some(at)) => clock::now().unix_ms().abs_diff(at.unix_ms()),
+            (CallStart::Rejoin, Some(at)) => clock::now().unix_ms().abs_diff(at.unix_ms()),
             _ => began.elapsed().as_millis() as u64,
         };
         let (outcome, kept) = match called {
-            Ok(Called::ScriptWaits(planned, stage)) => {
+            Ok(FinishedCall::ScriptWaits(planned, stage)) => {
                 return ConversationMessage::ScriptWaits {
                     turn_id,
                     number,
@@ -198,7 +198,7 @@ impl CallWork {
                     stage,
                 };
             }
-            Ok(Called::Result(mut result)) => {
+            Ok(FinishedCall::Result(mut result)) => {
                 let mut files = Vec::new();
                 if let Some(keeper) = self.shared.services.files.as_deref() {
                     files = keep_files(
@@ -228,7 +228,7 @@ impl CallWork {
         let call = &self.call;
         let approval = self.shared.approval_within(&self.scope);
         let principal = &approval.caller_with(&self.principal, &self.received);
-        if self.start == Start::Rejoin {
+        if self.start == CallStart::Rejoin {
             let begun = self.shared.services.caller.upstreams().zip(extras.long_call);
             let (upstreams, id) = begun.ok_or_else(|| Box::new(CallFailure::interrupted()))?;
             let mut reader = principal.clone();
@@ -261,7 +261,7 @@ impl CallWork {
     }
 
     /// Runs a script until it ends, or waits for calls that the turn has to make.
-    async fn run_stage(&self, script: ScriptSoFar) -> Result<Called, Box<CallFailure>> {
+    async fn run_stage(&self, script: ScriptSoFar) -> Result<FinishedCall, Box<CallFailure>> {
         let conversation = self.conversation;
         let contents = &self.shared.trees.contents;
         if script.is_resumed {
@@ -309,7 +309,7 @@ impl CallWork {
             .await
             .map_err(|error| not_stored(&error))?;
         let Some((stage, mut planned)) = host.suspension(&result)? else {
-            return Ok(Called::Result(result));
+            return Ok(FinishedCall::Result(result));
         };
         check(
             &mut planned,
@@ -320,21 +320,21 @@ impl CallWork {
             host.tools(),
         )
         .await;
-        let key = Contents::key(conversation, self.id.turn, ContentName::Stage(script.step));
+        let key = ContentStore::key(conversation, self.id.turn, ContentName::Stage(script.step));
         let stage = contents
             .prepare(key, &stage)
             .await
             .map_err(|error| not_stored(&error))?;
-        Ok(Called::ScriptWaits(planned, stage))
+        Ok(FinishedCall::ScriptWaits(planned, stage))
     }
 
     /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
-    fn stages(&self, turns: &[TurnId]) -> Result<Vec<Stage>, Box<CallFailure>> {
+    fn stages(&self, turns: &[TurnId]) -> Result<Vec<ScriptStage>, Box<CallFailure>> {
         let contents = &self.shared.trees.contents;
         let mut stages = Vec::new();
         let keys = contents.stages(self.conversation).into_iter().rev();
         for (_, key) in keys.filter(|(turn, _)| turns.contains(turn)) {
-            let Some(stage) = contents.get::<Stage>(&key) else {
+            let Some(stage) = contents.get::<ScriptStage>(&key) else {
                 break;
             };
             let is_first = stage.start.is_some();
@@ -370,7 +370,7 @@ pub(super) fn wait_of(call: &ToolCall) -> Duration {
 
 /// Without the value, a responder reads what the steps have.
 pub(super) async fn stored(
-    contents: &Contents,
+    contents: &ContentStore,
     key: String,
     value: &(impl serde::Serialize + Sync),
 ) -> Option<PreparedContent> {

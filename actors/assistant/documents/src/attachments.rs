@@ -13,7 +13,7 @@ use troupe_runtime::Deadline;
 
 /// An attached document, as it goes into the person's message.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Presented {
+pub struct AttachmentContent {
     /// A short text as a whole; of a long one the beginning; of a sheet the tables' names, columns, types and first rows. It names
     /// the tool that reads more, or the reason why the document cannot be read.
     pub text: String,
@@ -29,7 +29,7 @@ pub trait AttachmentReader: Send + Sync {
         text_bytes_max: usize,
         principal: &'a Principal,
         deadline: Deadline,
-    ) -> BoxFuture<'a, Presented>;
+    ) -> BoxFuture<'a, AttachmentContent>;
 }
 
 /// A file of a result.
@@ -43,7 +43,7 @@ pub struct ProducedFile {
 }
 
 /// Stores the files of conversations.
-pub trait FileKeeper: Send + Sync {
+pub trait ResultFileStore: Send + Sync {
     /// Stores a file as a document of the principal, for as long as the conversation exists.
     fn keep<'a>(
         &'a self,

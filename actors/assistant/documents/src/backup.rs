@@ -11,7 +11,7 @@ use troupe_store::{Store, StoreError};
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
-use super::record::{DOCUMENTS_TREE, DocumentRecord, Stage};
+use super::record::{DOCUMENTS_TREE, DocumentRecord, ProcessingStage};
 
 /// A document in a backup.
 pub struct BackedUp(DocumentRecord);
@@ -40,14 +40,14 @@ impl BackedUp {
         let is_indexed = record
             .derived()
             .is_some_and(|derived| is_available(&derived.text) && is_available(&derived.segment));
-        let is_unread = record.stage == Stage::Unread && is_available(&record.file);
-        if is_indexed || is_unread || matches!(record.stage, Stage::Failed { .. }) {
+        let is_unread = record.stage == ProcessingStage::Unread && is_available(&record.file);
+        if is_indexed || is_unread || matches!(record.stage, ProcessingStage::Failed { .. }) {
             return None;
         }
         record.stage = if is_available(&record.file) {
-            Stage::Reading { progress: 0.0 }
+            ProcessingStage::Reading { progress: 0.0 }
         } else {
-            Stage::failed(Problem::from(&DocumentError::FileMissing))
+            ProcessingStage::failed(Problem::from(&DocumentError::FileMissing))
         };
         Some(record)
     }
@@ -55,7 +55,7 @@ impl BackedUp {
 
 /// Whether a restored document cannot be read.
 pub fn has_failed(record: &DocumentRecord) -> bool {
-    matches!(record.stage, Stage::Failed { .. })
+    matches!(record.stage, ProcessingStage::Failed { .. })
 }
 
 impl DocumentsHandle {

@@ -10,8 +10,8 @@ use troupe_runtime::Deadline;
 
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, SHOWN_WITHIN};
-use super::record::{CollectionRecord, DocumentRecord, Giver};
-use super::view::View;
+use super::record::{CollectionRecord, DocumentRecord, Uploader};
+use super::view::DocumentsView;
 
 impl DocumentsHandle {
     /// The collections that the principal may search or manages, by name.
@@ -120,7 +120,7 @@ impl DocumentsHandle {
     ) -> Result<(usize, Vec<String>), DocumentError> {
         let trees = &self.shared.tools.trees;
         let policy = self.view().policy.load_full();
-        let is_erased = |giver: &Giver| identities.iter().any(|identity| identity == giver.identity());
+        let is_erased = |giver: &Uploader| identities.iter().any(|identity| identity == giver.identity());
         let forget = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             known.renew_rights(&policy);
             if is_erased(&known.owner) {
@@ -214,7 +214,7 @@ impl DocumentsHandle {
 
     /// Waits until the view has the stored collections.
     async fn follow_rights(&self) {
-        let is_current = |view: &View| {
+        let is_current = |view: &DocumentsView| {
             let stored = self.shared.tools.trees.collections();
             stored.is_ok_and(|stored| view.collections.values().eq(&stored))
         };

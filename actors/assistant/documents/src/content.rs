@@ -17,9 +17,9 @@ use troupe_store::BlobId;
 use super::error::DocumentError;
 use super::excerpt::Excerpt;
 use super::handle::DocumentsHandle;
-use super::record::Stage;
-use super::view::Entry;
-use crate::attachments::{AttachmentReader, Presented};
+use super::record::ProcessingStage;
+use super::view::DocumentEntry;
+use crate::attachments::{AttachmentContent, AttachmentReader};
 use troupe_providers::Picture;
 
 /// Longest wait for the text of a picture, which is of use without.
@@ -30,7 +30,7 @@ pub const CHECK_THE_PAGE: &str =
 
 /// Where reading begins.
 #[derive(Debug, Clone, Copy)]
-pub enum Start {
+pub enum ExcerptStart {
     /// Behind so many characters.
     Offset(usize),
     /// At this page, from 1.
@@ -38,7 +38,7 @@ pub enum Start {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub enum Length {
+pub enum ExcerptLength {
     Chars(usize),
     Bytes(usize),
 }
@@ -76,12 +76,12 @@ impl DocumentsHandle {
     pub async fn read(
         &self,
         id: DocumentId,
-        start: Start,
-        length: Length,
+        start: ExcerptStart,
+        length: ExcerptLength,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<DocumentExcerpt, DocumentError> {
-        if matches!(start, Start::Page(_)) {
+        if matches!(start, ExcerptStart::Page(_)) {
             // The index knows the pages.
             self.ready(&[id], principal, deadline).await?;
         }
@@ -103,7 +103,7 @@ impl DocumentsHandle {
         text_bytes_max: usize,
         principal: &Principal,
         deadline: Deadline,
-    ) -> Result<Presented, DocumentError> {
+    ) -> Result<AttachmentContent, DocumentError> {
         let entry = self.entry(id, principal).await?;
         let name = &entry.record.name;
         match entry.record.kind() {
@@ -114,8 +114,11 @@ impl DocumentsHandle {
         let file = self.shared.tools.files.get(&entry.record.file, deadline).await?;
         let picture = Picture::of(file).await;
         let deadline = deadline.earlier(Deadline::within(RECOGNISED_WITHIN));
-        let length = Length::Bytes(text_bytes_max);
-        let text = match self.read(id, Start::Offset(0), length, principal, deadline).await {
+        let length = ExcerptLength::Bytes(text_bytes_max);
+        let text = match self
+            .read(id, ExcerptStart::Offset(0), length, principal, deadline)
+            .await
+        {
             Ok(read) if read.excerpt.next_offset.is_some() => {
                 format!("Troupe recognised this in the image:\n{}", read.in_words())
             }
@@ -129,15 +132,15 @@ impl DocumentsHandle {
             Err(DocumentError::NotReady(_)) => format!("Troupe has not read the image {name} yet."),
             _ => format!("Troupe recognised no text in the image {name}."),
         };
-        Ok(Presented { text, picture })
+        Ok(AttachmentContent { text, picture })
     }
 
     async fn rendered(
         &self,
-        entry: &Entry,
+        entry: &DocumentEntry,
         page: u32,
         deadline: Deadline,
-    ) -> Result<Presented, DocumentError> {
+    ) -> Result<AttachmentContent, DocumentError> {
         let tools = &self.shared.tools;
         let name = entry.record.name.clone();
         let file = tools.files.path(&entry.record.file, deadline).await?;
@@ -159,7 +162,7 @@ impl DocumentsHandle {
             return Err(ReadError::Damaged(format!("page {page} cannot be drawn")).into());
         }
         let text = format!("{name}, page {page} of {pages}.{remarks}");
-        Ok(Presented { text, picture })
+        Ok(AttachmentContent { text, picture })
     }
 
     /// Waits until the file of a document is read, and returns the document with the ID of its text.
@@ -168,7 +171,7 @@ impl DocumentsHandle {
         id: DocumentId,
         principal: &Principal,
         deadline: Deadline,
-    ) -> Result<(Arc<Entry>, BlobId), DocumentError> {
+    ) -> Result<(Arc<DocumentEntry>, BlobId), DocumentError> {
         let mut changes = self.changes();
         loop {
             changes.mark_unchanged();
@@ -177,7 +180,7 @@ impl DocumentsHandle {
                 return Ok((entry, text));
             }
             let name = entry.record.name.clone();
-            if let Stage::Failed { problem, .. } = &entry.record.stage {
+            if let ProcessingStage::Failed { problem, .. } = &entry.record.stage {
                 let reason = problem.detail.clone();
                 return Err(DocumentError::Failed { name, reason });
             }
@@ -194,7 +197,7 @@ impl DocumentsHandle {
         bytes_max: usize,
         principal: &Principal,
         deadline: Deadline,
-    ) -> Result<Presented, DocumentError> {
+    ) -> Result<AttachmentContent, DocumentError> {
         let entry = self.entry(id, principal).await?;
         if entry.record.kind() == Kind::Picture {
             return self.picture(id, 1, bytes_max, principal, deadline).await;
@@ -219,8 +222,8 @@ impl DocumentsHandle {
             None => {
                 let read = self.read(
                     id,
-                    Start::Offset(0),
-                    Length::Bytes(bytes_max),
+                    ExcerptStart::Offset(0),
+                    ExcerptLength::Bytes(bytes_max),
                     principal,
                     deadline,
                 );
@@ -232,7 +235,7 @@ impl DocumentsHandle {
                 }
             }
         };
-        Ok(Presented { text, picture: None })
+        Ok(AttachmentContent { text, picture: None })
     }
 }
 
@@ -243,11 +246,11 @@ impl AttachmentReader for DocumentsHandle {
         text_bytes_max: usize,
         principal: &'a Principal,
         deadline: Deadline,
-    ) -> BoxFuture<'a, Presented> {
+    ) -> BoxFuture<'a, AttachmentContent> {
         Box::pin(async move {
             let Attachment { id, name, .. } = attachment;
             let presented = self.attached(*id, text_bytes_max, principal, deadline).await;
-            let Presented { text, picture } = presented.unwrap_or_else(|error| Presented {
+            let AttachmentContent { text, picture } = presented.unwrap_or_else(|error| AttachmentContent {
                 text: format!("The content is not available: {error}."),
                 picture: None,
             });
@@ -255,24 +258,24 @@ impl AttachmentReader for DocumentsHandle {
                 "File {name} (in calls, use its document ID {id})\n\n{}",
                 text.trim()
             );
-            Presented { text, picture }
+            AttachmentContent { text, picture }
         })
     }
 }
 
 fn excerpt(
-    entry: &Entry,
+    entry: &DocumentEntry,
     text: &str,
-    start: Start,
-    length: Length,
+    start: ExcerptStart,
+    length: ExcerptLength,
 ) -> Result<DocumentExcerpt, DocumentError> {
     let name = entry.record.title().to_owned();
     let (offset, begin) = match start {
-        Start::Offset(offset) => {
+        ExcerptStart::Offset(offset) => {
             let begin = text.char_indices().nth(offset);
             (offset, begin.map_or(text.len(), |(begin, _)| begin))
         }
-        Start::Page(page) => {
+        ExcerptStart::Page(page) => {
             let pages = entry.segment.as_ref().map_or(0, |segment| segment.pages);
             if page > pages.max(1) {
                 return Err(DocumentError::NoPage { name, page, pages });
@@ -283,8 +286,8 @@ fn excerpt(
         }
     };
     let length = match length {
-        Length::Chars(chars) => chars,
-        Length::Bytes(bytes) => {
+        ExcerptLength::Chars(chars) => chars,
+        ExcerptLength::Bytes(bytes) => {
             let ends = text[begin..]
                 .char_indices()
                 .map(|(at, letter)| at + letter.len_utf8());

@@ -18,13 +18,13 @@ const BYTES_MAX: usize = 96 * 1024 * 1024;
 /// Loads and queries that run at the same time; others wait.
 const JOBS_MAX: usize = 4;
 
-pub struct Databases {
+pub struct TableDatabases {
     /// The latest used last.
     kept: Mutex<Vec<(BlobId, Arc<Database>)>>,
     jobs: Arc<Semaphore>,
 }
 
-impl Default for Databases {
+impl Default for TableDatabases {
     fn default() -> Self {
         Self {
             kept: Mutex::default(),
@@ -33,7 +33,7 @@ impl Default for Databases {
     }
 }
 
-impl Databases {
+impl TableDatabases {
     pub fn get(&self, text: &BlobId) -> Option<Arc<Database>> {
         let mut kept = self.kept.lock();
         let at = kept.iter().position(|(id, _)| id == text)?;
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn the_least_recently_used_and_the_removed_are_forgotten() {
-        let databases = Databases::default();
+        let databases = TableDatabases::default();
         let [first, second, third] = [b"1", b"2", b"3"].map(|text| BlobId::of(text));
         let put = |id: &BlobId| {
             let mut database = Database::of("").unwrap();

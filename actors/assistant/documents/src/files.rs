@@ -30,7 +30,7 @@ const COPY_WITHIN: Duration = Duration::from_secs(60);
 
 /// See the module. Cheap to clone.
 #[derive(Clone)]
-pub struct Files {
+pub struct DocumentFiles {
     pub blobs: BlobService,
     pub cluster: ClusterHandle,
 }
@@ -48,7 +48,7 @@ pub(super) async fn clear_former_tree(tree: TypedTree<()>) -> Result<(), StoreEr
     removals.buffer_unordered(REMOVED_TOGETHER).try_collect().await
 }
 
-impl Files {
+impl DocumentFiles {
     /// Stores content on this node and on a majority of the nodes.
     ///
     /// # Errors

@@ -13,11 +13,11 @@ use troupe_runtime::blocking;
 
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, FETCH_WITHIN};
-use super::index::{SearchQuery, Segment, named, whole};
-use super::meaning::Searched;
-use super::quoting::{self, Candidate, SURE_MIN};
+use super::index::{IndexSegment, SearchQuery, named, whole};
+use super::meaning::SearchedSegment;
+use super::quoting::{self, QuoteCandidate, SURE_MIN};
 use super::rerank::{self, READ_AGAIN};
-use super::view::Entry;
+use super::view::DocumentEntry;
 use troupe_runtime::Deadline;
 use troupe_words::analysis;
 use troupe_words::letters;
@@ -43,7 +43,7 @@ const LIKENESS_MIN: f32 = 0.3;
 
 /// A search, with its restrictions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Search {
+pub struct SearchRequest {
     pub text: String,
     /// Only in this collection.
     pub collection: Option<CollectionName>,
@@ -59,14 +59,14 @@ pub struct SearchResult {
     /// The best first.
     pub passages: Vec<FoundPassage>,
     /// The statement of the first passage that answers best.
-    pub quoted: Option<Candidate>,
+    pub quoted: Option<QuoteCandidate>,
 }
 
 /// A document with its segment, if this node has loaded the segment.
-fn searched(entry: Arc<Entry>) -> Option<(Arc<Entry>, Searched)> {
+fn searched(entry: Arc<DocumentEntry>) -> Option<(Arc<DocumentEntry>, SearchedSegment)> {
     let id = entry.derived()?.segment.clone();
     let segment = entry.segment.clone()?;
-    Some((entry, Searched { id, segment }))
+    Some((entry, SearchedSegment { id, segment }))
 }
 
 impl DocumentsHandle {
@@ -76,7 +76,7 @@ impl DocumentsHandle {
     /// When the principal cannot see a named document or collection, or the question is empty or too long.
     pub async fn search(
         &self,
-        search: &Search,
+        search: &SearchRequest,
         principal: &Principal,
     ) -> Result<SearchResult, DocumentError> {
         let bytes = search.text.trim().len();
@@ -84,7 +84,7 @@ impl DocumentsHandle {
             let bytes_max = QUESTION_BYTES_MAX;
             return Err(DocumentError::Question { bytes, bytes_max });
         }
-        let mut entries: Vec<Arc<Entry>> = Vec::new();
+        let mut entries: Vec<Arc<DocumentEntry>> = Vec::new();
         for id in search.documents.iter().collect::<BTreeSet<_>>() {
             entries.push(self.entry(*id, principal).await?);
         }
@@ -116,12 +116,12 @@ impl DocumentsHandle {
         } else {
             limit
         };
-        let segments: Vec<Arc<Segment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
+        let segments: Vec<Arc<IndexSegment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
         let ranked = Arc::clone(&self.shared.passages).search(searched, question.clone(), candidates);
         let mut ranked = ranked.await;
         let asked = question.clone();
         let promoted = blocking(move || {
-            let segments: Vec<&Segment> = segments.iter().map(|segment| &**segment).collect();
+            let segments: Vec<&IndexSegment> = segments.iter().map(|segment| &**segment).collect();
             let subjects = named::promote(&mut ranked, &segments, &asked);
             (ranked, subjects)
         });
@@ -193,7 +193,7 @@ impl DocumentsHandle {
     }
 
     /// How well each candidate answers, if the reranking model can tell.
-    async fn judge(&self, question: &str, candidates: &[Candidate]) -> Option<Vec<f32>> {
+    async fn judge(&self, question: &str, candidates: &[QuoteCandidate]) -> Option<Vec<f32>> {
         if question.contains(|letter: char| letter.is_alphabetic() && letter > LATIN_LETTER_MAX) {
             return None;
         }
@@ -321,8 +321,8 @@ impl DocumentsHandle {
     /// A passage of a document; nothing when it has fewer.
     pub(super) async fn passage(
         &self,
-        entry: &Entry,
-        segment: &Segment,
+        entry: &DocumentEntry,
+        segment: &IndexSegment,
         number: usize,
     ) -> Result<Option<Passage>, DocumentError> {
         let Some(place) = segment.place(number) else {

@@ -20,17 +20,17 @@ use troupe_runtime::blocking;
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
-use super::Documents;
-use super::databases::Databases;
+use super::DocumentsActor;
+use super::databases::TableDatabases;
 use super::error::DocumentError;
-use super::files::{self, Files};
-use super::index::Segment;
+use super::files::{self, DocumentFiles};
+use super::index::IndexSegment;
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
-use super::record::{DocumentRecord, DocumentTrees, Stage};
+use super::record::{DocumentRecord, DocumentTrees, ProcessingStage};
 use super::upload::Uploads;
-use super::view::{Entry, Segments, View};
-use super::work::{ReadPicture, Tools};
+use super::view::{DocumentEntry, DocumentsView, LoadedSegments};
+use super::work::{ProcessingDependencies, ReadPicture};
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
 /// How long a request waits until the view shows its own write.
@@ -59,14 +59,14 @@ pub struct DocumentServices {
 
 /// What the actor publishes and the handles share.
 pub(super) struct DocumentsContext {
-    pub tools: Tools,
+    pub tools: ProcessingDependencies,
     pub passages: Arc<dyn PassageIndex>,
     pub reranker: Reranker,
     pub cluster: ClusterHandle,
     pub capacity: Capacity,
     pub uploads: Uploads,
-    pub databases: Databases,
-    pub view: ArcSwap<View>,
+    pub databases: TableDatabases,
+    pub view: ArcSwap<DocumentsView>,
     pub former_files: TypedTree<()>,
     recorded: RecordedBlobs<DocumentRecord, Vec<BlobId>>,
     /// Notified with each new view.
@@ -74,7 +74,7 @@ pub(super) struct DocumentsContext {
 }
 
 impl DocumentsContext {
-    pub fn publish(&self, view: View) {
+    pub fn publish(&self, view: DocumentsView) {
         self.view.store(Arc::new(view));
         self.changes.send_replace(());
     }
@@ -159,9 +159,9 @@ impl DocumentsHandle {
             capacity,
             policy,
         } = services;
-        let tools = Tools {
+        let tools = ProcessingDependencies {
             trees: DocumentTrees::open(&store),
-            files: Files {
+            files: DocumentFiles {
                 blobs: blobs.clone(),
                 cluster: cluster.clone(),
             },
@@ -171,11 +171,11 @@ impl DocumentsHandle {
         };
         // Requests before the start of the actor need a view, too.
         let (documents, collections) = tools.trees.read()?;
-        let empty = View {
+        let empty = DocumentsView {
             policy,
-            ..View::default()
+            ..DocumentsView::default()
         };
-        let view = empty.renewed(documents, collections, &Segments::new());
+        let view = empty.renewed(documents, collections, &LoadedSegments::new());
         let shared = Arc::new(DocumentsContext {
             former_files: files::open_former_tree(&store)?,
             recorded: tools.trees.recorded_blobs(),
@@ -185,14 +185,14 @@ impl DocumentsHandle {
             cluster,
             capacity,
             uploads: Uploads::default(),
-            databases: Databases::default(),
+            databases: TableDatabases::default(),
             view: ArcSwap::from_pointee(view),
             changes: watch::Sender::new(()),
         });
         blobs.register(Arc::<DocumentsContext>::downgrade(&shared));
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
         let of_actor = Arc::clone(&shared);
-        let child = ChildSpec::actor(mailbox, move || Documents::new(Arc::clone(&of_actor)));
+        let child = ChildSpec::actor(mailbox, move || DocumentsActor::new(Arc::clone(&of_actor)));
         let handle = Self { shared };
         handle.confirm_rights();
         Ok((handle, child))
@@ -280,7 +280,7 @@ impl DocumentsHandle {
         self.file_of(&entry).await
     }
 
-    async fn file_of(&self, entry: &Entry) -> Result<(Document, Bytes), DocumentError> {
+    async fn file_of(&self, entry: &DocumentEntry) -> Result<(Document, Bytes), DocumentError> {
         let deadline = Deadline::within(FETCH_WITHIN);
         let file = self.shared.tools.files.get(&entry.record.file, deadline).await?;
         Ok((entry.shown(), file))
@@ -291,7 +291,7 @@ impl DocumentsHandle {
     /// # Errors
     /// When the principal may neither see nor remove such a document, or may see but not remove it.
     pub async fn remove(&self, id: DocumentId, principal: &Principal) -> Result<(), DocumentError> {
-        let is_known = |view: &View, record: &DocumentRecord| {
+        let is_known = |view: &DocumentsView, record: &DocumentRecord| {
             view.shows(record, principal) || view.may_remove(record, principal)
         };
         let entry = self.entry_where(id, is_known).await?;
@@ -365,7 +365,7 @@ impl DocumentsHandle {
         self.shared.changes()
     }
 
-    pub(super) fn view(&self) -> Arc<View> {
+    pub(super) fn view(&self) -> Arc<DocumentsView> {
         self.shared.view.load_full()
     }
 
@@ -374,7 +374,7 @@ impl DocumentsHandle {
         &self,
         id: DocumentId,
         principal: &Principal,
-    ) -> Result<Arc<Entry>, DocumentError> {
+    ) -> Result<Arc<DocumentEntry>, DocumentError> {
         self.entry_where(id, |view, record| view.shows(record, principal))
             .await
     }
@@ -384,7 +384,7 @@ impl DocumentsHandle {
         &self,
         id: DocumentId,
         principal: &Principal,
-    ) -> Result<Arc<Entry>, DocumentError> {
+    ) -> Result<Arc<DocumentEntry>, DocumentError> {
         let mut entry = self.version(id, principal).await?;
         while let Some(present) = entry.record.replaced_by() {
             entry = self.version(present, principal).await?;
@@ -397,17 +397,17 @@ impl DocumentsHandle {
         &self,
         id: DocumentId,
         principal: &Principal,
-    ) -> Result<Arc<Entry>, DocumentError> {
+    ) -> Result<Arc<DocumentEntry>, DocumentError> {
         let entry = self.entry(id, principal).await?;
         self.start_reading(&entry.record).await?;
         Ok(entry)
     }
 
     async fn start_reading(&self, record: &DocumentRecord) -> Result<(), DocumentError> {
-        if record.stage == Stage::Unread {
+        if record.stage == ProcessingStage::Unread {
             let start = |record: &mut DocumentRecord| {
-                if record.stage == Stage::Unread {
-                    record.stage = Stage::Reading { progress: 0.0 };
+                if record.stage == ProcessingStage::Unread {
+                    record.stage = ProcessingStage::Reading { progress: 0.0 };
                 }
             };
             self.shared.tools.trees.change(record.id, start).await?;
@@ -416,7 +416,10 @@ impl DocumentsHandle {
     }
 
     /// The index of a version, which is read from the disk if the version has been replaced.
-    pub(super) async fn index_of(&self, entry: &Entry) -> Result<Option<Arc<Segment>>, DocumentError> {
+    pub(super) async fn index_of(
+        &self,
+        entry: &DocumentEntry,
+    ) -> Result<Option<Arc<IndexSegment>>, DocumentError> {
         let Some(derived) = entry.derived() else {
             return Ok(entry.segment.clone());
         };
@@ -425,7 +428,7 @@ impl DocumentsHandle {
         }
         let deadline = Deadline::within(FETCH_WITHIN);
         let bytes = self.shared.tools.files.get(&derived.segment, deadline).await?;
-        let read = blocking(move || Segment::from_bytes(&bytes)).await;
+        let read = blocking(move || IndexSegment::from_bytes(&bytes)).await;
         Ok(read.ok().flatten().map(Arc::new))
     }
 
@@ -433,8 +436,8 @@ impl DocumentsHandle {
     async fn entry_where(
         &self,
         id: DocumentId,
-        is_allowed: impl Fn(&View, &DocumentRecord) -> bool,
-    ) -> Result<Arc<Entry>, DocumentError> {
+        is_allowed: impl Fn(&DocumentsView, &DocumentRecord) -> bool,
+    ) -> Result<Arc<DocumentEntry>, DocumentError> {
         let find = || {
             let view = self.view();
             let entry = view.documents.get(&id).cloned();
@@ -454,7 +457,7 @@ impl DocumentsHandle {
     }
 
     /// Waits until the view shows a write, up to a timeout.
-    pub(super) async fn shown(&self, is_shown: impl Fn(&View) -> bool) {
+    pub(super) async fn shown(&self, is_shown: impl Fn(&DocumentsView) -> bool) {
         let mut changes = self.changes();
         let shown = async {
             loop {

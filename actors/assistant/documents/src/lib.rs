@@ -68,10 +68,10 @@ use troupe_runtime::Tick;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 
-pub use content::{CHECK_THE_PAGE, DocumentExcerpt, Length, Start};
+pub use content::{CHECK_THE_PAGE, DocumentExcerpt, ExcerptLength, ExcerptStart};
 pub use error::DocumentError;
 pub use excerpt::Excerpt;
-pub use finding::{Search, SearchResult};
+pub use finding::{SearchRequest, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
 pub use produced::ProducedFiles;
@@ -85,13 +85,13 @@ pub use upload::file_name;
 pub use work::ReadPicture;
 
 use handle::DocumentsContext;
-use index::Segment;
-use record::{Derived, DocumentRecord};
+use index::IndexSegment;
+use record::{DerivedFiles, DocumentRecord};
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{Actor, ActorError, Context, Deadline, TimerHandle};
 use troupe_store::replicated::nudge;
 use troupe_store::{BlobId, Store, StoreError, TreeChange, TreeFeed};
-use view::{Segments, View};
+use view::{DocumentsView, LoadedSegments};
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
@@ -114,7 +114,7 @@ pub enum DocumentsMessage {
     /// Records, members or the model may have changed.
     Changed,
     /// A pass that fetches missing blobs has ended.
-    Settled(Settled),
+    Settled(ReconcileResult),
     /// The work on a document has ended, and whether it is to be retried.
     WorkEnded(DocumentId, bool),
     /// The documents that this node reads in place of others.
@@ -127,18 +127,18 @@ pub enum DocumentsMessage {
 
 /// The result of a pass over the blobs.
 #[derive(Debug, Default)]
-pub struct Settled {
+pub struct ReconcileResult {
     /// Segments that were loaded.
-    loaded: Vec<(BlobId, Arc<Segment>)>,
+    loaded: Vec<(BlobId, Arc<IndexSegment>)>,
     /// When to start the next pass.
     again_after: Option<Duration>,
 }
 
 /// Keeps the node's blobs and segments in line with the records, and reads the documents that are assigned to this node.
-struct Documents {
+struct DocumentsActor {
     shared: Arc<DocumentsContext>,
     feed: TreeFeed,
-    segments: Segments,
+    segments: LoadedSegments,
     at_work: HashSet<DocumentId>,
     /// Documents whose files the assigned nodes cannot store.
     stood_in: HashSet<DocumentId>,
@@ -151,12 +151,12 @@ struct Documents {
     later: Option<TimerHandle>,
 }
 
-impl Documents {
+impl DocumentsActor {
     fn new(shared: Arc<DocumentsContext>) -> Self {
         Self {
             feed: shared.tools.trees.follow(),
             shared,
-            segments: Segments::new(),
+            segments: LoadedSegments::new(),
             at_work: HashSet::new(),
             stood_in: HashSet::new(),
             settled: HashSet::new(),
@@ -183,7 +183,7 @@ impl Documents {
             Some(TreeChange::Everything) => return self.read(),
             Some(TreeChange::Keys(keys)) => keys,
         };
-        let mut view = View::clone(&self.shared.view.load());
+        let mut view = DocumentsView::clone(&self.shared.view.load());
         for key in &keys {
             view.take(self.shared.tools.trees.changed(key)?, &self.segments);
         }
@@ -295,16 +295,16 @@ async fn settle(
     needed: &HashSet<BlobId>,
     given_up: &HashSet<BlobId>,
     to_load: HashMap<BlobId, bool>,
-) -> Settled {
+) -> ReconcileResult {
     let files = &shared.tools.files;
-    let mut settled = Settled::default();
+    let mut settled = ReconcileResult::default();
     let mut has_failed = false;
     for (id, is_comparable) in to_load {
         match files.get(&id, Deadline::within(FETCH_WITHIN)).await {
             Ok(bytes) => {
                 let passages = Arc::clone(&shared.passages);
                 let read = move || {
-                    let segment = Segment::from_bytes(&bytes)?;
+                    let segment = IndexSegment::from_bytes(&bytes)?;
                     Some(if is_comparable {
                         passages.held(segment)
                     } else {
@@ -338,7 +338,7 @@ async fn settle(
 
 /// Whether a document has to be read or needs vectors. `kind`: the vectors that this node can compute.
 fn is_unfinished(record: &DocumentRecord, kind: Option<&str>) -> bool {
-    let lacks_vectors = |(derived, kind): (&Derived, &str)| !derived.has_vectors_of(kind);
+    let lacks_vectors = |(derived, kind): (&DerivedFiles, &str)| !derived.has_vectors_of(kind);
     // No search of all documents finds the file of a conversation.
     let kind = if !record.is_produced() { kind } else { None };
     record.is_awaited() || record.derived().zip(kind).is_some_and(lacks_vectors)
@@ -354,7 +354,7 @@ fn is_here(cluster: &ClusterHandle, id: DocumentId) -> bool {
 }
 
 /// The first document with each file that is being read.
-fn first_of_files(view: &View) -> HashMap<(&BlobId, &str), DocumentId> {
+fn first_of_files(view: &DocumentsView) -> HashMap<(&BlobId, &str), DocumentId> {
     let mut first = HashMap::new();
     for record in view.documents.values().map(|entry| &entry.record) {
         if record.is_awaited() {
@@ -366,7 +366,7 @@ fn first_of_files(view: &View) -> HashMap<(&BlobId, &str), DocumentId> {
     first
 }
 
-impl Actor for Documents {
+impl Actor for DocumentsActor {
     type Message = DocumentsMessage;
     const KIND: &'static str = "documents";
 
@@ -431,7 +431,7 @@ impl Actor for Documents {
                 self.is_settling = false;
                 if !settled.loaded.is_empty() {
                     self.segments.extend(settled.loaded);
-                    let mut view = View::clone(&self.shared.view.load());
+                    let mut view = DocumentsView::clone(&self.shared.view.load());
                     view.load(&self.segments);
                     self.shared.publish(view);
                 }

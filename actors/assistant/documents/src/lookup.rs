@@ -8,7 +8,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
-use super::view::Entry;
+use super::view::DocumentEntry;
 
 /// Names that an error offers.
 const CANDIDATES_MAX: usize = 20;
@@ -25,12 +25,12 @@ impl DocumentsHandle {
         }
         let wanted = folded(name);
         let entries = self.view().nameable(principal);
-        let mut known: Vec<(String, &Arc<Entry>)> = entries
+        let mut known: Vec<(String, &Arc<DocumentEntry>)> = entries
             .iter()
             .map(|entry| (folded(entry.record.title()), entry))
             .collect();
         // Paths may differ in case only.
-        let is_path = |entry: &Entry| entry.record.version.is_some() && entry.record.title() == name;
+        let is_path = |entry: &DocumentEntry| entry.record.version.is_some() && entry.record.title() == name;
         let mut equal = known.iter().filter(|(known, _)| *known == wanted);
         if let Some(first) = equal.next() {
             let is_exact = first.1.record.version.is_none() || is_path(first.1);
@@ -41,7 +41,8 @@ impl DocumentsHandle {
         }
         let is_meant =
             |known: &str| known == wanted || known.rsplit_once('.').is_some_and(|(stem, _)| stem == wanted);
-        let fits = |known: &str, entry: &Entry| is_meant(known) || is_meant(&folded(&entry.record.name));
+        let fits =
+            |known: &str, entry: &DocumentEntry| is_meant(known) || is_meant(&folded(&entry.record.name));
         let mut fitting = known.iter().filter(|(known, entry)| fits(known, entry));
         if let Some((first, entry)) = fitting.next()
             && fitting.all(|(other, _)| other == first)

@@ -14,12 +14,12 @@ const REMARK_CHARS_MAX: usize = 300;
 const LINE_WORDS_MIN: usize = 3;
 
 #[derive(Debug, Default)]
-pub struct Notes {
+pub struct ReadingNotes {
     pub omissions: Omissions,
     remarks: Vec<String>,
 }
 
-impl Notes {
+impl ReadingNotes {
     /// Adds a sentence.
     pub fn remark(&mut self, sentence: &str) {
         let mut sentence = shortened(&sentence.replace(char::is_control, " "), REMARK_CHARS_MAX);

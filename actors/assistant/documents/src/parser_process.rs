@@ -37,18 +37,18 @@ const PARTS_WAITING_MAX: usize = 2;
 const RENDERED_WITHIN: Duration = Duration::from_secs(30);
 /// Pages that are drawn at the same time, each within [`MEMORY_BYTES_MAX`].
 const RENDERINGS_MAX: usize = 2;
-/// What the command has in place of a kind for [`Job::Render`].
+/// What the command has in place of a kind for [`ParserJob::Render`].
 const RENDER: &str = "render";
 
 /// What a reader does with its file.
-enum Job {
+enum ParserJob {
     /// Reads a file of this kind, and of this encoding if one was declared.
     Read(Kind, Option<String>),
     /// Draws this page of a PDF.
     Render(u32),
 }
 
-impl Job {
+impl ParserJob {
     /// The argument of [`COMMAND`].
     fn argument(&self) -> String {
         match self {
@@ -77,9 +77,9 @@ pub enum DocumentParser {
 }
 
 /// A file that is being read. Dropping it stops the reader.
-pub struct Reading(Reader);
+pub struct RunningParse(ParserChild);
 
-enum Reader {
+enum ParserChild {
     Process { stdout: ChildStdout, _child: Child },
     Thread(mpsc::Receiver<Frame>),
 }
@@ -89,8 +89,8 @@ impl DocumentParser {
     ///
     /// # Errors
     /// When the program cannot be started, or the file not opened.
-    pub fn read(&self, kind: Kind, charset: Option<&str>, file: &Path) -> Result<Reading, ReadError> {
-        self.start(Job::Read(kind, charset.map(str::to_owned)), file)
+    pub fn read(&self, kind: Kind, charset: Option<&str>, file: &Path) -> Result<RunningParse, ReadError> {
+        self.start(ParserJob::Read(kind, charset.map(str::to_owned)), file)
     }
 
     /// The parts that [`rendering::render`] gives for a page of a PDF.
@@ -101,7 +101,7 @@ impl DocumentParser {
         static TURNS: Semaphore = Semaphore::const_new(RENDERINGS_MAX);
         let rendered = async {
             let _turn = TURNS.acquire().await;
-            let mut reading = self.start(Job::Render(page), file)?;
+            let mut reading = self.start(ParserJob::Render(page), file)?;
             let mut parts = Vec::new();
             while let Some(part) = reading.next().await? {
                 parts.push(part);
@@ -117,7 +117,7 @@ impl DocumentParser {
         }
     }
 
-    fn start(&self, job: Job, file: &Path) -> Result<Reading, ReadError> {
+    fn start(&self, job: ParserJob, file: &Path) -> Result<RunningParse, ReadError> {
         let unstarted = |error: io::Error| ReadError::NotBegun(error.to_string());
         let file = File::open(file).map_err(unstarted)?;
         match self {
@@ -137,7 +137,7 @@ impl DocumentParser {
                 let stdout = stdout.ok_or_else(|| {
                     ReadError::NotBegun("the output of the reader process is not available".to_owned())
                 })?;
-                Ok(Reading(Reader::Process {
+                Ok(RunningParse(ParserChild::Process {
                     stdout,
                     _child: child,
                 }))
@@ -156,13 +156,13 @@ impl DocumentParser {
                     .stack_size(STACK_BYTES)
                     .spawn(work)
                     .map_err(unstarted)?;
-                Ok(Reading(Reader::Thread(taken)))
+                Ok(RunningParse(ParserChild::Thread(taken)))
             }
         }
     }
 }
 
-impl Reading {
+impl RunningParse {
     /// The next part; nothing after the last.
     ///
     /// # Errors
@@ -170,8 +170,8 @@ impl Reading {
     pub async fn next(&mut self) -> Result<Option<Part>, ReadError> {
         let next = async {
             match &mut self.0 {
-                Reader::Process { stdout, .. } => frame_of(stdout).await.ok(),
-                Reader::Thread(parts) => parts.recv().await,
+                ParserChild::Process { stdout, .. } => frame_of(stdout).await.ok(),
+                ParserChild::Thread(parts) => parts.recv().await,
             }
         };
         match tokio::time::timeout(PART_WITHIN, next).await {
@@ -204,7 +204,7 @@ async fn frame_of(stdout: &mut ChildStdout) -> io::Result<Frame> {
 /// Runs the command [`COMMAND`]: reads a file from standard input. The argument is `KIND`, `KIND;ENCODING` or `render;PAGE`.
 /// Returns whether the argument is valid.
 pub fn serve_process(argument: &str) -> bool {
-    let Some(job) = Job::of(argument) else {
+    let Some(job) = ParserJob::of(argument) else {
         return false;
     };
     limit_process(MEMORY_BYTES_MAX, WORK_SECONDS_MAX);
@@ -216,15 +216,17 @@ pub fn serve_process(argument: &str) -> bool {
     reader.is_ok_and(|reader| reader.join().is_ok())
 }
 
-fn serve(job: &Job, mut file: impl Read, mut give: impl FnMut(Frame) -> io::Result<()>) {
+fn serve(job: &ParserJob, mut file: impl Read, mut give: impl FnMut(Frame) -> io::Result<()>) {
     let mut bytes = Vec::new();
     let outcome = match file.read_to_end(&mut bytes) {
         Err(error) => Err(ReadError::Damaged(error.to_string())),
         Ok(_) => {
             let mut sink = |part| give(Frame::Part(part)).map_err(|_| ReadError::Stopped);
             let read = catch_unwind(AssertUnwindSafe(|| match job {
-                Job::Read(kind, charset) => troupe_reading::read(*kind, charset.as_deref(), bytes, &mut sink),
-                Job::Render(page) => rendering::render(bytes, *page, &mut sink),
+                ParserJob::Read(kind, charset) => {
+                    troupe_reading::read(*kind, charset.as_deref(), bytes, &mut sink)
+                }
+                ParserJob::Render(page) => rendering::render(bytes, *page, &mut sink),
             }));
             read.unwrap_or_else(|_| {
                 Err(ReadError::TooMuch(

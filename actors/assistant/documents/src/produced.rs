@@ -12,9 +12,9 @@ use ulid::Ulid;
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
-use super::record::{DocumentRecord, Giver, Stage};
+use super::record::{DocumentRecord, ProcessingStage, Uploader};
 use super::upload::{NewDocument, file_name, media_type_of};
-use crate::attachments::{FileKeeper, ProducedFile};
+use crate::attachments::{ProducedFile, ResultFileStore};
 
 /// Keeps the files of conversations as documents.
 pub struct ProducedFiles {
@@ -45,9 +45,9 @@ impl ProducedFiles {
             is_passing: true,
         };
         let (media_type, stage) = match media_type_of(&new.name, &new) {
-            Ok(media_type) => (media_type, Stage::Unread),
+            Ok(media_type) => (media_type, ProcessingStage::Unread),
             // It can still be downloaded.
-            Err(error) => (file.media_type, Stage::failed(Problem::from(&error))),
+            Err(error) => (file.media_type, ProcessingStage::failed(Problem::from(&error))),
         };
         let now = clock::precise();
         let record = DocumentRecord {
@@ -56,7 +56,7 @@ impl ProducedFiles {
             media_type,
             size_bytes: bytes as u64,
             collection: new.collection,
-            giver: Giver::of(principal),
+            giver: Uploader::of(principal),
             created_at: now.into(),
             file: troupe_blobs::id_of(&new.file).await,
             stage,
@@ -88,7 +88,7 @@ impl ProducedFiles {
     }
 }
 
-impl FileKeeper for ProducedFiles {
+impl ResultFileStore for ProducedFiles {
     fn keep<'a>(
         &'a self,
         file: ProducedFile,

@@ -13,10 +13,10 @@ use troupe_protocol::text::shortened;
 use super::content::CHECK_THE_PAGE;
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
-use super::record::Stage;
+use super::record::ProcessingStage;
 use super::result_tables::ResultTables;
-use super::table_list::Listing;
-use super::view::Entry;
+use super::table_list::TableListing;
+use super::view::DocumentEntry;
 use troupe_reading::Kind;
 use troupe_reading::sql::database::Database;
 use troupe_reading::sql::names;
@@ -74,25 +74,25 @@ impl std::fmt::Display for TableSource {
 }
 
 /// A document, with the part of its tables' names that stands for it.
-pub(super) type File = (String, Arc<Entry>);
+pub(super) type QueriedDocument = (String, Arc<DocumentEntry>);
 
-fn may_have_tables(entry: &Entry) -> bool {
+fn may_have_tables(entry: &DocumentEntry) -> bool {
     !matches!(entry.record.kind(), Kind::Text | Kind::Picture)
-        && !matches!(entry.record.stage, Stage::Failed { .. })
+        && !matches!(entry.record.stage, ProcessingStage::Failed { .. })
         && entry.segment.as_ref().is_none_or(|segment| segment.has_tables())
 }
 
 /// The name of a document whose plain name another one has.
-fn with_id(entry: &Entry) -> String {
+fn with_id(entry: &DocumentEntry) -> String {
     let id = entry.record.id.to_string().to_lowercase();
     let end = id.get(id.len().saturating_sub(ID_CHARS)..).unwrap_or_default();
     format!("{}_{end}", names::of_file(&entry.record.name))
 }
 
 /// Names documents. Of those with the same name, the first keeps it.
-fn named(entries: Vec<Arc<Entry>>) -> Vec<File> {
+fn named(entries: Vec<Arc<DocumentEntry>>) -> Vec<QueriedDocument> {
     let mut taken = HashSet::new();
-    let name = |entry: Arc<Entry>| match names::of_file(&entry.record.name) {
+    let name = |entry: Arc<DocumentEntry>| match names::of_file(&entry.record.name) {
         name if taken.insert(name.clone()) => (name, entry),
         _ => (with_id(&entry), entry),
     };
@@ -100,7 +100,7 @@ fn named(entries: Vec<Arc<Entry>>) -> Vec<File> {
 }
 
 /// Names that stay with their documents when others of the same name arrive.
-pub(super) fn named_with_ids(entries: Vec<Arc<Entry>>) -> Vec<File> {
+pub(super) fn named_with_ids(entries: Vec<Arc<DocumentEntry>>) -> Vec<QueriedDocument> {
     entries
         .into_iter()
         .map(|entry| (with_id(&entry), entry))
@@ -141,7 +141,7 @@ impl DocumentsHandle {
         // A name with an ID stays valid when the document that had the plain name is removed.
         let by_id = files.iter().map(|(_, entry)| (with_id(entry), Arc::clone(entry)));
         let needed = files.iter().cloned().chain(by_id);
-        let needed: Vec<File> = needed.filter(|(name, _)| wanted.remove(name.as_str())).collect();
+        let needed: Vec<QueriedDocument> = needed.filter(|(name, _)| wanted.remove(name.as_str())).collect();
         if needed.len() > DOCUMENTS_MAX {
             let reason = format!(
                 "the query names {} documents; the limit is {DOCUMENTS_MAX}",
@@ -152,7 +152,7 @@ impl DocumentsHandle {
         let mut loaded: Vec<_> = results.into_iter().flat_map(|result| result.tables).collect();
         for file in &needed {
             let mut tables = self.tables_of(file, principal, deadline).await?;
-            let has_its_name = |(_, entry): &&File| names::of_file(&entry.record.name) == file.0;
+            let has_its_name = |(_, entry): &&QueriedDocument| names::of_file(&entry.record.name) == file.0;
             if files.iter().filter(has_its_name).count() > 1 {
                 let note = "Other documents have this name, too. To choose one, put its ID into `documents`.";
                 tables
@@ -172,7 +172,7 @@ impl DocumentsHandle {
             Err(refusal) => return Err(refusal.into()),
         };
         let help = if reason.starts_with("no such table") {
-            let is_other = |(name, entry): &&File| {
+            let is_other = |(name, entry): &&QueriedDocument| {
                 needed.iter().all(|(loaded, _)| loaded != name)
                     && (entry.record.passing_until.is_none() || !documents.is_empty())
             };
@@ -202,7 +202,7 @@ impl DocumentsHandle {
         documents: &[DocumentId],
         principal: &Principal,
         deadline: Deadline,
-    ) -> Result<Listing, DocumentError> {
+    ) -> Result<TableListing, DocumentError> {
         self.describe_tables(documents, named, LIST_BYTES_MAX, principal, deadline)
             .await
     }
@@ -211,11 +211,11 @@ impl DocumentsHandle {
     pub(super) async fn describe_tables(
         &self,
         documents: &[DocumentId],
-        named: fn(Vec<Arc<Entry>>) -> Vec<File>,
+        named: fn(Vec<Arc<DocumentEntry>>) -> Vec<QueriedDocument>,
         bytes_max: usize,
         principal: &Principal,
         deadline: Deadline,
-    ) -> Result<Listing, DocumentError> {
+    ) -> Result<TableListing, DocumentError> {
         let documents = self.read_versions(documents, principal, deadline).await?;
         let mut files = named(self.with_tables(principal));
         files.retain(|(_, entry)| {
@@ -229,7 +229,7 @@ impl DocumentsHandle {
         let mut file_bytes = 0;
         let mut other_tables = Vec::new();
         let mut other_files = Vec::new();
-        let mut listing = Listing::default();
+        let mut listing = TableListing::default();
         for file in &files {
             let record = &file.1.record;
             let is_cheap =
@@ -283,7 +283,7 @@ impl DocumentsHandle {
     }
 
     /// The documents that may have tables, in the order in which they get their names.
-    fn with_tables(&self, principal: &Principal) -> Vec<Arc<Entry>> {
+    fn with_tables(&self, principal: &Principal) -> Vec<Arc<DocumentEntry>> {
         let mut entries = self.view().nameable(principal);
         entries.retain(|entry| may_have_tables(entry));
         // A report often has the name of the workbook that it was made from.
@@ -296,7 +296,7 @@ impl DocumentsHandle {
 
     async fn tables_of(
         &self,
-        (file, entry): &File,
+        (file, entry): &QueriedDocument,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<Vec<(Bound, TableSource)>, DocumentError> {

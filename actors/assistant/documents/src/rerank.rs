@@ -1,7 +1,7 @@
 //! Reranking: where there is a model for it, it judges the statements of the best passages together with the question. A passage that was
 //! found by its words and its meaning need not answer. It counts as much as its best statement. Pure.
 
-use super::quoting::Candidate;
+use super::quoting::QuoteCandidate;
 
 /// Passages whose statements are judged.
 pub const READ_AGAIN: usize = 12;
@@ -22,7 +22,7 @@ pub fn unread(found: f32) -> f32 {
 }
 
 /// The new scores of passages that were found with these scores, in their order. `logits`: how well each candidate answers.
-pub fn scores(found: &[f32], candidates: &[Candidate], logits: &[f32]) -> Vec<f32> {
+pub fn scores(found: &[f32], candidates: &[QuoteCandidate], logits: &[f32]) -> Vec<f32> {
     let mut best: Vec<Option<f32>> = vec![None; found.len()];
     for (candidate, logit) in candidates.iter().zip(logits) {
         if let Some(best) = best.get_mut(candidate.statement.source) {

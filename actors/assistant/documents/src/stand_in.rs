@@ -18,11 +18,11 @@ use troupe_cluster::ClusterError;
 use troupe_runtime::Mailbox;
 
 /// Whether a node has stored the file of a document. Each node is asked once, because it reads the whole file to answer.
-type Stored = HashMap<(DocumentId, NodeId), bool>;
+type ReplicaState = HashMap<(DocumentId, NodeId), bool>;
 
 /// Tells the actor of such documents, until the future is dropped.
 pub(super) async fn watch(shared: Arc<DocumentsContext>, mailbox: Mailbox<DocumentsMessage>) {
-    let mut stored = Stored::new();
+    let mut stored = ReplicaState::new();
     loop {
         tokio::time::sleep(AGAIN_AFTER).await;
         let view = shared.view.load_full();
@@ -44,7 +44,7 @@ pub(super) async fn watch(shared: Arc<DocumentsContext>, mailbox: Mailbox<Docume
 }
 
 /// Whether this node has the file, and the disks of all nodes before it have refused it.
-async fn is_next(shared: &DocumentsContext, record: &DocumentRecord, stored: &mut Stored) -> bool {
+async fn is_next(shared: &DocumentsContext, record: &DocumentRecord, stored: &mut ReplicaState) -> bool {
     let files = &shared.tools.files;
     let own = shared.cluster.node_id();
     let address = address_of(record.id);

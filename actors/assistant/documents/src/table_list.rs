@@ -12,14 +12,14 @@ use troupe_reading::{Kind, as_markdown};
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
 use super::querying::TableSource;
-use super::view::Entry;
+use super::view::DocumentEntry;
 
 /// Tables of a list that come with the passage in which they begin.
 const PASSAGES_MAX: usize = 64;
 
 /// The tables of some documents.
 #[derive(Debug, Default)]
-pub struct Listing {
+pub struct TableListing {
     /// In words; nothing if there are none.
     pub text: Option<String>,
     /// All tables of each document that was loaded.
@@ -64,8 +64,8 @@ pub(super) fn bound_as(name: &str, database: &Arc<Database>) -> Vec<Bound> {
 impl DocumentsHandle {
     pub(super) async fn add_to_listing(
         &self,
-        listing: &mut Listing,
-        entry: &Entry,
+        listing: &mut TableListing,
+        entry: &DocumentEntry,
         table: &Table,
         source: &TableSource,
     ) -> Result<(), DocumentError> {

@@ -15,7 +15,7 @@ use troupe_cluster::testkit::alone;
 use troupe_multimodal::embedding::{Embedder, OwnModel};
 use troupe_multimodal::files::RERANKER;
 use troupe_multimodal::reranking::Reranker;
-use troupe_multimodal::vision::Picture;
+use troupe_multimodal::vision::PictureAnalysis;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, CollectionPatch, Document, DocumentStatus};
 use troupe_protocol::error::{Code, Coded};
@@ -25,7 +25,7 @@ use troupe_runtime::{ActorPath, Root, System, SystemConfig};
 use troupe_store::Store;
 
 use super::parser_process::DocumentParser;
-use super::record::Stage;
+use super::record::ProcessingStage;
 use super::*;
 
 const CONTRACT: &[u8] = include_bytes!("../../reading/samples/contract.pdf");
@@ -42,10 +42,10 @@ async fn bed(store: &Store) -> Bed {
 
 async fn bed_with(store: &Store, reranker: Reranker) -> Bed {
     let read_picture: ReadPicture = Arc::new(|file| {
-        let seen = Picture {
+        let seen = PictureAnalysis {
             description: is_scan(&file).then(|| "The lighthouse keeper retires in October.".to_owned()),
             look: Some(colour(&file)),
-            ..Picture::default()
+            ..PictureAnalysis::default()
         };
         Box::pin(async { Ok(seen) })
     });
@@ -163,19 +163,19 @@ impl Bed {
 
     /// The answer of one document, as the tool `search_documents` gives it.
     async fn ask(&self, id: DocumentId, question: &str, by: &Principal) -> String {
-        let search = Search {
+        let search = SearchRequest {
             text: question.to_owned(),
             documents: vec![id],
-            ..Search::default()
+            ..SearchRequest::default()
         };
         let found = self.documents.search(&search, by).await.unwrap();
         quoting::answer(&found.passages, found.quoted.as_ref()).0
     }
 
     async fn find(&self, text: &str, by: &Principal) -> Vec<(String, Option<u32>, String)> {
-        let search = Search {
+        let search = SearchRequest {
             text: text.to_owned(),
-            ..Search::default()
+            ..SearchRequest::default()
         };
         let found = self.documents.search(&search, by).await.unwrap().passages;
         found
@@ -340,10 +340,10 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
     read.unwrap();
     assert_eq!(bed.documents.list(None, &ada), []);
     assert_eq!(bed.find("soup", &ada).await, []);
-    let named = Search {
+    let named = SearchRequest {
         text: "soup".to_owned(),
         documents: vec![id],
-        ..Search::default()
+        ..SearchRequest::default()
     };
     let found = bed.documents.search(&named, &ada).await.unwrap();
     assert_eq!(found.passages.len(), 1);

@@ -18,7 +18,9 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::error::{DocumentError, NameFault};
 use super::handle::DocumentsHandle;
-use super::record::{CHARSET, CollectionRecord, DocumentRecord, Giver, Right, Stage, Version};
+use super::record::{
+    CHARSET, CollectionRecord, CollectionRight, DocumentRecord, PathVersion, ProcessingStage, Uploader,
+};
 use troupe_reading::{Kind, charset_of, encoding_named};
 
 /// Longest name of a file, in bytes.
@@ -74,10 +76,10 @@ impl DocumentsHandle {
             media_type,
             size_bytes: new.file.len() as u64,
             collection: new.collection,
-            giver: Giver::of(principal),
+            giver: Uploader::of(principal),
             created_at: now.into(),
             file: troupe_blobs::id_of(&new.file).await,
-            stage: Stage::Reading { progress: 0.0 },
+            stage: ProcessingStage::Reading { progress: 0.0 },
             passing_until: new.is_passing.then(|| (now + PASSING_FOR).into()),
             conversations: Vec::new(),
             version,
@@ -93,7 +95,7 @@ impl DocumentsHandle {
         if let Some(same) = same
             && self.keeps(&same, record.passing_until).await?
         {
-            let has_failed = matches!(same.stage, Stage::Failed { .. });
+            let has_failed = matches!(same.stage, ProcessingStage::Failed { .. });
             let has_other_encoding =
                 record.media_type.contains(CHARSET) && same.media_type != record.media_type;
             if !has_failed && !has_other_encoding {
@@ -119,7 +121,7 @@ impl DocumentsHandle {
         path: &str,
         collection: &CollectionName,
         principal: &Principal,
-    ) -> Result<(Version, Option<DocumentRecord>), DocumentError> {
+    ) -> Result<(PathVersion, Option<DocumentRecord>), DocumentError> {
         let path = checked_path(path)?;
         let trees = &self.shared.tools.trees;
         // A node that lags would take a replaced version for the present one.
@@ -146,7 +148,7 @@ impl DocumentsHandle {
             }
         }
         let known = present.as_ref().and_then(|present| present.version.as_ref());
-        let version = Version {
+        let version = PathVersion {
             path,
             key,
             number: known.map_or(1, |known| known.number + 1),
@@ -181,7 +183,7 @@ impl DocumentsHandle {
         new.follows_rights =
             !collection.owner.is(principal) && (collection.has_named_rights() || new.version.is_some());
         // A restricted key could not read such a document, and must not replace those of others.
-        if collection.right_of(principal, &policy) < Right::Write
+        if collection.right_of(principal, &policy) < CollectionRight::Write
             || (new.follows_rights && principal.is_restricted)
         {
             return Err(DocumentError::ForeignCollection(collection.name.clone()));
@@ -266,7 +268,7 @@ impl DocumentsHandle {
         .await;
         let renewed = DocumentRecord {
             media_type: media_type.to_owned(),
-            stage: Stage::Reading { progress: 0.0 },
+            stage: ProcessingStage::Reading { progress: 0.0 },
             ..known.clone()
         };
         Ok(Some(renewed.shown(false)))

@@ -16,7 +16,7 @@ use troupe_store::BlobId;
 
 use super::DocumentError;
 use super::handle::{DocumentsContext, FETCH_WITHIN};
-use super::index::Segment;
+use super::index::IndexSegment;
 use super::meaning::qdrant::{BACKOFF, CollectionError, QdrantIndex, SegmentKey, in_words, requested_pause};
 use super::record::DocumentRecord;
 
@@ -26,10 +26,10 @@ const LOOK_EVERY: Duration = Duration::from_secs(30);
 const HEAR_WITHIN: Duration = Duration::from_secs(10);
 
 /// The segments whose passages have a meaning.
-type Needed = BTreeMap<SegmentKey, BlobId>;
+type NeededSegments = BTreeMap<SegmentKey, BlobId>;
 
 #[derive(Debug, thiserror::Error)]
-enum KeepError {
+enum VectorStoreError {
     #[error("{}", in_words(.0))]
     Server(#[from] QdrantError),
     #[error(transparent)]
@@ -38,7 +38,7 @@ enum KeepError {
     Documents(#[from] DocumentError),
 }
 
-impl KeepError {
+impl VectorStoreError {
     fn requested_pause(&self) -> Option<Duration> {
         match self {
             Self::Server(error) | Self::Collection(CollectionError::Server(error)) => requested_pause(error),
@@ -50,7 +50,7 @@ impl KeepError {
 /// Keeps the server in line with the documents until the future is dropped.
 pub(super) async fn keep(index: Arc<QdrantIndex>, documents: Arc<DocumentsContext>) {
     let mut changes = documents.changes();
-    let mut kept: Option<(Needed, Instant)> = None;
+    let mut kept: Option<(NeededSegments, Instant)> = None;
     let mut retries = 0_u32;
     loop {
         changes.mark_unchanged();
@@ -87,7 +87,7 @@ fn is_here(documents: &DocumentsContext) -> bool {
 }
 
 /// The segments of present versions that have vectors of this kind.
-fn needed<'a>(records: impl Iterator<Item = &'a DocumentRecord>, kind: &str) -> Needed {
+fn needed<'a>(records: impl Iterator<Item = &'a DocumentRecord>, kind: &str) -> NeededSegments {
     let present = records.filter(|record| record.is_present());
     let derived = present.filter_map(DocumentRecord::derived);
     let segments = derived
@@ -98,10 +98,10 @@ fn needed<'a>(records: impl Iterator<Item = &'a DocumentRecord>, kind: &str) -> 
 
 async fn bring_in_line(
     index: &QdrantIndex,
-    needed: &Needed,
+    needed: &NeededSegments,
     documents: &DocumentsContext,
     cluster: &str,
-) -> Result<(), KeepError> {
+) -> Result<(), VectorStoreError> {
     let there = index.segments(cluster).await?;
     let (missing, extra) = compared(needed, &there);
     let mut is_prepared = false;
@@ -111,7 +111,7 @@ async fn bring_in_line(
             .files
             .get(id, Deadline::within(FETCH_WITHIN))
             .await?;
-        let read = blocking(move || Segment::from_bytes(&bytes)).await;
+        let read = blocking(move || IndexSegment::from_bytes(&bytes)).await;
         // A damaged segment is reported where it is loaded.
         let Ok(Some(segment)) = read else { continue };
         if !std::mem::replace(&mut is_prepared, true) {
@@ -139,7 +139,7 @@ async fn bring_in_line(
 
 /// What the server lacks, and what it has beyond. `there`: what it has, and whether that is whole.
 fn compared<'a>(
-    needed: &'a Needed,
+    needed: &'a NeededSegments,
     there: &HashMap<SegmentKey, bool>,
 ) -> (Vec<(SegmentKey, &'a BlobId)>, Vec<SegmentKey>) {
     let is_whole = |key: &SegmentKey| there.get(key) == Some(&true);
@@ -159,7 +159,7 @@ mod tests {
     fn server_gets_missing_segments_and_loses_unneeded_ones() {
         let [whole, half, absent, removed] = [b"1", b"2", b"3", b"4"].map(|content| BlobId::of(content));
         let key = SegmentKey::of;
-        let needed: Needed = [&whole, &half, &absent].map(|id| (key(id), id.clone())).into();
+        let needed: NeededSegments = [&whole, &half, &absent].map(|id| (key(id), id.clone())).into();
         let there = [(&whole, true), (&half, false), (&removed, true)];
         let there = there.map(|(id, is_whole)| (key(id), is_whole)).into();
         let (mut missing, extra) = compared(&needed, &there);

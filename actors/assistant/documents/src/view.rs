@@ -12,20 +12,22 @@ use troupe_protocol::text::with_visible_marks;
 use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 
-use super::index::Segment;
-use super::record::{Changed, CollectionRecord, Derived, DocumentRecord, Right, Stage};
+use super::index::IndexSegment;
+use super::record::{
+    ChangedRecord, CollectionRecord, CollectionRight, DerivedFiles, DocumentRecord, ProcessingStage,
+};
 
 /// A document, and its passages if this node has loaded them.
 #[derive(Debug, Clone)]
-pub struct Entry {
+pub struct DocumentEntry {
     pub record: DocumentRecord,
-    pub segment: Option<Arc<Segment>>,
+    pub segment: Option<Arc<IndexSegment>>,
     /// The text and index that `segment` belongs to, while the newer ones of the record are being loaded. A document that gets
     /// its vectors later, or is read again, thus never disappears from searches.
-    earlier: Option<Derived>,
+    earlier: Option<DerivedFiles>,
 }
 
-impl Entry {
+impl DocumentEntry {
     /// The blobs of its record, and those of an earlier reading that is still in use.
     pub fn blobs(&self) -> impl Iterator<Item = &BlobId> {
         let earlier = self.earlier.iter();
@@ -34,14 +36,14 @@ impl Entry {
     }
 
     /// The text and index that readers use.
-    pub fn derived(&self) -> Option<&Derived> {
+    pub fn derived(&self) -> Option<&DerivedFiles> {
         self.earlier.as_ref().or_else(|| self.record.derived())
     }
 
     /// The text, as soon as the file is read.
     pub fn text(&self) -> Option<&BlobId> {
         match &self.record.stage {
-            Stage::Indexing { text, .. } => text.as_ref(),
+            ProcessingStage::Indexing { text, .. } => text.as_ref(),
             _ => self.derived().map(|derived| &derived.text),
         }
     }
@@ -76,17 +78,21 @@ impl Entry {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct View {
-    pub documents: BTreeMap<DocumentId, Arc<Entry>>,
+pub struct DocumentsView {
+    pub documents: BTreeMap<DocumentId, Arc<DocumentEntry>>,
     pub collections: BTreeMap<CollectionName, CollectionRecord>,
     pub policy: PolicyHandle,
 }
 
 /// The segments that are loaded.
-pub type Segments = HashMap<BlobId, Arc<Segment>>;
+pub type LoadedSegments = HashMap<BlobId, Arc<IndexSegment>>;
 
 /// `before`: the entry of the same document until now.
-fn entry(mut record: DocumentRecord, segments: &Segments, before: Option<&Arc<Entry>>) -> Arc<Entry> {
+fn entry(
+    mut record: DocumentRecord,
+    segments: &LoadedSegments,
+    before: Option<&Arc<DocumentEntry>>,
+) -> Arc<DocumentEntry> {
     // Release 0.1 took names with direction marks.
     if let Cow::Owned(visible) = with_visible_marks(&record.name) {
         record.name = visible;
@@ -100,7 +106,7 @@ fn entry(mut record: DocumentRecord, segments: &Segments, before: Option<&Arc<En
         (None, Some(before)) => (before.segment.clone(), before.derived().cloned()),
         (segment, _) => (segment.cloned(), None),
     };
-    Arc::new(Entry {
+    Arc::new(DocumentEntry {
         record,
         segment,
         earlier,
@@ -110,20 +116,21 @@ fn entry(mut record: DocumentRecord, segments: &Segments, before: Option<&Arc<En
 /// Whether a principal with this right to its collection may read and search a document. A giver may read it, too, and no role adds
 /// to this. A restricted key reads further documents than its own only through the tools that it may call, and never the files of
 /// other conversations.
-fn may_read(record: &DocumentRecord, principal: &Principal, right: Right) -> bool {
+fn may_read(record: &DocumentRecord, principal: &Principal, right: CollectionRight) -> bool {
     if principal.is_restricted && (!principal.calls_document_tool || record.is_produced()) {
         return !record.follows_rights && record.giver.is(principal);
     }
-    right >= Right::Read || (!record.follows_rights && principal.has_identity(record.giver.identity()))
+    right >= CollectionRight::Read
+        || (!record.follows_rights && principal.has_identity(record.giver.identity()))
 }
 
-impl View {
+impl DocumentsView {
     /// The view that follows this one: of these records, with the loaded segments.
     pub fn renewed(
         &self,
         records: Vec<DocumentRecord>,
         collections: Vec<CollectionRecord>,
-        segments: &Segments,
+        segments: &LoadedSegments,
     ) -> Self {
         let records = records.into_iter();
         let collections = collections.into_iter();
@@ -140,22 +147,24 @@ impl View {
     }
 
     /// Applies a changed record.
-    pub fn take(&mut self, changed: Changed, segments: &Segments) {
+    pub fn take(&mut self, changed: ChangedRecord, segments: &LoadedSegments) {
         match changed {
-            Changed::Document(Some(id), Some(record)) => {
+            ChangedRecord::Document(Some(id), Some(record)) => {
                 let entry = entry(record, segments, self.documents.get(&id));
                 self.documents.insert(id, entry);
             }
-            Changed::Document(Some(id), None) => drop(self.documents.remove(&id)),
-            Changed::Collection(Some(name), Some(record)) => drop(self.collections.insert(name, record)),
-            Changed::Collection(Some(name), None) => drop(self.collections.remove(&name)),
+            ChangedRecord::Document(Some(id), None) => drop(self.documents.remove(&id)),
+            ChangedRecord::Collection(Some(name), Some(record)) => {
+                drop(self.collections.insert(name, record))
+            }
+            ChangedRecord::Collection(Some(name), None) => drop(self.collections.remove(&name)),
             // No key of ours.
-            Changed::Document(None, _) | Changed::Collection(None, _) => {}
+            ChangedRecord::Document(None, _) | ChangedRecord::Collection(None, _) => {}
         }
     }
 
     /// Adds segments that were loaded since.
-    pub fn load(&mut self, segments: &Segments) {
+    pub fn load(&mut self, segments: &LoadedSegments) {
         for known in self.documents.values_mut().filter(|known| known.lacks_index()) {
             let loaded = entry(known.record.clone(), segments, None);
             if loaded.segment.is_some() {
@@ -176,9 +185,9 @@ impl View {
         passed.map(|record| record.id)
     }
 
-    fn right_to(&self, collection: &CollectionName, principal: &Principal) -> Right {
+    fn right_to(&self, collection: &CollectionName, principal: &Principal) -> CollectionRight {
         let collection = self.collections.get(collection);
-        collection.map_or(Right::Nothing, |known| {
+        collection.map_or(CollectionRight::Nothing, |known| {
             known.right_of(principal, &self.policy.load())
         })
     }
@@ -194,12 +203,14 @@ impl View {
         if principal.confined_key().is_some() {
             return is_own;
         }
-        is_own || principal.may(Role::Admin) || self.right_to(&record.collection, principal) == Right::Write
+        is_own
+            || principal.may(Role::Admin)
+            || self.right_to(&record.collection, principal) == CollectionRight::Write
     }
 
     /// The present versions that the principal may read, latest first.
-    fn readable<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<Entry>> {
-        let mut rights: HashMap<&'a CollectionName, Right> = HashMap::new();
+    fn readable<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<DocumentEntry>> {
+        let mut rights: HashMap<&'a CollectionName, CollectionRight> = HashMap::new();
         self.present().rev().filter(move |&entry| {
             let collection = &entry.record.collection;
             let right = rights
@@ -211,7 +222,7 @@ impl View {
 
     /// The documents that the principal may search, latest first. Leaves out attachments of single questions: only a request
     /// that names one finds it.
-    pub fn visible<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<Entry>> {
+    pub fn visible<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<DocumentEntry>> {
         let readable = self.readable(principal);
         readable.filter(|entry| entry.record.passing_until.is_none())
     }
@@ -219,19 +230,19 @@ impl View {
     /// The documents that a name of the principal may mean, with the attachments of single questions: the principal's own first, so
     /// that no shared document takes their place, and then the latest first. Files of conversations come last, because they must not
     /// take the place of an added document either.
-    pub fn nameable(&self, principal: &Principal) -> Vec<Arc<Entry>> {
-        let mut shown: Vec<Arc<Entry>> = self.readable(principal).cloned().collect();
+    pub fn nameable(&self, principal: &Principal) -> Vec<Arc<DocumentEntry>> {
+        let mut shown: Vec<Arc<DocumentEntry>> = self.readable(principal).cloned().collect();
         shown.sort_by_cached_key(|entry| (entry.record.is_produced(), !entry.record.giver.is(principal)));
         shown
     }
 
     /// All documents, without replaced versions.
-    pub fn present(&self) -> impl DoubleEndedIterator<Item = &Arc<Entry>> {
+    pub fn present(&self) -> impl DoubleEndedIterator<Item = &Arc<DocumentEntry>> {
         self.documents.values().filter(|entry| entry.record.is_present())
     }
 
     /// As [`present`](Self::present), without attachments of single questions.
-    pub fn staying(&self) -> impl DoubleEndedIterator<Item = &Arc<Entry>> {
+    pub fn staying(&self) -> impl DoubleEndedIterator<Item = &Arc<DocumentEntry>> {
         self.present()
             .filter(|entry| entry.record.passing_until.is_none())
     }
@@ -278,7 +289,7 @@ impl View {
     /// The files of documents that have failed.
     pub fn files_of_failed(&self) -> HashSet<BlobId> {
         let records = self.documents.values().map(|entry| &entry.record);
-        let failed = records.filter(|record| matches!(record.stage, Stage::Failed { .. }));
+        let failed = records.filter(|record| matches!(record.stage, ProcessingStage::Failed { .. }));
         failed.map(|record| record.file.clone()).collect()
     }
 }
@@ -286,7 +297,7 @@ impl View {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record::Giver;
+    use crate::record::Uploader;
 
     fn record(id: DocumentId, text: &[u8], segment: &[u8]) -> DocumentRecord {
         DocumentRecord {
@@ -295,10 +306,10 @@ mod tests {
             media_type: "image/png".to_owned(),
             size_bytes: 4,
             collection: CollectionName::default(),
-            giver: Giver::of(&Principal::anonymous()),
+            giver: Uploader::of(&Principal::anonymous()),
             created_at: Timestamp::from_unix_ms(0),
             file: BlobId::of(b"file"),
-            stage: Stage::Ready(Derived {
+            stage: ProcessingStage::Ready(DerivedFiles {
                 text: BlobId::of(text),
                 segment: BlobId::of(segment),
                 passages: 1,
@@ -321,10 +332,10 @@ mod tests {
         let id = DocumentId::from_ulid(ulid::Ulid::generate());
         let old = record(id, b"old", b"words");
         let new = record(id, b"new", b"vectors");
-        let mut segments = Segments::from([(BlobId::of(b"words"), Arc::default())]);
-        let ready = View::default().renewed(vec![old.clone()], Vec::new(), &segments);
+        let mut segments = LoadedSegments::from([(BlobId::of(b"words"), Arc::default())]);
+        let ready = DocumentsView::default().renewed(vec![old.clone()], Vec::new(), &segments);
         let mut changed = ready.clone();
-        changed.take(Changed::Document(Some(id), Some(new.clone())), &segments);
+        changed.take(ChangedRecord::Document(Some(id), Some(new.clone())), &segments);
         let views = [changed, ready.renewed(vec![new.clone()], Vec::new(), &segments)];
         segments.insert(BlobId::of(b"vectors"), Arc::default());
         for mut view in views {

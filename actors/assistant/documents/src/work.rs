@@ -11,15 +11,15 @@ use troupe_protocol::error::Problem;
 use troupe_runtime::blocking;
 
 use super::error::DocumentError;
-use super::files::Files;
-use super::index::{PassageText, Segment, Vectors, indexed};
-use super::notes::{Notes, lacks_line_of};
+use super::files::DocumentFiles;
+use super::index::{IndexSegment, PassageText, PassageVectors, indexed};
+use super::notes::{ReadingNotes, lacks_line_of};
 use super::parser_process::DocumentParser;
 use super::passages::DocumentText;
-use super::record::{Derived, DocumentRecord, DocumentTrees, Stage, TEXT_VERSION};
-use super::view::View;
+use super::record::{DerivedFiles, DocumentRecord, DocumentTrees, ProcessingStage, TEXT_VERSION};
+use super::view::DocumentsView;
 use troupe_multimodal::embedding::Embedder;
-use troupe_multimodal::vision::Picture;
+use troupe_multimodal::vision::PictureAnalysis;
 use troupe_reading::{Kind, Part, ReadError};
 use troupe_router::index::dense::whole;
 use troupe_runtime::Deadline;
@@ -32,14 +32,15 @@ const PROGRESS_EVERY: Duration = Duration::from_millis(1_000);
 const EMBEDDED_TOGETHER: usize = 16;
 
 /// Recognises the text and content of a picture, or returns the reason for a failure.
-pub type ReadPicture = Arc<dyn Fn(Bytes) -> BoxFuture<'static, Result<Picture, String>> + Send + Sync>;
+pub type ReadPicture =
+    Arc<dyn Fn(Bytes) -> BoxFuture<'static, Result<PictureAnalysis, String>> + Send + Sync>;
 
 /// The dependencies for reading documents. Cheap to clone.
 #[derive(Clone)]
-pub struct Tools {
+pub struct ProcessingDependencies {
     pub trees: DocumentTrees,
     /// The blobs of documents.
-    pub files: Files,
+    pub files: DocumentFiles,
     pub parser_process: DocumentParser,
     pub read_picture: ReadPicture,
     /// Computes the vectors of texts.
@@ -68,20 +69,20 @@ impl From<DocumentError> for ProcessingError {
 }
 
 /// Processes a document. Returns whether a retry is needed.
-pub async fn bring_on(record: &DocumentRecord, view: &View, tools: &Tools) -> bool {
-    let mut work = Work {
+pub async fn bring_on(record: &DocumentRecord, view: &DocumentsView, tools: &ProcessingDependencies) -> bool {
+    let mut work = ProcessingJob {
         record,
         tools,
         reported_at: Some(Instant::now()),
     };
     let stage = match work.derive(view).await {
-        Ok(derived) => Stage::Ready(derived),
+        Ok(derived) => ProcessingStage::Ready(derived),
         Err(ProcessingError::Gone) => return false,
         Err(ProcessingError::Document(error)) => match record.derived() {
             // The text that an earlier release made of the file stays.
             Some(derived) => {
                 tracing::warn!(document = %record.id, %error, "cannot read a document again; its earlier text stays in use");
-                Stage::Ready(Derived {
+                ProcessingStage::Ready(DerivedFiles {
                     text_version: TEXT_VERSION,
                     notes: vec![format!(
                         "An earlier release made this text, and figures in it may be wrong. Reading the file again failed: {error}."
@@ -89,11 +90,11 @@ pub async fn bring_on(record: &DocumentRecord, view: &View, tools: &Tools) -> bo
                     ..derived.clone()
                 })
             }
-            None => Stage::failed(Problem::from(&error)),
+            None => ProcessingStage::failed(Problem::from(&error)),
         },
         Err(ProcessingError::Now(error)) => match &record.stage {
             // No node may have the file of a failed document.
-            Stage::Failed { problem, .. } => Stage::failed(problem.clone()),
+            ProcessingStage::Failed { problem, .. } => ProcessingStage::failed(problem.clone()),
             _ => {
                 tracing::warn!(document = %record.id, %error, "cannot process a document; trying again later");
                 return true;
@@ -109,16 +110,16 @@ pub async fn bring_on(record: &DocumentRecord, view: &View, tools: &Tools) -> bo
     }
 }
 
-struct Work<'a> {
+struct ProcessingJob<'a> {
     /// If it has a result already, it stays as it is until the new result is complete.
     record: &'a DocumentRecord,
-    tools: &'a Tools,
+    tools: &'a ProcessingDependencies,
     /// When the progress was last written; nothing if the next report is due at once.
     reported_at: Option<Instant>,
 }
 
-impl Work<'_> {
-    async fn derive(&mut self, view: &View) -> Result<Derived, ProcessingError> {
+impl ProcessingJob<'_> {
+    async fn derive(&mut self, view: &DocumentsView) -> Result<DerivedFiles, ProcessingError> {
         let record = self.record;
         let needs_vectors = self.tools.embedder.is_ready() && !record.is_produced();
         let kind = self.tools.embedder.kind();
@@ -142,7 +143,7 @@ impl Work<'_> {
             None
         };
         let text_version = known.map_or(TEXT_VERSION, |derived| derived.text_version);
-        let Cut {
+        let SplitText {
             text,
             segment,
             passages,
@@ -163,7 +164,7 @@ impl Work<'_> {
         let has_vectors = segment.has_vectors();
         let pages = Some(segment.pages).filter(|pages| *pages > 0);
         let files = &self.tools.files;
-        Ok(Derived {
+        Ok(DerivedFiles {
             text: files.keep(text).await?,
             segment: files.keep(segment.to_bytes().into()).await?,
             passages: count,
@@ -176,7 +177,7 @@ impl Work<'_> {
         })
     }
 
-    async fn known(&self, derived: &Derived) -> Result<Cut, ProcessingError> {
+    async fn known(&self, derived: &DerivedFiles) -> Result<SplitText, ProcessingError> {
         let deadline = Deadline::within(FETCH_WITHIN);
         let files = &self.tools.files;
         let text = files.get(&derived.text, deadline).await?;
@@ -188,13 +189,13 @@ impl Work<'_> {
             )
         };
         // Vectors that it has are of another kind.
-        let segment = Segment::from_bytes(&segment)
+        let segment = IndexSegment::from_bytes(&segment)
             .ok_or_else(damaged)?
             .without_vectors();
         let said = std::str::from_utf8(&text).unwrap_or_default();
         let places = (0..segment.len()).filter_map(|number| segment.place(number));
         let passages = places.map(|place| PassageText::of(&place, said)).collect();
-        Ok(Cut {
+        Ok(SplitText {
             text,
             segment,
             passages,
@@ -203,7 +204,7 @@ impl Work<'_> {
         })
     }
 
-    async fn read(&mut self) -> Result<Cut, ProcessingError> {
+    async fn read(&mut self) -> Result<SplitText, ProcessingError> {
         let record = self.record;
         let kind = record.kind();
         let deadline = Deadline::within(FETCH_WITHIN);
@@ -218,7 +219,7 @@ impl Work<'_> {
         let mut unseen = String::new();
         let mut look = None;
         let mut encoding = None;
-        let mut notes = Notes::default();
+        let mut notes = ReadingNotes::default();
         let mut refusal = None;
         while let Some(part) = reading.next().await.map_err(DocumentError::from)? {
             notes.omissions.follow(&part);
@@ -253,7 +254,7 @@ impl Work<'_> {
                 Part::PageEnd => {
                     text.end_page(pages);
                     let progress = text.pages.len() as f32 / pages.max(1) as f32;
-                    self.report(Stage::Reading { progress }).await?;
+                    self.report(ProcessingStage::Reading { progress }).await?;
                 }
             }
         }
@@ -294,11 +295,11 @@ impl Work<'_> {
     /// reused.
     async fn embed(
         &mut self,
-        segment: Segment,
+        segment: IndexSegment,
         text: &Bytes,
         passages: &[PassageText],
-        view: &View,
-    ) -> Result<Segment, ProcessingError> {
+        view: &DocumentsView,
+    ) -> Result<IndexSegment, ProcessingError> {
         let mut wanted: HashMap<u64, Option<Vec<i16>>> =
             passages.iter().map(|passage| (passage.digest(), None)).collect();
         for entry in view.documents.values() {
@@ -337,7 +338,7 @@ impl Work<'_> {
         for (number, together) in missing.chunks(EMBEDDED_TOGETHER).enumerate() {
             let progress = (number * EMBEDDED_TOGETHER) as f32 / count as f32;
             let text = text.clone();
-            self.report(Stage::Indexing { progress, text }).await?;
+            self.report(ProcessingStage::Indexing { progress, text }).await?;
             let Some(vectors) = self.vectors(together).await else {
                 return Ok(segment); // searched by words until a model is available
             };
@@ -347,13 +348,13 @@ impl Work<'_> {
         }
         let vector_of = |passage: &PassageText| wanted.get(&passage.digest()).cloned().flatten();
         let vectors: Option<Vec<Vec<i16>>> = passages.iter().map(vector_of).collect();
-        Ok(match vectors.and_then(|vectors| Vectors::of(&vectors)) {
+        Ok(match vectors.and_then(|vectors| PassageVectors::of(&vectors)) {
             Some(vectors) => segment.with_vectors(vectors),
             None => segment,
         })
     }
 
-    async fn segment_of(&self, record: &DocumentRecord) -> Option<Segment> {
+    async fn segment_of(&self, record: &DocumentRecord) -> Option<IndexSegment> {
         let kind = self.tools.embedder.kind();
         let derived = record.derived().filter(|derived| derived.has_vectors_of(kind))?;
         let bytes = self
@@ -361,7 +362,7 @@ impl Work<'_> {
             .files
             .get(&derived.segment, Deadline::within(FETCH_WITHIN))
             .await;
-        Segment::from_bytes(&bytes.ok()?)
+        IndexSegment::from_bytes(&bytes.ok()?)
     }
 
     async fn vectors(&self, passages: &[&PassageText]) -> Option<Vec<Vec<i16>>> {
@@ -376,7 +377,7 @@ impl Work<'_> {
     }
 
     /// Writes the progress, at most once per interval.
-    async fn report(&mut self, stage: Stage) -> Result<(), ProcessingError> {
+    async fn report(&mut self, stage: ProcessingStage) -> Result<(), ProcessingError> {
         if !self.record.is_awaited() || self.reported_at.is_some_and(|at| at.elapsed() < PROGRESS_EVERY) {
             return Ok(());
         }
@@ -391,18 +392,18 @@ impl Work<'_> {
 }
 
 /// A text with its passages, their word index, and how it was read.
-struct Cut {
+struct SplitText {
     text: Bytes,
-    segment: Segment,
+    segment: IndexSegment,
     passages: Vec<PassageText>,
     encoding: Option<String>,
     notes: Vec<String>,
 }
 
-async fn cut(text: DocumentText, kind: Kind) -> Result<Cut, ProcessingError> {
+async fn cut(text: DocumentText, kind: Kind) -> Result<SplitText, ProcessingError> {
     let work = move || {
         let (segment, passages) = indexed(&text, kind);
-        Cut {
+        SplitText {
             segment,
             passages,
             text: text.text.into(),

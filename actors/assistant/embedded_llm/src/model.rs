@@ -8,20 +8,20 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 use troupe_multimodal::onnx::ModelError;
-use troupe_multimodal::worker::{IDLE_MAX, Priority, Worker};
+use troupe_multimodal::worker::{IDLE_MAX, ModelWorker, Priority};
 use troupe_phrasebook::routing::planner::{embedded::LocalModel, file};
 use troupe_providers::ChatMessage;
 
 use crate::engine::{Engine, EngineError, Speaker};
 
 /// The model that the planner asks.
-pub struct LanguageModel(Worker<Engine>);
+pub struct LanguageModel(ModelWorker<Engine>);
 
 impl LanguageModel {
     /// The model in this file, which is read with the first question.
     pub fn new(path: PathBuf) -> Arc<Self> {
         let load = move || Engine::load(&path, file::SHA256).map_err(as_model_error);
-        Arc::new(Self(Worker::new("language model", IDLE_MAX, load)))
+        Arc::new(Self(ModelWorker::new("language model", IDLE_MAX, load)))
     }
 }
 

@@ -3,7 +3,7 @@
 use troupe_protocol::screen::{ScreenContext, ScreenElement, ScreenFrame, ScreenRect};
 use troupe_protocol::time::Timestamp;
 
-use super::observation::{Observation, Part};
+use super::observation::{Observation, ObservedPart};
 use super::redaction::collapsed;
 use super::words;
 
@@ -154,7 +154,7 @@ fn fit(context: &mut ScreenContext) {
     }
 }
 
-fn element(id: u32, part: Part, viewport: Option<(i32, i32)>) -> ScreenElement {
+fn element(id: u32, part: ObservedPart, viewport: Option<(i32, i32)>) -> ScreenElement {
     let name = beginning(&collapsed(&part.name), NAME_CHARS_MAX);
     let value = part
         .value
@@ -235,14 +235,14 @@ mod tests {
         }
     }
 
-    fn part(role: &str, name: &str, y: i32) -> Part {
+    fn part(role: &str, name: &str, y: i32) -> ObservedPart {
         let rect = ScreenRect {
             x: 10,
             y,
             width: 100,
             height: 20,
         };
-        Part {
+        ObservedPart {
             role: role.to_owned(),
             name: name.to_owned(),
             value: None,
@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn everything_is_bounded_whatever_a_page_says() {
         let long = "出".repeat(9_000);
-        let mut parts: Vec<Part> = (0..500).map(|n| part("button", &long, n)).collect();
+        let mut parts: Vec<ObservedPart> = (0..500).map(|n| part("button", &long, n)).collect();
         parts.extend((0..100).map(|n| part("text", &long, n)));
         let seen = Observation {
             url: Some(long.clone()),

@@ -4,9 +4,9 @@ use url::Url;
 
 /// The hosts whose pages may be looked at, each with all below it; empty: any.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Domains(Vec<String>);
+pub struct AllowedDomains(Vec<String>);
 
-impl Domains {
+impl AllowedDomains {
     /// These hosts, such as `example.org`; `*.` before one says nothing more.
     pub fn new(hosts: impl IntoIterator<Item = String>) -> Self {
         let plain = |host: String| {
@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     fn host_includes_its_subdomains_only() {
-        let domains = Domains::new(["*.Example.org".to_owned(), "127.0.0.1".to_owned()]);
+        let domains = AllowedDomains::new(["*.Example.org".to_owned(), "127.0.0.1".to_owned()]);
         for allowed in [
             "https://example.org/a",
             "https://www.example.org",
@@ -71,6 +71,6 @@ mod tests {
         ] {
             assert!(!domains.allow(refused), "{refused}");
         }
-        assert!(Domains::default().allow("about:blank"));
+        assert!(AllowedDomains::default().allow("about:blank"));
     }
 }

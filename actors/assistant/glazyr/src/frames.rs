@@ -22,7 +22,7 @@ const SCHEMA_VERSION: u16 = 1;
 const OWN_BYTES: usize = 16;
 
 /// The pictures of this node.
-pub struct Frames {
+pub struct FrameStore {
     pub blobs: BlobService,
     kept: TypedTree<BlobId>,
 }
@@ -31,7 +31,7 @@ pub fn open_tree(store: &Store) -> Result<TypedTree<BlobId>, StoreError> {
     store.tree(FRAMES_TREE, SCHEMA_VERSION, PersonalData::ErasedByOwner)
 }
 
-impl BlobOwner for Frames {
+impl BlobOwner for FrameStore {
     fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
         let mut needed = HashSet::new();
         for entry in self.kept.scan_prefix("") {
@@ -41,7 +41,7 @@ impl BlobOwner for Frames {
     }
 }
 
-impl Frames {
+impl FrameStore {
     /// Those of this store.
     ///
     /// # Errors
@@ -134,7 +134,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let blobs = troupe_blobs::testkit::service(&store, troupe_cluster::testkit::alone());
-        let frames = Frames::open(&store, &blobs).unwrap();
+        let frames = FrameStore::open(&store, &blobs).unwrap();
         let system = System::new(SystemConfig::default());
         let sweeper = blobs.child(&system, ActorPath::new("node/blobs"));
         let _root = testkit::start_and_wait(&system, vec![sweeper]).await.unwrap();

@@ -15,8 +15,8 @@ use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
-use super::observation::Want;
-use super::source::Look;
+use super::observation::WantedParts;
+use super::source::CaptureRequest;
 use super::state::UnderWay;
 use super::{ConnectorContext, GlazyrError};
 use troupe_runtime::Deadline;
@@ -24,16 +24,16 @@ use troupe_runtime::Deadline;
 /// Concurrent looks, regardless of the number of callers; one more is refused.
 const LOOKS_MAX: usize = 64;
 
-type Looking = BoxFuture<'static, Result<Box<ScreenContext>, GlazyrError>>;
+type SharedCapture = BoxFuture<'static, Result<Box<ScreenContext>, GlazyrError>>;
 
 /// The progress of a look.
 #[derive(Default)]
-pub(super) struct Progress {
+pub(super) struct CaptureProgress {
     began: OnceLock<Timestamp>,
     asked: Mutex<Option<String>>,
 }
 
-impl Progress {
+impl CaptureProgress {
     /// This source is asked now.
     pub fn ask(&self, source: &str) {
         *self.asked.lock() = Some(source.to_owned());
@@ -42,8 +42,8 @@ impl Progress {
 
 /// A look with one or more callers.
 pub(super) struct JointLook {
-    looking: SharedFuture<Looking>,
-    progress: Arc<Progress>,
+    looking: SharedFuture<SharedCapture>,
+    progress: Arc<CaptureProgress>,
 }
 
 impl JointLook {
@@ -59,11 +59,11 @@ impl JointLook {
 
 /// The newest look for each principal and want.
 #[derive(Default)]
-pub(super) struct JointLooks(HashMap<(String, Want), Newest>);
+pub(super) struct JointLooks(HashMap<(String, WantedParts), LatestCapture>);
 
-struct Newest {
-    looking: WeakShared<Looking>,
-    progress: Arc<Progress>,
+struct LatestCapture {
+    looking: WeakShared<SharedCapture>,
+    progress: Arc<CaptureProgress>,
     age_max: Duration,
     /// Lets one look run after the other.
     turn: Arc<tokio::sync::Mutex<()>>,
@@ -71,7 +71,12 @@ struct Newest {
 
 impl JointLooks {
     /// A look for this request: a shared one that is recent enough, or a new one. Nothing when too many looks are running.
-    pub fn join(&mut self, shared: &Arc<ConnectorContext>, look: Look, now: Timestamp) -> Option<JointLook> {
+    pub fn join(
+        &mut self,
+        shared: &Arc<ConnectorContext>,
+        look: CaptureRequest,
+        now: Timestamp,
+    ) -> Option<JointLook> {
         self.0.retain(|_, newest| newest.looking.upgrade().is_some());
         let subject = (look.principal.identity(), look.want);
         let before = self.0.get(&subject);
@@ -82,10 +87,10 @@ impl JointLooks {
             return None;
         }
         let turn = before.map(|newest| Arc::clone(&newest.turn)).unwrap_or_default();
-        let progress = Arc::new(Progress::default());
+        let progress = Arc::new(CaptureProgress::default());
         let age_max = look.max_age;
         let looking = begin(Arc::clone(shared), look, Arc::clone(&turn), Arc::clone(&progress));
-        let newest = Newest {
+        let newest = LatestCapture {
             looking: looking.downgrade()?,
             progress: Arc::clone(&progress),
             age_max,
@@ -96,7 +101,7 @@ impl JointLooks {
     }
 }
 
-impl Newest {
+impl LatestCapture {
     fn joined(&self, age_max: Duration, now: Timestamp) -> Option<JointLook> {
         let under_way = UnderWay {
             began: self.progress.began.get().copied(),
@@ -116,10 +121,10 @@ impl Newest {
 /// A look that begins when those before it have ended.
 fn begin(
     shared: Arc<ConnectorContext>,
-    look: Look,
+    look: CaptureRequest,
     turn: Arc<tokio::sync::Mutex<()>>,
-    progress: Arc<Progress>,
-) -> SharedFuture<Looking> {
+    progress: Arc<CaptureProgress>,
+) -> SharedFuture<SharedCapture> {
     let looking = async move {
         let _turn = turn.lock().await;
         let _ = progress.began.set(clock::now()); // it begins once

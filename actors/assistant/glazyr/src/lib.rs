@@ -46,15 +46,15 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use url::Url;
 
-pub use domains::Domains;
+pub use domains::AllowedDomains;
 pub use error::GlazyrError;
 pub use messages::{GlazyrHandle, GlazyrMessage, ScreenPicture};
-pub use observation::Want;
-pub use reader::Reader;
-pub use source::{Look, Source, SourceError};
+pub use observation::WantedParts;
+pub use reader::PictureReader;
+pub use source::{CaptureRequest, CaptureSource, SourceError};
 
-use cdp::{Cdp, Viewers};
-use frames::Frames;
+use cdp::{CdpSource, Viewers};
+use frames::FrameStore;
 use joint::JointLooks;
 use shared::SharedScreens;
 use state::GlazyrState;
@@ -73,25 +73,25 @@ const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 const SWEEP_EVERY: Duration = Duration::from_secs(30);
 
 /// The interface of the connector for reading a screen.
-pub trait Eyes: Send + Sync + 'static {
+pub trait ScreenReader: Send + Sync + 'static {
     /// The context of a screen, at most this old.
     fn look<'a>(
         &'a self,
         principal: &'a Principal,
-        want: Want,
+        want: WantedParts,
         age_max: Duration,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<ScreenContext, Problem>>;
 }
 
 #[derive(Debug, Clone, Copy)]
-pub struct Blind;
+pub struct NoScreen;
 
-impl Eyes for Blind {
+impl ScreenReader for NoScreen {
     fn look<'a>(
         &'a self,
         _: &'a Principal,
-        _: Want,
+        _: WantedParts,
         _: Duration,
         _: Deadline,
     ) -> BoxFuture<'a, Result<ScreenContext, Problem>> {
@@ -106,7 +106,7 @@ pub struct GlazyrSettings {
     /// Whether this node looks at screens at all.
     pub is_on: bool,
     /// The domains whose pages may be read.
-    pub domains: Domains,
+    pub domains: AllowedDomains,
     /// How long contexts, and pictures that people send, are kept.
     pub sent_age_max: Duration,
 }
@@ -119,19 +119,19 @@ pub struct GlazyrServices {
     /// The operator's settings.
     pub settings: GlazyrSettings,
     /// The sources, in the order in which they are asked. Pictures that people send come first.
-    pub sources: Vec<Arc<dyn Source>>,
-    pub reader: Reader,
+    pub sources: Vec<Arc<dyn CaptureSource>>,
+    pub reader: PictureReader,
     pub node: NodeId,
 }
 
 /// What handle and actor share.
 pub(crate) struct ConnectorContext {
     settings: GlazyrSettings,
-    domains: Arc<Domains>,
-    sources: Vec<Arc<dyn Source>>,
-    reader: Reader,
+    domains: Arc<AllowedDomains>,
+    sources: Vec<Arc<dyn CaptureSource>>,
+    reader: PictureReader,
     screens: SharedScreens,
-    frames: Arc<Frames>,
+    frames: Arc<FrameStore>,
     node: NodeId,
     last_seq: AtomicU64,
 }
@@ -140,9 +140,9 @@ pub(crate) struct ConnectorContext {
 ///
 /// # Errors
 /// When no HTTP client can be made.
-pub fn browser(address: Url, redacted: Vec<String>, viewers: Viewers) -> Result<Cdp, String> {
+pub fn browser(address: Url, redacted: Vec<String>, viewers: Viewers) -> Result<CdpSource, String> {
     let client = http_client::for_address(&address)?;
-    Ok(Cdp::new(address, redacted, viewers, client))
+    Ok(CdpSource::new(address, redacted, viewers, client))
 }
 
 /// The connector under this path, and the handle to it.
@@ -155,7 +155,7 @@ pub fn child(
     services: GlazyrServices,
 ) -> Result<(ChildSpec, GlazyrHandle), StoreError> {
     let screens = SharedScreens::new(&services.store, services.settings.sent_age_max);
-    let mut sources: Vec<Arc<dyn Source>> = vec![Arc::new(screens.clone())];
+    let mut sources: Vec<Arc<dyn CaptureSource>> = vec![Arc::new(screens.clone())];
     sources.extend(services.sources);
     let shared = Arc::new(ConnectorContext {
         domains: Arc::new(services.settings.domains.clone()),
@@ -163,13 +163,13 @@ pub fn child(
         sources,
         reader: services.reader,
         screens,
-        frames: Frames::open(&services.store, &services.blobs)?,
+        frames: FrameStore::open(&services.store, &services.blobs)?,
         node: services.node,
         last_seq: AtomicU64::new(0),
     });
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let handle = GlazyrHandle::new(mailbox.clone(), Arc::clone(&shared));
-    let spec = ChildSpec::actor(mailbox, move || Connector {
+    let spec = ChildSpec::actor(mailbox, move || GlazyrConnector {
         shared: Arc::clone(&shared),
         state: GlazyrState::default(),
         looks: JointLooks::default(),
@@ -177,13 +177,13 @@ pub fn child(
     Ok((spec, handle))
 }
 
-struct Connector {
+struct GlazyrConnector {
     shared: Arc<ConnectorContext>,
     state: GlazyrState,
     looks: JointLooks,
 }
 
-impl Actor for Connector {
+impl Actor for GlazyrConnector {
     type Message = GlazyrMessage;
     const KIND: &'static str = "glazyr";
 
@@ -255,10 +255,16 @@ impl Actor for Connector {
     }
 }
 
-type Looked = Reply<Result<Box<ScreenContext>, GlazyrError>>;
+type FinishedCapture = Reply<Result<Box<ScreenContext>, GlazyrError>>;
 
-impl Connector {
-    fn look(&mut self, look: Look, deadline: Deadline, mut reply: Looked, ctx: &Context<Self>) {
+impl GlazyrConnector {
+    fn look(
+        &mut self,
+        look: CaptureRequest,
+        deadline: Deadline,
+        mut reply: FinishedCapture,
+        ctx: &Context<Self>,
+    ) {
         let now = clock::now();
         let identity = look.principal.identity();
         if let Some(context) = self.state.fresh(&identity, look.want, look.max_age, now)

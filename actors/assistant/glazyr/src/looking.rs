@@ -9,10 +9,10 @@ use troupe_runtime::clock;
 use troupe_store::WriteError;
 
 use super::context::{self, Capture};
-use super::joint::Progress;
+use super::joint::CaptureProgress;
 use super::messages::{SENT, TAKEN, frame_key};
 use super::observation::Observation;
-use super::source::{Look, Sighting, SourceError};
+use super::source::{CaptureRequest, CaptureResult, SourceError};
 use super::{ConnectorContext, GlazyrError};
 
 impl ConnectorContext {
@@ -40,8 +40,8 @@ impl ConnectorContext {
     /// Asks the sources, one after the other, until one has seen something. If none has, the first says why.
     pub(super) async fn look(
         &self,
-        look: &Look,
-        progress: &Progress,
+        look: &CaptureRequest,
+        progress: &CaptureProgress,
     ) -> Result<Box<ScreenContext>, GlazyrError> {
         self.check_switch()?;
         let mut failed = None;
@@ -71,13 +71,13 @@ impl ConnectorContext {
 
     async fn context(
         &self,
-        sighting: Sighting,
-        look: &Look,
+        sighting: CaptureResult,
+        look: &CaptureRequest,
         began: Instant,
     ) -> Result<Box<ScreenContext>, LookFailure> {
         let (source, mut seen, captured_at) = match sighting {
-            Sighting::Kept(context) => return Ok(context),
-            Sighting::New {
+            CaptureResult::Kept(context) => return Ok(context),
+            CaptureResult::New {
                 source,
                 seen,
                 captured_at,

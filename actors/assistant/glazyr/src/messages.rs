@@ -12,10 +12,10 @@ use troupe_protocol::screen::{ScreenContext, ScreenFrame, ScreenSwitch};
 use troupe_runtime::clock;
 
 use super::looking::made;
-use super::observation::{Observation, Picture, Want};
+use super::observation::{Observation, Picture, WantedParts};
 use super::shared::{self, SharedScreen};
-use super::source::{Look, SourceError};
-use super::{ConnectorContext, Eyes, GlazyrError, Looked};
+use super::source::{CaptureRequest, SourceError};
+use super::{ConnectorContext, FinishedCapture, GlazyrError, ScreenReader};
 use troupe_runtime::{Deadline, Mailbox, Reply};
 
 /// Extra time for the answer after the deadline of the look.
@@ -33,24 +33,24 @@ pub enum GlazyrMessage {
     /// A principal requests a context of its own screen.
     ContextRequested {
         /// Who, and what is wanted.
-        look: Box<Look>,
+        look: Box<CaptureRequest>,
         /// Until when.
         deadline: Deadline,
-        reply: Looked,
+        reply: FinishedCapture,
     },
     /// A look has ended with a context; the connector's own.
     ContextReady {
         identity: String,
         context: Box<ScreenContext>,
         /// Who waits for it.
-        reply: Looked,
+        reply: FinishedCapture,
     },
     /// A look has ended without; the connector's own.
     ContextFailed {
         identity: String,
         error: GlazyrError,
         /// Who waits for it.
-        reply: Looked,
+        reply: FinishedCapture,
     },
     /// A principal has sent a picture.
     PictureSent {
@@ -126,9 +126,9 @@ impl GlazyrHandle {
 
     /// Whether screen reading is on, and a source can read this principal's screen.
     pub fn has_source(&self, principal: &Principal) -> bool {
-        let look = Look {
+        let look = CaptureRequest {
             principal: principal.clone(),
-            want: Want::WORDS,
+            want: WantedParts::WORDS,
             max_age: Duration::ZERO,
             domains: Arc::clone(&self.shared.domains),
         };
@@ -142,11 +142,11 @@ impl GlazyrHandle {
     pub async fn look(
         &self,
         principal: &Principal,
-        want: Want,
+        want: WantedParts,
         max_age: Duration,
         deadline: Deadline,
     ) -> Result<ScreenContext, GlazyrError> {
-        let look = Look {
+        let look = CaptureRequest {
             principal: principal.clone(),
             want,
             max_age,
@@ -307,11 +307,11 @@ impl GlazyrHandle {
     }
 }
 
-impl Eyes for GlazyrHandle {
+impl ScreenReader for GlazyrHandle {
     fn look<'a>(
         &'a self,
         principal: &'a Principal,
-        want: Want,
+        want: WantedParts,
         age_max: Duration,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<ScreenContext, Problem>> {

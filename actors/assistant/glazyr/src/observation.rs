@@ -11,7 +11,7 @@ pub struct Observation {
     /// The title of the page or window.
     pub title: String,
     /// The elements, in reading order.
-    pub parts: Vec<Part>,
+    pub parts: Vec<ObservedPart>,
     /// How much of it can be seen at once, in CSS pixels: width and height.
     pub viewport: Option<(i32, i32)>,
     /// The recognised text of the picture.
@@ -24,7 +24,7 @@ pub struct Observation {
 
 /// Something that a source has seen.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Part {
+pub struct ObservedPart {
     /// What it is, as ARIA calls it.
     pub role: String,
     /// What it says or is called.
@@ -55,7 +55,7 @@ impl Picture {
 
 /// Which parts of the context are wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub struct Want {
+pub struct WantedParts {
     /// The elements with their text.
     pub tree: bool,
     pub frame: bool,
@@ -63,7 +63,7 @@ pub struct Want {
     pub ocr: bool,
 }
 
-impl Want {
+impl WantedParts {
     /// What a question in words needs.
     pub const WORDS: Self = Self {
         tree: true,

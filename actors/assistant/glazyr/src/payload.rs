@@ -9,7 +9,7 @@ use serde_json::Value;
 use troupe_protocol::screen::ScreenRect;
 use troupe_protocol::time::Timestamp;
 
-use super::observation::{Observation, Part, Picture};
+use super::observation::{Observation, ObservedPart, Picture};
 
 /// Most nodes that are read.
 const NODES_MAX: usize = 20_000;
@@ -18,7 +18,7 @@ const DEPTH_MAX: usize = 200;
 
 /// What a tool has seen, and when it says that was.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Answer {
+pub struct ToolObservation {
     pub seen: Observation,
     /// When, if it says.
     pub at: Option<Timestamp>,
@@ -48,7 +48,7 @@ impl PayloadError {
 ///
 /// # Errors
 /// When the tool reported an error, or the format of the result is unknown.
-pub fn read(result: &Value) -> Result<Answer, PayloadError> {
+pub fn read(result: &Value) -> Result<ToolObservation, PayloadError> {
     let blocks = result["content"]
         .as_array()
         .map(Vec::as_slice)
@@ -57,7 +57,7 @@ pub fn read(result: &Value) -> Result<Answer, PayloadError> {
     if result["isError"] == true {
         return Err(PayloadError::failed(&texts().collect::<Vec<_>>().join(" ")));
     }
-    let mut answer = Answer::default();
+    let mut answer = ToolObservation::default();
     let mut is_known = false;
     for block in blocks.iter().filter(|block| block["type"] == "image") {
         let bytes = block["data"].as_str().and_then(|data| STANDARD.decode(data).ok());
@@ -85,7 +85,7 @@ pub fn read(result: &Value) -> Result<Answer, PayloadError> {
     }
 }
 
-fn json(value: &Value, answer: &mut Answer) -> Result<bool, PayloadError> {
+fn json(value: &Value, answer: &mut ToolObservation) -> Result<bool, PayloadError> {
     if let Some(status) = value["status"].as_str()
         && matches!(status.to_lowercase().as_str(), "error" | "failed" | "unavailable")
     {
@@ -171,7 +171,7 @@ fn add(seen: &mut Observation, role: &Value, name: &str, value: &Value, rect: Op
         width: width.round() as i32,
         height: height.round() as i32,
     });
-    seen.parts.push(Part {
+    seen.parts.push(ObservedPart {
         role,
         name: name.to_owned(),
         value: value.as_str().map(str::to_owned),
@@ -225,7 +225,7 @@ fn snapshot(text: &str, seen: &mut Observation) -> bool {
         } else {
             role
         };
-        seen.parts.push(Part {
+        seen.parts.push(ObservedPart {
             role,
             name,
             value,
@@ -267,7 +267,7 @@ mod tests {
         json!({ "content": [{ "type": "text", "text": text }] })
     }
 
-    fn names(answer: &Answer) -> Vec<(&str, &str)> {
+    fn names(answer: &ToolObservation) -> Vec<(&str, &str)> {
         let parts = answer.seen.parts.iter();
         parts
             .map(|part| (part.role.as_str(), part.name.as_str()))
@@ -331,8 +331,9 @@ mod tests {
 
     #[test]
     fn tool_failures_and_unknown_results_are_reported() {
-        let failed =
-            |reason: &str| -> Result<Answer, PayloadError> { Err(PayloadError::Failed(reason.to_owned())) };
+        let failed = |reason: &str| -> Result<ToolObservation, PayloadError> {
+            Err(PayloadError::Failed(reason.to_owned()))
+        };
         let with_text = json!({"isError": true, "content": [{"type": "text", "text": "No session."}]});
         assert_eq!(read(&with_text), failed("No session"));
         assert_eq!(read(&json!({ "isError": true })), failed("no reason given"));

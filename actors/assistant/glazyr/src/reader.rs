@@ -14,7 +14,7 @@ use troupe_protocol::screen::ScreenRect;
 use url::Url;
 
 use super::context::beginning;
-use super::observation::{Observation, Part, Picture};
+use super::observation::{Observation, ObservedPart, Picture};
 
 /// The runtime's own header for its key.
 const KEY: HeaderName = HeaderName::from_static("x-glazyr-api-key");
@@ -25,7 +25,7 @@ const REASON_CHARS_MAX: usize = 200;
 
 /// Reads pictures. Cheap to clone.
 #[derive(Clone)]
-pub struct Reader {
+pub struct PictureReader {
     vision: Vision,
     runtime: Option<Arc<GlazyrRuntime>>,
 }
@@ -44,7 +44,7 @@ struct GlazyrRuntime {
     client: reqwest::Client,
 }
 
-impl Reader {
+impl PictureReader {
     /// With the models of this node; a runtime goes before them.
     ///
     /// # Errors
@@ -100,7 +100,7 @@ impl Reader {
     }
 }
 
-fn part(text: String, corners: [(f32, f32); 4]) -> Part {
+fn part(text: String, corners: [(f32, f32); 4]) -> ObservedPart {
     let range = |of: fn(&(f32, f32)) -> f32| {
         let all = || corners.iter().map(of);
         (
@@ -110,7 +110,7 @@ fn part(text: String, corners: [(f32, f32); 4]) -> Part {
     };
     let (left, right) = range(|corner| corner.0);
     let (top, bottom) = range(|corner| corner.1);
-    Part {
+    ObservedPart {
         role: "text".to_owned(),
         name: text,
         value: None,

@@ -46,7 +46,7 @@ pub fn collapsed(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::observation::Part;
+    use super::super::observation::ObservedPart;
     use super::*;
 
     #[test]
@@ -54,15 +54,15 @@ mod tests {
         let mut seen = Observation {
             title: "Account 4711-22".to_owned(),
             parts: vec![
-                Part {
+                ObservedPart {
                     role: "button".to_owned(),
                     name: "Pay from\n 4711-22 now".to_owned(),
-                    ..Part::default()
+                    ..ObservedPart::default()
                 },
-                Part {
+                ObservedPart {
                     name: "7".to_owned(),
                     value: Some("17".to_owned()),
-                    ..Part::default()
+                    ..ObservedPart::default()
                 },
             ],
             ..Observation::default()

@@ -11,7 +11,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
 use super::payload::{self, PayloadError};
-use super::source::{Look, Sighting, Source, SourceError};
+use super::source::{CaptureRequest, CaptureResult, CaptureSource, SourceError};
 use troupe_router::RouterHandle;
 use troupe_runtime::Deadline;
 use troupe_tool_calls::{CallFailure, ToolCaller};
@@ -39,7 +39,7 @@ const TELLS: [&str; 9] = [
 const SHOWS: [&str; 3] = ["screenshot", "screen capture", "capture the screen"];
 
 /// Registered servers that see.
-pub struct Servers {
+pub struct VisionServers {
     /// Those that may be asked; empty: every one.
     named: Vec<String>,
     router: RouterHandle,
@@ -48,14 +48,14 @@ pub struct Servers {
 
 /// What a tool can do for a look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Sight {
+enum VisionCapability {
     /// It tells what is there.
     Tells,
     /// It gives a picture.
     Shows,
 }
 
-impl Servers {
+impl VisionServers {
     /// These servers; none named: every one that has tools for it and says that they change nothing.
     pub fn new(named: Vec<String>, router: RouterHandle, caller: Arc<dyn ToolCaller>) -> Self {
         Self {
@@ -66,7 +66,7 @@ impl Servers {
     }
 
     /// The tools that read screens, in the order of their servers; those that return text come before those that return pictures.
-    fn tools(&self, principal: &Principal) -> Vec<(Sight, Arc<ToolDocument>)> {
+    fn tools(&self, principal: &Principal) -> Vec<(VisionCapability, Arc<ToolDocument>)> {
         let place = |tool: &ToolDocument| self.named.iter().position(|name| **name == *tool.server);
         let tools = self.router.tools(principal).into_iter();
         let mut fitting: Vec<_> = tools
@@ -79,7 +79,7 @@ impl Servers {
         fitting
     }
 
-    async fn see(&self, look: &Look) -> Result<Sighting, SourceError> {
+    async fn see(&self, look: &CaptureRequest) -> Result<CaptureResult, SourceError> {
         let tools = self.tools(&look.principal);
         let first = tools.first();
         let (_, first) = first.ok_or(SourceError::Absent)?;
@@ -91,8 +91,8 @@ impl Servers {
             )));
         }
         // Its words may come from one tool, and its picture from another.
-        let shows = |(sight, tool): &&(Sight, Arc<ToolDocument>)| {
-            *sight == Sight::Shows && tool.server == first.server
+        let shows = |(sight, tool): &&(VisionCapability, Arc<ToolDocument>)| {
+            *sight == VisionCapability::Shows && tool.server == first.server
         };
         if (look.want.frame || look.want.ocr)
             && answer.seen.picture.is_none()
@@ -102,14 +102,18 @@ impl Servers {
         }
         let now: Timestamp = clock::now();
         let captured_at = answer.at.filter(|at| *at < now).unwrap_or(now);
-        Ok(Sighting::New {
+        Ok(CaptureResult::New {
             source: first.server.to_string(),
             seen: Box::new(answer.seen),
             captured_at,
         })
     }
 
-    async fn ask(&self, tool: &ToolDocument, look: &Look) -> Result<payload::Answer, SourceError> {
+    async fn ask(
+        &self,
+        tool: &ToolDocument,
+        look: &CaptureRequest,
+    ) -> Result<payload::ToolObservation, SourceError> {
         let deadline = Deadline::within(CALL_WITHIN);
         let called = self.caller.call(
             &tool.server,
@@ -146,23 +150,23 @@ fn tool_failed(tool: &ToolDocument, reason: String) -> SourceError {
     }
 }
 
-impl Source for Servers {
+impl CaptureSource for VisionServers {
     fn name(&self) -> &str {
         NAME
     }
 
-    fn serves(&self, look: &Look) -> bool {
+    fn serves(&self, look: &CaptureRequest) -> bool {
         !self.tools(&look.principal).is_empty()
     }
 
-    fn look<'a>(&'a self, look: &'a Look) -> BoxFuture<'a, Result<Sighting, SourceError>> {
+    fn look<'a>(&'a self, look: &'a CaptureRequest) -> BoxFuture<'a, Result<CaptureResult, SourceError>> {
         Box::pin(self.see(look))
     }
 }
 
 /// What a tool can do for a look. It must need no arguments, and change nothing: where its server was named by the operator,
 /// it is enough that it does not say it does.
-fn sight(tool: &ToolDocument, is_named: bool) -> Option<Sight> {
+fn sight(tool: &ToolDocument, is_named: bool) -> Option<VisionCapability> {
     let needs_arguments = tool.input_schema.read()["required"]
         .as_array()
         .is_some_and(|names| !names.is_empty());
@@ -173,8 +177,8 @@ fn sight(tool: &ToolDocument, is_named: bool) -> Option<Sight> {
     let text = format!("{} {}", tool.name.replace(['_', '-'], " "), tool.description).to_lowercase();
     let says = |phrases: &[&str]| phrases.iter().any(|phrase| text.contains(phrase));
     match (says(&TELLS), says(&SHOWS)) {
-        (true, _) => Some(Sight::Tells),
-        (_, true) => Some(Sight::Shows),
+        (true, _) => Some(VisionCapability::Tells),
+        (_, true) => Some(VisionCapability::Shows),
         _ => None,
     }
 }
@@ -224,12 +228,12 @@ mod tests {
         let peek = tool("peek_vision_buffer", "The latest frame as text.", &[], false);
         assert_eq!(
             (sight(&peek, true), sight(&peek, false)),
-            (Some(Sight::Tells), None)
+            (Some(VisionCapability::Tells), None)
         );
         let snapshot = "Capture accessibility snapshot of the current page, this is better than screenshot";
         assert_eq!(
             sight(&tool("browser_snapshot", snapshot, &[], true), false),
-            Some(Sight::Tells)
+            Some(VisionCapability::Tells)
         );
         let shot = tool(
             "browser_take_screenshot",
@@ -237,7 +241,7 @@ mod tests {
             &[],
             true,
         );
-        assert_eq!(sight(&shot, false), Some(Sight::Shows));
+        assert_eq!(sight(&shot, false), Some(VisionCapability::Shows));
         let other = tool("screenshot_site", "Take a screenshot of a site.", &["url"], true);
         assert_eq!(sight(&other, true), None);
     }

@@ -14,7 +14,7 @@ use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
-use super::source::{Look, Sighting, Source, SourceError};
+use super::source::{CaptureRequest, CaptureResult, CaptureSource, SourceError};
 
 /// The name of this source.
 pub const NAME: &str = "screen-share";
@@ -128,23 +128,23 @@ impl SharedScreens {
     }
 }
 
-impl Source for SharedScreens {
+impl CaptureSource for SharedScreens {
     fn name(&self) -> &str {
         NAME
     }
 
     /// A picture that a principal sent counts as current until it expires, because the question is about it.
-    fn serves(&self, look: &Look) -> bool {
+    fn serves(&self, look: &CaptureRequest) -> bool {
         self.get(&look.principal).is_ok_and(|screen| screen.is_some())
     }
 
-    fn look<'a>(&'a self, look: &'a Look) -> BoxFuture<'a, Result<Sighting, SourceError>> {
+    fn look<'a>(&'a self, look: &'a CaptureRequest) -> BoxFuture<'a, Result<CaptureResult, SourceError>> {
         Box::pin(async move {
             let screen = self.get(&look.principal);
             let screen = screen.map_err(|error| SourceError::Store(error.to_string()))?;
             let screen = screen
                 .ok_or_else(|| SourceError::Nothing("you have not sent a screenshot recently".to_owned()))?;
-            Ok(Sighting::Kept(Box::new(screen.context)))
+            Ok(CaptureResult::Kept(Box::new(screen.context)))
         })
     }
 }

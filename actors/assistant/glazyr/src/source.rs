@@ -9,25 +9,25 @@ use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
 use url::Url;
 
-use super::domains::Domains;
-use super::observation::{Observation, Want};
+use super::domains::AllowedDomains;
+use super::observation::{Observation, WantedParts};
 
 /// What is asked of a source.
 #[derive(Debug, Clone)]
-pub struct Look {
+pub struct CaptureRequest {
     /// The principal whose screen is read.
     pub principal: Principal,
     /// Which parts are wanted.
-    pub want: Want,
+    pub want: WantedParts,
     /// The highest permitted age.
     pub max_age: Duration,
     /// Whose pages may be looked at.
-    pub domains: Arc<Domains>,
+    pub domains: Arc<AllowedDomains>,
 }
 
 /// What a source has seen.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Sighting {
+pub enum CaptureResult {
     New {
         /// What contexts call the source.
         source: String,
@@ -42,14 +42,14 @@ pub enum Sighting {
 /// Something that sees screens.
 ///
 /// [`look`](Self::look) may be dropped at any moment, when its last caller is gone.
-pub trait Source: Send + Sync {
+pub trait CaptureSource: Send + Sync {
     /// Its name, as contexts and settings have it.
     fn name(&self) -> &str;
 
     /// Whether this principal may look through it. Must be cheap: what takes a while to find out is [`SourceError::Absent`].
-    fn serves(&self, look: &Look) -> bool;
+    fn serves(&self, look: &CaptureRequest) -> bool;
 
-    fn look<'a>(&'a self, look: &'a Look) -> BoxFuture<'a, Result<Sighting, SourceError>>;
+    fn look<'a>(&'a self, look: &'a CaptureRequest) -> BoxFuture<'a, Result<CaptureResult, SourceError>>;
 }
 
 /// Why a source failed.

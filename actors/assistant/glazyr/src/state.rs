@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
 
-use super::observation::Want;
+use super::observation::WantedParts;
 
 /// Callers that wait for looks at the same time; one more is refused.
 pub const WAITING_MAX: u32 = 1_000;
@@ -16,7 +16,7 @@ const REMEMBERED_MAX: usize = 1_000;
 
 /// The status of a source.
 #[derive(Debug, Clone, Default, PartialEq)]
-struct Fares {
+struct SourceHealth {
     seen: u64,
     failed: u64,
     last_latency_ms: u64,
@@ -27,7 +27,7 @@ struct Fares {
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct GlazyrState {
     newest: BTreeMap<String, Box<ScreenContext>>,
-    sources: BTreeMap<String, Fares>,
+    sources: BTreeMap<String, SourceHealth>,
     waiting: u32,
 }
 
@@ -104,7 +104,7 @@ impl GlazyrState {
     pub fn fresh(
         &self,
         identity: &str,
-        want: Want,
+        want: WantedParts,
         age_max: Duration,
         now: Timestamp,
     ) -> Option<&ScreenContext> {
@@ -162,16 +162,20 @@ mod tests {
         state.end("ada".to_owned(), Ok(context(1)));
         assert_eq!(state.newest("ada").unwrap().seq, 2);
         assert_eq!(state.newest("eve"), None);
-        let fresh = |age_ms: i64, want: Want| {
+        let fresh = |age_ms: i64, want: WantedParts| {
             let now = Timestamp::from_unix_ms(context(2).captured_at.unix_ms() + age_ms);
             state.fresh("ada", want, Duration::from_millis(10), now).is_some()
         };
-        let picture = Want {
+        let picture = WantedParts {
             frame: true,
-            ..Want::WORDS
+            ..WantedParts::WORDS
         };
         assert_eq!(
-            (fresh(9, Want::WORDS), fresh(10, Want::WORDS), fresh(9, picture)),
+            (
+                fresh(9, WantedParts::WORDS),
+                fresh(10, WantedParts::WORDS),
+                fresh(9, picture)
+            ),
             (true, false, false)
         );
         assert_eq!(state.forget_before(context(2).captured_at), Vec::<String>::new());

@@ -10,8 +10,8 @@ use troupe_protocol::access::Role;
 use troupe_protocol::screen::ScreenSwitch;
 use troupe_runtime::clock;
 
-use super::observation::{Observation, Part};
-use super::source::Sighting;
+use super::observation::{Observation, ObservedPart};
+use super::source::CaptureResult;
 use super::*;
 use troupe_multimodal::vision::Vision;
 use troupe_runtime::testkit::{self, PATIENCE};
@@ -40,23 +40,23 @@ impl Scripted {
     }
 }
 
-impl Source for Scripted {
+impl CaptureSource for Scripted {
     fn name(&self) -> &str {
         self.name
     }
 
-    fn serves(&self, look: &Look) -> bool {
+    fn serves(&self, look: &CaptureRequest) -> bool {
         look.principal.name == self.owner
     }
 
-    fn look<'a>(&'a self, _: &'a Look) -> BoxFuture<'a, Result<Sighting, SourceError>> {
+    fn look<'a>(&'a self, _: &'a CaptureRequest) -> BoxFuture<'a, Result<CaptureResult, SourceError>> {
         Box::pin(async move {
             let seen = self.seen.lock().pop_front();
             let seen = match seen {
                 Some(seen) => seen?,
                 None => std::future::pending().await,
             };
-            Ok(Sighting::New {
+            Ok(CaptureResult::New {
                 source: self.name.to_owned(),
                 seen: Box::new(seen),
                 captured_at: (clock::precise() - self.age).into(),
@@ -86,20 +86,20 @@ impl Gated {
     }
 }
 
-impl Source for Gated {
+impl CaptureSource for Gated {
     fn name(&self) -> &str {
         "gated"
     }
 
-    fn serves(&self, _: &Look) -> bool {
+    fn serves(&self, _: &CaptureRequest) -> bool {
         true
     }
 
-    fn look<'a>(&'a self, _: &'a Look) -> BoxFuture<'a, Result<Sighting, SourceError>> {
+    fn look<'a>(&'a self, _: &'a CaptureRequest) -> BoxFuture<'a, Result<CaptureResult, SourceError>> {
         Box::pin(async move {
             self.asked.send_modify(|asked| *asked += 1);
             self.lets.acquire().await.unwrap().forget();
-            Ok(Sighting::New {
+            Ok(CaptureResult::New {
                 source: "gated".to_owned(),
                 seen: Box::new(page("http://a.example", "Send")),
                 captured_at: clock::now(),
@@ -111,10 +111,10 @@ impl Source for Gated {
 fn page(url: &str, button: &str) -> Observation {
     Observation {
         url: Some(url.to_owned()),
-        parts: vec![Part {
+        parts: vec![ObservedPart {
             role: "button".to_owned(),
             name: button.to_owned(),
-            ..Part::default()
+            ..ObservedPart::default()
         }],
         ..Observation::default()
     }
@@ -126,7 +126,7 @@ struct Bed {
     _folder: tempfile::TempDir,
 }
 
-async fn bed(sources: Vec<Arc<dyn Source>>, domains: &[&str]) -> Bed {
+async fn bed(sources: Vec<Arc<dyn CaptureSource>>, domains: &[&str]) -> Bed {
     let folder = tempfile::tempdir().unwrap();
     let system = System::new(SystemConfig::default());
     let store = Store::open(folder.path()).unwrap();
@@ -137,11 +137,11 @@ async fn bed(sources: Vec<Arc<dyn Source>>, domains: &[&str]) -> Bed {
         blobs,
         settings: GlazyrSettings {
             is_on: true,
-            domains: Domains::new(domains.iter().map(|host| (*host).to_owned())),
+            domains: AllowedDomains::new(domains.iter().map(|host| (*host).to_owned())),
             sent_age_max: Duration::from_secs(60),
         },
         sources,
-        reader: Reader::new(Vision::new(Vec::new()), None).unwrap(),
+        reader: PictureReader::new(Vision::new(Vec::new()), None).unwrap(),
         node: NodeId::from_ulid(ulid::Ulid(1)),
     };
     let (spec, glazyr) = child(&system, ActorPath::new("node/glazyr"), services).unwrap();
@@ -167,7 +167,7 @@ impl Bed {
         let max_age = Duration::ZERO;
         let deadline = Deadline::within(PATIENCE);
         self.glazyr
-            .look(&person(name), Want::WORDS, max_age, deadline)
+            .look(&person(name), WantedParts::WORDS, max_age, deadline)
             .await
     }
 }
@@ -237,7 +237,7 @@ async fn old_captures_and_other_domains_are_refused() {
 #[tokio::test]
 async fn requests_during_a_look_share_the_next_one() {
     let source = Gated::new();
-    let bed = bed(vec![Arc::clone(&source) as Arc<dyn Source>], &[]).await;
+    let bed = bed(vec![Arc::clone(&source) as Arc<dyn CaptureSource>], &[]).await;
     let meanwhile = async {
         source.was_asked(1).await;
         let together = join_all((0..9).map(|_| bed.look("ada")));
@@ -274,7 +274,7 @@ async fn silent_source_times_out_and_the_switch_stops_all_looks() {
     let deadline = Deadline::within(Duration::from_secs(2));
     let looked = bed
         .glazyr
-        .look(&person("ada"), Want::WORDS, Duration::ZERO, deadline)
+        .look(&person("ada"), WantedParts::WORDS, Duration::ZERO, deadline)
         .await;
     tokio::time::resume();
     assert!(

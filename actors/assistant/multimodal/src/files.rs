@@ -119,7 +119,7 @@ pub const RERANKER: ModelRequirement = ModelRequirement {
 /// Missing files of a model, with the folder where they belong.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Missing(String);
+pub struct MissingFiles(String);
 
 /// A model that is there.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -142,7 +142,7 @@ impl ModelRequirement {
     ///
     /// # Errors
     /// Says which files are missing and where they go.
-    pub fn find(&self, folders: &[PathBuf]) -> Result<InstalledModel, Missing> {
+    pub fn find(&self, folders: &[PathBuf]) -> Result<InstalledModel, MissingFiles> {
         let runtime = folders.iter().find_map(|folder| runtime_in(folder));
         let is_complete = |folder: &PathBuf| self.files.iter().all(|name| folder.join(name).is_file());
         let folder = folders
@@ -165,7 +165,7 @@ impl ModelRequirement {
                     (true, None) => by_name,
                     (true, Some(_)) => format!("`troupe model fetch` and {by_name}"),
                 };
-                Err(Missing(format!(
+                Err(MissingFiles(format!(
                     "{} requires {}. Run {commands}, or set TROUPE_MODELS to the folder with these files",
                     self.job,
                     missing.join(" and "),

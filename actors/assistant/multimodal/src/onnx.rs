@@ -14,7 +14,7 @@ use ort::session::Session;
 use ort::value::Tensor;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 
-use crate::files::Missing;
+use crate::files::MissingFiles;
 
 /// Most threads that work on one run of a model. All models share them.
 const THREADS_MAX: usize = 4;
@@ -63,7 +63,7 @@ pub enum ModelError {
     Job { job: &'static str, reason: String },
     /// Files of the model are missing.
     #[error(transparent)]
-    Missing(#[from] Missing),
+    Missing(#[from] MissingFiles),
 }
 
 impl ModelError {

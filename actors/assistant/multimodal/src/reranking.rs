@@ -13,9 +13,9 @@ use ort::ep::CPU;
 use super::files::{InstalledModel, RERANKER};
 use super::network::ANY;
 use super::network::bert::BertConfig;
-use super::network::published::Published;
+use super::network::published::PublishedModel;
 use super::onnx::{ModelError, guarded, load};
-use super::worker::{IsWanted, Priority, WorkError, Worker};
+use super::worker::{IsWanted, ModelWorker, Priority, WorkError};
 
 /// Timeout for loading the model. Questions wait for the model that long.
 const LOADED_WITHIN: Duration = Duration::from_secs(20);
@@ -30,14 +30,14 @@ const BATCH_BYTES_MAX: usize = 4 * PAIR_BYTES_MAX;
 #[derive(Clone)]
 pub struct Reranker {
     folders: Vec<PathBuf>,
-    worker: Worker<CrossEncoder>,
+    worker: ModelWorker<CrossEncoder>,
 }
 
 impl Reranker {
     /// With the model in these folders. The first judgement loads the model, or [`Self::start_loading`].
     pub fn new(folders: Vec<PathBuf>) -> Self {
         Self {
-            worker: Worker::of("reranking", RERANKER, &folders, CrossEncoder::load),
+            worker: ModelWorker::of("reranking", RERANKER, &folders, CrossEncoder::load),
             folders,
         }
     }
@@ -103,7 +103,7 @@ pub struct CrossEncoder(TextRerank);
 
 impl CrossEncoder {
     pub fn load(found: &InstalledModel) -> Result<Self, ModelError> {
-        let published = Published::<BertConfig>::read(found)?;
+        let published = PublishedModel::<BertConfig>::read(found)?;
         let file = published.onnx_file(|network| {
             let tokens = network.bert(published.config)?;
             let first = network.first(&tokens);

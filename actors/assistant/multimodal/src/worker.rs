@@ -45,13 +45,13 @@ pub enum WorkError {
 /// Whether the caller still waits for the result.
 pub type IsWanted<'a> = &'a dyn Fn() -> bool;
 
-type Job<M> = Box<dyn FnOnce(Result<&mut M, ModelError>) + Send>;
+type ModelJob<M> = Box<dyn FnOnce(Result<&mut M, ModelError>) + Send>;
 type Load<M> = Box<dyn Fn() -> Result<M, ModelError> + Send + Sync>;
 
 /// The handle to the model; cheap to clone.
-pub struct Worker<M>(Arc<WorkerState<M>>);
+pub struct ModelWorker<M>(Arc<WorkerState<M>>);
 
-impl<M> Clone for Worker<M> {
+impl<M> Clone for ModelWorker<M> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))
     }
@@ -61,13 +61,13 @@ struct WorkerState<M> {
     name: &'static str,
     load: Load<M>,
     idle_max: Duration,
-    queue: Mutex<Queue<M>>,
+    queue: Mutex<JobQueue<M>>,
     arrived: Condvar,
 }
 
-struct Queue<M> {
-    live: VecDeque<Job<M>>,
-    batch: VecDeque<Job<M>>,
+struct JobQueue<M> {
+    live: VecDeque<ModelJob<M>>,
+    batch: VecDeque<ModelJob<M>>,
     has_thread: bool,
     memory: ModelMemory,
 }
@@ -80,7 +80,7 @@ enum ModelMemory {
     Loaded,
 }
 
-impl<M: 'static> Worker<M> {
+impl<M: 'static> ModelWorker<M> {
     /// A worker with this model, which is looked for in these folders when it is needed.
     pub fn of(
         name: &'static str,
@@ -101,7 +101,7 @@ impl<M: 'static> Worker<M> {
         idle_max: Duration,
         load: impl Fn() -> Result<M, ModelError> + Send + Sync + 'static,
     ) -> Self {
-        let queue = Queue {
+        let queue = JobQueue {
             live: VecDeque::new(),
             batch: VecDeque::new(),
             has_thread: false,
@@ -168,7 +168,7 @@ impl<M: 'static> Worker<M> {
         work: impl FnOnce(&mut M, IsWanted<'_>) -> Result<T, ModelError> + Send + 'static,
     ) -> Result<T, WorkError> {
         let (reply, answer) = oneshot::channel();
-        let job: Job<M> = Box::new(move |model| {
+        let job: ModelJob<M> = Box::new(move |model| {
             if !reply.is_closed() {
                 let done = model.and_then(|model| work(model, &|| !reply.is_closed()));
                 // The caller may have given up.
@@ -183,7 +183,7 @@ impl<M: 'static> Worker<M> {
         Ok(result.map_err(|error| error.of_job(self.0.name))?)
     }
 
-    fn submit(&self, priority: Priority, job: Job<M>) -> Result<(), WorkError> {
+    fn submit(&self, priority: Priority, job: ModelJob<M>) -> Result<(), WorkError> {
         let shared = &self.0;
         let mut queue = shared.queue.lock();
         let jobs = match priority {
@@ -244,7 +244,7 @@ impl<M> WorkerState<M> {
     }
 
     /// The next job; nothing when there was none for long, and the thread ends.
-    fn next(&self) -> Option<Job<M>> {
+    fn next(&self) -> Option<ModelJob<M>> {
         let mut queue = self.queue.lock();
         loop {
             let job = queue.live.pop_front().or_else(|| queue.batch.pop_front());
@@ -269,12 +269,12 @@ mod tests {
     use super::*;
 
     /// A worker whose model is the number of earlier loads.
-    fn counting(idle_max: Duration) -> Worker<u32> {
+    fn counting(idle_max: Duration) -> ModelWorker<u32> {
         let loads = AtomicU32::new(0);
-        Worker::new("test", idle_max, move || Ok(loads.fetch_add(1, Ordering::SeqCst)))
+        ModelWorker::new("test", idle_max, move || Ok(loads.fetch_add(1, Ordering::SeqCst)))
     }
 
-    async fn which(worker: &Worker<u32>) -> u32 {
+    async fn which(worker: &ModelWorker<u32>) -> u32 {
         worker.run(Priority::Live, |model| Ok(*model)).await.unwrap()
     }
 
@@ -307,7 +307,7 @@ mod tests {
     async fn callers_wait_for_a_model_that_is_loading() {
         let (go, wait) = std::sync::mpsc::sync_channel::<()>(1);
         let wait = Mutex::new(wait);
-        let worker = Worker::new("test", IDLE_MAX, move || {
+        let worker = ModelWorker::new("test", IDLE_MAX, move || {
             wait.lock().recv().unwrap();
             Ok(())
         });
@@ -327,7 +327,7 @@ mod tests {
 
     #[tokio::test]
     async fn cancelled_job_makes_room() {
-        let worker = Worker::new("test", IDLE_MAX, || Ok(()));
+        let worker = ModelWorker::new("test", IDLE_MAX, || Ok(()));
         let (begin, begun) = oneshot::channel();
         let long = worker.run_while_wanted(Priority::Batch, |(), is_wanted| {
             let _ = begin.send(());
@@ -350,7 +350,7 @@ mod tests {
     #[tokio::test]
     async fn panic_during_loading_is_followed_by_a_retry() {
         let loads = AtomicU32::new(0);
-        let worker = Worker::new("test", IDLE_MAX, move || {
+        let worker = ModelWorker::new("test", IDLE_MAX, move || {
             let load = loads.fetch_add(1, Ordering::SeqCst);
             assert!(load > 0, "as asked");
             Ok(load)
@@ -362,7 +362,7 @@ mod tests {
 
     #[tokio::test]
     async fn live_jobs_go_first_and_a_full_queue_refuses() {
-        let worker = Worker::new("test", IDLE_MAX, || Ok(Vec::new()));
+        let worker = ModelWorker::new("test", IDLE_MAX, || Ok(Vec::new()));
         let (go, wait) = std::sync::mpsc::sync_channel::<()>(1);
         let (begin, begun) = std::sync::mpsc::sync_channel::<()>(1);
         let blocked = worker.run(Priority::Batch, move |_| {

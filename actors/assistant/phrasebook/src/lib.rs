@@ -54,7 +54,7 @@ use serde::Deserialize;
 use troupe_protocol::conversation::ReplacedText;
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::routing::Route;
-use troupe_router::responder::{Ending, Request, Responder, Response, Step, Toolbox};
+use troupe_router::responder::{Responder, ResponderRequest, Response, Toolbox, TurnEnding, TurnStep};
 
 use asking::{Ask, Memo, Tools};
 use matcher::Sentence;
@@ -70,7 +70,7 @@ impl Phrasebook {
         Self { planner }
     }
 
-    async fn step(&self, request: Request<'_>) -> Step {
+    async fn step(&self, request: ResponderRequest<'_>) -> TurnStep {
         let before = request
             .memo
             .and_then(|memo| Memo::deserialize(memo).ok())
@@ -96,7 +96,7 @@ impl Phrasebook {
         };
         let mut memo = outcome.memo.unwrap_or_else(|| before.clone());
         memo.lasting = before.lasting.into_iter().chain(memo.lasting).collect();
-        Step {
+        TurnStep {
             response: outcome.response,
             memo: serde_json::to_value(memo).ok(),
         }
@@ -121,7 +121,7 @@ async fn alone<T>(
 }
 
 impl Responder for Phrasebook {
-    fn respond<'a>(&'a self, request: Request<'a>) -> BoxFuture<'a, Step> {
+    fn respond<'a>(&'a self, request: ResponderRequest<'a>) -> BoxFuture<'a, TurnStep> {
         Box::pin(self.step(request))
     }
 
@@ -150,7 +150,7 @@ impl Responder for Phrasebook {
         question: &'a str,
         documents: &'a [DocumentId],
         tools: &'a dyn Toolbox,
-    ) -> BoxFuture<'a, Option<Ending>> {
+    ) -> BoxFuture<'a, Option<TurnEnding>> {
         let documents = documents.to_vec();
         Box::pin(alone(question, tools, |ask| {
             Box::pin(async move { tables::in_documents(ask, &documents).await?.ending().cloned() })

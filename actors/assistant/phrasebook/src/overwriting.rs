@@ -5,7 +5,7 @@ use futures::future::OptionFuture;
 use serde_json::json;
 use troupe_protocol::conversation::ReplacedText;
 use troupe_protocol::routing::Route;
-use troupe_tools::form::Submission;
+use troupe_tools::form::FormSubmission;
 
 use crate::asking::Tools;
 use crate::asking::abilities::{self, Ability, CONTENT, PATH};
@@ -52,7 +52,7 @@ pub async fn replaced(route: &Route, request: &str, tools: &Tools<'_>) -> Option
 
 /// Whether a request says that the file's text is to be replaced, or is the call itself. In doubt it does not.
 fn is_requested(request: &str, file: &str, written: &str) -> bool {
-    Submission::read(request, |_, _| false).is_some() || asks_to_replace(request, file, written)
+    FormSubmission::read(request, |_, _| false).is_some() || asks_to_replace(request, file, written)
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use proptest::test_runner::RngSeed;
 use serde_json::json;
 use troupe_protocol::conversation::Turn;
 use troupe_protocol::error::{Code, Problem};
-use troupe_router::responder::Read;
-use troupe_router::selection::Ranked;
+use troupe_router::responder::ReadCall;
+use troupe_router::selection::RankedTool;
 use troupe_tools::{Arguments, ToolDocument};
 
 use super::*;
@@ -69,7 +69,7 @@ impl Toolbox for NoTools {
         None
     }
 
-    fn rank<'a>(&'a self, _: &'a str, _: fn(&ToolDocument) -> bool) -> BoxFuture<'a, Vec<Ranked>> {
+    fn rank<'a>(&'a self, _: &'a str, _: fn(&ToolDocument) -> bool) -> BoxFuture<'a, Vec<RankedTool>> {
         Box::pin(async { Vec::new() })
     }
 
@@ -85,13 +85,13 @@ impl Toolbox for NoTools {
         false
     }
 
-    fn read<'a>(&'a self, _: &'a ToolDocument, _: Arguments) -> BoxFuture<'a, Result<Read, Problem>> {
+    fn read<'a>(&'a self, _: &'a ToolDocument, _: Arguments) -> BoxFuture<'a, Result<ReadCall, Problem>> {
         Box::pin(async { Err(Problem::new(Code::ToolNotFound, "no tool")) })
     }
 
-    fn calculate<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Read> {
+    fn calculate<'a>(&'a self, _: &'a str) -> BoxFuture<'a, ReadCall> {
         Box::pin(async {
-            Read {
+            ReadCall {
                 server: "troupe".to_owned(),
                 tool: "calculate".to_owned(),
                 arguments: Arguments::new(),
@@ -146,7 +146,7 @@ let mut memo = None;
             let turn = json!({"id": "01ARZ3NDEKTSV4RRFFQ69G5FAV", "correlation_id": troupe_protocol::id::CorrelationId(1),
                 "at": "2026-03-04T10:00:00Z", "question": question, "answer": "", "status": "routing", "calls": []});
             turns.push(serde_json::from_value(turn).unwrap());
-            let request = Request {
+            let request = ResponderRequest {
                 turns: &turns,
                 memo: memo.as_ref(),
                 tools: &NoTools,

@@ -15,7 +15,7 @@ use troupe_store::replicated::nudge;
 
 use crate::context::{self, ReadContext};
 use crate::record::{LanguageModelRecord, TREES};
-use crate::{LanguageModelError, LanguageModelHandle, UsedModel, Wanted, status};
+use crate::{CandidateModel, LanguageModelError, LanguageModelHandle, UsedModel, status};
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The context of a model changes when its server is started with other settings, and a server that was down may respond
@@ -37,7 +37,7 @@ pub(super) enum LanguageModelMessage {
     RetryDue,
     /// Try a model, then connect it on all nodes.
     Connect {
-        wanted: Box<Wanted>,
+        wanted: Box<CandidateModel>,
         reply: Reply<Result<(), LanguageModelError>>,
     },
     /// Ask the endpoints for their context lengths, which also shows whether they respond.
@@ -64,7 +64,12 @@ impl LanguageModelActor {
     }
 
     /// The last request wins: earlier ones are answered with an error.
-    fn connect(&mut self, wanted: Wanted, reply: Reply<Result<(), LanguageModelError>>, ctx: &Context<Self>) {
+    fn connect(
+        &mut self,
+        wanted: CandidateModel,
+        reply: Reply<Result<(), LanguageModelError>>,
+        ctx: &Context<Self>,
+    ) {
         if let Some(trial) = self.trial.take() {
             trial.abort();
         }

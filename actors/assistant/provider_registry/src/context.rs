@@ -6,7 +6,7 @@
 use futures::future::join_all;
 use serde_json::Value;
 use troupe_protocol::language_model::ModelApi;
-use troupe_providers::{ChatClient, Service};
+use troupe_providers::{ChatClient, ProviderService};
 
 use crate::servers::{self, GetError, own_name};
 
@@ -17,12 +17,12 @@ const TOKENS_ENOUGH: u32 = 16_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadContext {
     pub tokens: u32,
-    pub server: Server,
+    pub server: ModelServerKind,
 }
 
 /// The kinds of servers whose context length is a setting.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Server {
+pub enum ModelServerKind {
     Ollama,
     LmStudio,
     LlamaCpp,
@@ -31,7 +31,7 @@ pub enum Server {
     Other,
 }
 
-impl Server {
+impl ModelServerKind {
     /// Whether the context length may change with a restart of the server.
     pub fn may_change(self) -> bool {
         self != Self::Other
@@ -39,16 +39,16 @@ impl Server {
 }
 
 /// Advice for a context that is too short.
-pub fn advice(tokens: u32, server: Server) -> Option<String> {
+pub fn advice(tokens: u32, server: ModelServerKind) -> Option<String> {
     if tokens >= TOKENS_ENOUGH {
         return None;
     }
     let remedy = match server {
-        Server::Ollama => "Start Ollama with OLLAMA_CONTEXT_LENGTH=32768.",
-        Server::LmStudio => "Load the model with a context length of 32768 in LM Studio.",
-        Server::LlamaCpp => "Start llama-server with --ctx-size 32768.",
-        Server::Vllm => "Start vLLM with a larger --max-model-len.",
-        Server::Other => {
+        ModelServerKind::Ollama => "Start Ollama with OLLAMA_CONTEXT_LENGTH=32768.",
+        ModelServerKind::LmStudio => "Load the model with a context length of 32768 in LM Studio.",
+        ModelServerKind::LlamaCpp => "Start llama-server with --ctx-size 32768.",
+        ModelServerKind::Vllm => "Start vLLM with a larger --max-model-len.",
+        ModelServerKind::Other => {
             "Choose a model with a longer context; with Ollama, start it with OLLAMA_CONTEXT_LENGTH=32768."
         }
     };
@@ -75,22 +75,22 @@ pub async fn read(client: &ChatClient) -> Option<ReadContext> {
         && let Some(tokens) = listed.context_tokens()
     {
         let server = if listed.max_model_len.is_some() {
-            Server::Vllm
+            ModelServerKind::Vllm
         } else {
-            Server::Other
+            ModelServerKind::Other
         };
         return Some(ReadContext { tokens, server });
     }
-    if servers::is_provider(base_url) || Service::is_azure(base_url) {
+    if servers::is_provider(base_url) || ProviderService::is_azure(base_url) {
         return None;
     }
     // These paths are outside the OpenAI-compatible endpoint.
     let base = base_url.path().trim_end_matches('/');
     let root = base.strip_suffix("/v1").unwrap_or(base);
     let own = [
-        (Server::Ollama, "/api/ps"),
-        (Server::LmStudio, "/api/v0/models"),
-        (Server::LlamaCpp, "/props"),
+        (ModelServerKind::Ollama, "/api/ps"),
+        (ModelServerKind::LmStudio, "/api/v0/models"),
+        (ModelServerKind::LlamaCpp, "/props"),
     ];
     let asked = own.map(async |(server, path)| {
         let mut url = base_url.clone();
@@ -103,7 +103,7 @@ pub async fn read(client: &ChatClient) -> Option<ReadContext> {
 }
 
 /// The context length in a server's own answer.
-fn tokens_in(answer: &Value, server: Server, model: &str) -> Option<u32> {
+fn tokens_in(answer: &Value, server: ModelServerKind, model: &str) -> Option<u32> {
     let entry = |list: &str, name: &str| {
         let mut entries = answer.get(list)?.as_array()?.iter();
         entries.find(|entry| {
@@ -113,10 +113,10 @@ fn tokens_in(answer: &Value, server: Server, model: &str) -> Option<u32> {
         })
     };
     let tokens = match server {
-        Server::Ollama => entry("models", "name")?.get("context_length"),
-        Server::LmStudio => entry("data", "id")?.get("loaded_context_length"),
-        Server::LlamaCpp => answer.pointer("/default_generation_settings/n_ctx"),
-        Server::Vllm | Server::Other => None,
+        ModelServerKind::Ollama => entry("models", "name")?.get("context_length"),
+        ModelServerKind::LmStudio => entry("data", "id")?.get("loaded_context_length"),
+        ModelServerKind::LlamaCpp => answer.pointer("/default_generation_settings/n_ctx"),
+        ModelServerKind::Vllm | ModelServerKind::Other => None,
     };
     u32::try_from(tokens?.as_u64()?).ok().filter(|tokens| *tokens > 0)
 }
@@ -130,17 +130,20 @@ mod tests {
     #[test]
     fn each_server_tells_the_context_in_its_own_way() {
         let ollama = json!({ "models": [{ "name": "qwen3:latest", "context_length": 4096, "size": 1 }] });
-        assert_eq!(tokens_in(&ollama, Server::Ollama, "qwen3"), Some(4_096));
-        assert_eq!(tokens_in(&ollama, Server::Ollama, "llama4"), None);
+        assert_eq!(tokens_in(&ollama, ModelServerKind::Ollama, "qwen3"), Some(4_096));
+        assert_eq!(tokens_in(&ollama, ModelServerKind::Ollama, "llama4"), None);
         let studio = json!({ "data": [{ "id": "qwen3", "loaded_context_length": 8192, "max_context_length": 65536 }] });
-        assert_eq!(tokens_in(&studio, Server::LmStudio, "qwen3"), Some(8_192));
+        assert_eq!(
+            tokens_in(&studio, ModelServerKind::LmStudio, "qwen3"),
+            Some(8_192)
+        );
         let llama = json!({ "default_generation_settings": { "n_ctx": 2048 } });
-        assert_eq!(tokens_in(&llama, Server::LlamaCpp, "any"), Some(2_048));
+        assert_eq!(tokens_in(&llama, ModelServerKind::LlamaCpp, "any"), Some(2_048));
     }
 
     #[test]
     fn a_short_context_comes_with_the_setting_to_change() {
-        let advice = |tokens| advice(tokens, Server::Ollama);
+        let advice = |tokens| advice(tokens, ModelServerKind::Ollama);
         assert!(
             advice(4_096).is_some_and(|text| text.contains("4096") && text.contains("OLLAMA_CONTEXT_LENGTH"))
         );

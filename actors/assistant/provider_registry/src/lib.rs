@@ -44,7 +44,7 @@ use troupe_policy::PolicyHandle;
 use troupe_providers::connected::ConnectedModels;
 use troupe_providers::models::LanguageModels;
 use troupe_providers::sign_in::SignIn;
-use troupe_providers::{ChatClient, EndpointSettings, Service};
+use troupe_providers::{ChatClient, EndpointSettings, ProviderService};
 use troupe_runtime::{ActorPath, AskError, ChildSpec, Deadline, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
@@ -65,7 +65,7 @@ const MAILBOX_MESSAGES_MAX: u32 = 16;
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What the family needs.
-pub struct LanguageModelParts {
+pub struct LanguageModelDependencies {
     pub store: Store,
     pub vault: VaultHandle,
     pub cluster: ClusterHandle,
@@ -83,14 +83,14 @@ pub struct LanguageModelParts {
 /// Connects and disconnects the language models of all nodes. Cheap to clone.
 #[derive(Clone)]
 pub struct LanguageModelHandle {
-    parts: Arc<LanguageModelParts>,
+    parts: Arc<LanguageModelDependencies>,
     mailbox: Mailbox<LanguageModelMessage>,
-    seen: Arc<Mutex<Seen>>,
+    seen: Arc<Mutex<ModelFindings>>,
 }
 
 /// The actor's findings, for the status.
 #[derive(Default)]
-struct Seen {
+struct ModelFindings {
     /// The models that this node uses, the default first.
     used: Vec<UsedModel>,
     /// Why stored models cannot be used, by name.
@@ -111,7 +111,7 @@ struct UsedModel {
 }
 
 /// A model to try.
-struct Wanted {
+struct CandidateModel {
     /// `model` is empty if the endpoint's only model is meant.
     record: LanguageModelRecord,
     api_key: Option<SecretString>,
@@ -136,7 +136,7 @@ fn refresher(mailbox: Mailbox<LanguageModelMessage>) -> RefreshView {
 pub fn actor(
     system: &System,
     path: ActorPath,
-    parts: LanguageModelParts,
+    parts: LanguageModelDependencies,
 ) -> (LanguageModelHandle, ChildSpec) {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     parts.cluster.refresh_with(refresher(mailbox.clone()));
@@ -150,9 +150,9 @@ pub fn actor(
         client: Arc::clone(client),
         context: None,
     });
-    let seen = Seen {
+    let seen = ModelFindings {
         used: from_file.collect(),
-        ..Seen::default()
+        ..ModelFindings::default()
     };
     let handle = LanguageModelHandle {
         parts: Arc::new(parts),
@@ -278,7 +278,7 @@ impl LanguageModelHandle {
                 return Err(LanguageModelError::Invalid(detail.to_owned()));
             }
         }
-        let wanted = Wanted {
+        let wanted = CandidateModel {
             keeps_headers: wanted.headers.is_none(),
             record: LanguageModelRecord {
                 url: servers::base_url(&wanted.url)?.into(),
@@ -309,7 +309,7 @@ impl LanguageModelHandle {
     }
 
     /// Tries a model and stores it.
-    async fn try_and_store(&self, wanted: Wanted) -> Result<(), LanguageModelError> {
+    async fn try_and_store(&self, wanted: CandidateModel) -> Result<(), LanguageModelError> {
         let mut record = wanted.record;
         let mut api_key = wanted.api_key;
         if api_key.is_none() && record.key_secret.is_none() {
@@ -322,7 +322,7 @@ impl LanguageModelHandle {
         let sign_in = self.sign_in(&record);
         if record.model.is_empty() {
             let url = servers::base_url(&record.url)?;
-            let mut service = Service::new(&url, record.api, api_key.as_ref());
+            let mut service = ProviderService::new(&url, record.api, api_key.as_ref());
             service.sign_in = sign_in.as_ref();
             record.model = servers::only_model(service).await?;
         }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use troupe_outbound::http_client;
 use troupe_protocol::error::innermost;
 use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer, ModelApi};
-use troupe_providers::{ChatClient, Outage, Service};
+use troupe_providers::{ChatClient, Outage, ProviderService};
 use troupe_runtime::Deadline;
 use url::Url;
 
@@ -83,7 +83,9 @@ pub fn base_url(given: &str) -> Result<Url, LanguageModelError> {
     let text = known.or_else(local).unwrap_or_else(|| given.to_owned());
     // Other queries may carry a key, and the URL is stored and shown in clear text.
     let url = Url::parse(&text).ok().filter(|url| {
-        let has_other_query = url.query_pairs().any(|(name, _)| name != Service::API_VERSION);
+        let has_other_query = url
+            .query_pairs()
+            .any(|(name, _)| name != ProviderService::API_VERSION);
         matches!(url.scheme(), "http" | "https") && url.host().is_some() && !has_other_query
     });
     let mut url = url.ok_or_else(|| LanguageModelError::InvalidUrl(given.to_owned()))?;
@@ -93,8 +95,8 @@ pub fn base_url(given: &str) -> Result<Url, LanguageModelError> {
         .find_map(|end| path.strip_suffix(end))
         .unwrap_or(path)
     {
-        "" if Service::is_azure(&url) => "/openai/v1",
-        "" if Service::new(&url, None, None).api == ModelApi::Gemini => "/v1beta",
+        "" if ProviderService::is_azure(&url) => "/openai/v1",
+        "" if ProviderService::new(&url, None, None).api == ModelApi::Gemini => "/v1beta",
         "" => "/v1",
         path => path,
     };
@@ -131,7 +133,7 @@ pub async fn find_at(programs: &[(&str, u16)]) -> Vec<LocalModelServer> {
     let find = async |(program, port): &(&str, u16)| {
         let url = local_url(*port);
         let base_url = Url::parse(&url).ok()?;
-        let models = list(Service::new(&base_url, None, None), LOCAL_ANSWER_TIMEOUT)
+        let models = list(ProviderService::new(&base_url, None, None), LOCAL_ANSWER_TIMEOUT)
             .await
             .ok()?;
         Some(LocalModelServer {
@@ -145,7 +147,7 @@ pub async fn find_at(programs: &[(&str, u16)]) -> Vec<LocalModelServer> {
 }
 
 /// The only model of an endpoint that can chat.
-pub async fn only_model(service: Service<'_>) -> Result<String, LanguageModelError> {
+pub async fn only_model(service: ProviderService<'_>) -> Result<String, LanguageModelError> {
     // A deployment at Azure is one model, and has no list.
     if let Some((_, deployment)) = service.base_url.path().split_once("/openai/deployments/") {
         return Ok(deployment.to_owned());
@@ -181,7 +183,7 @@ pub async fn problem_of(client: &ChatClient) -> Option<LanguageModelError> {
 }
 
 /// The models of an endpoint for the person who asked for an unknown one; nothing if it has the model, or does not tell.
-pub async fn models_instead_of(model: &str, service: Service<'_>) -> Option<String> {
+pub async fn models_instead_of(model: &str, service: ProviderService<'_>) -> Option<String> {
     let models = models_of(service).await.ok()?;
     let is_known = models.iter().any(|listed| listed.id() == own_name(model));
     let names: Vec<&str> = chat_models(&models).collect();
@@ -205,17 +207,17 @@ fn chat_models(models: &[ListedModel]) -> impl Iterator<Item = &str> {
 }
 
 /// All models of an endpoint.
-pub async fn models_of(service: Service<'_>) -> Result<Vec<ListedModel>, GetError> {
+pub async fn models_of(service: ProviderService<'_>) -> Result<Vec<ListedModel>, GetError> {
     list(service, REMOTE_ANSWER_TIMEOUT).await
 }
 
 /// One model of Anthropic or Gemini, also by an alias that their lists omit.
-pub async fn model_at(service: Service<'_>, model: &str) -> Result<ListedModel, GetError> {
+pub async fn model_at(service: ProviderService<'_>, model: &str) -> Result<ListedModel, GetError> {
     let url = service.url(&format!("/models/{}", own_name(model)));
     get(service, url, REMOTE_ANSWER_TIMEOUT).await
 }
 
-async fn list(service: Service<'_>, timeout: Duration) -> Result<Vec<ListedModel>, GetError> {
+async fn list(service: ProviderService<'_>, timeout: Duration) -> Result<Vec<ListedModel>, GetError> {
     let mut url = service.url("/models");
     // These lists have pages, of 1,000 models at most.
     match service.api {
@@ -330,7 +332,7 @@ impl GetError {
     }
 
     /// Why the models of an endpoint cannot be listed.
-    fn explained(self, service: Service<'_>) -> LanguageModelError {
+    fn explained(self, service: ProviderService<'_>) -> LanguageModelError {
         let url = service.base_url.to_string();
         let has_key = service.has_credentials();
         let detail = match self {
@@ -350,7 +352,7 @@ impl GetError {
 
 /// Reads JSON from an endpoint.
 pub async fn get<T: DeserializeOwned>(
-    service: Service<'_>,
+    service: ProviderService<'_>,
     url: Url,
     timeout: Duration,
 ) -> Result<T, GetError> {
@@ -368,7 +370,11 @@ pub async fn get<T: DeserializeOwned>(
 }
 
 /// Sends a GET request and checks the status of the response. The timeout includes the body.
-async fn request(service: Service<'_>, url: Url, timeout: Duration) -> Result<reqwest::Response, GetError> {
+async fn request(
+    service: ProviderService<'_>,
+    url: Url,
+    timeout: Duration,
+) -> Result<reqwest::Response, GetError> {
     let client = http_client::builder_for(&url)
         .no_gzip()
         .timeout(timeout)
@@ -379,7 +385,7 @@ async fn request(service: Service<'_>, url: Url, timeout: Duration) -> Result<re
     loop {
         let read = service.read_credentials(Deadline::within(SIGN_IN_TIMEOUT)).await;
         let credentials = read.map_err(|error| GetError::SignIn(error.to_string()))?;
-        let service = Service {
+        let service = ProviderService {
             credentials: credentials.as_ref(),
             ..service
         };

@@ -10,7 +10,7 @@ use troupe_protocol::language_model::{LanguageModel, LanguageModelStatus, ModelP
 use troupe_providers::ChatClient;
 
 use crate::record::LanguageModelRecord;
-use crate::{LanguageModelError, LanguageModelHandle, Seen, context, servers};
+use crate::{LanguageModelError, LanguageModelHandle, ModelFindings, context, servers};
 
 /// A simple answer that takes longer deserves a hint.
 const REPLY_SLOW: Duration = Duration::from_secs(20);
@@ -148,7 +148,7 @@ fn record_of(client: &ChatClient) -> LanguageModelRecord {
     }
 }
 
-impl Seen {
+impl ModelFindings {
     fn client_of(&self, record: &LanguageModelRecord) -> Option<&Arc<ChatClient>> {
         let used = self.used.iter().find(|used| used.record.as_ref() == Some(record));
         used.map(|used| &used.client)

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_multimodal::endpoint::usage::Prices;
-use troupe_providers::{ChatClient, EndpointSettings, Service};
+use troupe_providers::{ChatClient, EndpointSettings, ProviderService};
 use url::Url;
 
 use crate::{LanguageModelError, servers, trial};
@@ -186,7 +186,7 @@ async fn programs_are_found_at_their_ports() {
         ("Ollama", &["good".to_owned()][..])
     );
     assert_eq!(
-        servers::only_model(Service::new(&endpoint.url, None, None))
+        servers::only_model(ProviderService::new(&endpoint.url, None, None))
             .await
             .unwrap(),
         "good"

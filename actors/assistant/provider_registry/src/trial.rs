@@ -19,7 +19,7 @@ const LOADED_WITHIN: Duration = Duration::from_secs(10);
 
 /// How long a model took.
 #[derive(Debug, Clone, Copy)]
-pub struct Tried {
+pub struct TrialTimes {
     /// To the first tool call. This may include loading the model.
     pub load: Duration,
     /// To a tool call of the loaded model.
@@ -27,7 +27,7 @@ pub struct Tried {
 }
 
 /// Has the model call a tool, and sends the result. Some providers refuse only the second request.
-pub async fn run(client: &ChatClient) -> Result<Tried, LanguageModelError> {
+pub async fn run(client: &ChatClient) -> Result<TrialTimes, LanguageModelError> {
     let deadline = Deadline::within(WITHIN);
     let mut request = question();
     let (load, mut called) = call_tool(client, &request, deadline).await?;
@@ -49,7 +49,7 @@ pub async fn run(client: &ChatClient) -> Result<Tried, LanguageModelError> {
         .push(ChatMessage::Assistant { text, calls, native });
     request.messages.extend(results);
     match client.complete_exactly(&request, deadline).await {
-        Ok(_) | Err(EndpointError::Arguments { .. }) => Ok(Tried { load, reply }),
+        Ok(_) | Err(EndpointError::Arguments { .. }) => Ok(TrialTimes { load, reply }),
         Err(error) => Err(explained(error, client.settings()).await),
     }
 }

@@ -1,7 +1,7 @@
 //! What an endpoint was found to refuse, and how requests change because of it. Pure.
 //!
 //! Endpoints refuse a whole request for one member or one function. Each refusal is answered by a request without the cause. If that
-//! request succeeds, its reply stores the changes as [`Lessons`]. They are guesses from the words of an error, so they hold only for
+//! request succeeds, its reply stores the changes as [`LearntQuirks`]. They are guesses from the words of an error, so they hold only for
 //! the conversation of that reply.
 //!
 //! A refused schema is simplified, a refused tool is left out, long descriptions are cut, a refused picture becomes a text, and reasoning
@@ -11,20 +11,20 @@ use serde::Deserialize;
 use troupe_protocol::language_model::ModelApi;
 
 use super::error::EndpointError;
-use super::habits::{DISPENSABLE, Habits, Lessons, Reasoning};
+use super::habits::{DISPENSABLE, LearntQuirks, ProviderQuirks, ReasoningReplay};
 use super::parameters::FreeObjects;
 use super::request::{ChatRequest, FunctionTool, SHORT_DESCRIPTION_CHARS_MAX};
 
-impl Habits {
+impl ProviderQuirks {
     fn follow_in_completions(&mut self, error: &EndpointError) -> bool {
         if error.mentions(&["reasoning_effort"]) {
             return turn_on(&mut self.reasoning_off);
         }
         // Endpoints that demand reasoning and those that refuse it use the same words.
-        if error.mentions(&["reasoning"]) && self.reasoning != Reasoning::Never {
+        if error.mentions(&["reasoning"]) && self.reasoning != ReasoningReplay::Never {
             self.reasoning = match self.reasoning {
-                Reasoning::AsReceived => Reasoning::Always,
-                Reasoning::Always | Reasoning::Never => Reasoning::Never,
+                ReasoningReplay::AsReceived => ReasoningReplay::Always,
+                ReasoningReplay::Always | ReasoningReplay::Never => ReasoningReplay::Never,
             };
             return true;
         }
@@ -34,8 +34,8 @@ impl Habits {
 
 /// How one request is written next.
 #[derive(Debug, Default)]
-pub(super) struct Attempt {
-    pub lessons: Lessons,
+pub(super) struct RequestAttempt {
+    pub lessons: LearntQuirks,
     /// The places of the functions that are sent.
     pub offered: Vec<usize>,
     /// Messages before this place are sent without their reasoning.
@@ -45,7 +45,7 @@ pub(super) struct Attempt {
     takes_json_schema: bool,
 }
 
-impl Attempt {
+impl RequestAttempt {
     /// Follows the lessons in the earlier replies of the model that `origin` identifies.
     pub fn first(request: &ChatRequest, origin: &str, takes_json_schema: bool) -> Self {
         let mut attempt = Self {
@@ -54,7 +54,7 @@ impl Attempt {
         };
         for (place, message) in request.messages.iter().enumerate() {
             let native = message.native().filter(|native| native.origin == origin);
-            let Some(Ok(lessons)) = native.map(|native| Lessons::deserialize(&native.parts["lessons"]))
+            let Some(Ok(lessons)) = native.map(|native| LearntQuirks::deserialize(&native.parts["lessons"]))
             else {
                 continue;
             };
@@ -71,7 +71,7 @@ impl Attempt {
         attempt
     }
 
-    pub fn habits(&self) -> Habits {
+    pub fn habits(&self) -> ProviderQuirks {
         let mut habits = self.lessons.habits;
         habits.simple_schemas |= !self.takes_json_schema;
         habits
@@ -224,7 +224,7 @@ mod tests {
     /// Asks until the endpoint accepts, which refuses with these words while `bad` is offered. The functions that remain.
     fn settled(names: &[&str], bad: &str, refusal: impl Fn(&[&str]) -> String) -> Vec<String> {
         let request = request(names);
-        let mut attempt = Attempt::first(&request, "", false);
+        let mut attempt = RequestAttempt::first(&request, "", false);
         for _ in 0..12 {
             let sent: Vec<&str> = attempt.offered.iter().map(|place| names[*place]).collect();
             if !sent.contains(&bad) {
@@ -272,7 +272,7 @@ mod tests {
     #[test]
     fn other_refusals_change_nothing() {
         let request = request(&["a"]);
-        let mut attempt = Attempt::first(&request, "", false);
+        let mut attempt = RequestAttempt::first(&request, "", false);
         for body in [
             "no such model",
             "\"auto\" tool choice requires --enable-auto-tool-choice",

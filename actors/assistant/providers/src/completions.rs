@@ -8,13 +8,15 @@ use serde_json::{Map, Value, json};
 use sse_stream::SseByteStream;
 use troupe_protocol::retry;
 
-use super::dialogue::{Call, Content, Dialogue, NO_SIGNATURE, NOTHING, Reply, Step};
+use super::dialogue::{
+    Dialogue, DialogueCall, DialogueContent, DialogueReply, DialogueStep, NO_SIGNATURE, NOTHING,
+};
 use super::error::EndpointError;
-use super::habits::{Habits, Reasoning};
-use super::listener::{ANSWER_BYTES_MAX, Listener};
+use super::habits::{ProviderQuirks, ReasoningReplay};
+use super::listener::{ANSWER_BYTES_MAX, TextListener};
 use super::parameters::accepted_name;
-use super::request::{Declaration, ToolChoice};
-use super::{Asked, EndpointSettings};
+use super::request::{FunctionDeclaration, ToolChoice};
+use super::{EndpointSettings, PreparedRequest};
 
 /// Bytes that are read of a refusal.
 const REFUSAL_BYTES_MAX: usize = 16 * 1024;
@@ -22,8 +24,8 @@ const REFUSAL_BYTES_MAX: usize = 16 * 1024;
 pub(super) async fn ask(
     client: &reqwest::Client,
     settings: &EndpointSettings,
-    asked: &Asked<'_>,
-    listener: &mut Listener<'_>,
+    asked: &PreparedRequest<'_>,
+    listener: &mut TextListener<'_>,
 ) -> Result<(), EndpointError> {
     let service = settings.service();
     let post = service.authorized(client.post(service.url("/chat/completions")));
@@ -46,8 +48,8 @@ pub(super) async fn ask(
     read_stream(response, listener).await
 }
 
-fn body(settings: &EndpointSettings, asked: &Asked<'_>) -> Map<String, Value> {
-    let Asked { dialogue, habits, .. } = asked;
+fn body(settings: &EndpointSettings, asked: &PreparedRequest<'_>) -> Map<String, Value> {
+    let PreparedRequest { dialogue, habits, .. } = asked;
     let mut body = Map::new();
     let mut add = |name: &str, value: Value| {
         if habits.sends(name) {
@@ -57,7 +59,10 @@ fn body(settings: &EndpointSettings, asked: &Asked<'_>) -> Map<String, Value> {
     add("model", json!(settings.model));
     add("messages", Value::Array(messages(dialogue, *habits)));
     if !dialogue.tools.is_empty() {
-        add("tools", dialogue.tools.iter().map(Declaration::to_json).collect());
+        add(
+            "tools",
+            dialogue.tools.iter().map(FunctionDeclaration::to_json).collect(),
+        );
         add("tool_choice", tool_choice(&asked.request.tool_choice));
         if habits.reasoning_off {
             add("reasoning_effort", json!("none"));
@@ -81,17 +86,17 @@ fn tool_choice(choice: &ToolChoice) -> Value {
     }
 }
 
-fn messages(dialogue: &Dialogue<'_>, habits: Habits) -> Vec<Value> {
+fn messages(dialogue: &Dialogue<'_>, habits: ProviderQuirks) -> Vec<Value> {
     let mut messages = Vec::new();
     if !dialogue.system.is_empty() {
         messages.push(json!({"role": "system", "content": dialogue.system}));
     }
     for step in &dialogue.steps {
         match step {
-            Step::User(content) => add_user(&mut messages, content, habits),
-            Step::Assistant(reply) => {
+            DialogueStep::User(content) => add_user(&mut messages, content, habits),
+            DialogueStep::Assistant(reply) => {
                 messages.push(assistant(reply, habits));
-                let result = |call: &Call<'_>| json!({"role": "tool", "tool_call_id": call.id, "content": call.result.text});
+                let result = |call: &DialogueCall<'_>| json!({"role": "tool", "tool_call_id": call.id, "content": call.result.text});
                 messages.extend(reply.calls.iter().map(result));
                 if let Some(pictures) = reply.pictures_of_results() {
                     add_user(&mut messages, &pictures, habits);
@@ -102,7 +107,7 @@ fn messages(dialogue: &Dialogue<'_>, habits: Habits) -> Vec<Value> {
     messages
 }
 
-fn add_user(messages: &mut Vec<Value>, content: &Content<'_>, habits: Habits) {
+fn add_user(messages: &mut Vec<Value>, content: &DialogueContent<'_>, habits: ProviderQuirks) {
     let role_before = messages.last().and_then(|before| before["role"].as_str());
     if habits.alternates && matches!(role_before, Some("user" | "tool")) {
         let mut filler = json!({"role": "assistant", "content": NOTHING});
@@ -123,9 +128,9 @@ fn add_user(messages: &mut Vec<Value>, content: &Content<'_>, habits: Habits) {
     messages.push(json!({"role": "user", "content": content}));
 }
 
-fn assistant(reply: &Reply<'_>, habits: Habits) -> Value {
+fn assistant(reply: &DialogueReply<'_>, habits: ProviderQuirks) -> Value {
     let mut message = json!({"role": "assistant", "content": reply.text});
-    if habits.reasoning != Reasoning::Never {
+    if habits.reasoning != ReasoningReplay::Never {
         for (name, value) in &reply.members {
             message[name] = value.clone();
         }
@@ -137,14 +142,14 @@ fn assistant(reply: &Reply<'_>, habits: Habits) -> Value {
     message
 }
 
-fn add_required_reasoning(message: &mut Value, habits: Habits) {
-    if habits.reasoning == Reasoning::Always && message.get("reasoning_content").is_none() {
+fn add_required_reasoning(message: &mut Value, habits: ProviderQuirks) {
+    if habits.reasoning == ReasoningReplay::Always && message.get("reasoning_content").is_none() {
         // Some endpoints take an empty text for a missing one.
         message["reasoning_content"] = json!(" ");
     }
 }
 
-fn tool_call(call: &Call<'_>) -> Value {
+fn tool_call(call: &DialogueCall<'_>) -> Value {
     let function = json!({"name": call.name, "arguments": json!(call.arguments).to_string()});
     let mut written = json!({"id": call.id, "type": "function", "function": function});
     if let Some(signature) = &call.signature {
@@ -155,7 +160,10 @@ fn tool_call(call: &Call<'_>) -> Value {
     written
 }
 
-async fn read_stream(response: reqwest::Response, listener: &mut Listener<'_>) -> Result<(), EndpointError> {
+async fn read_stream(
+    response: reqwest::Response,
+    listener: &mut TextListener<'_>,
+) -> Result<(), EndpointError> {
     let mut bytes_read = 0;
     let bytes = response
         .bytes_stream()

@@ -49,13 +49,13 @@ static ABOVE_RATE: LazyLock<Option<Regex>> =
 
 /// How many tokens a model reads at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Limit {
+pub enum ContextLimit {
     /// The endpoint says so.
     Stated(u32),
     Guessed(u32),
 }
 
-impl Limit {
+impl ContextLimit {
     /// For a request with so many bytes of text that was too long: about half of it.
     pub fn below(text_bytes: usize) -> Self {
         Self::Guessed(u32::try_from(text_bytes / 8).unwrap_or(u32::MAX).max(TOKENS_MIN))
@@ -86,35 +86,35 @@ impl KnownContext {
             .min()
     }
 
-    pub fn learn(&mut self, limit: Limit, now: Instant) {
+    pub fn learn(&mut self, limit: ContextLimit, now: Instant) {
         match limit {
-            Limit::Stated(tokens) => self.stated = Some(tokens).filter(|tokens| *tokens > 0),
-            Limit::Guessed(tokens) => self.guessed = Some((tokens, now)),
+            ContextLimit::Stated(tokens) => self.stated = Some(tokens).filter(|tokens| *tokens > 0),
+            ContextLimit::Guessed(tokens) => self.guessed = Some((tokens, now)),
         }
     }
 }
 
 /// The limit, if a refusal is about the length of the request, which had so many bytes of text.
-pub fn limit_in(refusal: &str, text_bytes: usize) -> Option<Limit> {
+pub fn limit_in(refusal: &str, text_bytes: usize) -> Option<ContextLimit> {
     let lower_case = refusal.to_lowercase();
     if !TOO_LONG.iter().any(|words| lower_case.contains(words)) {
         return None;
     }
     let said = LIMIT.as_ref().and_then(|limit| limit.captures(refusal));
     let said = said.and_then(|found| found[1].replace(',', "").parse::<u32>().ok());
-    Some(said.map_or(Limit::below(text_bytes), |tokens| {
-        Limit::Stated(tokens.max(TOKENS_MIN))
+    Some(said.map_or(ContextLimit::below(text_bytes), |tokens| {
+        ContextLimit::Stated(tokens.max(TOKENS_MIN))
     }))
 }
 
 /// The limit, if no pause would make room for a request that was refused with HTTP 429.
-pub fn rate_limit_in(refusal: &str) -> Option<Limit> {
+pub fn rate_limit_in(refusal: &str) -> Option<ContextLimit> {
     let found = ABOVE_RATE.as_ref()?.captures(refusal)?;
     let limit = found[1].parse::<u32>().ok()?;
     let requested = found[2].parse::<u32>().ok()?;
     (TOKENS_MIN..requested)
         .contains(&limit)
-        .then_some(Limit::Stated(limit))
+        .then_some(ContextLimit::Stated(limit))
 }
 
 /// The tokens that an endpoint reads at most, if it counted far fewer than were sent: then it dropped the rest without a word.
@@ -165,12 +165,12 @@ mod tests {
         ] {
             assert_eq!(
                 limit_in(refusal, 16_000),
-                Some(Limit::Stated(tokens)),
+                Some(ContextLimit::Stated(tokens)),
                 "{refusal}"
             );
         }
         let vague = "Your input exceeds the context window of this model.";
-        assert_eq!(limit_in(vague, 16_000), Some(Limit::Guessed(2_000)));
+        assert_eq!(limit_in(vague, 16_000), Some(ContextLimit::Guessed(2_000)));
         assert_eq!(limit_in("no such model", 16_000), None);
     }
 
@@ -178,8 +178,8 @@ mod tests {
     fn a_guess_expires_and_a_stated_limit_stays() {
         let mut known = KnownContext::default();
         let now = Instant::now();
-        known.learn(Limit::Stated(8_192), now);
-        known.learn(Limit::Guessed(2_000), now);
+        known.learn(ContextLimit::Stated(8_192), now);
+        known.learn(ContextLimit::Guessed(2_000), now);
         assert_eq!(known.tokens(now), Some(2_000));
         assert_eq!(known.tokens(now + GUESS_LASTS), Some(8_192));
     }

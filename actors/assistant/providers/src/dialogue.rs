@@ -8,11 +8,11 @@ use std::collections::HashSet;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::adaptation::Attempt;
-use super::native::{NativeReply, Parts, Thought};
+use super::adaptation::RequestAttempt;
+use super::native::{NativeParts, NativeReply, Thought};
 use super::parameters::accepted_name;
 use super::picture::Picture;
-use super::request::{ChatMessage, ChatRequest, Declaration, FunctionCall};
+use super::request::{ChatMessage, ChatRequest, FunctionCall, FunctionDeclaration};
 use crate::Arguments;
 
 /// Several endpoints accept no empty text.
@@ -26,31 +26,31 @@ pub(super) const NO_SIGNATURE: &str = "skip_thought_signature_validator";
 pub(super) struct Dialogue<'a> {
     /// May be empty.
     pub system: String,
-    pub steps: Vec<Step<'a>>,
-    pub tools: Vec<Declaration>,
+    pub steps: Vec<DialogueStep<'a>>,
+    pub tools: Vec<FunctionDeclaration>,
 }
 
-pub(super) enum Step<'a> {
-    User(Content<'a>),
-    Assistant(Reply<'a>),
+pub(super) enum DialogueStep<'a> {
+    User(DialogueContent<'a>),
+    Assistant(DialogueReply<'a>),
 }
 
 /// A person's message, or a result. The text is never empty.
-pub(super) struct Content<'a> {
+pub(super) struct DialogueContent<'a> {
     pub text: String,
     pub pictures: Vec<&'a Picture>,
 }
 
-pub(super) struct Reply<'a> {
+pub(super) struct DialogueReply<'a> {
     /// Absent only beside calls.
     pub text: Option<&'a str>,
     pub members: Map<String, Value>,
     pub items: Vec<Value>,
     pub thoughts: Vec<Thought>,
-    pub calls: Vec<Call<'a>>,
+    pub calls: Vec<DialogueCall<'a>>,
 }
 
-pub(super) struct Call<'a> {
+pub(super) struct DialogueCall<'a> {
     pub id: String,
     /// Whether the ID is from the provider.
     pub has_native_id: bool,
@@ -59,7 +59,7 @@ pub(super) struct Call<'a> {
     pub signature: Option<Value>,
     /// Whether it needs [`NO_SIGNATURE`].
     pub lacks_signature: bool,
-    pub result: Content<'a>,
+    pub result: DialogueContent<'a>,
     pub is_error: bool,
     /// The ID by which its result is found, until it is.
     awaited: Option<&'a str>,
@@ -67,7 +67,7 @@ pub(super) struct Call<'a> {
 
 impl<'a> Dialogue<'a> {
     /// The request for the model that `origin` identifies.
-    pub fn of(request: &'a ChatRequest, origin: &str, attempt: &Attempt) -> Self {
+    pub fn of(request: &'a ChatRequest, origin: &str, attempt: &RequestAttempt) -> Self {
         let tools = attempt
             .offered
             .iter()
@@ -83,7 +83,8 @@ impl<'a> Dialogue<'a> {
             let place = end;
             end += group.len();
             let pictures: Vec<&Picture> = group.iter().filter_map(ChatMessage::picture).collect();
-            let content = |text: &str| Content::new(text, pictures.clone(), place < attempt.pictures_from);
+            let content =
+                |text: &str| DialogueContent::new(text, pictures.clone(), place < attempt.pictures_from);
             let message = match &group[0] {
                 ChatMessage::User(text) => content(text),
                 ChatMessage::Picture(_) => content(""),
@@ -95,7 +96,7 @@ impl<'a> Dialogue<'a> {
                 ChatMessage::Assistant { text, calls, native } => {
                     let parts = parts_of(native.as_ref(), origin, place >= attempt.reasoning_from);
                     let wants_signatures = attempt.habits().wants_signatures;
-                    dialogue.add_reply(Reply::new(text, calls, parts, &mut ids, wants_signatures));
+                    dialogue.add_reply(DialogueReply::new(text, calls, parts, &mut ids, wants_signatures));
                     if pictures.is_empty() {
                         continue;
                     }
@@ -118,7 +119,7 @@ impl<'a> Dialogue<'a> {
                     }
                 }
             };
-            dialogue.steps.push(Step::User(message));
+            dialogue.steps.push(DialogueStep::User(message));
         }
         for note in attempt.notes_on_tools(request) {
             append(&mut dialogue.system, &format!("[Note: {note}.]"));
@@ -126,18 +127,19 @@ impl<'a> Dialogue<'a> {
         dialogue
     }
 
-    fn add_reply(&mut self, reply: Reply<'a>) {
-        if !self.steps.last().is_some_and(Step::awaits_reply) {
-            self.steps.push(Step::User(Content::plain(NOTHING)));
+    fn add_reply(&mut self, reply: DialogueReply<'a>) {
+        if !self.steps.last().is_some_and(DialogueStep::awaits_reply) {
+            self.steps
+                .push(DialogueStep::User(DialogueContent::plain(NOTHING)));
         }
-        self.steps.push(Step::Assistant(reply));
+        self.steps.push(DialogueStep::Assistant(reply));
     }
 
     /// The call of the last reply that a result with this ID belongs to. IDs may repeat or be empty: then the order counts.
-    fn awaiting(&mut self, id: &str) -> Option<&mut Call<'a>> {
+    fn awaiting(&mut self, id: &str) -> Option<&mut DialogueCall<'a>> {
         let calls = self.steps.iter_mut().rev().find_map(|step| match step {
-            Step::Assistant(reply) => Some(&mut reply.calls),
-            Step::User(_) => None,
+            DialogueStep::Assistant(reply) => Some(&mut reply.calls),
+            DialogueStep::User(_) => None,
         })?;
         let place = calls.iter().position(|call| call.awaited == Some(id));
         let place = place.or_else(|| calls.iter().position(|call| call.awaited.is_some()))?;
@@ -146,27 +148,27 @@ impl<'a> Dialogue<'a> {
 
     /// About how many bytes of text the model reads. Pictures and reasoning say little about tokens, and do not count.
     pub fn text_bytes(&self) -> usize {
-        let of_call = |call: &Call<'_>| {
+        let of_call = |call: &DialogueCall<'_>| {
             let arguments = serde_json::to_string(call.arguments).unwrap_or_default();
             call.name.len() + arguments.len() + call.result.text.len()
         };
-        let of_step = |step: &Step<'_>| match step {
-            Step::User(content) => content.text.len(),
-            Step::Assistant(reply) => {
+        let of_step = |step: &DialogueStep<'_>| match step {
+            DialogueStep::User(content) => content.text.len(),
+            DialogueStep::Assistant(reply) => {
                 reply.text.map_or(0, str::len) + reply.calls.iter().map(of_call).sum::<usize>()
             }
         };
-        let tools: usize = self.tools.iter().map(Declaration::bytes).sum();
+        let tools: usize = self.tools.iter().map(FunctionDeclaration::bytes).sum();
         self.system.len() + tools + self.steps.iter().map(of_step).sum::<usize>()
     }
 }
 
 /// What this model gets back of a reply.
-fn parts_of(native: Option<&NativeReply>, origin: &str, with_reasoning: bool) -> Parts {
+fn parts_of(native: Option<&NativeReply>, origin: &str, with_reasoning: bool) -> NativeParts {
     let Some(native) = native.filter(|native| native.origin == origin) else {
-        return Parts::default();
+        return NativeParts::default();
     };
-    let parts = Parts::deserialize(&native.parts).unwrap_or_default();
+    let parts = NativeParts::deserialize(&native.parts).unwrap_or_default();
     if with_reasoning {
         parts
     } else {
@@ -174,7 +176,7 @@ fn parts_of(native: Option<&NativeReply>, origin: &str, with_reasoning: bool) ->
     }
 }
 
-impl<'a> Content<'a> {
+impl<'a> DialogueContent<'a> {
     fn plain(text: &str) -> Self {
         Self::new(text, Vec::new(), false)
     }
@@ -190,12 +192,12 @@ impl<'a> Content<'a> {
     }
 }
 
-impl<'a> Reply<'a> {
+impl<'a> DialogueReply<'a> {
     /// `ids` are those of earlier calls, and get those of these calls.
     fn new(
         text: &'a str,
         calls: &'a [FunctionCall],
-        mut parts: Parts,
+        mut parts: NativeParts,
         ids: &mut HashSet<String>,
         wants_signatures: bool,
     ) -> Self {
@@ -217,7 +219,7 @@ impl<'a> Reply<'a> {
             };
             ids.insert(id.clone());
             let signature = parts.signatures.remove(&call.id);
-            reply.calls.push(Call {
+            reply.calls.push(DialogueCall {
                 id,
                 has_native_id,
                 name: accepted_name(&call.name),
@@ -225,7 +227,7 @@ impl<'a> Reply<'a> {
                 // Gemini signs the first call of a reply.
                 lacks_signature: wants_signatures && signature.is_none() && reply.calls.is_empty(),
                 signature,
-                result: Content::plain(NO_RESULT),
+                result: DialogueContent::plain(NO_RESULT),
                 is_error: true,
                 awaited: Some(&call.id),
             });
@@ -234,7 +236,7 @@ impl<'a> Reply<'a> {
     }
 
     /// The pictures of the results, as a person's message, for APIs whose results are text.
-    pub fn pictures_of_results(&self) -> Option<Content<'a>> {
+    pub fn pictures_of_results(&self) -> Option<DialogueContent<'a>> {
         let shown = self.calls.iter().filter(|call| !call.result.pictures.is_empty());
         let mut sources = Vec::new();
         let mut pictures = Vec::new();
@@ -243,11 +245,11 @@ impl<'a> Reply<'a> {
             pictures.extend(call.result.pictures.iter().copied());
         }
         let text = format!("[Pictures in the results above: {}]", sources.join(", "));
-        (!pictures.is_empty()).then_some(Content { text, pictures })
+        (!pictures.is_empty()).then_some(DialogueContent { text, pictures })
     }
 }
 
-impl Step<'_> {
+impl DialogueStep<'_> {
     fn awaits_reply(&self) -> bool {
         match self {
             Self::User(_) => true,

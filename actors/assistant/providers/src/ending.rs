@@ -12,7 +12,7 @@ const REASON_CHARS_MAX: usize = 64;
 
 /// Why a reply ended. The texts are for the person and for the model.
 #[derive(Debug, Clone, Default, PartialEq, Eq, thiserror::Error)]
-pub enum Ending {
+pub enum FinishReason {
     #[default]
     #[error("the language model finished")]
     Complete,
@@ -34,7 +34,7 @@ pub enum Ending {
     Missing,
 }
 
-impl Ending {
+impl FinishReason {
     /// The ending that a provider names. Gateways pass on the reasons of other APIs, so all APIs share one list.
     pub(super) fn named(reason: &str) -> Self {
         match (StopReason::from(reason.to_owned()), reason) {

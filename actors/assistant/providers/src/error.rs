@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 use troupe_protocol::retry::Backoff;
 
-use super::context::{self, Limit};
+use super::context::{self, ContextLimit};
 use super::parameters::accepted_name;
 use super::request::{ChatRequest, FunctionTool};
 
@@ -301,7 +301,7 @@ impl EndpointError {
     }
 
     /// The model's context, if a request with so many bytes of text was refused as too long for it.
-    pub(super) fn context_limit(&self, text_bytes: usize) -> Option<Limit> {
+    pub(super) fn context_limit(&self, text_bytes: usize) -> Option<ContextLimit> {
         match self {
             Self::Status {
                 status: 429, body, ..

@@ -15,7 +15,7 @@ pub(super) const DISPENSABLE: [(&str, &str); 4] = [
 /// How requests to an endpoint are written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Habits {
+pub struct ProviderQuirks {
     /// Whether each of [`DISPENSABLE`] is left out.
     pub(super) without: [bool; DISPENSABLE.len()],
     /// Whether schemas are rewritten.
@@ -26,7 +26,7 @@ pub struct Habits {
     pub(super) wants_signatures: bool,
     /// Whether functions need `reasoning_effort: "none"`, as with OpenAI's newer models.
     pub(super) reasoning_off: bool,
-    pub(super) reasoning: Reasoning,
+    pub(super) reasoning: ReasoningReplay,
     /// Whether a person's message may only follow a reply, as many chat templates demand.
     pub(super) alternates: bool,
 }
@@ -34,7 +34,7 @@ pub struct Habits {
 /// Which replies are sent back with reasoning, in Chat Completions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Reasoning {
+pub(super) enum ReasoningReplay {
     /// Those that had some.
     #[default]
     AsReceived,
@@ -43,7 +43,7 @@ pub(super) enum Reasoning {
     Never,
 }
 
-impl Habits {
+impl ProviderQuirks {
     /// Whether the endpoint gets this member.
     pub fn sends(self, member: &str) -> bool {
         let mut members = DISPENSABLE.iter().zip(self.without);
@@ -54,8 +54,8 @@ impl Habits {
 /// How the request for a reply was written. Stored with conversations, so the format only grows.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Lessons {
-    pub habits: Habits,
+pub(super) struct LearntQuirks {
+    pub habits: ProviderQuirks,
     /// The functions that the endpoint refuses in any form.
     pub(super) refused: Vec<String>,
     /// Whether the endpoint refuses the reasoning before this reply.
@@ -64,7 +64,7 @@ pub(super) struct Lessons {
     pub(super) drops_pictures: bool,
 }
 
-impl Lessons {
+impl LearntQuirks {
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }

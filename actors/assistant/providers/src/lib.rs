@@ -54,22 +54,22 @@ use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::language_model::{ModelApi, ModelUsage};
 use url::Url;
 
-pub use ending::Ending;
+pub use ending::FinishReason;
 pub use error::{EndpointError, Outage};
 pub use native::NativeReply;
 pub use picture::Picture;
 pub use reply::ChatReply;
 pub use request::{ChatMessage, ChatRequest, FunctionCall, FunctionTool, ToolChoice};
-pub use service::Service;
+pub use service::ProviderService;
 
-use adaptation::Attempt;
-use context::{KnownContext, Limit};
+use adaptation::RequestAttempt;
+use context::{ContextLimit, KnownContext};
 use dialogue::Dialogue;
-use habits::Habits;
-use listener::Listener;
+use habits::ProviderQuirks;
+use listener::TextListener;
 use sign_in::{Credentials, SignIn};
-use thoughts::Spoken;
-use troupe_multimodal::endpoint::usage::{Account, EndpointTotals, Prices, TokenUsage};
+use thoughts::ThoughtFilter;
+use troupe_multimodal::endpoint::usage::{EndpointTotals, Prices, TokenUsage, UsageCounter};
 use troupe_runtime::Deadline;
 
 /// Longest wait for a connection.
@@ -123,11 +123,11 @@ impl EndpointSettings {
         }
     }
 
-    pub fn service(&self) -> Service<'_> {
-        Service {
+    pub fn service(&self) -> ProviderService<'_> {
+        ProviderService {
             sign_in: self.sign_in.as_ref(),
             credentials: self.credentials.as_ref(),
-            ..Service::new(&self.base_url, self.api, self.api_key.as_ref())
+            ..ProviderService::new(&self.base_url, self.api, self.api_key.as_ref())
         }
     }
 
@@ -155,10 +155,10 @@ impl EndpointSettings {
 }
 
 /// One attempt of a request, before it is written in an API.
-struct Asked<'a> {
+struct PreparedRequest<'a> {
     request: &'a ChatRequest,
     dialogue: Dialogue<'a>,
-    habits: Habits,
+    habits: ProviderQuirks,
     /// Whether the model is to choose its most likely words.
     is_exact: bool,
 }
@@ -175,7 +175,7 @@ pub struct ChatClient {
     began_with_thoughts: AtomicBool,
     failed_at: Mutex<Option<Instant>>,
     outage: Mutex<Option<Outage>>,
-    account: Account,
+    account: UsageCounter,
 }
 
 impl ChatClient {
@@ -201,7 +201,7 @@ impl ChatClient {
             began_with_thoughts: AtomicBool::new(false),
             failed_at: Mutex::default(),
             outage: Mutex::default(),
-            account: Account::default(),
+            account: UsageCounter::default(),
         }))
     }
 
@@ -244,7 +244,9 @@ impl ChatClient {
 
     /// Takes note of how much the model reads at once.
     pub fn set_context_tokens(&self, tokens: u32) {
-        self.context.lock().learn(Limit::Stated(tokens), Instant::now());
+        self.context
+            .lock()
+            .learn(ContextLimit::Stated(tokens), Instant::now());
     }
 
     /// Whether the endpoint failed a moment ago, so that asking it again would only take time.
@@ -317,7 +319,7 @@ impl ChatClient {
         let mut retries = 0;
         let mut changes = 0;
         let mut has_told = false;
-        let mut attempt = Attempt::first(request, &self.origin, self.settings.takes_json_schema());
+        let mut attempt = RequestAttempt::first(request, &self.origin, self.settings.takes_json_schema());
         let mut settings = self.settings.clone();
         let mut has_renewed = false;
         let error = loop {
@@ -328,7 +330,7 @@ impl ChatClient {
                 Ok(credentials) => credentials,
                 Err(error) => break error,
             };
-            let asked = Asked {
+            let asked = PreparedRequest {
                 request,
                 dialogue: Dialogue::of(request, &self.origin, &attempt),
                 habits: attempt.habits(),
@@ -338,8 +340,8 @@ impl ChatClient {
                 has_told = true;
                 on_text(text);
             };
-            let spoken = Spoken::after(self.began_with_thoughts.load(Ordering::Relaxed));
-            let mut listener = Listener::new(spoken, &mut tell);
+            let spoken = ThoughtFilter::after(self.began_with_thoughts.load(Ordering::Relaxed));
+            let mut listener = TextListener::new(spoken, &mut tell);
             listener.assembly.parts.lessons = attempt.lessons.clone();
             let heard = timeout_at(deadline.instant(), self.ask(&settings, &asked, &mut listener)).await;
             let answer = heard
@@ -376,7 +378,7 @@ impl ChatClient {
                 continue;
             }
             if error.status() == Some(413) {
-                break self.too_long(Limit::below(text_bytes));
+                break self.too_long(ContextLimit::below(text_bytes));
             }
             let pause = error.pause_before_retry(retries, began.elapsed(), fastrand::f64());
             match pause.filter(|pause| *pause < deadline.remaining()) {
@@ -396,8 +398,8 @@ impl ChatClient {
     async fn ask(
         &self,
         settings: &EndpointSettings,
-        asked: &Asked<'_>,
-        listener: &mut Listener<'_>,
+        asked: &PreparedRequest<'_>,
+        listener: &mut TextListener<'_>,
     ) -> Result<(), EndpointError> {
         // Boxed, because callers would otherwise have room for both in their futures.
         match self.settings.service().api {
@@ -408,9 +410,9 @@ impl ChatClient {
         }
     }
 
-    fn too_long(&self, limit: Limit) -> EndpointError {
+    fn too_long(&self, limit: ContextLimit) -> EndpointError {
         // A guess holds only for the caller.
-        if let Limit::Stated(tokens) = limit {
+        if let ContextLimit::Stated(tokens) = limit {
             self.set_context_tokens(tokens);
         }
         let tokens_max = limit.tokens();
@@ -450,10 +452,12 @@ impl ChatClient {
                 "the language model read only a part of a request, because its context length is too small. \
                  Configure a larger context length at the model server"
             );
-            self.context.lock().learn(Limit::Guessed(tokens), Instant::now());
+            self.context
+                .lock()
+                .learn(ContextLimit::Guessed(tokens), Instant::now());
             reply.notes.push(format!("the model server read only about {tokens} tokens of this conversation, because its context length is too small"));
         }
-        if reply.began_with_thoughts || (!reply.text.is_empty() && reply.ending == Ending::Complete) {
+        if reply.began_with_thoughts || (!reply.text.is_empty() && reply.ending == FinishReason::Complete) {
             self.began_with_thoughts
                 .store(reply.began_with_thoughts, Ordering::Relaxed);
         }

@@ -1,30 +1,30 @@
 //! Streams the text of a reply to the caller, for every API.
 
 use super::error::EndpointError;
-use super::reply::{Assembly, ChatReply};
+use super::reply::{ChatReply, PartialReply};
 use super::request::ChatRequest;
-use super::thoughts::{Said, Spoken};
+use super::thoughts::{FilteredText, ThoughtFilter};
 
 /// Largest answer that is read, in bytes as they come: a stream has some 250 for each token.
 pub(super) const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-pub(super) struct Listener<'a> {
-    pub assembly: Assembly,
+pub(super) struct TextListener<'a> {
+    pub assembly: PartialReply,
     told_bytes: usize,
     on_text: &'a mut (dyn FnMut(&str) + Send),
 }
 
-impl<'a> Listener<'a> {
-    pub fn new(spoken: Spoken, on_text: &'a mut (dyn FnMut(&str) + Send)) -> Self {
+impl<'a> TextListener<'a> {
+    pub fn new(spoken: ThoughtFilter, on_text: &'a mut (dyn FnMut(&str) + Send)) -> Self {
         Self {
-            assembly: Assembly::new(spoken),
+            assembly: PartialReply::new(spoken),
             told_bytes: 0,
             on_text,
         }
     }
 
     /// Hands on what the assembly has returned for a piece.
-    pub fn tell(&mut self, said: &Said) {
+    pub fn tell(&mut self, said: &FilteredText) {
         if said.begins_anew {
             self.told_bytes = 0;
         }

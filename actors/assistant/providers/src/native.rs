@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::habits::Lessons;
+use super::habits::LearntQuirks;
 
 /// Most bytes that are kept of one reply: the reasoning of some 100,000 tokens.
 const PARTS_BYTES_MAX: usize = 512 * 1024;
@@ -31,7 +31,7 @@ pub struct NativeReply {
 /// What [`NativeReply::parts`] contains.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Parts {
+pub(super) struct NativeParts {
     /// The IDs that the provider gave to calls. Other calls have IDs that Troupe made up.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ids: Vec<String>,
@@ -47,8 +47,8 @@ pub(super) struct Parts {
     /// By the call's ID: its `extra_content`, or Gemini's `thoughtSignature`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub signatures: BTreeMap<String, Value>,
-    #[serde(skip_serializing_if = "Lessons::is_empty")]
-    pub lessons: Lessons,
+    #[serde(skip_serializing_if = "LearntQuirks::is_empty")]
+    pub lessons: LearntQuirks,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -62,7 +62,7 @@ pub(super) enum Thought {
     Block(Value),
 }
 
-impl Parts {
+impl NativeParts {
     /// The IDs, the texts and the lessons alone.
     pub fn without_reasoning(mut self) -> Self {
         self.items.retain(|item| item.is_null() || is_text(item));
@@ -109,7 +109,7 @@ impl Parts {
     }
 }
 
-/// Whether one of [`Parts::items`] has text of the answer.
+/// Whether one of [`NativeParts::items`] has text of the answer.
 pub(super) fn is_text(item: &Value) -> bool {
     item["type"] == "text" || item["type"] == "message"
 }
@@ -150,7 +150,7 @@ mod tests {
     fn streamed_reasoning_is_kept_whole() {
         let text = |text, signature| json!({"type": "reasoning.text", "index": 0, "text": text, "signature": signature});
         let encrypted = |data| json!({"type": "reasoning.encrypted", "index": 0, "data": data});
-        let mut parts = Parts::default();
+        let mut parts = NativeParts::default();
         for piece in [
             json!({"role": "assistant", "reasoning": "Le", "reasoning_details": [text("Le", "")]}),
             json!({"reasoning": "t me see", "reasoning_content": null, "reasoning_details": [text("t me see", "")]}),
@@ -163,7 +163,7 @@ mod tests {
             parts.into_reply().unwrap().parts,
             json!({"members": {"reasoning": "Let me see", "reasoning_details": details}})
         );
-        assert_eq!(Parts::default().into_reply(), None);
+        assert_eq!(NativeParts::default().into_reply(), None);
     }
 
     #[test]
@@ -174,7 +174,7 @@ mod tests {
             "lessons": {"habits": {"without": [true, false, false, false], "simple_schemas": true, "free_objects": "as_text",
                 "short_descriptions": true, "wants_signatures": true, "reasoning_off": true, "reasoning": "never", "alternates": true},
                 "refused": ["f"], "drops_reasoning": true, "drops_pictures": true}});
-        let parts = Parts::deserialize(&stored).unwrap();
+        let parts = NativeParts::deserialize(&stored).unwrap();
         assert_eq!(parts.into_reply().unwrap().parts, stored);
     }
 }

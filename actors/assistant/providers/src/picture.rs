@@ -8,7 +8,7 @@ use image::codecs::jpeg::JpegEncoder;
 use image::metadata::Orientation;
 use image::{DynamicImage, ImageFormat, Rgba, RgbaImage, imageops};
 use serde::{Deserialize, Serialize};
-use troupe_multimodal::vision::decode::{Bounds, Decoded, decode_within};
+use troupe_multimodal::vision::decode::{DecodedPicture, PictureBounds, decode_within};
 use troupe_runtime::blocking;
 
 /// Largest file that is sent as it is.
@@ -16,7 +16,7 @@ const FILE_BYTES_MAX: usize = 1024 * 1024;
 /// Anthropic refuses longer sides in a request with many pictures.
 const SIDE_PIXELS_MAX: u32 = 2_000;
 /// A photograph of 64 megapixels, or a screenshot of a long page.
-const BOUNDS: Bounds = Bounds {
+const BOUNDS: PictureBounds = PictureBounds {
     pixels_max: 64 * 1024 * 1024,
     side_pixels_max: u32::MAX,
     decoder_bytes_max: 256 * 1024 * 1024,
@@ -41,7 +41,7 @@ impl Picture {
     }
 
     fn prepared(file: &[u8]) -> Option<Self> {
-        let Decoded {
+        let DecodedPicture {
             pixels: mut image,
             format,
             orientation,

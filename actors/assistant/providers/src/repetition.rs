@@ -9,12 +9,12 @@ const CHECK_EVERY_BYTES: usize = 256;
 
 /// The end of what a model writes: thoughts, text and arguments.
 #[derive(Debug, Default)]
-pub(super) struct Recent {
+pub(super) struct RecentOutput {
     bytes: Vec<u8>,
     unchecked: usize,
 }
 
-impl Recent {
+impl RecentOutput {
     /// Takes the next piece. Says whether the model repeats itself.
     pub fn repeats_with(&mut self, piece: &str) -> bool {
         self.bytes.extend(piece.as_bytes());
@@ -63,7 +63,7 @@ mod tests {
         ] {
             let text = format!("{start}{}", repeated.repeat(5_000));
             assert_eq!(said_once(&text), format!("{start}{repeated}").trim_end());
-            let mut recent = Recent::default();
+            let mut recent = RecentOutput::default();
             let pieces = text.split_inclusive(' ');
             let heard: usize = pieces
                 .take_while(|piece| !recent.repeats_with(piece))
@@ -79,7 +79,7 @@ mod tests {
         let list: String = (0..500).map(|number| format!("{number}. Wait.\n")).collect();
         for text in ["", "No.", table.as_str(), list.as_str()] {
             assert_eq!(said_once(text), text);
-            assert!(!Recent::default().repeats_with(text));
+            assert!(!RecentOutput::default().repeats_with(text));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::habits::Habits;
+use super::habits::ProviderQuirks;
 use super::native::NativeReply;
 use super::parameters::{self, accepted_name};
 use super::picture::Picture;
@@ -139,14 +139,14 @@ impl ChatMessage {
 }
 
 /// A function as an endpoint gets it.
-pub(super) struct Declaration {
+pub(super) struct FunctionDeclaration {
     pub name: String,
     /// Never empty.
     pub description: String,
     pub parameters: Option<Value>,
 }
 
-impl Declaration {
+impl FunctionDeclaration {
     /// In the form of Chat Completions.
     pub fn to_json(&self) -> Value {
         let mut function = json!({"name": self.name, "description": self.description});
@@ -162,7 +162,7 @@ impl Declaration {
 }
 
 impl FunctionTool {
-    pub(super) fn declared(&self, habits: Habits) -> Declaration {
+    pub(super) fn declared(&self, habits: ProviderQuirks) -> FunctionDeclaration {
         let name = accepted_name(&self.name);
         let description = match self.description.trim() {
             "" => name.clone(),
@@ -174,7 +174,7 @@ impl FunctionTool {
         } else {
             Some(self.parameters.clone())
         };
-        Declaration {
+        FunctionDeclaration {
             name,
             description,
             parameters,
@@ -183,7 +183,7 @@ impl FunctionTool {
 
     /// About how many bytes it takes in a request.
     pub fn bytes(&self) -> usize {
-        self.declared(Habits::default()).bytes()
+        self.declared(ProviderQuirks::default()).bytes()
     }
 }
 
@@ -223,7 +223,7 @@ mod tests {
         assert_eq!(name("functions.time__now"), Some("time__now"));
         assert_eq!(name("weather"), None);
         assert_eq!(
-            tool("time__now").declared(Habits::default()).description,
+            tool("time__now").declared(ProviderQuirks::default()).description,
             "time__now"
         );
     }

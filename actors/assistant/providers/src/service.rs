@@ -15,7 +15,7 @@ const AZURE_DOMAINS: [&str; 3] = [".azure.com", ".azure.us", ".azure.cn"];
 
 /// An endpoint, whichever model is asked.
 #[derive(Clone, Copy)]
-pub struct Service<'a> {
+pub struct ProviderService<'a> {
     pub base_url: &'a Url,
     pub api: ModelApi,
     pub key: Option<&'a SecretString>,
@@ -24,7 +24,7 @@ pub struct Service<'a> {
     pub credentials: Option<&'a Credentials>,
 }
 
-impl<'a> Service<'a> {
+impl<'a> ProviderService<'a> {
     /// The query parameter that Azure's deployments require.
     pub const API_VERSION: &'static str = "api-version";
 
@@ -140,7 +140,7 @@ fn recommended_api(url: &Url) -> ModelApi {
         }
         (Some("api.anthropic.com"), _) => ModelApi::Anthropic,
         (Some("generativelanguage.googleapis.com"), _) => ModelApi::Gemini,
-        (_, "/openai/v1" | "/openai") if Service::is_azure(url) => ModelApi::Responses,
+        (_, "/openai/v1" | "/openai") if ProviderService::is_azure(url) => ModelApi::Responses,
         _ => ModelApi::ChatCompletions,
     }
 }
@@ -198,7 +198,7 @@ mod tests {
             ),
         ] {
             let url = Url::parse(base).unwrap();
-            let service = Service::new(&url, None, Some(&key));
+            let service = ProviderService::new(&url, None, Some(&key));
             let list = service.url("/models");
             assert_eq!(
                 (service.api, list.path(), list.query()),

@@ -350,7 +350,7 @@ async fn a_model_that_repeats_itself_is_stopped() {
     let reply = complete(&client(&script)).await.0.unwrap();
     assert_eq!(
         (reply.text.as_str(), reply.ending),
-        ("It is noon.", Ending::Repetition)
+        ("It is noon.", FinishReason::Repetition)
     );
 }
 

@@ -9,15 +9,15 @@ const END: &str = "</think>";
 
 /// The text of an answer without thoughts, piece by piece.
 #[derive(Debug, Default)]
-pub(super) struct Spoken {
-    state: State,
+pub(super) struct ThoughtFilter {
+    state: FilterState,
     has_thought: bool,
     /// Whether the model begins with thoughts without an opening tag: text is withheld until the closing tag.
     is_withheld: bool,
 }
 
 #[derive(Debug)]
-enum State {
+enum FilterState {
     /// Nothing was said yet. What came may be the beginning of thoughts.
     Waiting(String),
     /// In thoughts: the end of what came.
@@ -28,7 +28,7 @@ enum State {
     Answering,
 }
 
-impl Default for State {
+impl Default for FilterState {
     fn default() -> Self {
         Self::Waiting(String::new())
     }
@@ -36,13 +36,13 @@ impl Default for State {
 
 /// What a piece adds to an answer.
 #[derive(Debug, Default)]
-pub(super) struct Said {
+pub(super) struct FilteredText {
     pub text: String,
     /// Whether all text before was thoughts.
     pub begins_anew: bool,
 }
 
-impl Spoken {
+impl ThoughtFilter {
     /// For a model whose last answer did, or did not, begin with thoughts without an opening tag.
     pub fn after(began_with_thoughts: bool) -> Self {
         Self {
@@ -52,33 +52,33 @@ impl Spoken {
     }
 
     /// What the next piece adds to the answer.
-    pub fn take(&mut self, piece: &str) -> Said {
-        let mut said = Said {
+    pub fn take(&mut self, piece: &str) -> FilteredText {
+        let mut said = FilteredText {
             text: piece.to_owned(),
             begins_anew: false,
         };
         loop {
             match &mut self.state {
-                State::Answering => return said,
-                State::Waiting(came) => {
+                FilterState::Answering => return said,
+                FilterState::Waiting(came) => {
                     came.push_str(&said.text);
                     let text = came.trim_start().to_owned();
                     if let Some(thoughts) = text.strip_prefix(BEGIN) {
                         said.text = thoughts.to_owned();
-                        self.state = State::Thinking(String::new());
+                        self.state = FilterState::Thinking(String::new());
                     } else if BEGIN.starts_with(&text) {
                         said.text.clear();
                         return said;
                     } else {
                         said.text = text;
                         self.state = if self.has_thought {
-                            State::Answering
+                            FilterState::Answering
                         } else {
-                            State::Speaking(String::new())
+                            FilterState::Speaking(String::new())
                         };
                     }
                 }
-                State::Thinking(came) => {
+                FilterState::Thinking(came) => {
                     came.push_str(&said.text);
                     let Some((_, text)) = came.split_once(END) else {
                         let kept = came.char_indices().rev().nth(END.len()).map_or(0, |(at, _)| at);
@@ -88,9 +88,9 @@ impl Spoken {
                     };
                     said.text = text.to_owned();
                     self.has_thought = true;
-                    self.state = State::default();
+                    self.state = FilterState::default();
                 }
-                State::Speaking(came) => {
+                FilterState::Speaking(came) => {
                     let searched = came.floor_char_boundary(came.len().saturating_sub(END.len()));
                     came.push_str(&said.text);
                     let Some(end) = end_of_thoughts(came, searched) else {
@@ -102,7 +102,7 @@ impl Spoken {
                     said.text = came.split_off(end);
                     said.begins_anew = true;
                     self.has_thought = true;
-                    self.state = State::default();
+                    self.state = FilterState::default();
                 }
             }
         }
@@ -111,7 +111,7 @@ impl Spoken {
     /// The text that was withheld, if no closing tag has come.
     pub fn rest(self) -> String {
         match self.state {
-            State::Speaking(came) if self.is_withheld => came,
+            FilterState::Speaking(came) if self.is_withheld => came,
             _ => String::new(),
         }
     }
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     /// The answer, and the text that was handed on before the answer began.
-    fn heard(mut spoken: Spoken, text: &str, length: usize) -> (String, String) {
+    fn heard(mut spoken: ThoughtFilter, text: &str, length: usize) -> (String, String) {
         let mut answer = String::new();
         let mut before = String::new();
         let characters: Vec<char> = text.chars().collect();
@@ -158,7 +158,7 @@ mod tests {
         ] {
             for length in 1..=text.len() {
                 for began_with_thoughts in [false, true] {
-                    let (answer, before) = heard(Spoken::after(began_with_thoughts), text, length);
+                    let (answer, before) = heard(ThoughtFilter::after(began_with_thoughts), text, length);
                     assert_eq!(answer, "It is <i>noon</i>.", "in pieces of {length}");
                     assert!(!began_with_thoughts || before.is_empty(), "{before}");
                 }
@@ -173,14 +173,14 @@ mod tests {
             "Write <think> before and </think> after them.",
         ] {
             for length in 1..=text.len() {
-                assert_eq!(heard(Spoken::default(), text, length).0, text);
+                assert_eq!(heard(ThoughtFilter::default(), text, length).0, text);
             }
         }
     }
 
     #[test]
     fn text_is_withheld_only_if_the_last_answer_began_with_thoughts() {
-        assert_eq!(Spoken::after(false).take("It is").text, "It is");
-        assert_eq!(Spoken::after(true).take("It is").text, "");
+        assert_eq!(ThoughtFilter::after(false).take("It is").text, "It is");
+        assert_eq!(ThoughtFilter::after(true).take("It is").text, "");
     }
 }

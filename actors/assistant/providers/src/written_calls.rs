@@ -28,13 +28,13 @@ const OBJECTS_MAX: usize = 4 * CALLS_MAX;
 
 /// The text of an answer, which is withheld from where a call may begin.
 #[derive(Debug, Default)]
-pub(super) struct Withholding {
+pub(super) struct CallTextBuffer {
     withheld: String,
     has_begun: bool,
     may_be_call: bool,
 }
 
-impl Withholding {
+impl CallTextBuffer {
     /// Takes the next piece and returns what is certainly text.
     pub fn take(&mut self, piece: &str) -> String {
         self.withheld.push_str(piece);
@@ -261,7 +261,7 @@ mod tests {
     #[test]
     fn text_is_withheld_only_where_a_call_may_begin() {
         let shown = |text: &str, length: usize| {
-            let mut withholding = Withholding::default();
+            let mut withholding = CallTextBuffer::default();
             let characters: Vec<char> = text.chars().collect();
             let pieces = characters.chunks(length).map(String::from_iter);
             let shown: String = pieces.map(|piece| withholding.take(&piece)).collect();

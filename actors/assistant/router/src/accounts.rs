@@ -12,7 +12,7 @@ use troupe_protocol::access::Principal;
 use troupe_runtime::blocking;
 
 use super::index::dense::QuantizedVector;
-use super::index::{ToolIndex, Vectors};
+use super::index::{TextVectors, ToolIndex};
 use super::messages::{RouterContext, RouterHandle, RouterMessage};
 use super::sources::AccountTools;
 use super::state::document;
@@ -36,7 +36,7 @@ struct PersonalIndex {
     /// The servers as the accounts see them.
     servers: Vec<ServerDocument>,
     /// The vectors of these servers and their tools.
-    vectors: Vectors,
+    vectors: TextVectors,
     lacks_vectors: bool,
 }
 
@@ -116,7 +116,7 @@ impl PersonalIndex {
         let deadline = Deadline::within(EMBEDDED_WITHIN);
         let sources = context.mailbox.ask(RouterMessage::Sources, deadline).await;
         let (mut catalog, shared_vectors) = sources.ok()?;
-        let mut vectors = Vectors::new();
+        let mut vectors = TextVectors::new();
         let mut missing = Vec::new();
         for server in &servers {
             let texts = server.tools.iter().map(|tool| tool.text_to_embed());

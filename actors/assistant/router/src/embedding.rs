@@ -12,7 +12,7 @@ use troupe_multimodal::embedding::{EmbedError, Embedder};
 use troupe_runtime::blocking;
 
 use super::index::dense::QuantizedVector;
-use super::index::{Catalog, Vectors};
+use super::index::{TextVectors, ToolCatalog};
 use super::storage::{RouterStorage, WorkShare};
 use troupe_tools::document::ContentHash;
 
@@ -21,21 +21,21 @@ const TOGETHER_MAX: usize = 64;
 /// For how long nothing may come of the other nodes' parts before they are done here.
 const OTHERS_PATIENCE: Duration = Duration::from_secs(5);
 
-type Text = (ContentHash, String);
+type EmbeddingText = (ContentHash, String);
 /// Texts with their vectors.
-pub(super) type Embedded = Vec<(ContentHash, QuantizedVector)>;
+pub(super) type EmbeddedTexts = Vec<(ContentHash, QuantizedVector)>;
 
 /// Computes vectors and hands them over, some at a time.
-pub(super) struct Embedding<HandOver> {
+pub(super) struct EmbeddingTask<HandOver> {
     pub embedder: Embedder,
     pub kept: Option<RouterStorage>,
     pub hand_over: HandOver,
 }
 
-impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
+impl<HandOver: FnMut(EmbeddedTexts) -> BoxFuture<'static, ()>> EmbeddingTask<HandOver> {
     /// Sees to it that every text of the catalog has a vector. Stops when the model fails: the texts without a vector are
     /// found by their words.
-    pub async fn run(mut self, catalog: Catalog, vectors: Arc<Vectors>) {
+    pub async fn run(mut self, catalog: ToolCatalog, vectors: Arc<TextVectors>) {
         let share = self.kept.as_ref().map_or(WorkShare::WHOLE, |kept| (kept.share)());
         let of_lookup = self.kept.clone();
         let vectors_max = catalog.vectors_max();
@@ -50,7 +50,7 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
             return;
         };
         self.give(found).await;
-        let (own, others): (Vec<Text>, Vec<Text>) =
+        let (own, others): (Vec<EmbeddingText>, Vec<EmbeddingText>) =
             missing.into_iter().partition(|(hash, _)| share.has(hash));
         let outcome = match self.embed(own).await {
             Ok(()) => {
@@ -69,14 +69,14 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
         }
     }
 
-    async fn give(&mut self, vectors: Embedded) {
+    async fn give(&mut self, vectors: EmbeddedTexts) {
         if !vectors.is_empty() {
             (self.hand_over)(vectors).await;
         }
     }
 
     /// Takes over what the other nodes compute; gives back what they do not.
-    async fn await_others(&mut self, mut texts: Vec<Text>) -> Vec<Text> {
+    async fn await_others(&mut self, mut texts: Vec<EmbeddingText>) -> Vec<EmbeddingText> {
         let Some(kept) = self.kept.clone() else {
             return texts;
         };
@@ -104,7 +104,7 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
         texts
     }
 
-    async fn embed(&mut self, mut texts: Vec<Text>) -> Result<(), EmbedError> {
+    async fn embed(&mut self, mut texts: Vec<EmbeddingText>) -> Result<(), EmbedError> {
         // Texts of like length together: a batch costs as much as its longest text times its size.
         texts.sort_by_key(|(_, text)| text.len());
         for together in texts.chunks(TOGETHER_MAX) {
@@ -119,7 +119,7 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
         Ok(())
     }
 
-    async fn embed_together(&self, some: &[Text]) -> Result<Embedded, EmbedError> {
+    async fn embed_together(&self, some: &[EmbeddingText]) -> Result<EmbeddedTexts, EmbedError> {
         let texts: Vec<String> = some.iter().map(|(_, text)| text.clone()).collect();
         let vectors = self.embedder.embed_patiently(&texts).await?;
         let hashes = some.iter().map(|(hash, _)| *hash);
@@ -131,17 +131,17 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
 
 struct LookedUp {
     /// What is kept of what the catalog lacks.
-    found: Embedded,
-    missing: Vec<Text>,
+    found: EmbeddedTexts,
+    missing: Vec<EmbeddingText>,
     /// All that the catalog wants.
     wanted: HashSet<ContentHash>,
 }
 
-fn look_up(catalog: &Catalog, vectors: &Vectors, kept: Option<&RouterStorage>) -> LookedUp {
+fn look_up(catalog: &ToolCatalog, vectors: &TextVectors, kept: Option<&RouterStorage>) -> LookedUp {
     let wanted: HashSet<ContentHash> = catalog.hashes().copied().collect();
     let lacking = wanted.iter().filter(|hash| !vectors.contains_key(*hash));
     let kept_of = |hash: &ContentHash| Some((*hash, kept?.vectors.get(hash)?));
-    let found: Embedded = lacking.filter_map(kept_of).collect();
+    let found: EmbeddedTexts = lacking.filter_map(kept_of).collect();
     let mut known = vectors.clone();
     known.extend(found.iter().cloned());
     LookedUp {
@@ -161,7 +161,7 @@ mod tests {
     use troupe_multimodal::embedding::OwnModel;
     use troupe_store::Store;
 
-    fn text(text: &str) -> Text {
+    fn text(text: &str) -> EmbeddingText {
         (ContentHash::of(text), text.to_owned())
     }
 
@@ -169,17 +169,17 @@ mod tests {
     fn embedding(
         store: &Store,
         given: &Arc<Mutex<Vec<ContentHash>>>,
-    ) -> Embedding<impl FnMut(Embedded) -> BoxFuture<'static, ()> + use<>> {
+    ) -> EmbeddingTask<impl FnMut(EmbeddedTexts) -> BoxFuture<'static, ()> + use<>> {
         let given = Arc::clone(given);
         let embedder = Embedder::start(OwnModel::English, Vec::new());
-        Embedding {
+        EmbeddingTask {
             kept: Some(RouterStorage::new(
                 store,
                 embedder.kind(),
                 Arc::new(|| WorkShare { place: 1, of: 2 }),
             )),
             embedder,
-            hand_over: move |vectors: Embedded| {
+            hand_over: move |vectors: EmbeddedTexts| {
                 given.lock().extend(vectors.into_iter().map(|(hash, _)| hash));
                 std::future::ready(()).boxed()
             },
@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn each_text_is_the_work_of_one_node() {
-        let texts: Vec<Text> = (0..100).map(|number| text(&number.to_string())).collect();
+        let texts: Vec<EmbeddingText> = (0..100).map(|number| text(&number.to_string())).collect();
         let of_node = |place| {
             let share = WorkShare { place, of: 3 };
             texts.iter().filter(|(hash, _)| share.has(hash)).count()

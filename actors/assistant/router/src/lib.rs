@@ -50,12 +50,12 @@ use troupe_runtime::blocking;
 pub use messages::{RouterHandle, RouterMessage, ToolLens, ToolPolicy, ToolPriorFn};
 pub use node_servers::NodeServers;
 pub use sources::ToolSource;
-pub use storage::{KeptTools, RouterStorage, WorkShare};
+pub use storage::{RouterStorage, ToolStore, WorkShare};
 
-use embedding::{Embedded, Embedding};
+use embedding::{EmbeddedTexts, EmbeddingTask};
 use messages::RouterContext;
 use sources::ToolChange;
-use state::{Effect, Recall, RouterState};
+use state::{RouterEffect, RouterState, StoredToolsRequest};
 use troupe_multimodal::embedding::Embedder;
 use troupe_providers::connected::ConnectedModels;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, SendError, System};
@@ -64,8 +64,8 @@ use troupe_tools::document::ToolDocument;
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) {
-    storage::KeptTools::new(store);
-    storage::KeptVectors::new(store, Arc::from(""));
+    storage::ToolStore::new(store);
+    storage::VectorStore::new(store, Arc::from(""));
     outcomes::open_tree(store);
 }
 
@@ -122,7 +122,7 @@ impl RouterHandle {
         });
         let of_actor = Arc::clone(&shared);
         let spec = ChildSpec::actor(mailbox, move || {
-            Router::new(services.clone(), Arc::clone(&of_actor))
+            RouterActor::new(services.clone(), Arc::clone(&of_actor))
         });
         let handle = Self {
             shared,
@@ -134,7 +134,7 @@ impl RouterHandle {
 }
 
 /// Keeps the index following the servers.
-struct Router {
+struct RouterActor {
     services: RouterServices,
     shared: Arc<RouterContext>,
     state: RouterState,
@@ -151,13 +151,13 @@ struct Router {
     feed: Option<TreeFeed>,
     is_recalling: bool,
     /// Servers to look up after the current lookup.
-    to_recall: Recall,
+    to_recall: StoredToolsRequest,
     is_keeping: bool,
     /// Tools to store after the current write.
     to_keep: BTreeMap<ServerName, Vec<Arc<ToolDocument>>>,
 }
 
-impl Router {
+impl RouterActor {
     fn new(services: RouterServices, shared: Arc<RouterContext>) -> Self {
         let state = RouterState::new([troupe_tools::builtin::document()], services.servers.capacity());
         Self {
@@ -174,7 +174,7 @@ impl Router {
             reads: Arc::new(Semaphore::new(READS_AT_ONCE_MAX)),
             feed: None,
             is_recalling: false,
-            to_recall: Recall::new(),
+            to_recall: StoredToolsRequest::new(),
             is_keeping: false,
             to_keep: BTreeMap::new(),
         }
@@ -203,7 +203,7 @@ impl Router {
         });
     }
 
-    fn changed(&mut self, changes: Vec<ToolChange>, ctx: &Context<Self>) -> Vec<Effect> {
+    fn changed(&mut self, changes: Vec<ToolChange>, ctx: &Context<Self>) -> Vec<RouterEffect> {
         let mut effects = Vec::new();
         if changes.contains(&ToolChange::Servers) {
             effects.extend(self.state.live(self.services.servers.live()));
@@ -224,16 +224,16 @@ impl Router {
         self.shared.servers_unread.store(unread, Ordering::Relaxed);
     }
 
-    fn perform(&mut self, effects: Vec<Effect>, ctx: &Context<Self>) {
+    fn perform(&mut self, effects: Vec<RouterEffect>, ctx: &Context<Self>) {
         for effect in effects {
             match effect {
-                Effect::Publish | Effect::PublishVectors => {
-                    self.words_changed |= effect == Effect::Publish;
+                RouterEffect::Publish | RouterEffect::PublishVectors => {
+                    self.words_changed |= effect == RouterEffect::Publish;
                     if !std::mem::replace(&mut self.publish_is_due, true) {
                         ctx.send_after(PUBLISH_AFTER, RouterMessage::PublishDue);
                     }
                 }
-                Effect::ReadTools { server, failures } => {
+                RouterEffect::ReadTools { server, failures } => {
                     let servers = Arc::clone(&self.services.servers);
                     let reads = Arc::clone(&self.reads);
                     work(ctx, "read tools", async move {
@@ -245,15 +245,15 @@ impl Router {
                         move || RouterMessage::ToolsRead(server.clone(), outcome.clone())
                     });
                 }
-                Effect::Recall(servers) => {
+                RouterEffect::Recall(servers) => {
                     self.to_recall.extend(servers);
                     self.recall(ctx);
                 }
-                Effect::Keep(server, tools) => {
+                RouterEffect::Keep(server, tools) => {
                     self.to_keep.insert(server, tools);
                     self.keep(ctx);
                 }
-                Effect::Embed => self.embed(ctx),
+                RouterEffect::Embed => self.embed(ctx),
             }
         }
     }
@@ -265,10 +265,10 @@ impl Router {
             return;
         }
         let mailbox = ctx.mailbox().clone();
-        let embedding = Embedding {
+        let embedding = EmbeddingTask {
             embedder: self.services.embedder.clone(),
             kept: self.services.kept.clone(),
-            hand_over: move |vectors: Embedded| {
+            hand_over: move |vectors: EmbeddedTexts| {
                 let mailbox = mailbox.clone();
                 async move { tell(&mailbox, || RouterMessage::Embedded(vectors.clone())).await }.boxed()
             },
@@ -282,8 +282,11 @@ impl Router {
 }
 
 /// Runs work in the background and sends its result to the actor, waiting while the mailbox is full.
-fn work<News>(ctx: &Context<Router>, name: &'static str, work: impl Future<Output = News> + Send + 'static)
-where
+fn work<News>(
+    ctx: &Context<RouterActor>,
+    name: &'static str,
+    work: impl Future<Output = News> + Send + 'static,
+) where
     News: Fn() -> RouterMessage + Send + Sync + 'static,
 {
     let mailbox = ctx.mailbox().clone();
@@ -296,7 +299,7 @@ async fn tell(mailbox: &Mailbox<RouterMessage>, news: impl Fn() -> RouterMessage
     }
 }
 
-impl Actor for Router {
+impl Actor for RouterActor {
     type Message = RouterMessage;
     const KIND: &'static str = "router";
 

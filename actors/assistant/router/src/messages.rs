@@ -14,8 +14,8 @@ use troupe_protocol::server::ServerName;
 use super::accounts::PersonalIndexes;
 use super::index::dense::QuantizedVector;
 use super::index::meaning::QuestionTexts;
-use super::index::{Catalog, Query, ToolIndex, Vectors};
-use super::selection::{self, Ranked};
+use super::index::{TextVectors, ToolCatalog, ToolIndex, ToolQuery};
+use super::selection::{self, RankedTool};
 use super::sources::{ToolChange, ToolSource};
 use troupe_multimodal::embedding::Embedder;
 use troupe_providers::connected::ConnectedModels;
@@ -51,12 +51,12 @@ pub trait ToolLens: Send + Sync {
 }
 
 /// All tools of another lens, or all there are, but some.
-struct Without {
+struct ExcludedTools {
     is_left_out: fn(&ToolDocument) -> bool,
     inner: Option<Arc<dyn ToolLens>>,
 }
 
-impl ToolLens for Without {
+impl ToolLens for ExcludedTools {
     fn principal(&self, tool: &ToolDocument, principal: &Principal) -> Option<Principal> {
         self.inner.as_ref()?.principal(tool, principal)
     }
@@ -83,11 +83,11 @@ pub enum RouterMessage {
     /// Stored tools have changed.
     KeptChanged,
     /// Stored tools were read: a catalog with them, or nothing new.
-    Recalled(Option<Catalog>),
+    Recalled(Option<ToolCatalog>),
     /// Tools were stored, except those of these servers.
     KeepingEnded(Vec<(ServerName, Vec<Arc<ToolDocument>>)>),
     /// Replies with what the index is built from.
-    Sources(Reply<(Catalog, Arc<Vectors>)>),
+    Sources(Reply<(ToolCatalog, Arc<TextVectors>)>),
     /// The embedding model is ready.
     ModelReady,
     Embedded(Vec<(ContentHash, QuantizedVector)>),
@@ -143,7 +143,7 @@ impl RouterHandle {
     #[must_use]
     pub fn without(&self, is_left_out: fn(&ToolDocument) -> bool) -> Self {
         let inner = self.lens.clone();
-        self.through(Arc::new(Without { is_left_out, inner }))
+        self.through(Arc::new(ExcludedTools { is_left_out, inner }))
     }
 
     /// The tools that fit a question, best first, among those the principal may use.
@@ -160,11 +160,16 @@ impl RouterHandle {
             .await;
         let mut ranked = selection::join_twins(ranked);
         ranked.truncate(limit);
-        ranked.iter().map(selection::Ranked::to_match).collect()
+        ranked.iter().map(selection::RankedTool::to_match).collect()
     }
 
     /// The tools among which one is chosen for a question, best first.
-    pub async fn choices(&self, question: &str, principal: &Principal, deadline: Deadline) -> Vec<Ranked> {
+    pub async fn choices(
+        &self,
+        question: &str,
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Vec<RankedTool> {
         // Twins stay apart: which of two accounts is meant is for the person to say.
         self.ranked(question, principal, RANKED_MAX, deadline).await
     }
@@ -237,7 +242,7 @@ impl RouterHandle {
         principal: &Principal,
         limit: usize,
         deadline: Deadline,
-    ) -> Vec<Ranked> {
+    ) -> Vec<RankedTool> {
         let query = self.query(question, deadline).await;
         let index = self.index();
         let allowed = |tool: &ToolDocument| !tool.hints.is_hidden_from_models && self.allows(principal, tool);
@@ -272,7 +277,7 @@ impl RouterHandle {
         }
     }
 
-    fn shown_of(&self, mut ranked: Vec<Ranked>) -> Vec<Ranked> {
+    fn shown_of(&self, mut ranked: Vec<RankedTool>) -> Vec<RankedTool> {
         if self.lens.is_some() {
             ranked.retain_mut(|ranked| match self.shown(&ranked.tool) {
                 Some(tool) => {
@@ -307,7 +312,7 @@ impl RouterHandle {
         principal: &Principal,
         limit: usize,
         deadline: Deadline,
-    ) -> Vec<Ranked> {
+    ) -> Vec<RankedTool> {
         let query = self.query(question, deadline).await;
         let index = self.index();
         let allowed = |tool: &ToolDocument| !tool.hints.is_hidden_from_models && self.allows(principal, tool);
@@ -316,7 +321,7 @@ impl RouterHandle {
         self.shown_of(ranked)
     }
 
-    async fn query(&self, question: &str, deadline: Deadline) -> Query {
+    async fn query(&self, question: &str, deadline: Deadline) -> ToolQuery {
         let within = deadline.remaining().min(QUESTION_VECTOR_WITHIN);
         let texts = QuestionTexts::of(question);
         // Without vectors the words decide; the status says why there are none.
@@ -327,6 +332,6 @@ impl RouterHandle {
             .await;
         let vectors = of_texts.ok().and_then(|of_texts| texts.vectors(&of_texts));
         let knows_languages = self.shared.embedder.knows_languages();
-        Query::new(question, vectors).by_who_knows_languages(knows_languages)
+        ToolQuery::new(question, vectors).by_who_knows_languages(knows_languages)
     }
 }

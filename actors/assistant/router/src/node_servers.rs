@@ -20,7 +20,7 @@ use troupe_registry::{RegistryEvent, RegistryHandle};
 use troupe_runtime::Deadline;
 
 use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource};
-use super::storage::KeptTools;
+use super::storage::ToolStore;
 
 /// A node without a majority still reads the tools.
 const KEEP_WITHIN: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ pub struct NodeServers {
     /// Which of them are down though this node has not tried.
     pub health: HealthHandle,
     /// Where their instructions are kept.
-    pub kept: KeptTools,
+    pub kept: ToolStore,
     pub capacity: Capacity,
 }
 

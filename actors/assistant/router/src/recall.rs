@@ -12,17 +12,17 @@ use troupe_runtime::Context;
 use troupe_runtime::blocking;
 use troupe_store::replicated::nudge;
 
-use super::index::Catalog;
+use super::index::ToolCatalog;
 use super::sources::ToolChange;
-use super::state::Recall;
-use super::storage::KeptTools;
-use super::{Router, RouterMessage, tell, work};
+use super::state::StoredToolsRequest;
+use super::storage::ToolStore;
+use super::{RouterActor, RouterMessage, tell, work};
 use troupe_tools::document::ServerDocument;
 
 /// The pause before tools are kept that could not be.
 const KEEP_AGAIN_AFTER: Duration = Duration::from_secs(30);
 
-impl Router {
+impl RouterActor {
     /// Begins with what is kept, and follows it.
     pub(super) fn follow_kept(&mut self, ctx: &Context<Self>) {
         let Some(kept) = self.services.kept.as_ref().map(|kept| kept.tools.clone()) else {
@@ -106,7 +106,7 @@ impl Router {
 }
 
 /// The catalog with what is kept of these servers' tools; nothing when it would be as it was. Reads the disk.
-fn recalled(mut catalog: Catalog, servers: Recall, kept: &KeptTools) -> Option<Catalog> {
+fn recalled(mut catalog: ToolCatalog, servers: StoredToolsRequest, kept: &ToolStore) -> Option<ToolCatalog> {
     let mut has_changed = false;
     for (server, description) in servers {
         let Some(tools) = kept.of(&server) else { continue };

@@ -13,14 +13,14 @@ use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Problem;
 use troupe_protocol::routing::Route;
 
-use crate::selection::Ranked;
+use crate::selection::RankedTool;
 use troupe_tools::effect::may_change_something;
 use troupe_tools::general::is_script;
 use troupe_tools::{Arguments, ToolDocument, results};
 
 pub trait Responder: Send + Sync {
     /// The next step of the running turn.
-    fn respond<'a>(&'a self, request: Request<'a>) -> BoxFuture<'a, Step>;
+    fn respond<'a>(&'a self, request: ResponderRequest<'a>) -> BoxFuture<'a, TurnStep>;
 
     /// Whether a message approves the calls that wait: [`Response::Judged`], or why that is unknown.
     fn judge<'a>(&'a self, message: &'a str) -> BoxFuture<'a, Response>;
@@ -50,16 +50,16 @@ pub trait Responder: Send + Sync {
         _question: &'a str,
         _documents: &'a [DocumentId],
         _tools: &'a dyn Toolbox,
-    ) -> BoxFuture<'a, Option<Ending>> {
+    ) -> BoxFuture<'a, Option<TurnEnding>> {
         Box::pin(async { None })
     }
 }
 
 #[derive(Clone, Copy)]
-pub struct Request<'a> {
+pub struct ResponderRequest<'a> {
     /// The last one is running.
     pub turns: &'a [Turn],
-    /// The latest [`Step::memo`] of the last few turns.
+    /// The latest [`TurnStep::memo`] of the last few turns.
     pub memo: Option<&'a Value>,
     pub tools: &'a dyn Toolbox,
     pub now: &'a Zoned,
@@ -82,7 +82,7 @@ pub trait Toolbox: Send + Sync {
         &'a self,
         text: &'a str,
         is_left_out: fn(&ToolDocument) -> bool,
-    ) -> BoxFuture<'a, Vec<Ranked>>;
+    ) -> BoxFuture<'a, Vec<RankedTool>>;
 
     /// Whether the name or the description of a tool has this word.
     fn knows(&self, word: &str) -> bool;
@@ -98,10 +98,10 @@ pub trait Toolbox: Send + Sync {
         &'a self,
         tool: &'a ToolDocument,
         arguments: Arguments,
-    ) -> BoxFuture<'a, Result<Read, Problem>>;
+    ) -> BoxFuture<'a, Result<ReadCall, Problem>>;
 
     /// The result of `troupe/calculate`. It needs no permission, because it reads no data.
-    fn calculate<'a>(&'a self, expression: &'a str) -> BoxFuture<'a, Read>;
+    fn calculate<'a>(&'a self, expression: &'a str) -> BoxFuture<'a, ReadCall>;
 
     /// The result of `troupe/query_tables` for the text of a CSV file with this name. It needs no permission either.
     fn query_text<'a>(
@@ -117,7 +117,7 @@ pub trait Toolbox: Send + Sync {
 
 /// A call that has only read, with its result.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Read {
+pub struct ReadCall {
     pub server: String,
     pub tool: String,
     pub arguments: Arguments,
@@ -126,7 +126,7 @@ pub struct Read {
     pub duration_ms: u64,
 }
 
-impl Read {
+impl ReadCall {
     /// The result as one value; JSON and Python literals are parsed.
     pub fn value(&self) -> Option<Value> {
         results::only_value(&self.result)
@@ -139,13 +139,13 @@ impl Read {
 }
 
 #[derive(Debug, Clone, PartialEq)]
-pub struct Step {
+pub struct TurnStep {
     pub response: Response,
     /// What the responder wants to know in later steps. It is stored with the turn.
     pub memo: Option<Value>,
 }
 
-impl From<Response> for Step {
+impl From<Response> for TurnStep {
     fn from(response: Response) -> Self {
         Self { response, memo: None }
     }
@@ -157,7 +157,7 @@ pub enum Response {
     /// The streamed answer is complete.
     Answered { said: String },
     /// The turn ends with an answer, a question or forms.
-    Ended(Box<Ending>),
+    Ended(Box<TurnEnding>),
     /// The results of the calls speak for themselves.
     Silent { said: String },
     Calls {
@@ -178,11 +178,11 @@ pub enum Response {
 
 /// The end of a turn.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Ending {
+pub struct TurnEnding {
     pub status: TurnStatus,
     pub text: String,
     /// The calls that have read what the text says. The turn lists them.
-    pub sources: Vec<Read>,
+    pub sources: Vec<ReadCall>,
     /// How well the sources answer the question, from 0 to 1.
     pub confidence: f32,
     /// The tool that is meant, or the closest one.
@@ -193,7 +193,7 @@ pub struct Ending {
     pub problem: Option<Problem>,
 }
 
-impl Ending {
+impl TurnEnding {
     pub fn new(status: TurnStatus, text: String) -> Self {
         Self {
             status,

@@ -13,20 +13,20 @@ use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
 
 use super::index::dense::QuantizedVector;
-use super::index::{Catalog, ToolIndex, Vectors};
+use super::index::{TextVectors, ToolCatalog, ToolIndex};
 use super::sources::LiveServer;
 use troupe_tools::document::{ContentHash, ServerDocument, ToolDocument, ToolHints};
 
 /// Servers whose kept tools are wanted, with their descriptions.
-pub type Recall = BTreeMap<ServerName, String>;
+pub type StoredToolsRequest = BTreeMap<ServerName, String>;
 
 /// What is to be done.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Effect {
+pub enum RouterEffect {
     /// Read a server's tools, after a pause if the last attempts have failed.
     ReadTools { server: ServerName, failures: u32 },
     /// Look up what is kept of the tools of these.
-    Recall(Recall),
+    Recall(StoredToolsRequest),
     /// Keep a server's tools, which this node has read.
     Keep(ServerName, Vec<Arc<ToolDocument>>),
     /// Rebuild the index and publish it.
@@ -38,7 +38,7 @@ pub enum Effect {
 }
 
 #[derive(Debug, Default)]
-struct Followed {
+struct TrackedServer {
     description: String,
     is_connected: bool,
     /// Whether what is known of its tools was read by this node.
@@ -52,10 +52,10 @@ struct Followed {
 /// The catalog and how far it is read.
 #[derive(Debug, Default)]
 pub struct RouterState {
-    catalog: Catalog,
+    catalog: ToolCatalog,
     /// Shared with the tasks that build an index.
-    vectors: Arc<Vectors>,
-    servers: BTreeMap<ServerName, Followed>,
+    vectors: Arc<TextVectors>,
+    servers: BTreeMap<ServerName, TrackedServer>,
     /// Servers that have changed since kept tools were last looked up.
     changed_since_recall: BTreeSet<ServerName>,
     model_is_ready: bool,
@@ -65,7 +65,7 @@ impl RouterState {
     /// A state that knows these documents from the beginning.
     pub fn new(built_in: impl IntoIterator<Item = ServerDocument>, capacity: Capacity) -> Self {
         let mut state = Self {
-            catalog: Catalog::new(capacity),
+            catalog: ToolCatalog::new(capacity),
             ..Self::default()
         };
         for document in built_in {
@@ -80,7 +80,7 @@ impl RouterState {
     }
 
     /// What the index is built from, to build it elsewhere. Shares what is large.
-    pub fn sources(&self) -> (Catalog, Arc<Vectors>) {
+    pub fn sources(&self) -> (ToolCatalog, Arc<TextVectors>) {
         (self.catalog.clone(), Arc::clone(&self.vectors))
     }
 
@@ -113,7 +113,7 @@ impl RouterState {
     }
 
     /// These servers are live, and no others.
-    pub fn live(&mut self, live: Vec<LiveServer>) -> Vec<Effect> {
+    pub fn live(&mut self, live: Vec<LiveServer>) -> Vec<RouterEffect> {
         let mut effects = Vec::new();
         let names: HashSet<&ServerName> = live.iter().map(|server| &server.name).collect();
         let is_gone = |name: &&ServerName| !names.contains(name);
@@ -121,11 +121,11 @@ impl RouterState {
         for name in gone {
             self.servers.remove(&name);
             if self.catalog.remove(name.as_str()) {
-                effects = vec![Effect::Publish];
+                effects = vec![RouterEffect::Publish];
             }
             self.changed_since_recall.insert(name);
         }
-        let mut recall = Recall::new();
+        let mut recall = StoredToolsRequest::new();
         for server in live {
             let is_new = !self.servers.contains_key(&server.name);
             let followed = self.servers.entry(server.name.clone()).or_default();
@@ -140,12 +140,12 @@ impl RouterState {
                 effects.extend(self.read(&server.name));
             }
         }
-        effects.extend((!recall.is_empty()).then_some(Effect::Recall(recall)));
+        effects.extend((!recall.is_empty()).then_some(RouterEffect::Recall(recall)));
         effects
     }
 
     /// A server's tools may be different.
-    pub fn tools_changed(&mut self, server: &ServerName) -> Vec<Effect> {
+    pub fn tools_changed(&mut self, server: &ServerName) -> Vec<RouterEffect> {
         let is_connected = self.servers.get(server).is_some_and(|known| known.is_connected);
         // One that is not connected is read when it is.
         let read = is_connected.then(|| self.read(server)).flatten();
@@ -157,7 +157,7 @@ impl RouterState {
         &mut self,
         server: &ServerName,
         outcome: Result<&[ToolDescriptor], String>,
-    ) -> Vec<Effect> {
+    ) -> Vec<RouterEffect> {
         let Some(followed) = self.servers.get_mut(server) else {
             return Vec::new();
         };
@@ -168,7 +168,7 @@ impl RouterState {
                 followed.failures += 1;
                 followed.last_error = Some(reason);
                 followed.is_being_read = true;
-                return vec![Effect::ReadTools {
+                return vec![RouterEffect::ReadTools {
                     server: server.clone(),
                     failures: followed.failures,
                 }];
@@ -184,7 +184,7 @@ impl RouterState {
         match self.catalog.upsert(document) {
             Ok(true) => {
                 self.changed_since_recall.insert(server.clone());
-                effects.extend([Effect::Publish, Effect::Keep(server.clone(), tools)]);
+                effects.extend([RouterEffect::Publish, RouterEffect::Keep(server.clone(), tools)]);
                 effects.extend(self.embed());
             }
             Ok(false) => {}
@@ -202,20 +202,20 @@ impl RouterState {
     }
 
     /// Other tools are kept of these servers: another node has read them.
-    pub fn kept_changed(&self, servers: impl IntoIterator<Item = ServerName>) -> Vec<Effect> {
+    pub fn kept_changed(&self, servers: impl IntoIterator<Item = ServerName>) -> Vec<RouterEffect> {
         let described = |name: ServerName| {
             let description = self.servers.get(&name)?.description.clone();
             Some((name, description))
         };
-        let mut recall: Recall = servers.into_iter().filter_map(described).collect();
+        let mut recall: StoredToolsRequest = servers.into_iter().filter_map(described).collect();
         recall.retain(|name, _| self.needs_kept(name));
-        let effect = (!recall.is_empty()).then_some(Effect::Recall(recall));
+        let effect = (!recall.is_empty()).then_some(RouterEffect::Recall(recall));
         effect.into_iter().collect()
     }
 
     /// The kept tools of these servers are about to be put into a copy of the catalog, elsewhere. Leaves out those of which
     /// more is known by now.
-    pub fn begin_recall(&mut self, recall: &mut Recall) -> Catalog {
+    pub fn begin_recall(&mut self, recall: &mut StoredToolsRequest) -> ToolCatalog {
         recall.retain(|name, _| self.needs_kept(name));
         self.changed_since_recall.clear();
         self.catalog.clone()
@@ -227,7 +227,7 @@ impl RouterState {
     }
 
     /// This is the catalog with the kept tools. What has changed since counts more.
-    pub fn recalled(&mut self, recalled: Catalog) -> Vec<Effect> {
+    pub fn recalled(&mut self, recalled: ToolCatalog) -> Vec<RouterEffect> {
         let own = std::mem::replace(&mut self.catalog, recalled);
         for name in std::mem::take(&mut self.changed_since_recall) {
             match own.server(name.as_str()) {
@@ -236,18 +236,18 @@ impl RouterState {
                 None => drop(self.catalog.remove(name.as_str())),
             }
         }
-        let mut effects = vec![Effect::Publish];
+        let mut effects = vec![RouterEffect::Publish];
         effects.extend(self.embed());
         effects
     }
 
     /// The model is ready: everything that has no vector gets one.
-    pub fn model_ready(&mut self) -> Vec<Effect> {
+    pub fn model_ready(&mut self) -> Vec<RouterEffect> {
         self.model_is_ready = true;
         self.embed().into_iter().collect()
     }
 
-    pub fn embedded(&mut self, vectors: Vec<(ContentHash, QuantizedVector)>) -> Vec<Effect> {
+    pub fn embedded(&mut self, vectors: Vec<(ContentHash, QuantizedVector)>) -> Vec<RouterEffect> {
         if vectors.is_empty() {
             return Vec::new();
         }
@@ -256,25 +256,25 @@ impl RouterState {
             Arc::make_mut(&mut self.vectors).retain(|hash, _| wanted.contains(hash));
         }
         Arc::make_mut(&mut self.vectors).extend(vectors);
-        vec![Effect::PublishVectors]
+        vec![RouterEffect::PublishVectors]
     }
 
-    fn read(&mut self, server: &ServerName) -> Option<Effect> {
+    fn read(&mut self, server: &ServerName) -> Option<RouterEffect> {
         let followed = self.servers.get_mut(server)?;
         if followed.is_being_read {
             followed.changed_meanwhile = true;
             return None;
         }
         followed.is_being_read = true;
-        Some(Effect::ReadTools {
+        Some(RouterEffect::ReadTools {
             server: server.clone(),
             failures: 0,
         })
     }
 
-    fn embed(&self) -> Option<Effect> {
+    fn embed(&self) -> Option<RouterEffect> {
         let lacks_vectors = || self.catalog.hashes().any(|hash| !self.vectors.contains_key(hash));
-        (self.model_is_ready && lacks_vectors()).then_some(Effect::Embed)
+        (self.model_is_ready && lacks_vectors()).then_some(RouterEffect::Embed)
     }
 }
 

@@ -8,7 +8,7 @@ use rquickjs::{Context, Ctx, Function, Object, Runtime, Value};
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::error::MEMORY_BYTES_MAX;
-use crate::messages::Start;
+use crate::messages::StartMessage;
 
 const PRELUDE: &str = include_str!("prelude.js");
 /// Less than the stack of any thread.
@@ -16,14 +16,14 @@ const STACK_BYTES_MAX: usize = 1 << 20;
 /// The global function of the prelude that keeps track of rejected promises.
 const ON_REJECTION: &str = "__onRejection";
 
-/// Sends a [`Message`](crate::messages::Message) to the node.
-pub type Sender = Rc<dyn Fn(&str)>;
+/// Sends a [`Message`](crate::messages::ScriptMessage) to the node.
+pub type MessageSender = Rc<dyn Fn(&str)>;
 
 /// Runs a script with the lines of the node. `work_max` limits the processor time of this thread.
-pub fn serve(mut lines: impl Iterator<Item = String>, send: &Sender, work_max: Duration) {
+pub fn serve(mut lines: impl Iterator<Item = String>, send: &MessageSender, work_max: Duration) {
     let Some(start) = lines
         .next()
-        .and_then(|line| serde_json::from_str::<Start>(&line).ok())
+        .and_then(|line| serde_json::from_str::<StartMessage>(&line).ok())
     else {
         return;
     };
@@ -35,7 +35,7 @@ pub fn serve(mut lines: impl Iterator<Item = String>, send: &Sender, work_max: D
     }
 }
 
-fn context(send: Sender, work_max: Duration) -> rquickjs::Result<Context> {
+fn context(send: MessageSender, work_max: Duration) -> rquickjs::Result<Context> {
     let runtime = Runtime::new()?;
     runtime.set_memory_limit(MEMORY_BYTES_MAX);
     runtime.set_max_stack_size(STACK_BYTES_MAX);
@@ -63,9 +63,9 @@ fn track_rejection<'js>(ctx: Ctx<'js>, promise: Value<'js>, reason: Value<'js>, 
 
 fn run(
     ctx: &Ctx<'_>,
-    Start { code, start }: &Start,
+    StartMessage { code, start }: &StartMessage,
     mut lines: impl Iterator<Item = String>,
-    send: Sender,
+    send: MessageSender,
 ) -> rquickjs::Result<()> {
     let send = Function::new(ctx.clone(), move |line: String| send(&line))?;
     let prelude: Function = ctx.eval(PRELUDE)?;

@@ -1,28 +1,28 @@
 //! What the process and the node send each other, each as one line of JSON.
 //!
-//! The node sends a [`Start`], and then one list of [`Answer`]s for each [`Message::Wants`].
+//! The node sends a [`StartMessage`], and then one list of [`HostResponse`]s for each [`ScriptMessage::Wants`].
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_outbound::{ScriptCall, ScriptStart};
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Start {
+pub struct StartMessage {
     /// The body of an async function.
     pub code: String,
     pub start: ScriptStart,
 }
 
 /// The value for which a script waits, or the message of the error that it gets instead.
-pub type Answer = Result<Value, String>;
+pub type HostResponse = Result<Value, String>;
 
 /// From the process. The first of `Returned`, `Failed`, `OutOfTime` and `OutOfMemory` ends the script.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Message {
+pub enum ScriptMessage {
     Print(String),
-    File(File),
-    Wants(Vec<Want>),
+    File(ScriptFile),
+    Wants(Vec<HostRequest>),
     /// `None` for `undefined`.
     Returned(Option<String>),
     Failed(String),
@@ -31,7 +31,7 @@ pub enum Message {
 }
 
 #[derive(Debug, PartialEq, Deserialize)]
-pub struct File {
+pub struct ScriptFile {
     pub name: String,
     pub content: String,
     pub is_base64: bool,
@@ -40,7 +40,7 @@ pub struct File {
 /// Something for which a script waits.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Want {
+pub enum HostRequest {
     Call(ScriptCall),
     /// The name of an earlier result.
     Result(String),

@@ -8,7 +8,7 @@ use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptOutcome};
 use troupe_protocol::text::shortened;
 
 use crate::error::{CALLS_MAX, FILES_BYTES_MAX, FILES_MAX, RETURNED_BYTES_MAX, ScriptError};
-use crate::messages::{Answer, File, Want};
+use crate::messages::{HostRequest, HostResponse, ScriptFile};
 
 const PRINTED_BYTES_MAX: usize = 256 << 10;
 const ERROR_CHARS_MAX: usize = 4_000;
@@ -20,7 +20,7 @@ const ESCAPED_IN_URI: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').re
 
 /// Collects what a script does, and enforces the limits on it.
 #[derive(Debug, Default)]
-pub struct Report {
+pub struct ScriptReport {
     printed: String,
     cut_bytes: usize,
     /// Content blocks.
@@ -36,7 +36,7 @@ pub struct Report {
     notices: Vec<String>,
 }
 
-impl Report {
+impl ScriptReport {
     pub fn print(&mut self, text: &str) {
         let room = match self.cut_bytes {
             0 => PRINTED_BYTES_MAX.saturating_sub(self.printed.len()),
@@ -53,8 +53,12 @@ impl Report {
     ///
     /// # Errors
     /// When the file exceeds a limit, or is refused.
-    pub fn add_file(&mut self, file: File, create: impl Fn(&str, &str) -> Value) -> Result<(), ScriptError> {
-        let File {
+    pub fn add_file(
+        &mut self,
+        file: ScriptFile,
+        create: impl Fn(&str, &str) -> Value,
+    ) -> Result<(), ScriptError> {
+        let ScriptFile {
             name,
             content,
             is_base64,
@@ -91,14 +95,14 @@ impl Report {
     ///
     /// # Errors
     /// When the batch exceeds the limit on calls. Then none of them is made.
-    pub fn begin_calls(&mut self, wants: &[Want]) -> Result<Vec<ScriptCall>, ScriptError> {
+    pub fn begin_calls(&mut self, wants: &[HostRequest]) -> Result<Vec<ScriptCall>, ScriptError> {
         self.wanted += wants.len();
         if self.wanted > CALLS_MAX {
             return Err(ScriptError::TooManyCalls);
         }
         let mut calls = Vec::new();
         for want in wants {
-            if let Want::Call(call) = want {
+            if let HostRequest::Call(call) = want {
                 let arguments = shortened(&json!(call.arguments).to_string(), LISTED_CHARS_MAX);
                 let name = shortened(&call.name, LISTED_CHARS_MAX);
                 self.running.push(format!("{name} {arguments}"));
@@ -141,7 +145,7 @@ impl Report {
     ///
     /// # Errors
     /// When the answers exceed their limit.
-    pub fn encode(&mut self, answer: &Answer) -> Result<String, ScriptError> {
+    pub fn encode(&mut self, answer: &HostResponse) -> Result<String, ScriptError> {
         let text = json!(answer).to_string();
         self.results_bytes += text.len();
         if self.results_bytes > SCRIPT_RESULTS_BYTES_MAX {

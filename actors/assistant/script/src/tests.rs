@@ -8,17 +8,17 @@ use serde_json::{Value, json};
 use troupe_outbound::{ScriptOutcome, ScriptStart};
 
 use crate::ScriptError;
-use crate::engine::{Sender, serve};
-use crate::messages::{Answer, File, Message, Start, Want};
-use crate::report::Report;
+use crate::engine::{MessageSender, serve};
+use crate::messages::{HostRequest, HostResponse, ScriptFile, ScriptMessage, StartMessage};
+use crate::report::ScriptReport;
 
 /// The messages of a script up to its end. Every call returns its arguments, except that the tool `denied` fails.
-fn run_within(code: &str, work_max: Duration) -> Vec<Message> {
-    let sent = Rc::new(RefCell::new(Vec::<Message>::new()));
+fn run_within(code: &str, work_max: Duration) -> Vec<ScriptMessage> {
+    let sent = Rc::new(RefCell::new(Vec::<ScriptMessage>::new()));
     let noted = Rc::clone(&sent);
-    let send: Sender =
+    let send: MessageSender =
         Rc::new(move |line: &str| noted.borrow_mut().push(serde_json::from_str(line).unwrap()));
-    let start = Start {
+    let start = StartMessage {
         code: code.to_owned(),
         start: ScriptStart {
             seed: 7,
@@ -26,7 +26,7 @@ fn run_within(code: &str, work_max: Duration) -> Vec<Message> {
         },
     };
     let answers = std::iter::from_fn(|| match sent.borrow().last()? {
-        Message::Wants(wants) => Some(json!(wants.iter().map(answer).collect::<Vec<_>>()).to_string()),
+        ScriptMessage::Wants(wants) => Some(json!(wants.iter().map(answer).collect::<Vec<_>>()).to_string()),
         _ => None,
     });
     serve(
@@ -35,33 +35,37 @@ fn run_within(code: &str, work_max: Duration) -> Vec<Message> {
         work_max,
     );
     let mut messages = sent.take();
-    let is_end =
-        |message: &Message| !matches!(message, Message::Print(_) | Message::File(_) | Message::Wants(_));
+    let is_end = |message: &ScriptMessage| {
+        !matches!(
+            message,
+            ScriptMessage::Print(_) | ScriptMessage::File(_) | ScriptMessage::Wants(_)
+        )
+    };
     let end = messages.iter().position(is_end).unwrap();
     messages.truncate(end + 1);
     messages
 }
 
-fn answer(want: &Want) -> Answer {
+fn answer(want: &HostRequest) -> HostResponse {
     match want {
-        Want::Call(call) if call.name == "denied" => Err("not allowed".to_owned()),
-        Want::Call(call) => Ok(json!(call.arguments)),
-        Want::Result(_) => Ok(json!({ "id": u64::MAX })),
+        HostRequest::Call(call) if call.name == "denied" => Err("not allowed".to_owned()),
+        HostRequest::Call(call) => Ok(json!(call.arguments)),
+        HostRequest::Result(_) => Ok(json!({ "id": u64::MAX })),
     }
 }
 
-fn run(code: &str) -> Vec<Message> {
+fn run(code: &str) -> Vec<ScriptMessage> {
     run_within(code, Duration::from_secs(5))
 }
 
-fn returned(text: &str) -> Message {
-    Message::Returned(Some(text.to_owned()))
+fn returned(text: &str) -> ScriptMessage {
+    ScriptMessage::Returned(Some(text.to_owned()))
 }
 
 /// The first batch of a script.
-fn wants(code: &str) -> Vec<Want> {
+fn wants(code: &str) -> Vec<HostRequest> {
     match run(code).remove(0) {
-        Message::Wants(wants) => wants,
+        ScriptMessage::Wants(wants) => wants,
         other => panic!("{other:?}"),
     }
 }
@@ -78,8 +82,8 @@ fn pending_calls_are_one_batch_in_order() {
         print('sum', new Set([6]));
         return await call('b', {all: all.map(({n}) => n)})",
     );
-    assert!(matches!(&messages[0], Message::Wants(wants) if wants.len() == 3));
-    assert_eq!(messages[1], Message::Print("sum [6]".to_owned()));
+    assert!(matches!(&messages[0], ScriptMessage::Wants(wants) if wants.len() == 3));
+    assert_eq!(messages[1], ScriptMessage::Print("sum [6]".to_owned()));
     assert_eq!(messages[3], returned(r#"{"all":[1,2,3]}"#));
 }
 
@@ -121,7 +125,7 @@ fn a_failure_says_where_and_why() {
         ("file('../a', '')", "no folder"),
     ] {
         let end = run(code).pop().unwrap();
-        let has_reason = matches!(&end, Message::Failed(text) if text.contains(reason));
+        let has_reason = matches!(&end, ScriptMessage::Failed(text) if text.contains(reason));
         assert!(has_reason, "{code}: {end:?}");
     }
 }
@@ -135,15 +139,15 @@ fn limits_end_a_script() {
         "/(a+)+$/.test('a'.repeat(50) + 'b')",
     ] {
         let messages = run_within(code, Duration::from_millis(50));
-        assert_eq!(messages, [Message::OutOfTime], "{code}");
+        assert_eq!(messages, [ScriptMessage::OutOfTime], "{code}");
     }
-    assert_eq!(run("new ArrayBuffer(1 << 29)"), [Message::OutOfMemory]);
+    assert_eq!(run("new ArrayBuffer(1 << 29)"), [ScriptMessage::OutOfMemory]);
 }
 
 #[test]
 fn a_report_has_the_calls_that_matter() {
     let report = || {
-        let mut report = Report::default();
+        let mut report = ScriptReport::default();
         let batch = wants("await Promise.all([call('read'), call('pay', {n: 1}), call('mail')])");
         report.begin_calls(&batch).unwrap();
         let outcome = |result, may_have_changed| ScriptOutcome {
@@ -171,10 +175,10 @@ fn a_report_has_the_calls_that_matter() {
 
 #[test]
 fn output_and_calls_are_limited() {
-    let mut report = Report::default();
+    let mut report = ScriptReport::default();
     let many = wants("await Promise.all(Array.from({length: 1001}, () => call('a')))");
     assert_eq!(report.begin_calls(&many), Err(ScriptError::TooManyCalls));
-    let file = File {
+    let file = ScriptFile {
         name: "a.png".to_owned(),
         content: "?".to_owned(),
         is_base64: true,

@@ -85,7 +85,7 @@ fn fitting(mut schema: Value, arguments: &Arguments) -> Value {
 
 /// A form that a person has filled in.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Submission {
+pub struct FormSubmission {
     pub server: String,
     pub tool: String,
     pub arguments: Arguments,
@@ -93,7 +93,7 @@ pub struct Submission {
     pub is_offered: bool,
 }
 
-impl Submission {
+impl FormSubmission {
     /// Reads a message that runs a tool, as `time/get_current_time {"timezone": "Asia/Tokyo"}`. `is_offered` tells whether
     /// the tool of a server was offered.
     pub fn read(message: &str, is_offered: impl Fn(&str, &str) -> bool) -> Option<Self> {
@@ -163,7 +163,7 @@ mod tests {
             ("Send an email message", &known, &["subject".to_owned()][..], true)
         );
         let message = offer.message(&json!({"to": "bob@example.org", "subject": "a {b}"}));
-        let submission = Submission::read(&message, |server, _| server == "mail").unwrap();
+        let submission = FormSubmission::read(&message, |server, _| server == "mail").unwrap();
         assert_eq!(
             (submission.tool.as_str(), submission.is_offered),
             ("send_mail", true)
@@ -180,7 +180,7 @@ mod tests {
             "mail/send_mail {\"to\"}",
             "{}",
         ] {
-            assert_eq!(Submission::read(message, |_, _| true), None, "{message}");
+            assert_eq!(FormSubmission::read(message, |_, _| true), None, "{message}");
         }
     }
 

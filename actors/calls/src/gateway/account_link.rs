@@ -18,9 +18,9 @@ use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::{Era, Profile, code, method};
 use troupe_protocol::server::ServerName;
 
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::{ClientRequest, Gateway};
-use crate::answer::Answer;
+use crate::answer::GatewayResponse;
 
 /// The name of our request for input, by which a client answers it.
 const INPUT: &str = "troupe-account";
@@ -32,7 +32,7 @@ impl Gateway {
         &self,
         call: &CallContext<'_>,
         request: &ClientRequest,
-    ) -> Result<UpstreamHandle, Refusal> {
+    ) -> Result<UpstreamHandle, GatewayRefusal> {
         let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
         let upstreams = &self.parts.upstreams;
         let server = call.server;
@@ -41,7 +41,7 @@ impl Gateway {
         match connected {
             Err(UpstreamError::NeedsAccount { .. }) if is_list(&request.method) => self.connect(server).await,
             Err(UpstreamError::NeedsAccount { server, url }) if opens_addresses(request) => {
-                Err(Refusal::NeedsAccount { server, url })
+                Err(GatewayRefusal::NeedsAccount { server, url })
             }
             connected => Ok(connected?),
         }
@@ -52,7 +52,7 @@ impl Gateway {
         &self,
         server: &ServerName,
         principal: &Principal,
-    ) -> Result<UpstreamHandle, Refusal> {
+    ) -> Result<UpstreamHandle, GatewayRefusal> {
         let on_behalf_of = OnBehalfOf::principal(principal);
         let upstreams = &self.parts.upstreams;
         let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
@@ -94,7 +94,7 @@ fn opens_addresses(request: &ClientRequest) -> bool {
 }
 
 /// The answer that has a client of this era show its person the address.
-pub(super) fn answer(client: Era, server: &ServerName, url: &str, message: &str) -> Answer {
+pub(super) fn answer(client: Era, server: &ServerName, url: &str, message: &str) -> GatewayResponse {
     match client {
         Era::Legacy => {
             let data = json!({
@@ -107,7 +107,7 @@ pub(super) fn answer(client: Era, server: &ServerName, url: &str, message: &str)
                 }],
             });
             let code = code::URL_ELICITATION_REQUIRED;
-            Answer::Error {
+            GatewayResponse::Error {
                 code,
                 object: edit::error_object(code, message, Some(&data.to_string())).into(),
                 not_begun: None,
@@ -117,7 +117,7 @@ pub(super) fn answer(client: Era, server: &ServerName, url: &str, message: &str)
             let params = json!({ "mode": "url", "url": url, "message": message });
             let request = json!({ "method": method::ELICITATION_CREATE, "params": params });
             let result = json!({ "resultType": "input_required", "inputRequests": { INPUT: request } });
-            Answer::Result(result.to_string().into())
+            GatewayResponse::Result(result.to_string().into())
         }
     }
 }
@@ -152,7 +152,7 @@ mod tests {
     fn each_era_opens_the_address_in_its_own_way() {
         let server = ServerName::new("github").unwrap();
         let answer = |era| answer(era, &server, "https://troupe.example/#/accounts", "Connect it.");
-        let Answer::Error { code, object, .. } = answer(Era::Legacy) else {
+        let GatewayResponse::Error { code, object, .. } = answer(Era::Legacy) else {
             panic!("a result");
         };
         let error: serde_json::Value = serde_json::from_str(&object).unwrap();
@@ -161,7 +161,7 @@ mod tests {
             error["data"]["elicitations"][0]["url"],
             "https://troupe.example/#/accounts"
         );
-        let Answer::Result(result) = answer(Era::Modern) else {
+        let GatewayResponse::Result(result) = answer(Era::Modern) else {
             panic!("an error");
         };
         let result: serde_json::Value = serde_json::from_str(&result).unwrap();

@@ -18,13 +18,13 @@ use troupe_runtime::boxed;
 
 use super::client_lists::ListClient;
 use super::exchange::NOTIFICATIONS_WAITING_MAX;
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::tasks::{self, exposed::AboutTask};
-use super::{Client, ClientRequest, Gateway, call_tool, note_log_level, owned, translate, unavailable};
-use crate::answer::Answer;
+use super::{ClientRequest, Gateway, McpClient, call_tool, note_log_level, owned, translate, unavailable};
+use crate::answer::GatewayResponse;
 use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedList;
-use crate::translation::merge::{self, Listing, Page, Position};
+use crate::translation::merge::{self, ListPage, PagePosition, ServerListing};
 use crate::translation::readdress::{readdressed, readdressed_error};
 
 /// How long a client may cache a complete list of several servers without a TTL. Clients are also notified of changes.
@@ -36,7 +36,10 @@ const LIST_TTL_MAX: Duration = Duration::from_secs(60);
 const SEARCH_TOOLS: [&str; 2] = ["find_tools", names::CALL_TOOL];
 
 impl Gateway {
-    pub(super) async fn answer_for_all(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+    pub(super) async fn answer_for_all(
+        &self,
+        request: ClientRequest,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let is_legacy = request.client.era == Era::Legacy;
         match request.method.as_str() {
             method::TOOLS_LIST => self.list_all(ListKind::Tools, &request).await,
@@ -57,18 +60,18 @@ impl Gateway {
                     .await
             }
             method::PING | method::LOGGING_SET_LEVEL if is_legacy => {
-                note_log_level(&request).map(|()| Answer::Result("{}".into()))
+                note_log_level(&request).map(|()| GatewayResponse::Result("{}".into()))
             }
-            _ => Err(Refusal::MethodNotFound(request.method.into())),
+            _ => Err(GatewayRefusal::MethodNotFound(request.method.into())),
         }
     }
 
     /// A tool call: the name of the tool says which server is meant.
-    async fn call_exposed(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+    async fn call_exposed(&self, request: ClientRequest) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         let called = name_in(&request)?;
         if called == unavailable::TOOL {
-            let servers = self.servers_from(&Position::default());
+            let servers = self.servers_from(&PagePosition::default());
             let whose = ListClient::of(&request);
             return Ok(boxed(|| self.report_unavailable(servers, &whose, request.client.era)).await);
         }
@@ -80,11 +83,11 @@ impl Gateway {
     }
 
     /// A prompt: its exposed name says which server is meant.
-    async fn get_exposed_prompt(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+    async fn get_exposed_prompt(&self, request: ClientRequest) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         let exposed = name_in(&request)?;
         let unknown = || {
-            let unknown = Refusal::UnknownPrompt(exposed.to_string());
+            let unknown = GatewayRefusal::UnknownPrompt(exposed.to_string());
             self.unresolved(&request.client.principal, &exposed, unknown)
         };
         let (server, name) = self.resolve(&exposed).ok_or_else(unknown)?;
@@ -95,16 +98,16 @@ impl Gateway {
     }
 
     /// A resource: its exposed address says which server is meant.
-    async fn by_uri(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+    async fn by_uri(&self, request: ClientRequest) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         let exposed = required_uri(params)?;
         if exposed == unavailable::RESOURCE && request.method == method::RESOURCES_READ {
-            let servers = self.servers_from(&Position::default());
+            let servers = self.servers_from(&PagePosition::default());
             let whose = ListClient::of(&request);
             return Ok(boxed(|| self.read_unavailable(servers, &whose, request.client.era)).await);
         }
         let unknown = || {
-            let unknown = Refusal::UnknownResource(exposed.to_string());
+            let unknown = GatewayRefusal::UnknownResource(exposed.to_string());
             self.unresolved(&request.client.principal, &exposed, unknown)
         };
         let (server, uri) = match self.resolve_uri(&exposed) {
@@ -129,21 +132,31 @@ impl Gateway {
     }
 
     /// A completion: the prompt or resource template that it refers to says which server is meant.
-    async fn by_reference(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+    async fn by_reference(&self, request: ClientRequest) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         let principal = &request.client.principal;
         let reference = params
             .and_then(|params| edit::member(params, "ref"))
             .ok_or_else(no_reference)?;
         let (server, changed) = if let Some(exposed) = edit::string_member(reference, "name") {
-            let unknown =
-                || self.unresolved(principal, &exposed, Refusal::UnknownPrompt(exposed.to_string()));
+            let unknown = || {
+                self.unresolved(
+                    principal,
+                    &exposed,
+                    GatewayRefusal::UnknownPrompt(exposed.to_string()),
+                )
+            };
             let (server, name) = self.resolve(&exposed).ok_or_else(unknown)?;
             (server, with_member(Some(reference), "name", json_string(name)))
         } else {
             let exposed = edit::string_member(reference, "uri").ok_or_else(no_reference)?;
-            let unknown =
-                || self.unresolved(principal, &exposed, Refusal::UnknownResource(exposed.to_string()));
+            let unknown = || {
+                self.unresolved(
+                    principal,
+                    &exposed,
+                    GatewayRefusal::UnknownResource(exposed.to_string()),
+                )
+            };
             let (server, uri) = self.resolve_uri(&exposed).ok_or_else(unknown)?;
             (server, with_member(Some(reference), "uri", json_string(&uri)))
         };
@@ -157,7 +170,7 @@ impl Gateway {
         server: ServerName,
         request: ClientRequest,
         changed: Option<Box<RawValue>>,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let is_bare = server.as_str() == BUILTIN_SERVER;
         self.forward(&server, request, changed, None, |uri| {
             (!is_bare).then(|| names::exposed_uri(server.as_str(), uri))
@@ -174,7 +187,7 @@ impl Gateway {
         changed: Option<Box<RawValue>>,
         time_max: Option<Duration>,
         exposed: impl Fn(&str) -> Option<String> + Send,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let request = ClientRequest {
             params: changed.map(Into::into).or(request.params),
             ..request
@@ -222,15 +235,15 @@ impl Gateway {
         let (server_era, reply) = exchanged?;
         let answer = translate(server, server_era, client_era, &method, reply)?;
         let result = match with_addresses(&method, answer, &exposed) {
-            Answer::Result(result) => result,
-            error @ Answer::Error { .. } => return Ok(error),
+            GatewayResponse::Result(result) => result,
+            error @ GatewayResponse::Error { .. } => return Ok(error),
         };
         let of_task = may_tell_of_task.then(|| tasks::exposed::exposed(&method, server, &result));
-        Ok(Answer::Result(of_task.flatten().unwrap_or(result)))
+        Ok(GatewayResponse::Result(of_task.flatten().unwrap_or(result)))
     }
 
     /// What a client is listed that must not be given all tools: how it finds them, and how it calls what it has found.
-    async fn search_tools(&self, principal: &Principal) -> Vec<Listing<Vec<Descriptor>>> {
+    async fn search_tools(&self, principal: &Principal) -> Vec<ServerListing<Vec<Descriptor>>> {
         let builtin = ServerName::new(BUILTIN_SERVER).into_iter().collect();
         let mut listings = self.listings_of(ListKind::Tools, builtin, None).await;
         for listing in &mut listings {
@@ -248,10 +261,10 @@ impl Gateway {
     pub(super) fn exposed_listing(
         &self,
         kind: ListKind,
-        client: &Client,
-        listing: Listing<Vec<Descriptor>>,
-    ) -> Listing<ExposedList> {
-        let Listing { server, items, ttl } = listing;
+        client: &McpClient,
+        listing: ServerListing<Vec<Descriptor>>,
+    ) -> ServerListing<ExposedList> {
+        let ServerListing { server, items, ttl } = listing;
         let principal = &client.principal;
         let client = client.era;
         let chars_max = principal
@@ -300,7 +313,7 @@ impl Gateway {
                 None => exposed,
             }
         });
-        Listing { server, items, ttl }
+        ServerListing { server, items, ttl }
     }
 
     /// The list of the built-in server. A key can ask to be listed only the tools that can work on this node.
@@ -318,14 +331,18 @@ impl Gateway {
         }
     }
 
-    async fn list_all(&self, kind: ListKind, request: &ClientRequest) -> Result<Answer, Refusal> {
+    async fn list_all(
+        &self,
+        kind: ListKind,
+        request: &ClientRequest,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let start = start_of(request)?;
         let listings = match (kind, request.client.principal.tools) {
             (ListKind::Tools, ToolsShown::Search) => self.search_tools(&request.client.principal).await,
             _ => self.listings(kind, &start, &ListClient::of(request)).await,
         };
         let ttl = merge::ttl(&listings);
-        let mut listings: Vec<Listing<ExposedList>> = listings
+        let mut listings: Vec<ServerListing<ExposedList>> = listings
             .into_iter()
             .map(|listing| self.exposed_listing(kind, &request.client, listing))
             .collect();
@@ -341,14 +358,14 @@ impl Gateway {
 }
 
 /// Adds the entry that names the missing servers, after the built-in ones.
-fn name_unavailable(kind: ListKind, listings: &mut Vec<Listing<ExposedList>>) {
+fn name_unavailable(kind: ListKind, listings: &mut Vec<ServerListing<ExposedList>>) {
     let missing = listings.iter().filter(|listing| listing.items.is_err());
     let servers: Vec<&str> = missing.map(|listing| &*listing.server).collect();
     let Some(entry) = unavailable::entry(kind, &servers) else {
         return;
     };
     let mut bare = ExposedList::default();
-    if let Some(Listing {
+    if let Some(ServerListing {
         server,
         items: Ok(builtin),
         ..
@@ -359,23 +376,23 @@ fn name_unavailable(kind: ListKind, listings: &mut Vec<Listing<ExposedList>>) {
         listings.remove(0);
     }
     bare.items.push(entry);
-    listings.insert(0, Listing::of("", Ok(Arc::new(bare))));
+    listings.insert(0, ServerListing::of("", Ok(Arc::new(bare))));
 }
 
 /// A server's answer with its addresses as they are `exposed`.
 pub(super) fn with_addresses(
     method: &str,
-    mut answer: Answer,
+    mut answer: GatewayResponse,
     exposed: &dyn Fn(&str) -> Option<String>,
-) -> Answer {
+) -> GatewayResponse {
     match &mut answer {
-        Answer::Result(result) => {
+        GatewayResponse::Result(result) => {
             let changed = edit::known(result).and_then(|result| owned(readdressed(method, exposed, result)));
             if let Some(changed) = changed {
                 *result = changed;
             }
         }
-        Answer::Error { object, .. } => {
+        GatewayResponse::Error { object, .. } => {
             let error = serde_json::from_str::<&RawValue>(object).ok();
             if let Some(changed) = error.and_then(|error| readdressed_error(exposed, error)) {
                 *object = changed.into();
@@ -386,44 +403,46 @@ pub(super) fn with_addresses(
 }
 
 /// The name of the tool or prompt that a request is about.
-fn name_in(request: &ClientRequest) -> Result<Cow<'_, str>, Refusal> {
+fn name_in(request: &ClientRequest) -> Result<Cow<'_, str>, GatewayRefusal> {
     let name = request.envelope().name();
-    name.ok_or_else(|| Refusal::InvalidParams("params.name is required and must be a string".to_owned()))
+    name.ok_or_else(|| {
+        GatewayRefusal::InvalidParams("params.name is required and must be a string".to_owned())
+    })
 }
 
 /// Where the page begins that a client asks for.
-pub(super) fn start_of(request: &ClientRequest) -> Result<Position, Refusal> {
+pub(super) fn start_of(request: &ClientRequest) -> Result<PagePosition, GatewayRefusal> {
     let params = request.params.as_deref();
     let Some(cursor) = params.and_then(|params| edit::member(params, "cursor")) else {
-        return Ok(Position::default());
+        return Ok(PagePosition::default());
     };
-    let start = string_of(cursor).and_then(|cursor| Position::from_cursor(&cursor));
+    let start = string_of(cursor).and_then(|cursor| PagePosition::from_cursor(&cursor));
     start.ok_or_else(|| {
-        Refusal::InvalidParams("params.cursor must be the nextCursor of the previous page".to_owned())
+        GatewayRefusal::InvalidParams("params.cursor must be the nextCursor of the previous page".to_owned())
     })
 }
 
 /// A page as the answer for a client of this era; `ttl` is the time for which the shortest-lived part of it counts,
 /// nothing if no part says.
-pub(super) fn listed(method: &str, page: Page, ttl: Option<Duration>, client: Era) -> Answer {
+pub(super) fn listed(method: &str, page: ListPage, ttl: Option<Duration>, client: Era) -> GatewayResponse {
     if client == Era::Legacy {
-        return Answer::Result(page.result.into());
+        return GatewayResponse::Result(page.result.into());
     }
     let ttl = ttl.unwrap_or(LIST_TTL).min(LIST_TTL_MAX);
     let ttl_ms = if page.is_incomplete { 0 } else { ttl.as_millis() };
     let timed = page.result.replacen('{', &format!("{{\"ttlMs\":{ttl_ms},"), 1);
-    Answer::Result(bridge::completed(method, &timed).into())
+    GatewayResponse::Result(bridge::completed(method, &timed).into())
 }
 
 /// The address of the resource that a request is about.
-pub(super) fn required_uri(params: Option<&RawValue>) -> Result<Cow<'_, str>, Refusal> {
+pub(super) fn required_uri(params: Option<&RawValue>) -> Result<Cow<'_, str>, GatewayRefusal> {
     let uri = params.and_then(|params| edit::string_member(params, "uri"));
-    uri.ok_or_else(|| Refusal::InvalidParams("params.uri is required and must be a string".to_owned()))
+    uri.ok_or_else(|| GatewayRefusal::InvalidParams("params.uri is required and must be a string".to_owned()))
 }
 
 /// A completion does not say what it is for.
-pub(super) fn no_reference() -> Refusal {
-    Refusal::InvalidParams("params.ref is required and must refer to a prompt or resource".to_owned())
+pub(super) fn no_reference() -> GatewayRefusal {
+    GatewayRefusal::InvalidParams("params.ref is required and must refer to a prompt or resource".to_owned())
 }
 
 /// The object with one member set; nothing if there is no object.

@@ -16,16 +16,16 @@ use troupe_protocol::mcp::{Era, arguments, code, method, names, wants_input};
 use troupe_protocol::server::{Audience, ServerName};
 
 use super::aggregate::with_member;
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::{ClientRequest, Gateway, REQUEST_STATE, tasks, translate};
-use crate::answer::Answer;
-use crate::endpoint::Endpoint;
+use crate::answer::GatewayResponse;
+use crate::endpoint::McpEndpoint;
 use troupe_protocol::jsonrpc::code::INVALID_PARAMS;
 
 /// The arguments of `call_tool`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Wrapped {
+struct CallToolArguments {
     server: Option<String>,
     tool: Option<String>,
     /// The name that `/mcp` lists, instead of `server` and `tool`.
@@ -42,7 +42,7 @@ impl Gateway {
         &'a self,
         builtin: &'a ServerName,
         request: ClientRequest,
-    ) -> BoxFuture<'a, Result<Answer, Refusal>> {
+    ) -> BoxFuture<'a, Result<GatewayResponse, GatewayRefusal>> {
         Box::pin(async move {
             let era = request.client.era;
             let audience = Audience::of(&request.client.principal);
@@ -54,7 +54,7 @@ impl Gateway {
             let answer = match self.unwrap_and_call(builtin, request).await {
                 Ok(answer) => answer,
                 Err(
-                    long_call @ Refusal::Upstream(
+                    long_call @ GatewayRefusal::Upstream(
                         UpstreamError::StillRunning(_) | UpstreamError::EarlierCall(_),
                     ),
                 ) => return Err(long_call),
@@ -62,32 +62,35 @@ impl Gateway {
                     if !early::is_counted() {
                         self.count_refusal(&endpoint, &principal, method::TOOLS_CALL, &refusal);
                     }
-                    if matches!(&refusal, Refusal::Upstream(error) if !error.is_certainly_not_executed()) {
+                    if matches!(&refusal, GatewayRefusal::Upstream(error) if !error.is_certainly_not_executed())
+                    {
                         advice = ". Before you repeat the call, check whether it took effect";
                     }
                     self.told_to(audience, refusal).into_tool_answer(&endpoint, era)
                 }
             };
             // The client knows no output schema for `call_tool`, whatever that of the tool inside allows.
-            if let Answer::Result(result) = &answer
+            if let GatewayResponse::Result(result) = &answer
                 && guards::has_notice(result)
                 && let Some(told) =
                     edit::known(result).and_then(|result| guards::with_structured_notice(result, None))
             {
-                return Ok(Answer::Result(told.into()));
+                return Ok(GatewayResponse::Result(told.into()));
             }
             Ok(match answer {
                 // The client, not the model, has written the request state.
-                Answer::Error {
+                GatewayResponse::Error {
                     code: INVALID_PARAMS, ..
                 } if is_later_round => answer,
                 // The client acts on these errors itself.
-                Answer::Error {
+                GatewayResponse::Error {
                     code: code::URL_ELICITATION_REQUIRED | code::MISSING_CLIENT_CAPABILITY,
                     ..
                 }
-                | Answer::Result(_) => answer,
-                Answer::Error { ref object, .. } => Answer::Result(tool_error(era, object, advice).into()),
+                | GatewayResponse::Result(_) => answer,
+                GatewayResponse::Error { ref object, .. } => {
+                    GatewayResponse::Result(tool_error(era, object, advice).into())
+                }
             })
         })
     }
@@ -96,7 +99,7 @@ impl Gateway {
         &self,
         builtin: &ServerName,
         mut request: ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         // Mcp-Param headers follow the schema of `call_tool`, which asks for none.
         request.param_headers = None;
         if let Some(call) = &request.in_script {
@@ -124,7 +127,7 @@ impl Gateway {
         request.params = params.map(Into::into);
         drop_arguments(&mut request);
         // Only `/mcp` leads to the tasks and resources of every server.
-        let is_aggregate = request.endpoint == Endpoint::Aggregate;
+        let is_aggregate = request.endpoint == McpEndpoint::Aggregate;
         if !is_aggregate {
             (request.client, request.params) =
                 tasks::without_tasks(request.client, method::TOOLS_CALL, request.params);
@@ -139,18 +142,19 @@ impl Gateway {
         &self,
         principal: &Principal,
         params: Option<&RawValue>,
-    ) -> Result<(ServerName, Option<Box<RawValue>>), Refusal> {
-        let invalid = |reason: &str| Refusal::InvalidParams(reason.to_owned());
+    ) -> Result<(ServerName, Option<Box<RawValue>>), GatewayRefusal> {
+        let invalid = |reason: &str| GatewayRefusal::InvalidParams(reason.to_owned());
         let given = params.and_then(|params| edit::member(params, "arguments"));
-        let wrapped: Wrapped = serde_json::from_str(given.map_or("{}", RawValue::get)).map_err(|error| {
-            invalid(&format!(
-                "{error}; the arguments of the tool belong in `arguments`"
-            ))
-        })?;
+        let wrapped: CallToolArguments =
+            serde_json::from_str(given.map_or("{}", RawValue::get)).map_err(|error| {
+                invalid(&format!(
+                    "{error}; the arguments of the tool belong in `arguments`"
+                ))
+            })?;
         let (server, tool) = match (wrapped.server, wrapped.tool, wrapped.name) {
             (Some(server), Some(tool), None) => {
                 let name = names::exposed_name(&server, &tool);
-                let unknown = || self.unresolved(principal, &name, Refusal::UnknownTool(name.clone()));
+                let unknown = || self.unresolved(principal, &name, GatewayRefusal::UnknownTool(name.clone()));
                 (self.known_name(&server).ok_or_else(unknown)?, tool)
             }
             (None, None, Some(name)) => {
@@ -190,7 +194,8 @@ impl Gateway {
 
     /// The server and tool that these parameters of `call_tool` name, as far as this node knows without asking a server.
     pub(super) fn wrapped_tool(&self, params: &RawValue) -> Option<(ServerName, String)> {
-        let wrapped: Wrapped = serde_json::from_str(edit::member(params, "arguments")?.get()).ok()?;
+        let wrapped: CallToolArguments =
+            serde_json::from_str(edit::member(params, "arguments")?.get()).ok()?;
         match wrapped.name {
             Some(name) => self.known_tool(&name),
             None => Some((self.known_name(&wrapped.server?)?, wrapped.tool?)),

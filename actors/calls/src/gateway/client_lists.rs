@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use troupe_connections::upstream::{FOR_LISTS, OnBehalfOf, Owner, UpstreamHandle};
+use troupe_connections::upstream::{ConnectionOwner, FOR_LISTS, OnBehalfOf, UpstreamHandle};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, Profile};
@@ -57,7 +57,7 @@ impl Gateway {
         };
         let mut on_behalf_of = OnBehalfOf {
             profile: client.profile,
-            owner: Owner::Principal(&client.principal),
+            owner: ConnectionOwner::Principal(&client.principal),
             session: None,
         };
         let is_process = matches!(operation.transport, Some(Transport::Stdio { .. }));
@@ -75,7 +75,7 @@ impl Gateway {
         }
         if is_shared && !has_dedicated {
             // A list must not open a session for each user at each server.
-            on_behalf_of.owner = Owner::Identity(FOR_LISTS);
+            on_behalf_of.owner = ConnectionOwner::Identity(FOR_LISTS);
         }
         let own = async {
             let upstreams = &self.parts.upstreams;

@@ -9,14 +9,14 @@ use troupe_protocol::server::name::BUILTIN_SERVER;
 
 use super::Gateway;
 use super::exchange::source_of;
-use super::refusal::Refusal;
-use crate::endpoint::Endpoint;
+use super::refusal::GatewayRefusal;
+use crate::endpoint::McpEndpoint;
 use crate::sessions::session::CALLS_IN_FLIGHT_MAX;
 
 impl Gateway {
     /// Counts and returns the refusal of a request for which its session has no room.
-    pub fn too_many_calls(&self, endpoint: &Endpoint, principal: &Principal) -> Refusal {
-        let refusal = Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX);
+    pub fn too_many_calls(&self, endpoint: &McpEndpoint, principal: &Principal) -> GatewayRefusal {
+        let refusal = GatewayRefusal::TooManyCalls(CALLS_IN_FLIGHT_MAX);
         self.count_refusal(endpoint, principal, "", &refusal);
         refusal
     }
@@ -31,15 +31,15 @@ impl Gateway {
     /// Counts a refusal, and records it if `method` is that of a call.
     pub(super) fn count_refusal(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         principal: &Principal,
         method: &str,
-        refusal: &Refusal,
+        refusal: &GatewayRefusal,
     ) {
         let code = match refusal {
-            Refusal::MethodNotFound(_) => Code::ProtocolStep,
+            GatewayRefusal::MethodNotFound(_) => Code::ProtocolStep,
             // The client gives no input, as with `NeedsTasks`. The server has done nothing wrong.
-            Refusal::InputRequired(_) | Refusal::InputRefused { .. } => Code::InvalidField,
+            GatewayRefusal::InputRequired(_) | GatewayRefusal::InputRefused { .. } => Code::InvalidField,
             _ => refusal.code(),
         };
         if code == Code::StillRunning {
@@ -61,12 +61,17 @@ impl Gateway {
 }
 
 /// The server that a refusal is about, with the tool, prompt or resource if that is known.
-fn target_of<'a>(refusal: &'a Refusal, endpoint: &'a Endpoint) -> Option<(&'a ServerName, Option<&'a str>)> {
+fn target_of<'a>(
+    refusal: &'a GatewayRefusal,
+    endpoint: &'a McpEndpoint,
+) -> Option<(&'a ServerName, Option<&'a str>)> {
     match (refusal, endpoint) {
-        (Refusal::NotChosen { server, name, .. }, _) => Some((server, Some(name.as_str()))),
-        (Refusal::InputRequired(server) | Refusal::InputRefused { server, .. }, _) => Some((server, None)),
-        (Refusal::Upstream(error), _) if error.server().is_some() => Some((error.server()?, None)),
-        (_, Endpoint::Server(server)) => Some((server, None)),
+        (GatewayRefusal::NotChosen { server, name, .. }, _) => Some((server, Some(name.as_str()))),
+        (GatewayRefusal::InputRequired(server) | GatewayRefusal::InputRefused { server, .. }, _) => {
+            Some((server, None))
+        }
+        (GatewayRefusal::Upstream(error), _) if error.server().is_some() => Some((error.server()?, None)),
+        (_, McpEndpoint::Server(server)) => Some((server, None)),
         _ => None,
     }
 }

@@ -17,8 +17,8 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use troupe_connections::upstream::{
-    CallOptions, CallTimeout, CallerId, Envelope, OnBehalfOf, Owner, Params, Question, QuestionsTo,
-    UpstreamHandle,
+    CallOptions, CallTimeout, CallerId, ConnectionOwner, Envelope, OnBehalfOf, Params, QuestionsTo,
+    ServerQuestion, UpstreamHandle,
 };
 use troupe_outbound::ScriptHost;
 use troupe_policy::{CallContext, CallSource};
@@ -29,12 +29,12 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::boxed;
 
 use super::input::{self, INPUT_ROUNDS_MAX};
-use super::refusal::Refusal;
-use super::url_elicitation::{self, Declined};
-use super::{Client, ClientRequest, Gateway, REQUEST_STATE, account_link, options_within, tasks};
-use crate::endpoint::Endpoint;
+use super::refusal::GatewayRefusal;
+use super::url_elicitation::{self, UrlDeclined};
+use super::{ClientRequest, Gateway, McpClient, REQUEST_STATE, account_link, options_within, tasks};
+use crate::endpoint::McpEndpoint;
 use crate::sessions::session::Session;
-use crate::suspended::{Listener, ParkedCall, ParkingError, ParkingHandle, Round, Whose};
+use crate::suspended::{ParkedCall, ParkingError, ParkingHandle, RoundEnd, RoundListener, StateOwner};
 use crate::translation::bridge;
 
 /// Notifications of a call that wait for its client; further ones are dropped.
@@ -44,8 +44,8 @@ pub(super) const NOTIFICATIONS_WAITING_MAX: usize = 1_024;
 pub(crate) struct Exchange<'a> {
     pub server: &'a ServerName,
     pub upstream: UpstreamHandle,
-    pub client: &'a Client,
-    pub endpoint: &'a Endpoint,
+    pub client: &'a McpClient,
+    pub endpoint: &'a McpEndpoint,
     pub method: &'a str,
     /// The called tool, if the call may become a task.
     pub tool: Option<&'a str>,
@@ -89,7 +89,7 @@ impl Exchange<'_> {
     }
 }
 
-fn caller_id(client: &Client, session: Option<&Session>) -> CallerId {
+fn caller_id(client: &McpClient, session: Option<&Session>) -> CallerId {
     match session {
         Some(session) => CallerId::of_session(session.id.as_str()),
         None => CallerId::of_principal(&client.principal),
@@ -97,11 +97,11 @@ fn caller_id(client: &Client, session: Option<&Session>) -> CallerId {
 }
 
 /// The way in of calls at this endpoint.
-pub(super) fn source_of(endpoint: &Endpoint) -> CallSource {
+pub(super) fn source_of(endpoint: &McpEndpoint) -> CallSource {
     match endpoint {
-        Endpoint::Aggregate => CallSource::Mcp,
-        Endpoint::Server(_) => CallSource::Server,
-        Endpoint::Virtual(name) => CallSource::Virtual(name.clone()),
+        McpEndpoint::Aggregate => CallSource::Mcp,
+        McpEndpoint::Server(_) => CallSource::Server,
+        McpEndpoint::Virtual(name) => CallSource::Virtual(name.clone()),
     }
 }
 
@@ -115,7 +115,7 @@ impl Gateway {
         mut request: ClientRequest,
         timeout: Option<Duration>,
         began: Instant,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         if request.method == method::TOOLS_CALL && self.owns_schemas(server) {
             boxed(|| self.read_texts(&upstream, &mut request.params)).await;
         }
@@ -135,7 +135,7 @@ impl Gateway {
         } = request;
         if let Some(given) = param_headers {
             let checked = upstream.check_params(params.as_deref(), &given, self.deadline(server));
-            checked.await.map_err(Refusal::HeaderMismatch)?;
+            checked.await.map_err(GatewayRefusal::HeaderMismatch)?;
         }
         if method.starts_with("tasks/") {
             boxed(|| self.learn_of_task(server, &client, params.as_deref())).await;
@@ -147,7 +147,7 @@ impl Gateway {
         };
         let info = upstream.info();
         let hides_tasks =
-            (is_long || !matches!(endpoint, Endpoint::Server(_))) && !tasks::exposed::server_has(&info);
+            (is_long || !matches!(endpoint, McpEndpoint::Server(_))) && !tasks::exposed::server_has(&info);
         let becomes_task = is_long
             && hides_tasks
             && client.era == Era::Legacy
@@ -167,7 +167,7 @@ impl Gateway {
         };
         let on_behalf_of = OnBehalfOf {
             profile,
-            owner: Owner::Principal(&client.principal),
+            owner: ConnectionOwner::Principal(&client.principal),
             session: session.as_deref().map(|session| session.id.as_str()),
         };
         let upstreams = &self.parts.upstreams;
@@ -211,7 +211,7 @@ impl Gateway {
         let reply = tokio::select! {
             biased;
             // Otherwise the client would seem to wait, and its next equal call would run a second time.
-            () = cancelled(if is_long { disconnected } else { None }) => Err(Refusal::Disconnected),
+            () = cancelled(if is_long { disconnected } else { None }) => Err(GatewayRefusal::Disconnected),
             reply = self.between_eras(&exchange, server_era, session, params) => reply,
         }?;
         if may_tell_of_tasks {
@@ -227,7 +227,7 @@ impl Gateway {
         server_era: Era,
         session: Option<Arc<Session>>,
         params: Option<Params>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         match (exchange.client.era, server_era, session) {
             (Era::Legacy, Era::Modern, Some(session)) => {
                 let of_task = boxed(|| self.task_of_modern(exchange, &session, params.as_deref()));
@@ -253,7 +253,7 @@ impl Gateway {
         &self,
         exchange: &Exchange<'_>,
         params: Option<Box<RawValue>>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let reply = match exchange.method {
             method::TASKS_GET | method::TASKS_UPDATE | method::TASKS_CANCEL => {
                 return self.task_of_legacy(exchange, params).await;
@@ -269,7 +269,11 @@ impl Gateway {
     }
 
     /// Makes a request of whose client nothing can be asked, or need not be here.
-    async fn plain(&self, exchange: &Exchange<'_>, params: Option<Params>) -> Result<RawReply, Refusal> {
+    async fn plain(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<Params>,
+    ) -> Result<RawReply, GatewayRefusal> {
         let options = exchange.options(exchange.notifications.cloned());
         let reply = exchange.upstream.request_with(exchange.method, params, options);
         Ok(reply.await?)
@@ -281,7 +285,7 @@ impl Gateway {
         exchange: &Exchange<'_>,
         session: &Session,
         mut params: Option<Box<RawValue>>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let Some(to_client) = exchange.notifications else {
             return self.plain(exchange, params.map(Params::from)).await;
         };
@@ -310,7 +314,7 @@ impl Gateway {
         exchange: &Exchange<'_>,
         session: &Arc<Session>,
         params: Option<Params>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let Some(to_client) = exchange.notifications else {
             return self.plain(exchange, params).await;
         };
@@ -344,7 +348,7 @@ impl Gateway {
         &self,
         exchange: &Exchange<'_>,
         params: Option<Box<RawValue>>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let state = params
             .as_deref()
             .and_then(|params| edit::string_member(params, REQUEST_STATE));
@@ -353,17 +357,19 @@ impl Gateway {
             .map(Cow::into_owned);
         let params = match state {
             Some(_) => params,
-            None => url_elicitation::repeated(params).map_err(|Declined| Refusal::InputRefused {
-                server: exchange.server.clone(),
-                reason: "the user did not open the requested URL".to_owned(),
-            })?,
+            None => {
+                url_elicitation::repeated(params).map_err(|UrlDeclined| GatewayRefusal::InputRefused {
+                    server: exchange.server.clone(),
+                    reason: "the user did not open the requested URL".to_owned(),
+                })?
+            }
         };
         // Only some clients want log messages, and a legacy server does not know which.
         let is_plain = !exchange.profile.can_be_asked() && exchange.notifications.is_none();
         if state.is_none() && (is_plain || !may_want_input(exchange.method)) {
             return self.plain(exchange, params.map(Params::from)).await;
         }
-        let whose = Whose {
+        let whose = StateOwner {
             principal: &exchange.client.principal,
             endpoint: exchange.endpoint,
             server: exchange.server,
@@ -382,7 +388,7 @@ impl Gateway {
             None => (self.begin(exchange, params.clone()), 0),
         };
         let meta = params.as_deref().and_then(|params| edit::member(params, "_meta"));
-        let listener = Listener {
+        let listener = RoundListener {
             notifications: exchange.notifications,
             progress_token: meta.and_then(|meta| edit::member(meta, meta::PROGRESS_TOKEN)),
             log_level: meta
@@ -391,8 +397,8 @@ impl Gateway {
             profile: exchange.profile,
         };
         match call.go_on(&listener).await {
-            Round::Answered(reply) => Ok(reply?),
-            Round::Asked => {
+            RoundEnd::Answered(reply) => Ok(reply?),
+            RoundEnd::Asked => {
                 let result = self.parts.parking.park(&whose, call, round + 1).await?;
                 let result = RawValue::from_string(result)
                     .map_err(|error| ParkingError::Unavailable(error.to_string()))?;
@@ -427,7 +433,7 @@ async fn cancelled(token: Option<CancellationToken>) {
 }
 
 /// What a client can do for a legacy server during one request.
-pub(super) fn profile_of(client: &Client, session: Option<&Session>, has_stream: bool) -> Profile {
+pub(super) fn profile_of(client: &McpClient, session: Option<&Session>, has_stream: bool) -> Profile {
     match session {
         Some(session) if has_stream => session.profile,
         // Without a stream, the client cannot be asked.
@@ -462,12 +468,12 @@ fn put(
     exchange: &Exchange<'_>,
     session: &Arc<Session>,
     to_client: &mpsc::Sender<RawMessage>,
-    question: Question,
+    question: ServerQuestion,
     call_ended: CancellationToken,
 ) -> impl Future<Output = ()> + Send + use<> {
     let params = question.params.as_deref();
     let of_task = match exchange.endpoint {
-        Endpoint::Server(_) => None,
+        McpEndpoint::Server(_) => None,
         _ => params.and_then(|params| tasks::exposed::with_exposed_mark(exchange.server, params)),
     };
     let session = Arc::clone(session);
@@ -490,7 +496,7 @@ fn put(
 }
 
 /// The tool of a call that may become a task.
-fn tool_of_possible_task(method: &str, client: &Client, envelope: Envelope<'_>) -> Option<String> {
+fn tool_of_possible_task(method: &str, client: &McpClient, envelope: Envelope<'_>) -> Option<String> {
     if method != method::TOOLS_CALL || !tasks::may_tell_of_tasks(method, client, envelope) {
         return None;
     }

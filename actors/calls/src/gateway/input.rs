@@ -18,7 +18,7 @@ use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::jsonrpc::{ErrorObject, RawMessage, RawReply};
 use troupe_protocol::server::ServerName;
 
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use crate::sessions::session::Session;
 
 /// How often one call may want input. A server that wants more does not know what it wants.
@@ -71,7 +71,7 @@ pub(super) async fn gather(
     to_client: &mpsc::Sender<RawMessage>,
     params: Option<&RawValue>,
     result: &RawValue,
-) -> Result<Box<RawValue>, Refusal> {
+) -> Result<Box<RawValue>, GatewayRefusal> {
     let wanted: InputRequired = serde_json::from_str(result.get())
         .map_err(|error| refused(server, format!("the server's request is invalid ({error})")))?;
     if wanted.input_requests.len() > INPUTS_MAX {
@@ -99,15 +99,15 @@ pub(super) async fn gather(
 }
 
 /// The error for a request that the client does not answer.
-pub(super) fn refused(server: &ServerName, reason: String) -> Refusal {
-    Refusal::InputRefused {
+pub(super) fn refused(server: &ServerName, reason: String) -> GatewayRefusal {
+    GatewayRefusal::InputRefused {
         server: server.clone(),
         reason,
     }
 }
 
 /// The error for a call whose server requests input again and again.
-pub(super) fn too_many_rounds(server: &ServerName) -> Refusal {
+pub(super) fn too_many_rounds(server: &ServerName) -> GatewayRefusal {
     let reason = format!("the server requested input more than {INPUT_ROUNDS_MAX} times in one call");
     refused(server, reason)
 }

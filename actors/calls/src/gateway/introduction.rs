@@ -10,10 +10,10 @@ use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::{VirtualServer, VirtualServerError};
 use troupe_runtime::boxed_future;
 
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::{Gateway, tasks};
-use crate::answer::Answer;
-use crate::endpoint::Endpoint;
+use crate::answer::GatewayResponse;
+use crate::endpoint::McpEndpoint;
 use crate::translation::bridge;
 use crate::translation::instructions::{self, FULL_INSTRUCTIONS_URI, ServerInstructions};
 
@@ -23,7 +23,7 @@ const ONLY_A_PART: &str =
 
 /// The parts of an `initialize` or `server/discover` result that do not depend on the revision.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Introduction {
+pub struct ServerIntroduction {
     pub capabilities: Value,
     pub server_info: Value,
     pub instructions: Option<String>,
@@ -38,10 +38,10 @@ impl Gateway {
     #[boxed_future]
     pub async fn introduce(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         client: Era,
         principal: &Principal,
-    ) -> Result<Introduction, Refusal> {
+    ) -> Result<ServerIntroduction, GatewayRefusal> {
         let introduction = self.introduction(endpoint, client, principal).await;
         introduction
             .inspect(|_| self.count_served(principal, ""))
@@ -50,12 +50,12 @@ impl Gateway {
 
     async fn introduction(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         client: Era,
         principal: &Principal,
-    ) -> Result<Introduction, Refusal> {
+    ) -> Result<ServerIntroduction, GatewayRefusal> {
         match endpoint {
-            Endpoint::Aggregate => {
+            McpEndpoint::Aggregate => {
                 let view = self.parts.registry.view();
                 let shown = |server: &ServerName| self.shows(principal, server);
                 let enabled = || view.enabled().map(|entry| entry.name.clone()).filter(shown);
@@ -65,7 +65,7 @@ impl Gateway {
                 self.announce_skills(&mut introduction.capabilities, None, principal);
                 Ok(introduction)
             }
-            Endpoint::Server(server) => {
+            McpEndpoint::Server(server) => {
                 let upstream = self.connect_to_introduce(server, principal).await;
                 let upstream = upstream.map_err(|refusal| self.told_to(Audience::of(principal), refusal))?;
                 let info = upstream.info();
@@ -77,9 +77,9 @@ impl Gateway {
                 }
                 Ok(introduction)
             }
-            Endpoint::Virtual(name) => {
+            McpEndpoint::Virtual(name) => {
                 let server = self.parts.virtual_servers.get(name.as_str());
-                let gone = || Refusal::VirtualServer(VirtualServerError::NotFound(name.clone()));
+                let gone = || GatewayRefusal::VirtualServer(VirtualServerError::NotFound(name.clone()));
                 let server = server.ok_or_else(gone)?;
                 let introduction = Box::pin(self.of_virtual(&server, principal)).await;
                 let mut introduction = self.with_tasks(introduction, server.servers().into_iter(), client);
@@ -94,10 +94,10 @@ impl Gateway {
     /// The same with tasks among the capabilities if one of these servers has them.
     fn with_tasks(
         &self,
-        mut introduction: Introduction,
+        mut introduction: ServerIntroduction,
         servers: impl Iterator<Item = ServerName>,
         client: Era,
-    ) -> Introduction {
+    ) -> ServerIntroduction {
         if self.any_has_tasks(servers) {
             tasks::exposed::announce(&mut introduction.capabilities, client);
         }
@@ -121,7 +121,7 @@ impl Gateway {
     /// Adds the instructions of these servers, as far as they are known, and says whether any has interfaces (MCP Apps).
     fn add_what_servers_say(
         &self,
-        introduction: &mut Introduction,
+        introduction: &mut ServerIntroduction,
         servers: impl Iterator<Item = ServerName>,
     ) {
         let mut of_servers = Vec::new();
@@ -138,10 +138,10 @@ impl Gateway {
     }
 }
 
-fn of_all() -> Introduction {
+fn of_all() -> ServerIntroduction {
     let changes = json!({ "listChanged": true });
     let resources = json!({ "listChanged": true, "subscribe": true });
-    Introduction {
+    ServerIntroduction {
         capabilities: json!({
             "tools": changes, "resources": resources, "prompts": changes, "completions": {}, "logging": {},
         }),
@@ -249,7 +249,7 @@ impl Gateway {
         server: &VirtualServer,
         principal: &Principal,
         client: Era,
-    ) -> Answer {
+    ) -> GatewayResponse {
         self.start_unknown(server, principal).await;
         let all = self.virtual_instructions(server, principal);
         let mut text = server
@@ -265,12 +265,12 @@ impl Gateway {
         let contents = json!([{ "uri": FULL_INSTRUCTIONS_URI, "mimeType": "text/markdown", "text": text }]);
         let result = json!({ "contents": contents }).to_string();
         match client {
-            Era::Legacy => Answer::Result(result.into()),
-            Era::Modern => Answer::Result(bridge::completed(method::RESOURCES_READ, &result).into()),
+            Era::Legacy => GatewayResponse::Result(result.into()),
+            Era::Modern => GatewayResponse::Result(bridge::completed(method::RESOURCES_READ, &result).into()),
         }
     }
 
-    async fn of_virtual(&self, server: &VirtualServer, principal: &Principal) -> Introduction {
+    async fn of_virtual(&self, server: &VirtualServer, principal: &Principal) -> ServerIntroduction {
         let definition = &server.definition;
         let upstreams = &self.parts.upstreams;
         self.start_unknown(server, principal).await;
@@ -319,7 +319,7 @@ impl Gateway {
         if let Some(title) = &definition.title {
             server_info["title"] = json!(title);
         }
-        Introduction {
+        ServerIntroduction {
             capabilities,
             server_info,
             instructions: definition.instructions.clone().or(text),
@@ -327,12 +327,12 @@ impl Gateway {
     }
 }
 
-fn of_server(client: Era, info: &UpstreamInfo) -> Introduction {
+fn of_server(client: Era, info: &UpstreamInfo) -> ServerIntroduction {
     let mut server_info = json!(info.server_info);
     if let Some(members) = server_info.as_object_mut() {
         members.retain(|_, value| !value.is_null());
     }
-    Introduction {
+    ServerIntroduction {
         capabilities: translated(client, info.era, info.capabilities.clone()),
         server_info,
         instructions: info.instructions.clone(),

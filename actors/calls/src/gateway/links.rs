@@ -16,8 +16,8 @@ use troupe_registry::VirtualServer;
 use troupe_runtime::clock;
 
 use super::Gateway;
-use super::refusal::Refusal;
-use crate::answer::Answer;
+use super::refusal::GatewayRefusal;
+use crate::answer::GatewayResponse;
 use crate::suspended::StateKey;
 use crate::translation::readdress::with_exposed_links;
 
@@ -54,9 +54,9 @@ impl Gateway {
         server: &VirtualServer,
         principal: &Principal,
         behind: &ServerName,
-        answer: Answer,
-    ) -> Answer {
-        let Answer::Result(result) = &answer else {
+        answer: GatewayResponse,
+    ) -> GatewayResponse {
+        let GatewayResponse::Result(result) = &answer else {
             return answer;
         };
         // The built-in server has no resources.
@@ -77,7 +77,7 @@ impl Gateway {
             seal.seal(&names::exposed_uri(behind.as_str(), uri))
         };
         let changed = edit::known(result).and_then(|result| with_exposed_links(&sealed, result));
-        changed.map_or(answer, |changed| Answer::Result(changed.into()))
+        changed.map_or(answer, |changed| GatewayResponse::Result(changed.into()))
     }
 }
 
@@ -96,13 +96,13 @@ impl LinkSeal<'_> {
     ///
     /// # Errors
     /// If the link has expired.
-    pub(super) fn open(&self, link: &str) -> Result<Option<(ServerName, String)>, Refusal> {
+    pub(super) fn open(&self, link: &str) -> Result<Option<(ServerName, String)>, GatewayRefusal> {
         let Some((exposed, expires_at_s)) = self.proven(link) else {
             return Ok(None);
         };
         if expires_at_s <= self.now_s {
             let reason = "the link has expired; the tool that returned it can give a new one";
-            return Err(Refusal::InvalidParams(reason.to_owned()));
+            return Err(GatewayRefusal::InvalidParams(reason.to_owned()));
         }
         let parts = names::split_uri(&exposed);
         Ok(parts.and_then(|(behind, own)| Some((ServerName::new(behind).ok()?, own.into_owned()))))

@@ -24,13 +24,13 @@ use troupe_runtime::Deadline;
 
 use super::Gateway;
 use super::client_lists::ListClient;
-use crate::translation::merge::{Listing, Missing, Position};
+use crate::translation::merge::{MissingReason, PagePosition, ServerListing};
 
 /// Timeout for reading a list in the background.
 const LIST_TIME_MAX: Duration = Duration::from_secs(60);
 
-type Items = Result<(Arc<Vec<Descriptor>>, Option<Duration>), Missing>;
-type Reads = FuturesUnordered<BoxFuture<'static, (ServerName, Items)>>;
+type ListItems = Result<(Arc<Vec<Descriptor>>, Option<Duration>), MissingReason>;
+type ListReads = FuturesUnordered<BoxFuture<'static, (ServerName, ListItems)>>;
 
 /// Identifies the requests that wait for the same answer.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -55,7 +55,7 @@ struct OverdueRead {
 }
 
 impl OverdueReads {
-    fn begin(&self, key: ReadKey, served: &Items) -> OverdueRead {
+    fn begin(&self, key: ReadKey, served: &ListItems) -> OverdueRead {
         self.0.lock().insert(key.clone());
         OverdueRead {
             key,
@@ -67,7 +67,7 @@ impl OverdueReads {
 
 impl OverdueRead {
     /// Ends the read, and says whether its client got something else.
-    fn differs_from(self, answered: &Items) -> bool {
+    fn differs_from(self, answered: &ListItems) -> bool {
         let served = self.served.as_deref().map(Vec::as_slice);
         match (served, answered) {
             (Some(served), Ok((items, _))) => !is_same_list(served, items),
@@ -88,9 +88,9 @@ impl Gateway {
     pub(super) async fn listings(
         &self,
         kind: ListKind,
-        start: &Position,
+        start: &PagePosition,
         whose: &ListClient,
-    ) -> Vec<Listing<Vec<Descriptor>>> {
+    ) -> Vec<ServerListing<Vec<Descriptor>>> {
         self.listings_of(kind, self.servers_from(start), Some(whose))
             .await
     }
@@ -101,7 +101,7 @@ impl Gateway {
         kind: ListKind,
         servers: Vec<ServerName>,
         whose: Option<&ListClient>,
-    ) -> Vec<Listing<Vec<Descriptor>>> {
+    ) -> Vec<ServerListing<Vec<Descriptor>>> {
         let wait = self.parts.limits.list_wait;
         let mut listings = Vec::new();
         let mut asked = Vec::new();
@@ -128,9 +128,9 @@ impl Gateway {
         servers: Vec<ServerName>,
         whose: Option<&ListClient>,
         wait: Duration,
-    ) -> Vec<Listing<Vec<Descriptor>>> {
+    ) -> Vec<ServerListing<Vec<Descriptor>>> {
         let mut listings = Vec::new();
-        let mut reads = Reads::new();
+        let mut reads = ListReads::new();
         let mut awaited = HashSet::new();
         for server in servers {
             awaited.insert(server.clone());
@@ -157,7 +157,7 @@ impl Gateway {
     fn read_to_the_end(
         &self,
         kind: ListKind,
-        mut reads: Reads,
+        mut reads: ListReads,
         mut overdue: HashMap<ServerName, OverdueRead>,
     ) {
         let upstreams = self.parts.upstreams.clone();
@@ -172,7 +172,7 @@ impl Gateway {
     }
 
     /// The servers to ask: those enabled, and the built-in one.
-    pub(super) fn servers_from(&self, start: &Position) -> Vec<ServerName> {
+    pub(super) fn servers_from(&self, start: &PagePosition) -> Vec<ServerName> {
         let view = self.parts.registry.view();
         let enabled = view.enabled().map(|entry| entry.name.clone());
         let mut servers: Vec<ServerName> = enabled
@@ -212,7 +212,7 @@ impl Gateway {
         server: ServerName,
         kind: ListKind,
         whose: Option<ListClient>,
-    ) -> (ServerName, Items) {
+    ) -> (ServerName, ListItems) {
         let whose = whose.as_ref();
         let upstreams = &self.parts.upstreams;
         let audience = whose.map_or(Audience::Others, |client| Audience::of(&client.principal));
@@ -234,7 +234,7 @@ impl Gateway {
         {
             return (server, stored);
         }
-        let missing = Missing {
+        let missing = MissingReason {
             code: Coded::code(&error),
             reason: upstreams.error_for(audience, error).to_string(),
         };
@@ -242,13 +242,13 @@ impl Gateway {
     }
 
     /// Why a server has failed, during the pause before its next attempt. Afterwards it is asked again, which starts that attempt.
-    fn pausing(&self, server: &ServerName, audience: Audience) -> Option<Missing> {
+    fn pausing(&self, server: &ServerName, audience: Audience) -> Option<MissingReason> {
         match self.parts.upstreams.state(server, audience) {
             UpstreamState::Waiting {
                 reason,
                 attempts,
                 retry_in_ms,
-            } if attempts > 0 && retry_in_ms > 0 => Some(Missing {
+            } if attempts > 0 && retry_in_ms > 0 => Some(MissingReason {
                 code: Code::UpstreamUnreachable,
                 reason,
             }),
@@ -318,16 +318,16 @@ impl Gateway {
         kind: ListKind,
         whose: Option<&ListClient>,
         waited: Duration,
-    ) -> Items {
+    ) -> ListItems {
         if let Some(stored) = self.stored(server, kind, whose).await {
             return stored;
         }
         Err(match self.parts.upstreams.state(server, Audience::Others) {
-            UpstreamState::Idle | UpstreamState::Connecting { .. } => Missing {
+            UpstreamState::Idle | UpstreamState::Connecting { .. } => MissingReason {
                 code: Code::UpstreamUnreachable,
                 reason: format!("server {server} is still starting"),
             },
-            _ => Missing {
+            _ => MissingReason {
                 code: Code::UpstreamTimeout,
                 reason: format!(
                     "server {server} did not respond to {} within {} ms",
@@ -339,7 +339,12 @@ impl Gateway {
     }
 
     /// The stored list of an enabled server for this client, which must not cache it.
-    async fn stored(&self, server: &ServerName, kind: ListKind, whose: Option<&ListClient>) -> Option<Items> {
+    async fn stored(
+        &self,
+        server: &ServerName,
+        kind: ListKind,
+        whose: Option<&ListClient>,
+    ) -> Option<ListItems> {
         if !self.knows(server.as_str()) {
             return None;
         }
@@ -353,17 +358,17 @@ impl Gateway {
     }
 }
 
-fn listing(server: &ServerName, items: Items) -> Listing<Vec<Descriptor>> {
+fn listing(server: &ServerName, items: ListItems) -> ServerListing<Vec<Descriptor>> {
     let shown = if server.as_str() == BUILTIN_SERVER {
         ""
     } else {
         server.as_str()
     };
     match items {
-        Ok((items, ttl)) => Listing {
+        Ok((items, ttl)) => ServerListing {
             ttl,
-            ..Listing::of(shown, Ok(items))
+            ..ServerListing::of(shown, Ok(items))
         },
-        Err(missing) => Listing::of(shown, Err(missing)),
+        Err(missing) => ServerListing::of(shown, Err(missing)),
     }
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use serde_json::value::RawValue;
-use troupe_connections::upstream::Outcome;
+use troupe_connections::upstream::LongCallOutcome;
 use troupe_outbound::{StillRunning, UpstreamError};
 use troupe_policy::guards::{has_notice, with_notice, with_structured_notice};
 use troupe_policy::{Action, Arguments};
@@ -32,11 +32,11 @@ use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 use troupe_runtime::Deadline;
 
 use super::aggregate::with_addresses;
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::virtual_server::address_at;
 use super::{ClientRequest, Gateway, call_tool, input, tasks, translate};
-use crate::answer::Answer;
-use crate::endpoint::Endpoint;
+use crate::answer::GatewayResponse;
+use crate::endpoint::McpEndpoint;
 
 /// The key of `_meta` with the ID of a call that is still running.
 const META_KEY: &str = "troupe/longCall";
@@ -50,10 +50,10 @@ impl Gateway {
     }
 
     /// Whether a call at this endpoint can be a long call. Needs no parameters, so that other calls pay nothing for the option.
-    pub fn may_have_long_calls(&self, endpoint: &Endpoint) -> bool {
+    pub fn may_have_long_calls(&self, endpoint: &McpEndpoint) -> bool {
         match endpoint {
             // The built-in `call_tool` reaches every server.
-            Endpoint::Server(server) if !server.is_builtin() => self.has_long_calls(server.as_str()),
+            McpEndpoint::Server(server) if !server.is_builtin() => self.has_long_calls(server.as_str()),
             _ => !self.parts.registry.load().with_long_calls.is_empty(),
         }
     }
@@ -80,11 +80,11 @@ impl Gateway {
     }
 
     /// The name under which the principal can call `read_result` at this endpoint.
-    pub(super) fn reader_at(&self, endpoint: &Endpoint, principal: &Principal) -> Option<String> {
+    pub(super) fn reader_at(&self, endpoint: &McpEndpoint, principal: &Principal) -> Option<String> {
         let name = match endpoint {
-            Endpoint::Aggregate => return Some(READ_RESULT.to_owned()),
-            Endpoint::Server(server) => server.is_builtin().then(|| READ_RESULT.to_owned())?,
-            Endpoint::Virtual(name) => {
+            McpEndpoint::Aggregate => return Some(READ_RESULT.to_owned()),
+            McpEndpoint::Server(server) => server.is_builtin().then(|| READ_RESULT.to_owned())?,
+            McpEndpoint::Virtual(name) => {
                 let server = self.parts.virtual_servers.get(name.as_str())?;
                 let builtin = || {
                     server
@@ -105,7 +105,7 @@ impl Gateway {
     }
 
     /// Whether access rules allow `read_result` itself.
-    fn may_call_reader(&self, endpoint: &Endpoint, principal: &Principal) -> bool {
+    fn may_call_reader(&self, endpoint: &McpEndpoint, principal: &Principal) -> bool {
         let action = Action::Tool {
             name: READ_RESULT,
             annotations: ToolAnnotations::READ,
@@ -123,7 +123,7 @@ impl Gateway {
         &self,
         id: LongCallId,
         request: &ClientRequest,
-    ) -> Result<Option<Answer>, Refusal> {
+    ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
         let is_tool_call = request.method == method::TOOLS_CALL;
         if is_tool_call && !self.calls_reader(request) {
             return Ok(None);
@@ -150,16 +150,16 @@ impl Gateway {
     }
 
     /// Whether a call at this endpoint can reach the server.
-    fn leads_to(&self, endpoint: &Endpoint, server: &ServerName) -> bool {
+    fn leads_to(&self, endpoint: &McpEndpoint, server: &ServerName) -> bool {
         // The built-in `call_tool` reaches every server.
         let reaches = |item: &VirtualItem| {
             item.server == *server
                 || (item.server.is_builtin() && (item.is_whole() || item.name == names::CALL_TOOL))
         };
         match endpoint {
-            Endpoint::Aggregate => true,
-            Endpoint::Server(named) => named == server || named.is_builtin(),
-            Endpoint::Virtual(name) => self
+            McpEndpoint::Aggregate => true,
+            McpEndpoint::Server(named) => named == server || named.is_builtin(),
+            McpEndpoint::Virtual(name) => self
                 .parts
                 .virtual_servers
                 .get(name.as_str())
@@ -172,7 +172,7 @@ impl Gateway {
             return false;
         };
         match &request.endpoint {
-            Endpoint::Aggregate => self
+            McpEndpoint::Aggregate => self
                 .resolve(&name)
                 .is_some_and(|(server, tool)| server.is_builtin() && tool == READ_RESULT),
             endpoint => self
@@ -187,7 +187,7 @@ impl Gateway {
         id: LongCallId,
         request: &ClientRequest,
         time: Duration,
-    ) -> Result<(LongCall, Option<Outcome>), UpstreamError> {
+    ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
         let principal = self.principal_at(&request.client.principal, &request.endpoint);
         self.parts
             .upstreams
@@ -200,8 +200,8 @@ impl Gateway {
         &self,
         request: &ClientRequest,
         mut call: LongCall,
-        mut outcome: Option<Outcome>,
-    ) -> Result<Option<Answer>, Refusal> {
+        mut outcome: Option<LongCallOutcome>,
+    ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
         if outcome.is_none() {
             let time = self.parts.upstreams.answer_within(&call.server, &call.tool);
             let time = time.unwrap_or(READ_WAIT_MAX).min(READ_WAIT_MAX);
@@ -212,7 +212,7 @@ impl Gateway {
                 waited = self.wait_and_ask(id, request, time, &|_| None) => waited?,
                 requests = self.next_input_requests(id, request) => {
                     let result = format!(r#"{{"resultType":"input_required","inputRequests":{requests}}}"#);
-                    return Ok(Some(Answer::Result(result.into())));
+                    return Ok(Some(GatewayResponse::Result(result.into())));
                 }
             };
         }
@@ -231,7 +231,7 @@ impl Gateway {
         }
         Ok(match self.answer_of(request, &call.server, outcome) {
             // As an error of the protocol, it would seem to concern `read_result`.
-            Answer::Error { object, .. } => Some(Answer::Result(
+            GatewayResponse::Error { object, .. } => Some(GatewayResponse::Result(
                 call_tool::tool_error(request.client.era, &object, "").into(),
             )),
             _ if asks_for_part(request.params.as_deref())
@@ -244,7 +244,12 @@ impl Gateway {
     }
 
     /// The outcome as the client would have received it for a call at this endpoint.
-    pub(super) fn answer_of(&self, request: &ClientRequest, server: &ServerName, outcome: Outcome) -> Answer {
+    pub(super) fn answer_of(
+        &self,
+        request: &ClientRequest,
+        server: &ServerName,
+        outcome: LongCallOutcome,
+    ) -> GatewayResponse {
         let endpoint = &request.endpoint;
         let client = &request.client;
         let answer = match outcome.reply {
@@ -253,7 +258,7 @@ impl Gateway {
                 "the server asked after the call was answered early; call the tool again with the same arguments"
                     .to_owned(),
             )),
-            Ok(RawReply::Result(result)) if tasks::created_id(&result).is_some() => Err(Refusal::NeedsTasks),
+            Ok(RawReply::Result(result)) if tasks::created_id(&result).is_some() => Err(GatewayRefusal::NeedsTasks),
             Ok(reply) => translate(server, outcome.era, client.era, method::TOOLS_CALL, reply),
             Err(error) => Err(self.told_to(Audience::of(&client.principal), error.into())),
         };
@@ -261,7 +266,7 @@ impl Gateway {
         let answer = with_addresses(method::TOOLS_CALL, answer, &|uri| {
             self.address_in(endpoint, server, uri)
         });
-        if let Endpoint::Virtual(name) = endpoint
+        if let McpEndpoint::Virtual(name) = endpoint
             && let Some(in_front) = self.parts.virtual_servers.get(name.as_str())
         {
             return self.with_sealed_links(&in_front, &client.principal, server, answer);
@@ -270,11 +275,16 @@ impl Gateway {
     }
 
     /// The address of a server's resource at this endpoint; `None` if it is the same.
-    pub(super) fn address_in(&self, endpoint: &Endpoint, server: &ServerName, uri: &str) -> Option<String> {
+    pub(super) fn address_in(
+        &self,
+        endpoint: &McpEndpoint,
+        server: &ServerName,
+        uri: &str,
+    ) -> Option<String> {
         match endpoint {
-            Endpoint::Aggregate => Some(names::exposed_uri(server.as_str(), uri)),
-            Endpoint::Server(_) => None,
-            Endpoint::Virtual(name) => {
+            McpEndpoint::Aggregate => Some(names::exposed_uri(server.as_str(), uri)),
+            McpEndpoint::Server(_) => None,
+            McpEndpoint::Virtual(name) => {
                 let in_front = self.parts.virtual_servers.get(name.as_str())?;
                 address_at(&in_front, server, uri)
             }
@@ -329,7 +339,7 @@ fn asks_for_part(params: Option<&RawValue>) -> bool {
 /// The answer to a model whose call is still running. `reader` is the name of `read_result`, if the client can call it.
 ///
 /// It is a tool error: no program takes it for the tool's result, and SDKs do not check it against an `outputSchema`.
-pub(super) fn in_words(call: &StillRunning, reader: Option<&str>, client: Era) -> Answer {
+pub(super) fn in_words(call: &StillRunning, reader: Option<&str>, client: Era) -> GatewayResponse {
     let mut text = match call.approval {
         Some(approval) => format!(
             "The call waits for approval {approval} and has NOT finished. It runs when it is approved."
@@ -352,7 +362,7 @@ pub(super) fn in_words(call: &StillRunning, reader: Option<&str>, client: Era) -
 }
 
 /// A tool error about a long call, with the ID and the code under this key of `_meta`.
-fn error_result(text: &str, meta_key: &str, id: LongCallId, code: Code, client: Era) -> Answer {
+fn error_result(text: &str, meta_key: &str, id: LongCallId, code: Code, client: Era) -> GatewayResponse {
     let mut result = json!({
         "content": [{ "type": "text", "text": text }],
         "isError": true,
@@ -361,7 +371,7 @@ fn error_result(text: &str, meta_key: &str, id: LongCallId, code: Code, client: 
     if client == Era::Modern {
         result["resultType"] = "complete".into();
     }
-    Answer::Result(result.to_string().into())
+    GatewayResponse::Result(result.to_string().into())
 }
 
 #[cfg(test)]
@@ -383,8 +393,8 @@ pub(super) mod tests {
         }
     }
 
-    pub fn result_of(answer: Answer) -> Value {
-        let Answer::Result(result) = answer else {
+    pub fn result_of(answer: GatewayResponse) -> Value {
+        let GatewayResponse::Result(result) = answer else {
             panic!("an error of the protocol");
         };
         serde_json::from_str(&result).unwrap()

@@ -72,8 +72,8 @@ use troupe_protocol::server::{Audience, ServerName};
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
 use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
 
-use crate::answer::Answer;
-use crate::endpoint::Endpoint;
+use crate::answer::GatewayResponse;
+use crate::endpoint::McpEndpoint;
 use crate::sessions::messages::{SessionError, SessionsHandle};
 use crate::sessions::session::Session;
 use crate::suspended::ParkingHandle;
@@ -82,7 +82,7 @@ use crate::translation::exposed_list::ExposedLists;
 use crate::translation::merge::PageLimits;
 use exchange::source_of;
 use listings::OverdueReads;
-use refusal::Refusal;
+use refusal::GatewayRefusal;
 pub use script::CallInScript;
 use tasks::TaskTable;
 
@@ -109,7 +109,7 @@ impl Default for GatewayLimits {
 
 /// Who asks, and what it understands.
 #[derive(Debug, Clone)]
-pub struct Client {
+pub struct McpClient {
     pub era: Era,
     /// The era in which it would call a server with a URL directly.
     pub url_era: Era,
@@ -122,8 +122,8 @@ pub struct Client {
 #[derive(Debug, Clone)]
 pub struct ClientRequest {
     /// Where it came in.
-    pub endpoint: Endpoint,
-    pub client: Client,
+    pub endpoint: McpEndpoint,
+    pub client: McpClient,
     pub method: CompactString,
     /// The parameters, as the client wrote them.
     pub params: Option<Params>,
@@ -148,7 +148,7 @@ impl ClientRequest {
     /// client's list expires within a minute, but a session may have its list from an earlier release.
     fn is_notice_declared(&self) -> bool {
         match (&self.endpoint, &self.session) {
-            (Endpoint::Server(_), _) => false,
+            (McpEndpoint::Server(_), _) => false,
             (_, Some(session)) => session.is_notice_declared,
             (_, None) => self.client.era == Era::Modern,
         }
@@ -158,10 +158,10 @@ impl ClientRequest {
 /// Answers clients. Cheap to clone.
 #[derive(Clone)]
 pub struct Gateway {
-    pub(super) parts: OpaqueArc<Parts>,
+    pub(super) parts: OpaqueArc<GatewayDependencies>,
 }
 
-pub(super) struct Parts {
+pub(super) struct GatewayDependencies {
     pub upstreams: UpstreamsHandle,
     pub registry: RegistryHandle,
     pub virtual_servers: VirtualServersHandle,
@@ -189,7 +189,7 @@ impl Gateway {
             table.map(|table| table.open_in_cluster()).unwrap_or_default()
         }));
         Self {
-            parts: OpaqueArc::new(Parts {
+            parts: OpaqueArc::new(GatewayDependencies {
                 upstreams,
                 registry,
                 virtual_servers,
@@ -204,11 +204,11 @@ impl Gateway {
     }
 
     /// The answer to a request. What goes wrong on the way is an answer too.
-    pub fn answer(&self, request: ClientRequest) -> BoxFuture<'_, Answer> {
+    pub fn answer(&self, request: ClientRequest) -> BoxFuture<'_, GatewayResponse> {
         boxed(|| early::as_one_request(self.answer_request(request)))
     }
 
-    async fn answer_request(&self, mut request: ClientRequest) -> Answer {
+    async fn answer_request(&self, mut request: ClientRequest) -> GatewayResponse {
         call_tool::drop_arguments(&mut request);
         let era = request.client.era;
         let audience = Audience::of(&request.client.principal);
@@ -225,9 +225,9 @@ impl Gateway {
         let answered = match (about_long_call, &endpoint) {
             (Some(answered), _) => answered,
             _ if is_subscriber(&request) => boxed(|| self.answer_subscriber(&request)).await,
-            (_, Endpoint::Aggregate) => boxed(|| self.answer_for_all(request)).await,
-            (_, Endpoint::Server(server)) => boxed(|| self.pass_through(server, request)).await,
-            (_, Endpoint::Virtual(name)) => boxed(|| self.answer_for_virtual(name, request)).await,
+            (_, McpEndpoint::Aggregate) => boxed(|| self.answer_for_all(request)).await,
+            (_, McpEndpoint::Server(server)) => boxed(|| self.pass_through(server, request)).await,
+            (_, McpEndpoint::Virtual(name)) => boxed(|| self.answer_for_virtual(name, request)).await,
         };
         match &answered {
             Ok(_) => self.count_served(&principal, &requested),
@@ -235,16 +235,16 @@ impl Gateway {
             Err(refusal) => self.count_refusal(&endpoint, &principal, &requested, refusal),
         }
         match answered.map_err(|refusal| self.told_to(audience, refusal)) {
-            Err(Refusal::Upstream(UpstreamError::EarlierCall(call))) => {
+            Err(GatewayRefusal::Upstream(UpstreamError::EarlierCall(call))) => {
                 boxed(|| self.about_earlier_call(call, &endpoint, &principal, era, takes_task)).await
             }
-            Err(Refusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
+            Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
                 tasks::of_long_call::created(&call, era)
             }
-            Err(Refusal::Upstream(UpstreamError::StillRunning(call))) => {
+            Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) => {
                 long_calls::in_words(&call, self.reader_at(&endpoint, &principal).as_deref(), era)
             }
-            Ok(answer) if matches!(endpoint, Endpoint::Server(_)) => answer,
+            Ok(answer) if matches!(endpoint, McpEndpoint::Server(_)) => answer,
             Ok(answer) => answer.without_status(),
             Err(refusal) if is_tool_call => refusal.into_tool_answer(&endpoint, era),
             Err(refusal) => refusal.into_answer_at(&endpoint, era),
@@ -252,9 +252,11 @@ impl Gateway {
     }
 
     /// A refusal in the words for this audience: only administrators read a server's arguments and address.
-    pub(super) fn told_to(&self, audience: Audience, refusal: Refusal) -> Refusal {
+    pub(super) fn told_to(&self, audience: Audience, refusal: GatewayRefusal) -> GatewayRefusal {
         match refusal {
-            Refusal::Upstream(error) => Refusal::Upstream(self.parts.upstreams.error_for(audience, error)),
+            GatewayRefusal::Upstream(error) => {
+                GatewayRefusal::Upstream(self.parts.upstreams.error_for(audience, error))
+            }
             refusal => refusal,
         }
     }
@@ -262,7 +264,7 @@ impl Gateway {
     /// Passes a legacy client's notification on to its server, on the connection of clients like it. A notification that is
     /// not accepted in time is lost.
     pub fn notify(&self, session: &Arc<Session>, method: &str, params: Option<&RawValue>) {
-        let Endpoint::Server(server) = session.settled.endpoint.clone() else {
+        let McpEndpoint::Server(server) = session.settled.endpoint.clone() else {
             return;
         };
         // Some servers carry out a request without an id, which has passed no gate.
@@ -341,7 +343,12 @@ impl Gateway {
 
     /// Why an exposed name leads to no server: its server may be disabled. Callers without access to that server get the general
     /// error.
-    pub(super) fn unresolved(&self, principal: &Principal, exposed: &str, unknown: Refusal) -> Refusal {
+    pub(super) fn unresolved(
+        &self,
+        principal: &Principal,
+        exposed: &str,
+        unknown: GatewayRefusal,
+    ) -> GatewayRefusal {
         counting::note_unresolved(exposed);
         let view = self.parts.registry.view();
         let is_disabled = |server: &str| {
@@ -353,12 +360,16 @@ impl Gateway {
         let server = of_name.or(of_uri.filter(|server| is_disabled(server)));
         let server = server.and_then(|server| ServerName::new(server).ok());
         match server.filter(|server| principal.may(Role::Operator) || self.shows(principal, server)) {
-            Some(server) => Refusal::Upstream(UpstreamError::Disabled(server)),
+            Some(server) => GatewayRefusal::Upstream(UpstreamError::Disabled(server)),
             None => unknown,
         }
     }
 
-    async fn pass_through(&self, server: &ServerName, request: ClientRequest) -> Result<Answer, Refusal> {
+    async fn pass_through(
+        &self,
+        server: &ServerName,
+        request: ClientRequest,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         if call_tool::is_wrapped(server, &request) {
             return self.call_wrapped(server, request).await;
         }
@@ -401,7 +412,7 @@ impl Gateway {
     }
 
     /// The connection to a server, started if need be.
-    pub(super) async fn connect(&self, server: &ServerName) -> Result<UpstreamHandle, Refusal> {
+    pub(super) async fn connect(&self, server: &ServerName) -> Result<UpstreamHandle, GatewayRefusal> {
         Ok(self.parts.upstreams.get(server, self.deadline(server)).await?)
     }
 
@@ -411,7 +422,7 @@ impl Gateway {
         &self,
         server: &ServerName,
         request: &ClientRequest,
-    ) -> Result<UpstreamHandle, Refusal> {
+    ) -> Result<UpstreamHandle, GatewayRefusal> {
         let upstreams = &self.parts.upstreams;
         let source = source_of(&request.endpoint);
         let principal = &request.client.principal;
@@ -464,7 +475,7 @@ impl Gateway {
 /// Options of a request on behalf of a client.
 pub(super) fn options_within(
     timeout: CallTimeout,
-    client: &Client,
+    client: &McpClient,
     progress: Option<mpsc::Sender<RawMessage>>,
 ) -> CallOptions {
     CallOptions {
@@ -486,8 +497,8 @@ fn is_subscriber(request: &ClientRequest) -> bool {
 }
 
 /// The response to methods that the server's era or the client's does not have; the server is not asked.
-fn answer_here(client: Era, server: Era, method: &str) -> Option<Result<Answer, Refusal>> {
-    let not_found = || Some(Err(Refusal::MethodNotFound(method.to_owned())));
+fn answer_here(client: Era, server: Era, method: &str) -> Option<Result<GatewayResponse, GatewayRefusal>> {
+    let not_found = || Some(Err(GatewayRefusal::MethodNotFound(method.to_owned())));
     match (client, server, method) {
         // 2026-07-28 has taken these away (changelog).
         (
@@ -505,20 +516,20 @@ fn answer_here(client: Era, server: Era, method: &str) -> Option<Result<Answer, 
         (Era::Legacy, Era::Legacy, method::TASKS_LIST) => None,
         (_, _, method::TASKS_LIST) => not_found(),
         (Era::Legacy, Era::Modern, method::PING | method::LOGGING_SET_LEVEL) => {
-            Some(Ok(Answer::Result("{}".into())))
+            Some(Ok(GatewayResponse::Result("{}".into())))
         }
         _ => None,
     }
 }
 
 /// Notes from which level on a legacy client wants log messages, if this request says so.
-pub(super) fn note_log_level(request: &ClientRequest) -> Result<(), Refusal> {
+pub(super) fn note_log_level(request: &ClientRequest) -> Result<(), GatewayRefusal> {
     note_wanted(wanted_log_level(request)?);
     Ok(())
 }
 
 /// From which level on a legacy client wants log messages, and in which session, if this request says so.
-fn wanted_log_level(request: &ClientRequest) -> Result<Option<(Arc<Session>, LogLevel)>, Refusal> {
+fn wanted_log_level(request: &ClientRequest) -> Result<Option<(Arc<Session>, LogLevel)>, GatewayRefusal> {
     let session = request.session.as_ref();
     if request.method != method::LOGGING_SET_LEVEL {
         return Ok(None);
@@ -529,7 +540,9 @@ fn wanted_log_level(request: &ClientRequest) -> Result<Option<(Arc<Session>, Log
     let params = request.params.as_deref();
     let level = params.and_then(|params| edit::string_member(params, "level"));
     let level = level.and_then(|level| LogLevel::of(&level)).ok_or_else(|| {
-        Refusal::InvalidParams("params.level is required and must be a log level such as \"info\"".to_owned())
+        GatewayRefusal::InvalidParams(
+            "params.level is required and must be a log level such as \"info\"".to_owned(),
+        )
     })?;
     Ok(Some((Arc::clone(session), level)))
 }
@@ -547,20 +560,20 @@ pub(super) fn translate(
     client_era: Era,
     method: &str,
     reply: RawReply,
-) -> Result<Answer, Refusal> {
+) -> Result<GatewayResponse, GatewayRefusal> {
     match reply {
         RawReply::Result(result) => {
             let changed = bridge::result_for(client_era, server_era, method, &result)
-                .map_err(|bridge::InputRequired| Refusal::InputRequired(server.clone()))?;
+                .map_err(|bridge::InputRequired| GatewayRefusal::InputRequired(server.clone()))?;
             let changed = owned(changed);
-            Ok(Answer::Result(changed.unwrap_or_else(|| result.into())))
+            Ok(GatewayResponse::Result(changed.unwrap_or_else(|| result.into())))
         }
-        RawReply::Error(error) if server.is_builtin() && has_invalid_arguments(&error) => Ok(Answer::Result(
-            call_tool::tool_error(client_era, error.get(), "").into(),
-        )),
+        RawReply::Error(error) if server.is_builtin() && has_invalid_arguments(&error) => Ok(
+            GatewayResponse::Result(call_tool::tool_error(client_era, error.get(), "").into()),
+        ),
         RawReply::Error(error) => {
             let changed = owned(bridge::error_for(client_era, server_era, method, &error));
-            Ok(Answer::of_error(changed.unwrap_or_else(|| error.into())))
+            Ok(GatewayResponse::of_error(changed.unwrap_or_else(|| error.into())))
         }
     }
 }

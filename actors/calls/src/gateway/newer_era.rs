@@ -19,7 +19,7 @@ use troupe_runtime::boxed;
 
 use super::aggregate::with_member;
 use super::exchange::may_want_input;
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::{ClientRequest, Gateway};
 
 /// The whole error of the official Python SDK for a result that its era lacks. Other SDKs name the revision.
@@ -36,7 +36,7 @@ impl Gateway {
         request: ClientRequest,
         timeout: Option<Duration>,
         began: Instant,
-    ) -> Result<(Era, RawReply), Refusal> {
+    ) -> Result<(Era, RawReply), GatewayRefusal> {
         let era = upstream.era();
         let upstreams = &self.parts.upstreams;
         let may_need_newer = may_want_input(&request.method) && upstreams.is_shared_older_process(&upstream);

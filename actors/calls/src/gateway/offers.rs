@@ -15,17 +15,17 @@ use troupe_registry::VirtualServer;
 use troupe_registry::virtual_servers::view;
 
 use super::client_lists::ListClient;
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::virtual_server::not_chosen;
 use super::{ClientRequest, Gateway};
-use crate::translation::merge::{self, Missing};
+use crate::translation::merge::{self, MissingReason};
 use crate::translation::readdress::interface_of;
 
 /// What the servers behind a virtual one have of a kind.
-pub(super) type Lists = BTreeMap<ServerName, Result<Arc<Vec<Descriptor>>, Missing>>;
+pub(super) type MemberLists = BTreeMap<ServerName, Result<Arc<Vec<Descriptor>>, MissingReason>>;
 
 /// An item with its server's description, or with why it is not offered. It is a `*` only if its server's list is missing.
-pub(super) type Offer = (VirtualItem, Result<Descriptor, Missing>);
+pub(super) type OfferedItem = (VirtualItem, Result<Descriptor, MissingReason>);
 
 impl Gateway {
     /// The item for a tool or prompt that a client asks for by this name.
@@ -35,7 +35,7 @@ impl Gateway {
         kind: VirtualKind,
         name: &str,
         request: &ClientRequest,
-    ) -> Result<VirtualItem, Refusal> {
+    ) -> Result<VirtualItem, GatewayRefusal> {
         let found = server.find(kind, name);
         if let Some(item) = found.filter(|item| !item.is_whole()) {
             return Ok(item.clone());
@@ -66,7 +66,7 @@ impl Gateway {
         server: &VirtualServer,
         uri: &str,
         whose: Option<&ListClient>,
-    ) -> Result<VirtualItem, Refusal> {
+    ) -> Result<VirtualItem, GatewayRefusal> {
         let found = server.find_resource(uri);
         let found = found.ok_or_else(|| not_chosen(server, VirtualKind::Resource, uri))?;
         let is_open = found.is_whole() && server.wholes(VirtualKind::Resource).count() > 1;
@@ -88,7 +88,7 @@ impl Gateway {
         kind: VirtualKind,
         name: &str,
         whose: Option<&ListClient>,
-    ) -> Result<(Option<VirtualItem>, Vec<Offer>), Refusal> {
+    ) -> Result<(Option<VirtualItem>, Vec<OfferedItem>), GatewayRefusal> {
         let (mut lists, _) = self.lists_of(server, kind, whose).await;
         loop {
             let offered = offers(server, kind, &lists);
@@ -116,12 +116,12 @@ impl Gateway {
         server: &VirtualServer,
         kind: VirtualKind,
         whose: Option<&ListClient>,
-    ) -> (Lists, Option<Duration>) {
+    ) -> (MemberLists, Option<Duration>) {
         let servers: BTreeSet<ServerName> = server.items_of(kind).map(|item| item.server.clone()).collect();
         let asked: Vec<ServerName> = servers.iter().cloned().collect();
         let listings = self.listings_of(kind.list(), asked, whose).await;
         let ttl = merge::ttl(&listings);
-        let mut lists = Lists::new();
+        let mut lists = MemberLists::new();
         for listing in listings {
             // The built-in server's things have bare names, and so its listing.
             let server = servers.iter().find(|server| {
@@ -134,12 +134,12 @@ impl Gateway {
 }
 
 /// What a virtual server offers of a kind, given the lists of its servers.
-pub(super) fn offers(server: &VirtualServer, kind: VirtualKind, lists: &Lists) -> Vec<Offer> {
+pub(super) fn offers(server: &VirtualServer, kind: VirtualKind, lists: &MemberLists) -> Vec<OfferedItem> {
     let mut owners: HashMap<String, ServerName> = HashMap::new();
     for item in server.items_of(kind) {
         owners.insert(item.exposed_name().to_owned(), item.server.clone());
     }
-    let mut bring = |item: VirtualItem, thing: &Descriptor| -> Option<Offer> {
+    let mut bring = |item: VirtualItem, thing: &Descriptor| -> Option<OfferedItem> {
         if thing.name == WHOLE || server.names(&item.server, kind, &thing.name) {
             return None;
         }
@@ -149,7 +149,7 @@ pub(super) fn offers(server: &VirtualServer, kind: VirtualKind, lists: &Lists) -
                 thing.name
             );
             let code = Code::InvalidVirtualServer;
-            return Some((item, Err(Missing { code, reason })));
+            return Some((item, Err(MissingReason { code, reason })));
         }
         owners.insert(thing.name.clone(), item.server.clone());
         Some((item, Ok(thing.clone())))
@@ -192,7 +192,7 @@ fn brought_by(whole: &VirtualItem, kind: VirtualKind, name: &str) -> VirtualItem
     }
 }
 
-fn is_meant((item, found): &Offer, asked: &str) -> bool {
+fn is_meant((item, found): &OfferedItem, asked: &str) -> bool {
     let name = item.exposed_name();
     match item.kind() {
         _ if found.is_err() => false,
@@ -205,7 +205,7 @@ fn is_meant((item, found): &Offer, asked: &str) -> bool {
 }
 
 /// The first offered tool of this server that has an interface.
-pub(super) fn with_interface<'a>(offered: &'a [Offer], behind: &ServerName) -> Option<&'a VirtualItem> {
+pub(super) fn with_interface<'a>(offered: &'a [OfferedItem], behind: &ServerName) -> Option<&'a VirtualItem> {
     let has_one = |tool: &Descriptor| interface_of(&tool.raw).is_some();
     let (item, _) = offered.iter().find(|(item, found)| {
         item.server == *behind && item.kind() == VirtualKind::Tool && found.as_ref().is_ok_and(has_one)
@@ -214,7 +214,7 @@ pub(super) fn with_interface<'a>(offered: &'a [Offer], behind: &ServerName) -> O
 }
 
 /// The one renamed tool that an interface means: interfaces know only their server's own names.
-fn by_own_name(offered: &[Offer], own: &str) -> Option<VirtualItem> {
+fn by_own_name(offered: &[OfferedItem], own: &str) -> Option<VirtualItem> {
     let items = offered.iter().map(|(item, _)| item);
     let mut meant = items.filter(|item| {
         item.exposed_as.is_some() && item.name == own && with_interface(offered, &item.server).is_some()
@@ -230,8 +230,8 @@ fn is_app_only(tool: &Descriptor) -> bool {
     visibility.is_some_and(|list| list == ["app"])
 }
 
-fn find_in<'a>(lists: &'a Lists, item: &VirtualItem) -> Result<&'a Descriptor, Missing> {
-    let nothing = || Missing {
+fn find_in<'a>(lists: &'a MemberLists, item: &VirtualItem) -> Result<&'a Descriptor, MissingReason> {
+    let nothing = || MissingReason {
         code: if item.kind() == VirtualKind::Tool {
             Code::ToolNotFound
         } else {

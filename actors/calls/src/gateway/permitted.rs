@@ -18,13 +18,13 @@ use troupe_protocol::virtual_server::VirtualItem;
 use troupe_registry::VirtualServer;
 
 use super::Gateway;
-use super::refusal::Refusal;
-use crate::endpoint::Endpoint;
+use super::refusal::GatewayRefusal;
+use crate::endpoint::McpEndpoint;
 
 impl Gateway {
     /// Whether the principal may see a virtual server: operators see all, others those that they may use.
     pub fn shows_virtual_server(&self, principal: &Principal, name: &ServerName) -> bool {
-        let endpoint = Endpoint::Virtual(name.clone());
+        let endpoint = McpEndpoint::Virtual(name.clone());
         principal.may(Role::Operator) || self.admit(principal, &endpoint).is_ok()
     }
 
@@ -32,11 +32,11 @@ impl Gateway {
     ///
     /// # Errors
     /// Why not.
-    pub fn admit(&self, principal: &Principal, endpoint: &Endpoint) -> Result<(), Refusal> {
+    pub fn admit(&self, principal: &Principal, endpoint: &McpEndpoint) -> Result<(), GatewayRefusal> {
         let is_admitted = match endpoint {
-            Endpoint::Aggregate => true,
-            Endpoint::Server(server) => self.shows(principal, server),
-            Endpoint::Virtual(name) => match self.parts.virtual_servers.get(name.as_str()) {
+            McpEndpoint::Aggregate => true,
+            McpEndpoint::Server(server) => self.shows(principal, server),
+            McpEndpoint::Virtual(name) => match self.parts.virtual_servers.get(name.as_str()) {
                 Some(server) => {
                     let mut items = server.definition.items.iter();
                     items.len() == 0
@@ -46,7 +46,7 @@ impl Gateway {
                 None => true,
             },
         };
-        let (Endpoint::Server(name) | Endpoint::Virtual(name)) = endpoint else {
+        let (McpEndpoint::Server(name) | McpEndpoint::Virtual(name)) = endpoint else {
             return Ok(());
         };
         if is_admitted {
@@ -84,7 +84,7 @@ impl Gateway {
     pub fn readable(
         &self,
         principal: Arc<Principal>,
-        endpoint: Endpoint,
+        endpoint: McpEndpoint,
     ) -> impl Fn(&str) -> bool + Send + Sync + use<> {
         let gateway = self.clone();
         let changes = self.parts.upstreams.gate().list_changes();
@@ -123,11 +123,11 @@ impl Gateway {
     pub(super) fn principal_at<'a>(
         &self,
         principal: &'a Principal,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
     ) -> Cow<'a, Principal> {
         let server = match endpoint {
-            Endpoint::Virtual(name) => self.parts.virtual_servers.get(name.as_str()),
-            Endpoint::Aggregate | Endpoint::Server(_) => None,
+            McpEndpoint::Virtual(name) => self.parts.virtual_servers.get(name.as_str()),
+            McpEndpoint::Aggregate | McpEndpoint::Server(_) => None,
         };
         server.map_or(Cow::Borrowed(principal), |server| {
             Cow::Owned(self.through(principal, &server, &server.definition.items))
@@ -135,7 +135,11 @@ impl Gateway {
     }
 
     /// Refuses to tell of resources that the principal may not read.
-    pub(super) fn check_read(&self, principal: &Principal, server: &ServerName) -> Result<(), Refusal> {
+    pub(super) fn check_read(
+        &self,
+        principal: &Principal,
+        server: &ServerName,
+    ) -> Result<(), GatewayRefusal> {
         let gate = self.parts.upstreams.gate();
         if gate.allows(principal, server.as_str(), &Action::Read) {
             Ok(())
@@ -195,8 +199,8 @@ pub(super) fn kind_of(requested: &str) -> Option<ListKind> {
     }
 }
 
-pub(super) fn denied(server: &ServerName, what: &str, reason: &str) -> Refusal {
-    Refusal::Upstream(UpstreamError::Denied {
+pub(super) fn denied(server: &ServerName, what: &str, reason: &str) -> GatewayRefusal {
+    GatewayRefusal::Upstream(UpstreamError::Denied {
         server: server.clone(),
         what: what.to_owned(),
         reason: reason.to_owned(),

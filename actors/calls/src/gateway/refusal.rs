@@ -13,9 +13,9 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::VirtualServerError;
 
-use super::{account_link, tasks};
-use crate::answer::{Answer, NotBegun};
-use crate::endpoint::Endpoint;
+use super::account_link;
+use crate::answer::{GatewayResponse, NotBegun};
+use crate::endpoint::McpEndpoint;
 use crate::suspended::ParkingError;
 
 /// What to do about an unknown outcome.
@@ -23,7 +23,7 @@ pub(super) const CHECK_FIRST: &str = "Before you repeat the call, check whether 
 
 /// Why a request was refused, or failed on its way.
 #[derive(Debug, thiserror::Error)]
-pub enum Refusal {
+pub enum GatewayRefusal {
     /// The method is not supported here.
     #[error("method not found: {0}")]
     MethodNotFound(String),
@@ -104,7 +104,7 @@ pub enum Refusal {
     Upstream(#[from] UpstreamError),
 }
 
-impl Coded for Refusal {
+impl Coded for GatewayRefusal {
     fn code(&self) -> Code {
         match self {
             Self::MethodNotFound(_) | Self::UnknownPrompt(_) | Self::UnknownResource(_) => Code::NotFound,
@@ -135,7 +135,7 @@ impl Coded for Refusal {
     }
 }
 
-impl Refusal {
+impl GatewayRefusal {
     /// The server says what it may not.
     pub(super) fn of_protocol(server: &ServerName, reason: &str) -> Self {
         Self::Upstream(UpstreamError::Protocol {
@@ -206,7 +206,7 @@ impl Refusal {
 
     /// The answer to a tool call. That a limit is reached, or that an account or approval is missing, is a result: models read
     /// results, can wait, and can show a link.
-    pub(super) fn into_tool_answer(self, endpoint: &Endpoint, client: Era) -> Answer {
+    pub(super) fn into_tool_answer(self, endpoint: &McpEndpoint, client: Era) -> GatewayResponse {
         let text = match &self {
             Self::Upstream(
                 error @ (UpstreamError::LimitReached { .. } | UpstreamError::NeedsAccount { .. }),
@@ -214,7 +214,7 @@ impl Refusal {
                 format!("The tool was not called: {error}.")
             }
             Self::Upstream(error @ UpstreamError::Throttled { .. })
-                if !matches!(endpoint, Endpoint::Server(_)) =>
+                if !matches!(endpoint, McpEndpoint::Server(_)) =>
             {
                 format!("The tool was not called: {error}.")
             }
@@ -239,14 +239,14 @@ impl Refusal {
         if client == Era::Modern {
             result["resultType"] = "complete".into();
         }
-        Answer::Result(result.to_string().into())
+        GatewayResponse::Result(result.to_string().into())
     }
 
     /// The answer at an endpoint. Only a server's own has 429 and 503: clients end their session at such a status.
-    pub fn into_answer_at(self, endpoint: &Endpoint, client: Era) -> Answer {
+    pub fn into_answer_at(self, endpoint: &McpEndpoint, client: Era) -> GatewayResponse {
         let mut answer = self.into_answer(client);
-        if let Answer::Error { not_begun, .. } = &mut answer {
-            *not_begun = if matches!(endpoint, Endpoint::Server(_)) {
+        if let GatewayResponse::Error { not_begun, .. } = &mut answer {
+            *not_begun = if matches!(endpoint, McpEndpoint::Server(_)) {
                 *not_begun
             } else {
                 None
@@ -256,7 +256,7 @@ impl Refusal {
     }
 
     /// The answer for a client of this era; its `data` has the stable code.
-    pub fn into_answer(self, client: Era) -> Answer {
+    pub fn into_answer(self, client: Era) -> GatewayResponse {
         if let Self::NeedsAccount { server, url } = &self {
             return account_link::answer(client, server, url, &self.to_string());
         }
@@ -271,7 +271,7 @@ impl Refusal {
             );
         }
         data.push('}');
-        Answer::Error {
+        GatewayResponse::Error {
             code,
             object: edit::error_object(code, &self.to_string(), Some(&data)).into(),
             not_begun: self.not_begun(),
@@ -296,24 +296,33 @@ mod tests {
 
     #[test]
     fn refusals_have_the_codes_that_clients_know() {
-        let code = |refusal: Refusal, era| match refusal.into_answer(era) {
-            Answer::Error { code, .. } => code,
-            Answer::Result(_) => 0,
+        let code = |refusal: GatewayRefusal, era| match refusal.into_answer(era) {
+            GatewayResponse::Error { code, .. } => code,
+            GatewayResponse::Result(_) => 0,
         };
-        assert_eq!(code(Refusal::MethodNotFound("x".into()), Era::Modern), -32601);
-        assert_eq!(code(Refusal::UnknownTool("x".into()), Era::Legacy), -32602);
-        assert_eq!(code(Refusal::UnknownResource("x".into()), Era::Legacy), -32002);
-        assert_eq!(code(Refusal::UnknownResource("x".into()), Era::Modern), -32602);
-        assert_eq!(code(Refusal::Cancelled, Era::Modern), -32603);
+        assert_eq!(
+            code(GatewayRefusal::MethodNotFound("x".into()), Era::Modern),
+            -32601
+        );
+        assert_eq!(code(GatewayRefusal::UnknownTool("x".into()), Era::Legacy), -32602);
+        assert_eq!(
+            code(GatewayRefusal::UnknownResource("x".into()), Era::Legacy),
+            -32002
+        );
+        assert_eq!(
+            code(GatewayRefusal::UnknownResource("x".into()), Era::Modern),
+            -32602
+        );
+        assert_eq!(code(GatewayRefusal::Cancelled, Era::Modern), -32603);
     }
 
     #[test]
     fn calls_not_begun_are_distinguished_from_server_errors() {
-        let not_begun = |answer: Answer| match answer {
-            Answer::Error { not_begun, .. } => not_begun,
-            Answer::Result(_) => None,
+        let not_begun = |answer: GatewayResponse| match answer {
+            GatewayResponse::Error { not_begun, .. } => not_begun,
+            GatewayResponse::Result(_) => None,
         };
-        let of = |refusal: Refusal| not_begun(refusal.into_answer(Era::Modern));
+        let of = |refusal: GatewayRefusal| not_begun(refusal.into_answer(Era::Modern));
         let server = ServerName::new("a").unwrap();
         let reason = "the limit of 5 concurrent calls is reached; retry later".to_owned();
         let full = UpstreamError::Overloaded {
@@ -321,17 +330,20 @@ mod tests {
             reason,
         };
         let no_room = Some(NotBegun::NoRoom { after_s: 1 });
-        assert_eq!(of(Refusal::TooManyCalls(3)), no_room);
-        assert_eq!(of(Refusal::Upstream(full)), no_room);
-        assert_eq!(of(Refusal::Cancelled), None);
+        assert_eq!(of(GatewayRefusal::TooManyCalls(3)), no_room);
+        assert_eq!(of(GatewayRefusal::Upstream(full)), no_room);
+        assert_eq!(of(GatewayRefusal::Cancelled), None);
         let of_server = r#"{"code":-32603,"message":"too busy"}"#;
-        assert_eq!(not_begun(Answer::of_error(of_server.into())), None);
+        assert_eq!(not_begun(GatewayResponse::of_error(of_server.into())), None);
         for (retry_in_ms, after_s) in [(0, 1), (1, 1), (1_000, 1), (1_001, 2), (29_500, 30)] {
             let open = UpstreamError::CircuitOpen {
                 server: server.clone(),
                 retry_in_ms,
             };
-            assert_eq!(of(Refusal::Upstream(open)), Some(NotBegun::LeftAlone { after_s }));
+            assert_eq!(
+                of(GatewayRefusal::Upstream(open)),
+                Some(NotBegun::LeftAlone { after_s })
+            );
         }
     }
 
@@ -339,43 +351,44 @@ mod tests {
     fn a_quota_has_a_status_only_at_the_servers_own_address() {
         let server = ServerName::new("shop").unwrap();
         let quota = || {
-            Refusal::Upstream(UpstreamError::Throttled {
+            GatewayRefusal::Upstream(UpstreamError::Throttled {
                 server: server.clone(),
                 method: "tools/call".to_owned(),
                 reason: "HTTP 429".to_owned(),
                 retry_in_ms: 42_000,
             })
         };
-        let has_status = |answer: Answer| {
+        let has_status = |answer: GatewayResponse| {
             matches!(
                 answer,
-                Answer::Error {
+                GatewayResponse::Error {
                     not_begun: Some(_),
                     ..
                 }
             )
         };
         assert!(has_status(
-            quota().into_tool_answer(&Endpoint::Server(server.clone()), Era::Legacy)
+            quota().into_tool_answer(&McpEndpoint::Server(server.clone()), Era::Legacy)
         ));
-        for endpoint in [Endpoint::Aggregate, Endpoint::Virtual(server.clone())] {
+        for endpoint in [McpEndpoint::Aggregate, McpEndpoint::Virtual(server.clone())] {
             assert!(!has_status(quota().into_answer_at(&endpoint, Era::Modern)));
             assert!(!has_status(
-                Refusal::TooManyCalls(3).into_answer_at(&endpoint, Era::Legacy)
+                GatewayRefusal::TooManyCalls(3).into_answer_at(&endpoint, Era::Legacy)
             ));
             let answer = quota().into_tool_answer(&endpoint, Era::Legacy);
-            assert!(matches!(answer, Answer::Result(result) if result.contains("retry in 42 s")));
+            assert!(matches!(answer, GatewayResponse::Result(result) if result.contains("retry in 42 s")));
         }
     }
 
     #[test]
     fn a_model_reads_that_a_limit_is_reached() {
-        let reached = Refusal::Upstream(UpstreamError::LimitReached {
+        let reached = GatewayRefusal::Upstream(UpstreamError::LimitReached {
             server: ServerName::new("shop").unwrap(),
             reason: "limit \"agents\" (10 calls per minute) reached".to_owned(),
             retry_in_ms: 11_200,
         });
-        let Answer::Result(result) = reached.into_tool_answer(&Endpoint::Aggregate, Era::Modern) else {
+        let GatewayResponse::Result(result) = reached.into_tool_answer(&McpEndpoint::Aggregate, Era::Modern)
+        else {
             panic!("an error of the protocol");
         };
         let result: serde_json::Value = serde_json::from_str(&result).unwrap();
@@ -395,19 +408,20 @@ mod tests {
         );
         assert_eq!(too_expensive.retry_after_s(), None);
         assert!(!too_expensive.is_retryable());
-        assert_eq!(Refusal::Upstream(too_expensive).not_begun(), None);
-        let other = Refusal::Cancelled.into_tool_answer(&Endpoint::Aggregate, Era::Legacy);
-        assert!(matches!(other, Answer::Error { .. }));
+        assert_eq!(GatewayRefusal::Upstream(too_expensive).not_begun(), None);
+        let other = GatewayRefusal::Cancelled.into_tool_answer(&McpEndpoint::Aggregate, Era::Legacy);
+        assert!(matches!(other, GatewayResponse::Error { .. }));
     }
 
     #[test]
     fn a_model_reads_that_the_outcome_is_unknown() {
-        let unknown = Refusal::Upstream(UpstreamError::OutcomeUnknown {
+        let unknown = GatewayRefusal::Upstream(UpstreamError::OutcomeUnknown {
             server: ServerName::new("shop").unwrap(),
             tool: "order".to_owned(),
             reason: "the node failed".to_owned(),
         });
-        let Answer::Result(result) = unknown.into_tool_answer(&Endpoint::Aggregate, Era::Legacy) else {
+        let GatewayResponse::Result(result) = unknown.into_tool_answer(&McpEndpoint::Aggregate, Era::Legacy)
+        else {
             panic!("an error of the protocol");
         };
         for part in ["outcome unknown", CHECK_FIRST, r#""isError":true"#] {
@@ -417,7 +431,7 @@ mod tests {
 
     #[test]
     fn an_answer_tells_the_stable_code_and_becomes_a_response() {
-        let answer = Refusal::UnknownTool("a\"b".into()).into_answer(Era::Legacy);
+        let answer = GatewayRefusal::UnknownTool("a\"b".into()).into_answer(Era::Legacy);
         let response: serde_json::Value = serde_json::from_str(&answer.to_response("\"7\"")).unwrap();
         assert_eq!(response["id"], "7");
         assert_eq!(response["error"]["data"]["code"], "T3010");

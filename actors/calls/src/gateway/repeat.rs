@@ -18,14 +18,14 @@ use troupe_runtime::trace;
 
 use super::Gateway;
 use super::exchange::source_of;
-use crate::endpoint::Endpoint;
+use crate::endpoint::McpEndpoint;
 
 impl Gateway {
     /// What records a tool call as lost with the node of its session, which can no longer record it. A long call has its own
     /// record.
     pub fn loss_recorder(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         principal: Arc<Principal>,
         params: &RawValue,
         began: Instant,
@@ -35,8 +35,8 @@ impl Gateway {
         }
         let name = edit::string_member(params, "name")?;
         let (server, tool) = match endpoint {
-            Endpoint::Server(server) | Endpoint::Virtual(server) => (server.clone(), &*name),
-            Endpoint::Aggregate => self.resolve(&name)?,
+            McpEndpoint::Server(server) | McpEndpoint::Virtual(server) => (server.clone(), &*name),
+            McpEndpoint::Aggregate => self.resolve(&name)?,
         };
         // Without the arguments, which no guard has checked here.
         let params = serde_json::value::to_raw_value(&serde_json::json!({ "name": tool })).ok()?;
@@ -56,7 +56,7 @@ impl Gateway {
     }
 
     /// Whether a tool call is certainly a long call, which an equal call joins once the caller's node is down.
-    pub fn is_long_call(&self, endpoint: &Endpoint, params: &RawValue) -> bool {
+    pub fn is_long_call(&self, endpoint: &McpEndpoint, params: &RawValue) -> bool {
         if !self.may_have_long_calls(endpoint) {
             return false;
         }
@@ -70,12 +70,12 @@ impl Gateway {
     }
 
     /// The server and its own name for the called tool, as far as this node knows without asking a server.
-    fn called_tool(&self, endpoint: &Endpoint, params: &RawValue) -> Option<(ServerName, String)> {
+    fn called_tool(&self, endpoint: &McpEndpoint, params: &RawValue) -> Option<(ServerName, String)> {
         let name = edit::string_member(params, "name")?;
         match endpoint {
-            Endpoint::Server(server) => Some((server.clone(), name.into_owned())),
-            Endpoint::Aggregate => self.known_tool(&name),
-            Endpoint::Virtual(server) => {
+            McpEndpoint::Server(server) => Some((server.clone(), name.into_owned())),
+            McpEndpoint::Aggregate => self.known_tool(&name),
+            McpEndpoint::Virtual(server) => {
                 let server = self.parts.virtual_servers.get(server.as_str())?;
                 let item = server.find(VirtualKind::Tool, &name)?;
                 if !item.is_whole() {
@@ -101,7 +101,7 @@ impl Gateway {
     /// (`says_so`). Unknown tools are not.
     pub fn is_repeatable(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         requested: &str,
         params: Option<&RawValue>,
         says_so: impl Fn(&ServerName, &str) -> bool,
@@ -113,13 +113,13 @@ impl Gateway {
             return false;
         };
         match endpoint {
-            Endpoint::Server(server) => says_so(server, &name),
-            Endpoint::Aggregate => {
+            McpEndpoint::Server(server) => says_so(server, &name),
+            McpEndpoint::Aggregate => {
                 let found = self.resolve(&name);
                 found.is_some_and(|(server, tool)| says_so(&server, tool))
             }
             // What a name stands for there may have changed since.
-            Endpoint::Virtual(_) => false,
+            McpEndpoint::Virtual(_) => false,
         }
     }
 }

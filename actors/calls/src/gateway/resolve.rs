@@ -10,9 +10,9 @@ use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_registry::virtual_servers::view::is_made_from;
 
 use super::client_lists::ListClient;
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::{ClientRequest, Gateway};
-use crate::translation::merge::Position;
+use crate::translation::merge::PagePosition;
 
 impl Gateway {
     /// The server and its own name for what is exposed under this name. A name without a server is the built-in one's.
@@ -48,7 +48,7 @@ impl Gateway {
         &self,
         principal: &Principal,
         called: &'a str,
-    ) -> Result<(ServerName, Cow<'a, str>), Refusal> {
+    ) -> Result<(ServerName, Cow<'a, str>), GatewayRefusal> {
         self.resolve_tool_in(None, principal, called).await
     }
 
@@ -57,7 +57,7 @@ impl Gateway {
         &self,
         request: &ClientRequest,
         called: &'a str,
-    ) -> impl Future<Output = Result<(ServerName, Cow<'a, str>), Refusal>> {
+    ) -> impl Future<Output = Result<(ServerName, Cow<'a, str>), GatewayRefusal>> {
         self.resolve_tool_in(Some(request), &request.client.principal, called)
     }
 
@@ -66,7 +66,7 @@ impl Gateway {
         request: Option<&ClientRequest>,
         principal: &Principal,
         called: &'a str,
-    ) -> Result<(ServerName, Cow<'a, str>), Refusal> {
+    ) -> Result<(ServerName, Cow<'a, str>), GatewayRefusal> {
         if names::may_be_short_name(called)
             && let Some((server, name)) = Box::pin(self.by_short_name(principal, called)).await?
         {
@@ -94,7 +94,7 @@ impl Gateway {
                 return Ok((server.clone(), Cow::Borrowed(called)));
             }
         }
-        let unknown = || self.unresolved(principal, called, Refusal::UnknownTool(called.to_owned()));
+        let unknown = || self.unresolved(principal, called, GatewayRefusal::UnknownTool(called.to_owned()));
         let (server, name) = found.ok_or_else(unknown)?;
         Ok((server, Cow::Borrowed(name)))
     }
@@ -102,7 +102,10 @@ impl Gateway {
     /// Reads the tools that this client would be listed. It may have listed them at another node, or before a restart.
     async fn learn_interfaces(&self, request: &ClientRequest) {
         let whose = ListClient::of(request);
-        for listing in self.listings(ListKind::Tools, &Position::default(), &whose).await {
+        for listing in self
+            .listings(ListKind::Tools, &PagePosition::default(), &whose)
+            .await
+        {
             self.exposed_listing(ListKind::Tools, &request.client, listing);
         }
     }
@@ -113,7 +116,7 @@ impl Gateway {
         &self,
         principal: &Principal,
         called: &str,
-    ) -> Result<Option<(ServerName, String)>, Refusal> {
+    ) -> Result<Option<(ServerName, String)>, GatewayRefusal> {
         let listed = self.parts.exposed_lists.by_short_name(called);
         if let Some((server, name)) = listed.filter(|(server, _)| self.knows(server.as_str())) {
             return Ok(Some((server, String::from(&*name))));

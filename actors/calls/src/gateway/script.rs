@@ -16,10 +16,10 @@ use troupe_protocol::mcp::{ClientCapabilities, Era, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::clock;
 
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::{ClientRequest, Gateway, call_tool};
-use crate::answer::Answer;
-use crate::endpoint::Endpoint;
+use crate::answer::GatewayResponse;
+use crate::endpoint::McpEndpoint;
 
 const READS_AT_ONCE: usize = 8;
 const NEEDS_INPUT: &str = "the tool requests user input, which a script cannot give; call the tool directly";
@@ -38,9 +38,9 @@ impl CallInScript {
         self.is_wrapped.store(true, Relaxed);
     }
 
-    pub(super) fn note_end(&self, exchanged: &Result<(Era, RawReply), Refusal>) {
+    pub(super) fn note_end(&self, exchanged: &Result<(Era, RawReply), GatewayRefusal>) {
         let is_unsent =
-            matches!(exchanged, Err(Refusal::Upstream(error)) if error.is_certainly_not_executed());
+            matches!(exchanged, Err(GatewayRefusal::Upstream(error)) if error.is_certainly_not_executed());
         let may_have_changed = !is_unsent && !self.is_read_only.load(Relaxed);
         self.may_have_changed.store(may_have_changed, Relaxed);
     }
@@ -69,8 +69,8 @@ impl Gateway {
         request.params = None;
         request.param_headers = None;
         // The address of the built-in server has no names for other tools.
-        if matches!(request.endpoint, Endpoint::Server(_)) {
-            request.endpoint = Endpoint::Aggregate;
+        if matches!(request.endpoint, McpEndpoint::Server(_)) {
+            request.endpoint = McpEndpoint::Aggregate;
         }
         // A modern client answers a question by repeating its request, which would repeat the script's changes. So it is not asked.
         if request.client.era == Era::Modern {
@@ -91,9 +91,11 @@ impl Gateway {
         call: &CallInScript,
         upstream: &UpstreamHandle,
         request: &ClientRequest,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), GatewayRefusal> {
         if call_tool::calls_builtin(upstream.name(), request, names::RUN_SCRIPT) {
-            return Err(Refusal::InvalidParams("a script cannot run a script".to_owned()));
+            return Err(GatewayRefusal::InvalidParams(
+                "a script cannot run a script".to_owned(),
+            ));
         }
         let params = request.params.as_deref();
         let name = params.and_then(|params| edit::string_member(params, "name"));
@@ -129,11 +131,11 @@ impl ClientHost {
             ..self.request.clone()
         };
         let result = match self.gateway.answer(request).await {
-            Answer::Result(result) => {
+            GatewayResponse::Result(result) => {
                 self.results_bytes.fetch_add(result.len(), Relaxed);
                 complete(&result)
             }
-            Answer::Error { object, .. } => Err(call_tool::error_text(&object)),
+            GatewayResponse::Error { object, .. } => Err(call_tool::error_text(&object)),
         };
         if learnt.is_read_only.load(Relaxed) && !learnt.is_wrapped.load(Relaxed) {
             self.reads.lock().insert(call.name.clone());

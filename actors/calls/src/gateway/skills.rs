@@ -22,12 +22,12 @@ use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 use troupe_registry::VirtualServer;
 
 use super::aggregate::{listed, required_uri, start_of, with_member};
-use super::refusal::Refusal;
+use super::refusal::GatewayRefusal;
 use super::virtual_server::{not_chosen, unambiguous};
-use super::{Client, ClientRequest, Gateway};
-use crate::answer::Answer;
+use super::{ClientRequest, Gateway, McpClient};
+use crate::answer::GatewayResponse;
 use crate::translation::exposed_list::{ExposedItem, ExposedList};
-use crate::translation::merge::{self, Listing, Missing};
+use crate::translation::merge::{self, MissingReason, ServerListing};
 use crate::translation::readdress::of_skill;
 
 /// Pages that are read of one server's list.
@@ -42,7 +42,7 @@ struct SkillsPage {
 }
 
 #[derive(Deserialize)]
-struct File {
+struct SkillFile {
     uri: String,
 }
 
@@ -65,11 +65,11 @@ impl Gateway {
         &self,
         at: Option<&VirtualServer>,
         request: &ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let start = start_of(request)?;
         let mut sources = self.skill_sources(at, &request.client.principal);
         sources.retain(|(server, _)| server.as_str() >= start.server.as_str());
-        let mut reading: Vec<BoxFuture<'_, Listing<ExposedList>>> = Vec::new();
+        let mut reading: Vec<BoxFuture<'_, ServerListing<ExposedList>>> = Vec::new();
         for (server, principal) in sources {
             reading.push(Box::pin(async move {
                 let wait = self.parts.limits.list_wait;
@@ -79,14 +79,14 @@ impl Gateway {
                         "server {server} did not respond to skills/list within {} ms",
                         wait.as_millis()
                     );
-                    Err(Missing {
+                    Err(MissingReason {
                         code: Code::UpstreamTimeout,
                         reason,
                     })
                 });
-                Listing {
+                ServerListing {
                     ttl: read.as_ref().ok().and_then(|(_, ttl)| *ttl),
-                    ..Listing::of(
+                    ..ServerListing::of(
                         server.as_str(),
                         read.map(|(skills, _)| Arc::new(shown(at, &server, &skills))),
                     )
@@ -108,7 +108,7 @@ impl Gateway {
         &self,
         at: &VirtualServer,
         mut request: ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         unambiguous(params, &["uri"])?;
         let uri = required_uri(params)?;
@@ -122,14 +122,14 @@ impl Gateway {
             .forward(&item.server, request, changed, None, |_| None)
             .await?
         {
-            Answer::Result(result) => result,
+            GatewayResponse::Result(result) => result,
             error => return Ok(error),
         };
         let result = edit::known(&result);
         let skill = result.and_then(|result| edit::member(result, "skill"));
         let skill = chosen(at, &item.server, skill.unwrap_or(RawValue::NULL));
-        let skill = skill.map_err(|reason| Refusal::InvalidParams(format!("the skill {reason}")))?;
-        Ok(Answer::Result(
+        let skill = skill.map_err(|reason| GatewayRefusal::InvalidParams(format!("the skill {reason}")))?;
+        Ok(GatewayResponse::Result(
             with_member(result, "skill", skill).unwrap_or_default().into(),
         ))
     }
@@ -178,18 +178,18 @@ impl Gateway {
         server: &ServerName,
         principal: Arc<Principal>,
         request: &ClientRequest,
-    ) -> Result<(Vec<Box<RawValue>>, Option<Duration>), Missing> {
-        let refused = |refusal: Refusal| Missing {
+    ) -> Result<(Vec<Box<RawValue>>, Option<Duration>), MissingReason> {
+        let refused = |refusal: GatewayRefusal| MissingReason {
             code: refusal.code(),
             reason: self.told_to(Audience::of(&principal), refusal).to_string(),
         };
-        let invalid = |what: &str| Missing {
+        let invalid = |what: &str| MissingReason {
             code: Code::UpstreamProtocol,
             reason: format!("server {server} responded to skills/list with {what}"),
         };
         let page_request = |params: &Value| ClientRequest {
             endpoint: request.endpoint.clone(),
-            client: Client {
+            client: McpClient {
                 principal: Arc::clone(&principal),
                 ..request.client.clone()
             },
@@ -211,7 +211,7 @@ impl Gateway {
             let answer = self
                 .forward(server, page_request(&params), None, None, |_| None)
                 .await;
-            let Answer::Result(page) = answer.map_err(refused)? else {
+            let GatewayResponse::Result(page) = answer.map_err(refused)? else {
                 return Err(invalid("an error"));
             };
             let page: SkillsPage = serde_json::from_str(&page).map_err(|_| invalid("an invalid result"))?;
@@ -273,7 +273,7 @@ fn chosen(at: &VirtualServer, server: &ServerName, skill: &RawValue) -> Result<S
     let own = edit::string_member(skill, "uri").ok_or("has no address")?;
     // Skills whose files are generated have no list of them.
     let files = edit::member(skill, "resources").and_then(|files| serde_json::from_str(files.get()).ok());
-    let files: Vec<File> = files.unwrap_or_default();
+    let files: Vec<SkillFile> = files.unwrap_or_default();
     let mut uris = files.iter().map(|file| file.uri.as_str()).chain([&*own]);
     if uris.any(|uri| exposed(uri).is_none()) {
         return Err("has files that the virtual server does not offer".to_owned());

@@ -1,12 +1,12 @@
 //! Subscriptions to resources, of clients of both eras at servers of both, at a server's own endpoint and at that of all.
 //!
 //! A client's subscription belongs to its session or its stream. All subscriptions to a resource share one subscription of
-//! the gateway at the server ([`Watch`]). Updates of the server become notices to the subscribed clients.
+//! the gateway at the server ([`ResourceWatch`]). Updates of the server become notices to the subscribed clients.
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use troupe_connections::upstream::{OnBehalfOf, Owner, Watch, WatchError};
+use troupe_connections::upstream::{ConnectionOwner, OnBehalfOf, ResourceWatch, WatchError};
 use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
@@ -14,20 +14,20 @@ use troupe_protocol::virtual_server::VirtualKind;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::aggregate::required_uri;
-use super::refusal::Refusal;
-use super::{Client, ClientRequest, Gateway};
-use crate::answer::Answer;
-use crate::endpoint::Endpoint;
+use super::refusal::GatewayRefusal;
+use super::{ClientRequest, Gateway, McpClient};
+use crate::answer::GatewayResponse;
+use crate::endpoint::McpEndpoint;
 use crate::notices::Notices;
 use crate::sessions::session::{SUBSCRIPTION_URI_BYTES_MAX, SUBSCRIPTIONS_MAX, Session};
 
 /// What a modern client subscribed to when it began to listen.
 #[derive(Debug, Default)]
-pub struct Subscribed {
-    watches: Vec<(String, Watch)>,
+pub struct ClientSubscription {
+    watches: Vec<(String, ResourceWatch)>,
 }
 
-impl Subscribed {
+impl ClientSubscription {
     /// Whether the client is subscribed to this resource.
     pub fn includes(&self, uri: &str) -> bool {
         self.watches.iter().any(|(watched, _)| watched == uri)
@@ -41,7 +41,7 @@ impl Subscribed {
 
 impl Gateway {
     /// The notices for the clients of this endpoint, from now on.
-    pub fn notices(&self, endpoint: &Endpoint) -> Notices {
+    pub fn notices(&self, endpoint: &McpEndpoint) -> Notices {
         let parts = &self.parts;
         Notices::new(
             endpoint,
@@ -52,13 +52,16 @@ impl Gateway {
     }
 
     /// The answer to a legacy client that subscribes to a resource or unsubscribes.
-    pub(super) async fn answer_subscriber(&self, request: &ClientRequest) -> Result<Answer, Refusal> {
+    pub(super) async fn answer_subscriber(
+        &self,
+        request: &ClientRequest,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let session = if request.client.era == Era::Legacy {
             request.session.as_ref()
         } else {
             None
         };
-        let session = session.ok_or_else(|| Refusal::MethodNotFound(request.method.to_string()))?;
+        let session = session.ok_or_else(|| GatewayRefusal::MethodNotFound(request.method.to_string()))?;
         let uri = required_uri(request.params.as_deref())?;
         if request.method == method::RESOURCES_UNSUBSCRIBE {
             session.unsubscribe(&uri);
@@ -69,19 +72,24 @@ impl Gateway {
             }
             let watch = match self.watch(&request.endpoint, &request.client, &uri).await? {
                 Ok(watch) => watch,
-                Err(refused) => return Ok(Answer::of_error(refused.into())),
+                Err(refused) => return Ok(GatewayResponse::of_error(refused.into())),
             };
             if !session.subscribe(&uri, watch) {
                 return Err(too_many());
             }
         }
         self.parts.sessions.keep(session).await;
-        Ok(Answer::Result("{}".into()))
+        Ok(GatewayResponse::Result("{}".into()))
     }
 
     /// Subscribes a modern client to these resources, as far as their servers support it.
     #[boxed_future]
-    pub async fn subscribe(&self, endpoint: &Endpoint, client: &Client, uris: &[String]) -> Subscribed {
+    pub async fn subscribe(
+        &self,
+        endpoint: &McpEndpoint,
+        client: &McpClient,
+        uris: &[String],
+    ) -> ClientSubscription {
         let watching = uris.iter().take(SUBSCRIPTIONS_MAX).map(|uri| async move {
             match self.watch(endpoint, client, uri).await {
                 Ok(Ok(watch)) => Some((uri.clone(), watch)),
@@ -96,7 +104,7 @@ impl Gateway {
             }
         });
         let watches = futures::future::join_all(watching).await;
-        Subscribed {
+        ClientSubscription {
             watches: watches.into_iter().flatten().collect(),
         }
     }
@@ -130,10 +138,10 @@ impl Gateway {
 
     async fn watch(
         &self,
-        endpoint: &Endpoint,
-        client: &Client,
+        endpoint: &McpEndpoint,
+        client: &McpClient,
         uri: &str,
-    ) -> Result<Result<Watch, Box<serde_json::value::RawValue>>, Refusal> {
+    ) -> Result<Result<ResourceWatch, Box<serde_json::value::RawValue>>, GatewayRefusal> {
         let on_behalf_of = OnBehalfOf {
             profile: Profile::of(&client.capabilities),
             ..OnBehalfOf::principal(&client.principal)
@@ -145,26 +153,28 @@ impl Gateway {
     /// Has the server that is meant tell of the resource; or the error with which it refuses.
     async fn watch_for(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         era: Era,
         url_era: Era,
         on_behalf_of: &OnBehalfOf<'_>,
         uri: &str,
-    ) -> Result<Result<Watch, Box<serde_json::value::RawValue>>, Refusal> {
+    ) -> Result<Result<ResourceWatch, Box<serde_json::value::RawValue>>, GatewayRefusal> {
         check_length(uri)?;
         let (mut server, own) = self.server_of(endpoint, uri)?;
-        if let Endpoint::Virtual(name) = endpoint
+        if let McpEndpoint::Virtual(name) = endpoint
             && let Some(at) = self.parts.virtual_servers.get(name.as_str())
         {
             // Among several whole servers, their lists decide.
             server = Box::pin(self.resource_item(&at, uri, None)).await?.server;
         }
         // Of a session from another node, only the owner is known: access is checked with each notice.
-        if let Owner::Principal(principal) = on_behalf_of.owner {
+        if let ConnectionOwner::Principal(principal) = on_behalf_of.owner {
             self.check_read(&self.principal_at(principal, endpoint), &server)?;
         }
         if server.as_str() == BUILTIN_SERVER {
-            return Err(Refusal::MethodNotFound(method::RESOURCES_SUBSCRIBE.to_owned()));
+            return Err(GatewayRefusal::MethodNotFound(
+                method::RESOURCES_SUBSCRIBE.to_owned(),
+            ));
         }
         let deadline: Deadline = self.deadline(&server);
         let upstreams = &self.parts.upstreams;
@@ -184,10 +194,10 @@ impl Gateway {
             Ok(watch) => Ok(Ok(watch)),
             Err(WatchError::Refused(error)) => serde_json::value::RawValue::from_string(error.into_string())
                 .map(Err)
-                .map_err(|error| Refusal::InvalidParams(error.to_string())),
+                .map_err(|error| GatewayRefusal::InvalidParams(error.to_string())),
             Err(WatchError::Upstream(error)) => Err(error.into()),
             Err(error @ (WatchError::NotOffered(_) | WatchError::TooMany)) => {
-                Err(Refusal::NotSubscribed(error.to_string()))
+                Err(GatewayRefusal::NotSubscribed(error.to_string()))
             }
         }
     }
@@ -195,22 +205,22 @@ impl Gateway {
     /// The server that has the resource, and its own address for it.
     pub(super) fn server_of<'a>(
         &self,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         uri: &'a str,
-    ) -> Result<(ServerName, Cow<'a, str>), Refusal> {
+    ) -> Result<(ServerName, Cow<'a, str>), GatewayRefusal> {
         match endpoint {
-            Endpoint::Server(server) => Ok((server.clone(), Cow::Borrowed(uri))),
-            Endpoint::Aggregate => {
+            McpEndpoint::Server(server) => Ok((server.clone(), Cow::Borrowed(uri))),
+            McpEndpoint::Aggregate => {
                 let (server, own) = self
                     .resolve_uri(uri)
-                    .ok_or_else(|| Refusal::UnknownResource(uri.to_owned()))?;
+                    .ok_or_else(|| GatewayRefusal::UnknownResource(uri.to_owned()))?;
                 Ok((server, own))
             }
-            Endpoint::Virtual(name) => {
+            McpEndpoint::Virtual(name) => {
                 let server = self.parts.virtual_servers.get(name.as_str());
                 let item = server.as_ref().and_then(|server| server.find_resource(uri));
                 // Resources of virtual servers have URIs of another form.
-                let item = item.ok_or_else(|| Refusal::NotChosen {
+                let item = item.ok_or_else(|| GatewayRefusal::NotChosen {
                     server: name.clone(),
                     kind: VirtualKind::Resource,
                     name: uri.to_owned(),
@@ -226,17 +236,17 @@ impl Gateway {
 }
 
 /// Addresses are stored in several places while there are subscriptions.
-fn check_length(uri: &str) -> Result<(), Refusal> {
+fn check_length(uri: &str) -> Result<(), GatewayRefusal> {
     if uri.len() <= SUBSCRIPTION_URI_BYTES_MAX {
         return Ok(());
     }
-    Err(Refusal::InvalidParams(format!(
+    Err(GatewayRefusal::InvalidParams(format!(
         "params.uri exceeds {SUBSCRIPTION_URI_BYTES_MAX} bytes"
     )))
 }
 
-fn too_many() -> Refusal {
-    Refusal::NotSubscribed(format!(
+fn too_many() -> GatewayRefusal {
+    GatewayRefusal::NotSubscribed(format!(
         "the session has reached its limit of {SUBSCRIPTIONS_MAX} subscriptions; unsubscribe from another \
          resource"
     ))

@@ -16,7 +16,7 @@ use troupe_protocol::server::ServerName;
 
 use super::Gateway;
 use super::client_lists::ListClient;
-use crate::answer::Answer;
+use crate::answer::GatewayResponse;
 use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedItem;
 
@@ -79,7 +79,7 @@ impl Gateway {
         servers: Vec<ServerName>,
         whose: &ListClient,
         client: Era,
-    ) -> Answer {
+    ) -> GatewayResponse {
         let mut lines = self
             .unavailable_in_words(&[ListKind::Tools], servers, whose)
             .await;
@@ -92,7 +92,7 @@ impl Gateway {
         if client == Era::Modern {
             result["resultType"] = "complete".into();
         }
-        Answer::Result(result.to_string().into())
+        GatewayResponse::Result(result.to_string().into())
     }
 
     /// Answers a read of the resource at an endpoint with these servers.
@@ -101,7 +101,7 @@ impl Gateway {
         servers: Vec<ServerName>,
         whose: &ListClient,
         client: Era,
-    ) -> Answer {
+    ) -> GatewayResponse {
         let kinds = [ListKind::Resources, ListKind::ResourceTemplates];
         let mut lines = self.unavailable_in_words(&kinds, servers, whose).await;
         let which = if lines.is_empty() { "all" } else { "all other" };
@@ -109,8 +109,8 @@ impl Gateway {
         let contents = json!([{ "uri": RESOURCE, "mimeType": "text/plain", "text": lines.join("\n") }]);
         let result = json!({ "contents": contents }).to_string();
         match client {
-            Era::Legacy => Answer::Result(result.into()),
-            Era::Modern => Answer::Result(bridge::completed(method::RESOURCES_READ, &result).into()),
+            Era::Legacy => GatewayResponse::Result(result.into()),
+            Era::Modern => GatewayResponse::Result(bridge::completed(method::RESOURCES_READ, &result).into()),
         }
     }
 

@@ -69,8 +69,8 @@ fn requests_of(data: &RawValue) -> Option<String> {
 /// The parameters of a repeated request without the client's responses, which a legacy server does not know.
 ///
 /// # Errors
-/// [`Declined`] if the person did not go to one of the addresses.
-pub fn repeated(params: Option<Box<RawValue>>) -> Result<Option<Box<RawValue>>, Declined> {
+/// [`UrlDeclined`] if the person did not go to one of the addresses.
+pub fn repeated(params: Option<Box<RawValue>>) -> Result<Option<Box<RawValue>>, UrlDeclined> {
     let Some(given) = params else { return Ok(None) };
     let is_repeated = given.get().contains(INPUT_RESPONSES);
     if !is_repeated {
@@ -80,7 +80,7 @@ pub fn repeated(params: Option<Box<RawValue>>) -> Result<Option<Box<RawValue>>, 
         return Ok(Some(given));
     };
     if is_any_declined(responses) {
-        return Err(Declined);
+        return Err(UrlDeclined);
     }
     let edits = ObjectEdits {
         set: Vec::new(),
@@ -103,7 +103,7 @@ fn is_any_declined(responses: &RawValue) -> bool {
 
 /// The person did not go to an address that the server needs them to visit.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Declined;
+pub struct UrlDeclined;
 
 #[cfg(test)]
 mod tests {
@@ -167,7 +167,7 @@ mod tests {
         };
         let sent = repeated(params("accept")).unwrap().unwrap();
         assert_eq!(sent.get(), r#"{"name":"files","n":1e400}"#);
-        assert_eq!(repeated(params("decline")).unwrap_err(), Declined);
+        assert_eq!(repeated(params("decline")).unwrap_err(), UrlDeclined);
         assert!(repeated(None).unwrap().is_none());
     }
 }

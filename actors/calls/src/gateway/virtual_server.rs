@@ -20,14 +20,14 @@ use troupe_runtime::{boxed, boxed_future};
 
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::client_lists::ListClient;
-use super::offers::{Offer, offers, with_interface};
-use super::refusal::Refusal;
+use super::offers::{OfferedItem, offers, with_interface};
+use super::refusal::GatewayRefusal;
 use super::tasks::{self, exposed::AboutTask};
 use super::{ClientRequest, Gateway, note_log_level};
-use crate::answer::Answer;
+use crate::answer::GatewayResponse;
 use crate::translation::exposed_list::{ExposedItem, ExposedList};
 use crate::translation::instructions::FULL_INSTRUCTIONS_URI;
-use crate::translation::merge::{self, Listing, Missing};
+use crate::translation::merge::{self, MissingReason, ServerListing};
 use crate::translation::readdress::interface_of;
 
 /// How many unselected resources of a server, and how many templates, get a warning.
@@ -120,11 +120,11 @@ impl Gateway {
         &self,
         name: &ServerName,
         mut request: ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         // It may have been removed since the client came.
         let server = self.parts.virtual_servers.get(name.as_str());
-        let server =
-            server.ok_or_else(|| Refusal::VirtualServer(VirtualServerError::NotFound(name.clone())))?;
+        let server = server
+            .ok_or_else(|| GatewayRefusal::VirtualServer(VirtualServerError::NotFound(name.clone())))?;
         // A call gets the way to its own item later.
         if request.method != method::TOOLS_CALL {
             request.client.principal =
@@ -158,9 +158,9 @@ impl Gateway {
                     .await
             }
             method::PING | method::LOGGING_SET_LEVEL if is_legacy => {
-                note_log_level(&request).map(|()| Answer::Result("{}".into()))
+                note_log_level(&request).map(|()| GatewayResponse::Result("{}".into()))
             }
-            _ => Err(Refusal::MethodNotFound(request.method.into())),
+            _ => Err(GatewayRefusal::MethodNotFound(request.method.into())),
         }
     }
 
@@ -169,7 +169,7 @@ impl Gateway {
         server: &VirtualServer,
         kind: VirtualKind,
         request: &ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let start = start_of(request)?;
         let (lists, ttl) = self.lists_of(server, kind, Some(&ListClient::of(request))).await;
         let offered = offers(server, kind, &lists);
@@ -179,7 +179,7 @@ impl Gateway {
         let mut missing = Vec::new();
         for (item, found) in &offered {
             let principal = &self.through(&request.client.principal, server, [item]);
-            let found = found.as_ref().map_err(Missing::clone);
+            let found = found.as_ref().map_err(MissingReason::clone);
             let is_shown = match &found {
                 Ok(thing) => self.shows_thing(principal, &item.server, kind, thing),
                 Err(_) => self.shows(principal, &item.server),
@@ -230,11 +230,11 @@ impl Gateway {
         shown.items.extend(super::unavailable::entry(kind, &lacking));
         // One warning for an unavailable server, whatever the number of its items.
         missing.dedup();
-        let mut listings = vec![Listing::of("", Ok(Arc::new(shown)))];
+        let mut listings = vec![ServerListing::of("", Ok(Arc::new(shown)))];
         listings.extend(
             missing
                 .into_iter()
-                .map(|(server, reason)| Listing::of(server.as_str(), Err(reason))),
+                .map(|(server, reason)| ServerListing::of(server.as_str(), Err(reason))),
         );
         let page = merge::page(kind, &listings, &start, self.parts.limits.page, |_, _| true);
         Ok(listed(kind.method(), page, ttl, request.client.era))
@@ -246,12 +246,12 @@ impl Gateway {
         server: &VirtualServer,
         kind: VirtualKind,
         request: ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         unambiguous(params, &["name", "arguments", "task"])?;
         let name = params.and_then(|params| edit::string_member(params, "name"));
         let name = name.ok_or_else(|| {
-            Refusal::InvalidParams("params.name is required and must be a string".to_owned())
+            GatewayRefusal::InvalidParams("params.name is required and must be a string".to_owned())
         })?;
         if kind == VirtualKind::Tool && name == super::unavailable::TOOL {
             let principal = self.through(&request.client.principal, server, &server.definition.items);
@@ -275,7 +275,11 @@ impl Gateway {
         self.forward_chosen(server, item, request, changed).await
     }
 
-    async fn read_chosen(&self, server: &VirtualServer, request: ClientRequest) -> Result<Answer, Refusal> {
+    async fn read_chosen(
+        &self,
+        server: &VirtualServer,
+        request: ClientRequest,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         unambiguous(params, &["uri"])?;
         let uri = required_uri(params)?;
@@ -320,7 +324,7 @@ impl Gateway {
         own: &str,
         link: &str,
         request: ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let changed = with_member(request.params.as_deref(), "uri", json_string(own));
         let address = |uri: &str| {
             if uri == own {
@@ -359,7 +363,7 @@ impl Gateway {
         &self,
         server: &VirtualServer,
         request: ClientRequest,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let params = request.params.as_deref();
         unambiguous(params, &["ref", "argument", "context"])?;
         let reference = params
@@ -419,7 +423,7 @@ impl Gateway {
         item: &VirtualItem,
         mut request: ClientRequest,
         changed: Option<Box<RawValue>>,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let behind = &item.server;
         request.client.principal = Arc::new(self.through(&request.client.principal, server, [item]));
         let request = if item.fixed.is_empty() {
@@ -444,7 +448,7 @@ impl Gateway {
         request: ClientRequest,
         changed: Option<Box<RawValue>>,
         time_max: Option<Duration>,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let principal = Arc::clone(&request.client.principal);
         let address = |uri: &str| address_at(server, behind, uri);
         let answer = self.forward(behind, request, changed, time_max, address).await?;
@@ -452,7 +456,7 @@ impl Gateway {
     }
 
     /// Each thing of a definition as its server describes it now, or why it cannot be seen; items in their order.
-    async fn look_up(&self, server: &VirtualServer) -> Vec<Offer> {
+    async fn look_up(&self, server: &VirtualServer) -> Vec<OfferedItem> {
         let mut offered = Vec::new();
         for kind in VirtualKind::ALL {
             let (lists, _) = self.lists_of(server, kind, None).await;
@@ -484,12 +488,12 @@ pub(super) fn address_at(server: &VirtualServer, behind: &ServerName, uri: &str)
     }
 }
 
-fn not_offered(refused: view::NotOffered) -> Refusal {
-    Refusal::InvalidParams(refused.to_string())
+fn not_offered(refused: view::NotOffered) -> GatewayRefusal {
+    GatewayRefusal::InvalidParams(refused.to_string())
 }
 
 /// What some servers would read otherwise than it is read here is refused.
-pub(super) fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Result<(), Refusal> {
+pub(super) fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Result<(), GatewayRefusal> {
     // `null` and absent are the same.
     let object = object.filter(|object| object.get() != "null");
     object.map_or(Ok(()), |object| {
@@ -497,14 +501,14 @@ pub(super) fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Resu
     })
 }
 
-fn shaped(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, Missing> {
-    view::shape(thing, item).map_err(|refused| Missing {
+fn shaped(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, MissingReason> {
+    view::shape(thing, item).map_err(|refused| MissingReason {
         code: Code::HiddenArgumentRequired,
         reason: format!("{} {:?}: {refused}", item.kind().words(), item.exposed_name()),
     })
 }
 
-fn reasons_of(item: &VirtualItem, found: &Result<Descriptor, Missing>) -> Vec<String> {
+fn reasons_of(item: &VirtualItem, found: &Result<Descriptor, MissingReason>) -> Vec<String> {
     match found {
         Err(missing) => vec![missing.reason.clone()],
         Ok(thing) => {
@@ -517,7 +521,7 @@ fn reasons_of(item: &VirtualItem, found: &Result<Descriptor, Missing>) -> Vec<St
 }
 
 /// Why an interface cannot call a renamed tool by its own name.
-fn taken_own_name(offered: &[Offer], item: &VirtualItem) -> Option<String> {
+fn taken_own_name(offered: &[OfferedItem], item: &VirtualItem) -> Option<String> {
     if item.kind() != VirtualKind::Tool || item.exposed_name() == item.name {
         return None;
     }
@@ -546,8 +550,8 @@ fn warning(item: &VirtualItem, reason: String) -> VirtualWarning {
     }
 }
 
-pub(super) fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> Refusal {
-    Refusal::NotChosen {
+pub(super) fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> GatewayRefusal {
+    GatewayRefusal::NotChosen {
         server: server.name.clone(),
         kind,
         name: name.to_owned(),

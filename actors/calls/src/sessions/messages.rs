@@ -22,8 +22,8 @@ use troupe_store::ReplicatedTree;
 use super::record::SessionRecord;
 use super::session::{NewSession, Session};
 use super::session_id::SessionId;
-use super::state::Sessions;
-use crate::answer::Answer;
+use super::state::SessionTable;
+use crate::answer::GatewayResponse;
 
 /// How long opening and closing a session may take.
 const TABLE_TIME_MAX: Duration = Duration::from_secs(5);
@@ -76,7 +76,7 @@ impl Coded for SessionError {
 /// It lives outside the actor so that finding a session costs no hop through a mailbox, and so that the sessions of
 /// clients outlive a restart of the actor.
 pub(crate) struct SharedSessions {
-    pub(super) table: RwLock<Sessions>,
+    pub(super) table: RwLock<SessionTable>,
     /// The sessions as all nodes know them.
     pub(super) records: ReplicatedTree<SessionRecord>,
     pub(crate) cluster: ClusterHandle,
@@ -91,7 +91,7 @@ impl std::fmt::Debug for SharedSessions {
 
 impl SharedSessions {
     pub(super) fn new(
-        table: Sessions,
+        table: SessionTable,
         records: ReplicatedTree<SessionRecord>,
         cluster: ClusterHandle,
     ) -> Arc<Self> {
@@ -211,7 +211,7 @@ impl SessionsHandle {
     /// A call that outlives its caller: dropped before its end, it is finished by the table.
     ///
     /// A legacy client that loses its connection has not cancelled its call.
-    pub fn unhurried(&self, call: BoxFuture<'static, Answer>) -> Unhurried {
+    pub fn unhurried(&self, call: BoxFuture<'static, GatewayResponse>) -> Unhurried {
         Unhurried {
             call: Some(call),
             mailbox: self.mailbox.clone(),
@@ -242,14 +242,14 @@ impl SessionsHandle {
 
 /// See [`SessionsHandle::unhurried`].
 pub struct Unhurried {
-    call: Option<BoxFuture<'static, Answer>>,
+    call: Option<BoxFuture<'static, GatewayResponse>>,
     mailbox: Mailbox<SessionMessage>,
 }
 
 impl Future for Unhurried {
-    type Output = Answer;
+    type Output = GatewayResponse;
 
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer> {
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<GatewayResponse> {
         let Some(call) = &mut self.call else {
             return Poll::Pending;
         };

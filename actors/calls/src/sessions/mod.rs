@@ -37,7 +37,7 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use messages::{SessionError, SessionMessage, SessionsHandle, SharedSessions};
 use placed::SessionsHost;
 use session_id::SessionId;
-use state::{SessionLimits, Sessions};
+use state::{SessionLimits, SessionTable};
 
 /// How many sessions may wait to be opened or closed.
 const MAILBOX_MESSAGES_MAX: u32 = 4_096;
@@ -70,7 +70,7 @@ pub fn sessions(
     let handle = SessionsHandle {
         mailbox: mailbox.clone(),
         shared: SharedSessions::new(
-            Sessions::new(limits),
+            SessionTable::new(limits),
             store.replicated(record::TREE, record::SCHEMA_VERSION, LIFE_CYCLE),
             cluster,
         ),

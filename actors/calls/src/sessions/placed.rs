@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures::future::{BoxFuture, join_all};
 use tokio::time::{Instant, timeout};
 use troupe_cluster::EntityRequest;
-use troupe_cluster::dispatcher::Owned;
-use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Nowhere, ServiceError};
+use troupe_cluster::dispatcher::OwnershipCheck;
+use troupe_cluster::{ActorLocation, EntityContext, EntityHost, NoOwnerReason, ServiceError};
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::{Deadline, Mailbox};
@@ -39,7 +39,7 @@ pub enum SessionPlace {
     Here,
     At(NodeId),
     /// None can be asked now.
-    Nowhere(Nowhere),
+    Nowhere(NoOwnerReason),
 }
 
 pub(super) fn address_of(id: &str) -> Address {
@@ -79,16 +79,16 @@ impl SessionsHandle {
                         return SessionPlace::Here;
                     }
                     if Instant::now() >= until {
-                        return SessionPlace::Nowhere(Nowhere::Moving);
+                        return SessionPlace::Nowhere(NoOwnerReason::Moving);
                     }
                     let _ = timeout(LOOK_AGAIN_AFTER, epochs.changed()).await;
                 }
                 ActorLocation::At(node, _) => return SessionPlace::At(node),
                 ActorLocation::Nowhere(reason) => {
                     let wait_max = match reason {
-                        Nowhere::Moving => self.shared.cluster.with_failover(MOVE_WAIT_MAX),
-                        Nowhere::NoLease => self.shared.cluster.with_stall(LEASE_WAIT_MAX),
-                        Nowhere::NobodyUp => Duration::ZERO,
+                        NoOwnerReason::Moving => self.shared.cluster.with_failover(MOVE_WAIT_MAX),
+                        NoOwnerReason::NoLease => self.shared.cluster.with_stall(LEASE_WAIT_MAX),
+                        NoOwnerReason::NobodyUp => Duration::ZERO,
                     };
                     let changed = tokio::time::timeout_at(began + wait_max, epochs.changed());
                     if changed.await.is_err() {
@@ -224,7 +224,7 @@ impl SessionsHandle {
     }
 
     /// Lets go of sessions that belong to other nodes now.
-    async fn give_away(&self, owned: &Owned) {
+    async fn give_away(&self, owned: &OwnershipCheck) {
         // Without a lease nothing new is answered here; who has the session is known when there is one again.
         let foreign: Vec<Arc<Session>> = {
             let table = self.shared.table.read();
@@ -296,7 +296,7 @@ impl EntityHost for SessionsHost {
         match request {}
     }
 
-    fn settle(&self, _: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+    fn settle(&self, _: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()> {
         let handle = self.handle();
         Box::pin(async move {
             if let Some(handle) = handle {

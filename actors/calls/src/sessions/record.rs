@@ -13,7 +13,7 @@ use troupe_protocol::mcp::{ClientCapabilities, ProtocolVersion};
 use troupe_protocol::server::ServerName;
 
 use super::session::{NewSession, Session};
-use crate::endpoint::Endpoint;
+use crate::endpoint::McpEndpoint;
 
 /// The tree's name and the version of its records.
 pub(super) const TREE: &str = "mcp_sessions";
@@ -52,10 +52,10 @@ impl SessionRecord {
         Self {
             owner: settled.owner.to_string(),
             server: match &settled.endpoint {
-                Endpoint::Aggregate => None,
-                Endpoint::Server(server) | Endpoint::Virtual(server) => Some(server.clone()),
+                McpEndpoint::Aggregate => None,
+                McpEndpoint::Server(server) | McpEndpoint::Virtual(server) => Some(server.clone()),
             },
-            is_virtual: matches!(settled.endpoint, Endpoint::Virtual(_)),
+            is_virtual: matches!(settled.endpoint, McpEndpoint::Virtual(_)),
             protocol_version: settled.protocol_version.to_string(),
             client_capabilities: settled.client_capabilities.as_str().to_owned(),
             client: settled.client.to_string(),
@@ -75,9 +75,9 @@ impl SessionRecord {
         let settled = NewSession {
             owner: self.owner.into(),
             endpoint: match self.server {
-                None => Endpoint::Aggregate,
-                Some(server) if self.is_virtual => Endpoint::Virtual(server),
-                Some(server) => Endpoint::Server(server),
+                None => McpEndpoint::Aggregate,
+                Some(server) if self.is_virtual => McpEndpoint::Virtual(server),
+                Some(server) => McpEndpoint::Server(server),
             },
             protocol_version: self
                 .protocol_version

@@ -86,7 +86,7 @@ impl ReplayBudget {
 
 /// What came after an event.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Replayed {
+pub struct ReplayedEvents {
     /// The events, as they were sent.
     pub frames: Vec<Bytes>,
     /// The last of them, or the one asked about.
@@ -101,13 +101,13 @@ pub struct Replayed {
     "the events after the ID in Last-Event-ID are no longer stored. Before you repeat the call, check whether \
      it took effect"
 )]
-pub struct NotKept;
+pub struct NotReplayable;
 
 /// The streams of one session.
 #[derive(Debug)]
-pub(super) struct Replay {
+pub(super) struct ReplayBuffer {
     incarnation: u32,
-    streams: BTreeMap<StreamNumber, Stream>,
+    streams: BTreeMap<StreamNumber, ReplayStream>,
     /// Oldest first.
     kept: VecDeque<StoredEvent>,
     kept_bytes: usize,
@@ -116,7 +116,7 @@ pub(super) struct Replay {
 }
 
 #[derive(Debug, Default)]
-struct Stream {
+struct ReplayStream {
     last: u64,
     /// The latest event that is not kept.
     lost: u64,
@@ -132,7 +132,7 @@ struct StoredEvent {
     frame: Bytes,
 }
 
-impl Replay {
+impl ReplayBuffer {
     pub fn new(incarnation: u32, budget: Arc<ReplayBudget>) -> Self {
         Self {
             incarnation,
@@ -148,7 +148,7 @@ impl Replay {
     pub fn begin(&mut self) -> EventId {
         let stream = self.next_stream;
         self.next_stream += 1;
-        self.streams.insert(stream, Stream::default());
+        self.streams.insert(stream, ReplayStream::default());
         self.id(stream, 0)
     }
 
@@ -209,23 +209,23 @@ impl Replay {
     }
 
     /// What came after this event.
-    pub fn after(&mut self, id: EventId, now: Instant) -> Result<Replayed, NotKept> {
+    pub fn after(&mut self, id: EventId, now: Instant) -> Result<ReplayedEvents, NotReplayable> {
         self.forget_old(now);
-        let unused = Stream::default();
+        let unused = ReplayStream::default();
         // The stream of notices is there before anything was sent on it.
         let stream = self
             .streams
             .get(&id.stream)
             .or((id.stream == NOTICES).then_some(&unused))
-            .ok_or(NotKept)?;
+            .ok_or(NotReplayable)?;
         if id.incarnation != self.incarnation || id.event > stream.last || stream.lost > id.event {
-            return Err(NotKept);
+            return Err(NotReplayable);
         }
         let after = self
             .kept
             .iter()
             .filter(|kept| kept.stream == id.stream && kept.event > id.event);
-        Ok(Replayed {
+        Ok(ReplayedEvents {
             frames: after.map(|kept| kept.frame.clone()).collect(),
             last: self.last(id.stream),
             is_over: stream.is_over,
@@ -257,14 +257,14 @@ impl Replay {
     }
 
     fn forget_stream_if_over(&mut self, stream: StreamNumber) {
-        let is_over = |stream: &Stream| stream.is_over && stream.kept == 0;
+        let is_over = |stream: &ReplayStream| stream.is_over && stream.kept == 0;
         if self.streams.get(&stream).is_some_and(is_over) {
             self.streams.remove(&stream);
         }
     }
 }
 
-impl Drop for Replay {
+impl Drop for ReplayBuffer {
     fn drop(&mut self) {
         self.budget.give_back(self.kept_bytes);
     }
@@ -275,11 +275,11 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
 
-    fn replay() -> Replay {
-        Replay::new(0xab, Arc::default())
+    fn replay() -> ReplayBuffer {
+        ReplayBuffer::new(0xab, Arc::default())
     }
 
-    fn send(replay: &mut Replay, stream: StreamNumber, frame: &'static str, now: Instant) -> EventId {
+    fn send(replay: &mut ReplayBuffer, stream: StreamNumber, frame: &'static str, now: Instant) -> EventId {
         let id = replay.next(stream);
         replay.keep(id, Bytes::from_static(frame.as_bytes()), now);
         id
@@ -294,7 +294,7 @@ mod tests {
         let first = send(&mut replay, primed.stream, "a", now);
         send(&mut replay, other.stream, "x", now);
         let last = send(&mut replay, primed.stream, "b", now);
-        let texts = |replayed: Replayed| -> Vec<Bytes> { replayed.frames };
+        let texts = |replayed: ReplayedEvents| -> Vec<Bytes> { replayed.frames };
         assert_eq!(texts(replay.after(primed, now).unwrap()), ["a", "b"]);
         assert_eq!(texts(replay.after(first, now).unwrap()), ["b"]);
         let rest = replay.after(last, now).unwrap();
@@ -325,7 +325,7 @@ mod tests {
         }
         let unknown = ["ac.1.1", "ab.7.0", "ab.1.2"];
         for id in unknown {
-            assert_eq!(replay.after(id.parse().unwrap(), now), Err(NotKept), "{id}");
+            assert_eq!(replay.after(id.parse().unwrap(), now), Err(NotReplayable), "{id}");
         }
     }
 
@@ -338,7 +338,11 @@ mod tests {
         for _ in 0..EVENTS_MAX {
             send(&mut replay, primed.stream, "n", now);
         }
-        assert_eq!(replay.after(primed, now), Err(NotKept), "its first event is gone");
+        assert_eq!(
+            replay.after(primed, now),
+            Err(NotReplayable),
+            "its first event is gone"
+        );
         assert_eq!(replay.after(first, now).unwrap().frames.len(), EVENTS_MAX);
 
         let large = Bytes::from(vec![b'x'; EVENT_BYTES_MAX]);
@@ -352,7 +356,7 @@ mod tests {
         replay.keep(id, Bytes::from(vec![b'x'; EVENT_BYTES_MAX + 1]), now);
         assert_eq!(
             replay.after(before, now),
-            Err(NotKept),
+            Err(NotReplayable),
             "what is too large is not kept"
         );
         assert!(replay.after(id, now).unwrap().frames.is_empty());
@@ -366,7 +370,7 @@ mod tests {
         let last = send(&mut replay, primed.stream, "a", now);
         replay.end(primed.stream);
         let later = now + AGE_MAX + Duration::from_secs(1);
-        assert_eq!(replay.after(last, later), Err(NotKept));
+        assert_eq!(replay.after(last, later), Err(NotReplayable));
         assert!(replay.streams.is_empty());
         assert_eq!(
             (replay.kept_bytes, replay.budget.0.load(Ordering::Relaxed)),
@@ -380,8 +384,8 @@ mod tests {
         let now = Instant::now();
         let large = Bytes::from(vec![b'x'; EVENT_BYTES_MAX]);
         let sessions = BYTES_OF_ALL_MAX / EVENT_BYTES_MAX;
-        let mut replays: Vec<Replay> = (0..=sessions)
-            .map(|_| Replay::new(1, Arc::clone(&budget)))
+        let mut replays: Vec<ReplayBuffer> = (0..=sessions)
+            .map(|_| ReplayBuffer::new(1, Arc::clone(&budget)))
             .collect();
         for replay in &mut replays {
             let id = replay.next(NOTICES);
@@ -389,7 +393,7 @@ mod tests {
         }
         let last = replays.last_mut().unwrap();
         assert_eq!(last.kept_bytes, 0, "there is no room for it");
-        assert_eq!(last.after("1.0.0".parse().unwrap(), now), Err(NotKept));
+        assert_eq!(last.after("1.0.0".parse().unwrap(), now), Err(NotReplayable));
         drop(replays);
         assert_eq!(budget.0.load(Ordering::Relaxed), 0);
     }

@@ -14,16 +14,16 @@ use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
-use troupe_connections::upstream::{OnBehalfOf, Owner, Watch};
+use troupe_connections::upstream::{ConnectionOwner, OnBehalfOf, ResourceWatch};
 use troupe_protocol::cluster::Address;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, LogLevel, Profile, ProtocolVersion};
 
 use super::placed::address_of;
 use super::record::SessionRecord;
-use super::replay::{EventId, NotKept, Replay, ReplayBudget, Replayed, StreamNumber};
+use super::replay::{EventId, NotReplayable, ReplayBudget, ReplayBuffer, ReplayedEvents, StreamNumber};
 use super::session_id::SessionId;
-use crate::endpoint::Endpoint;
+use crate::endpoint::McpEndpoint;
 use crate::notices::{NoticeFeed, Notices};
 
 /// The most questions of servers that one client may have before it at the same time.
@@ -43,7 +43,7 @@ pub struct NewSession {
     /// The owner: the id of the caller's key. Other callers cannot use the session.
     pub owner: Arc<str>,
     /// Where it was opened. It is unknown everywhere else.
-    pub endpoint: Endpoint,
+    pub endpoint: McpEndpoint,
     /// The revision both sides speak.
     pub protocol_version: ProtocolVersion,
     /// The client's capabilities, as it wrote them.
@@ -69,16 +69,16 @@ pub struct Session {
     is_confirmed: AtomicBool,
     streams_open: AtomicU32,
     stream: Mutex<CancellationToken>,
-    calls: Mutex<Calls>,
+    calls: Mutex<SessionCalls>,
     /// The addresses of the resources to which the client is subscribed.
-    subscriptions: Mutex<HashMap<String, Option<Watch>>>,
-    questions: Mutex<Questions>,
+    subscriptions: Mutex<HashMap<String, Option<ResourceWatch>>>,
+    questions: Mutex<PendingQuestions>,
     /// A part of the questions' ids: while the session moves, two nodes ask.
     asking_node: u32,
     /// From which level on the client wants log messages, if it has said so.
     log_level: Mutex<Option<LogLevel>>,
     /// What its streams carried.
-    replay: Mutex<Replay>,
+    replay: Mutex<ReplayBuffer>,
     /// Notifies readers of a resumed stream of further events.
     kept_more: Notify,
     /// The notices for its stream, held by the stream's writer.
@@ -97,14 +97,14 @@ pub struct Session {
 
 /// What the client was asked and has not answered, by the id of the request (as JSON text).
 #[derive(Debug, Default)]
-struct Questions {
+struct PendingQuestions {
     open: HashMap<Box<str>, oneshot::Sender<RawReply>>,
     next_number: u64,
 }
 
 /// The calls in flight, by the id that the client gave them (as JSON text).
 #[derive(Debug, Default)]
-struct Calls {
+struct SessionCalls {
     cancels: HashMap<CompactString, (u64, CancellationToken)>,
     next_number: u64,
 }
@@ -127,7 +127,7 @@ impl Session {
             questions: Mutex::default(),
             asking_node: fastrand::u32(..),
             log_level: Mutex::default(),
-            replay: Mutex::new(Replay::new(fastrand::u32(..), Arc::default())),
+            replay: Mutex::new(ReplayBuffer::new(fastrand::u32(..), Arc::default())),
             kept_more: Notify::new(),
             feed: Mutex::default(),
             ended: CancellationToken::new(),
@@ -143,7 +143,7 @@ impl Session {
     pub(crate) fn on_behalf_of(&self) -> OnBehalfOf<'_> {
         OnBehalfOf {
             profile: self.profile,
-            owner: Owner::Identity(&self.settled.owner),
+            owner: ConnectionOwner::Identity(&self.settled.owner),
             session: Some(self.id.as_str()),
         }
     }
@@ -163,7 +163,7 @@ impl Session {
 
     /// The same, keeping events within what all sessions may keep together.
     pub(super) fn within(mut self, budget: &Arc<ReplayBudget>) -> Self {
-        self.replay = Mutex::new(Replay::new(fastrand::u32(..), Arc::clone(budget)));
+        self.replay = Mutex::new(ReplayBuffer::new(fastrand::u32(..), Arc::clone(budget)));
         self
     }
 
@@ -334,7 +334,7 @@ impl Session {
 
     /// Subscribes the client to this resource. Whether the limit allows it and the session is still
     /// open.
-    pub fn subscribe(&self, uri: &str, watch: impl Into<Option<Watch>>) -> bool {
+    pub fn subscribe(&self, uri: &str, watch: impl Into<Option<ResourceWatch>>) -> bool {
         if !self.may_subscribe(uri) || self.ended.is_cancelled() {
             return false;
         }
@@ -346,7 +346,7 @@ impl Session {
     }
 
     /// What was subscribed to at another node is watched from here now, unless it has been given up meanwhile.
-    pub(crate) fn watched_again(&self, uri: &str, watch: Watch) {
+    pub(crate) fn watched_again(&self, uri: &str, watch: ResourceWatch) {
         if let Some(of_uri) = self.subscriptions.lock().get_mut(uri) {
             *of_uri = Some(watch);
         }
@@ -412,8 +412,8 @@ impl Session {
     /// What came after this event.
     ///
     /// # Errors
-    /// [`NotKept`].
-    pub fn replay(&self, id: EventId) -> Result<Replayed, NotKept> {
+    /// [`NotReplayable`].
+    pub fn replay(&self, id: EventId) -> Result<ReplayedEvents, NotReplayable> {
         self.replay.lock().after(id, Instant::now())
     }
 

@@ -55,7 +55,7 @@ pub struct SessionCounts {
 
 /// The table of open sessions.
 #[derive(Debug)]
-pub struct Sessions {
+pub struct SessionTable {
     limits: SessionLimits,
     by_id: FastMap<SessionId, Arc<Session>>,
     counts: SessionCounts,
@@ -66,7 +66,7 @@ pub struct Sessions {
     forgetting: HashSet<SessionId>,
 }
 
-impl Sessions {
+impl SessionTable {
     /// An empty table.
     pub fn new(limits: SessionLimits) -> Self {
         Self {
@@ -282,7 +282,7 @@ mod tests {
 
     #[test]
     fn a_session_is_its_owners_alone() {
-        let mut sessions = Sessions::new(LIMITS);
+        let mut sessions = SessionTable::new(LIMITS);
         sessions.open(id(1), settled("ann"), 0);
         assert!(sessions.find("1", "ann").is_some());
         assert!(sessions.find("1", "bob").is_none());
@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn unconfirmed_sessions_expire_first_and_busy_ones_never() {
-        let mut sessions = Sessions::new(LIMITS);
+        let mut sessions = SessionTable::new(LIMITS);
         sessions.open(id(1), settled("ann"), 0);
         sessions.open(id(2), settled("ann"), 0).touch(0);
         let busy = sessions.open(id(3), settled("ann"), 0);
@@ -314,7 +314,7 @@ mod tests {
 
     #[test]
     fn abandoned_sessions_evict_only_sessions_of_their_owner() {
-        let mut sessions = Sessions::new(LIMITS);
+        let mut sessions = SessionTable::new(LIMITS);
         sessions.open(id(0), settled("bob"), 0).touch(0);
         for n in 1..=100_000 {
             sessions.open(id(n), settled("ann"), 1);
@@ -333,7 +333,7 @@ mod tests {
 
     #[test]
     fn busy_sessions_are_evicted_last() {
-        let mut sessions = Sessions::new(LIMITS);
+        let mut sessions = SessionTable::new(LIMITS);
         let worker = sessions.open(id(0), settled("ann"), 0);
         let call = worker.begin_call("1").unwrap();
         sessions.open(id(1), settled("ann"), 0).touch(0);

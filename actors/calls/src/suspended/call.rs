@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
-use troupe_connections::upstream::Question;
+use troupe_connections::upstream::ServerQuestion;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::jsonrpc::{Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{LogLevel, Profile, meta, method};
@@ -18,18 +18,18 @@ use super::questions::{ASKED_TOGETHER_WITHIN, OpenQuestions};
 const QUESTIONS_OF_CALL_MAX: u32 = 64;
 const QUESTION_BYTES_MAX: usize = 256 * 1024;
 
-type Replied = Result<RawReply, UpstreamError>;
+type CallReply = Result<RawReply, UpstreamError>;
 
 /// A call that may end before its client returns for the reply.
-enum Running {
-    Yes(BoxFuture<'static, Replied>),
+enum RunningCall {
+    Yes(BoxFuture<'static, CallReply>),
     /// The reply until it is taken.
-    No(Option<Box<Replied>>),
+    No(Option<Box<CallReply>>),
 }
 
-impl Running {
+impl RunningCall {
     /// The reply, which is then taken.
-    async fn reply(&mut self) -> Replied {
+    async fn reply(&mut self) -> CallReply {
         match self {
             Self::Yes(call) => {
                 let reply = call.await;
@@ -46,23 +46,23 @@ impl Running {
 
 /// A call in progress with the questions of its server.
 pub(crate) struct ParkedCall {
-    call: Running,
-    questions: mpsc::Receiver<Question>,
+    call: RunningCall,
+    questions: mpsc::Receiver<ServerQuestion>,
     notifications: mpsc::Receiver<RawMessage>,
     open: OpenQuestions,
     asked: u32,
 }
 
 /// How a round of a call ends.
-pub(crate) enum Round {
+pub(crate) enum RoundEnd {
     /// With the server's reply.
-    Answered(Replied),
+    Answered(CallReply),
     /// With questions that the client must answer first.
     Asked,
 }
 
 /// The client of a round, and where its notifications go.
-pub(crate) struct Listener<'a> {
+pub(crate) struct RoundListener<'a> {
     pub notifications: Option<&'a mpsc::Sender<RawMessage>>,
     pub progress_token: Option<&'a RawValue>,
     /// Minimum level of log messages for the client; `None` if the client receives none.
@@ -74,12 +74,12 @@ pub(crate) struct Listener<'a> {
 impl ParkedCall {
     /// A call that begins now. The server's questions and notifications come through the channels.
     pub fn new(
-        call: BoxFuture<'static, Replied>,
-        questions: mpsc::Receiver<Question>,
+        call: BoxFuture<'static, CallReply>,
+        questions: mpsc::Receiver<ServerQuestion>,
         notifications: mpsc::Receiver<RawMessage>,
     ) -> Self {
         Self {
-            call: Running::Yes(call),
+            call: RunningCall::Yes(call),
             questions,
             notifications,
             open: OpenQuestions::default(),
@@ -88,7 +88,7 @@ impl ParkedCall {
     }
 
     /// Continues the call until the server replies or asks for input.
-    pub async fn go_on(&mut self, listener: &Listener<'_>) -> Round {
+    pub async fn go_on(&mut self, listener: &RoundListener<'_>) -> RoundEnd {
         self.open.refuse_beyond(listener.profile);
         let mut together_until: Option<Instant> = (!self.open.is_empty()).then(Instant::now);
         loop {
@@ -100,7 +100,7 @@ impl ParkedCall {
                     while let Ok(notification) = self.notifications.try_recv() {
                         tell(listener, notification);
                     }
-                    return Round::Answered(reply);
+                    return RoundEnd::Answered(reply);
                 }
                 Some(question) = self.questions.recv() => {
                     self.ask(question);
@@ -109,7 +109,7 @@ impl ParkedCall {
                         together_until.get_or_insert_with(|| Instant::now() + ASKED_TOGETHER_WITHIN);
                     }
                 }
-                () = sleep_until(asking_is_over), if together_until.is_some() => return Round::Asked,
+                () = sleep_until(asking_is_over), if together_until.is_some() => return RoundEnd::Asked,
             }
         }
     }
@@ -134,7 +134,7 @@ impl ParkedCall {
         loop {
             tokio::select! {
                 biased;
-                reply = self.call.reply() => self.call = Running::No(Some(Box::new(reply))),
+                reply = self.call.reply() => self.call = RunningCall::No(Some(Box::new(reply))),
                 Some(question) = self.questions.recv() => {
                     self.ask(question);
                     continue;
@@ -144,7 +144,7 @@ impl ParkedCall {
         }
     }
 
-    fn ask(&mut self, question: Question) {
+    fn ask(&mut self, question: ServerQuestion) {
         let bytes = question.params.as_ref().map_or(0, |params| params.get().len());
         if bytes > QUESTION_BYTES_MAX {
             question.fail(&format!(
@@ -184,7 +184,7 @@ impl ParkedCall {
 }
 
 /// Passes a notification on. The server knows the token of the call's first round only.
-fn tell(listener: &Listener<'_>, notification: RawMessage) {
+fn tell(listener: &RoundListener<'_>, notification: RawMessage) {
     let Some(sender) = listener.notifications else {
         return;
     };
@@ -232,8 +232,8 @@ mod tests {
     use troupe_protocol::mcp::ClientCapabilities;
 
     /// A client that can answer everything and listens to nothing.
-    fn silent() -> Listener<'static> {
-        Listener {
+    fn silent() -> RoundListener<'static> {
+        RoundListener {
             notifications: None,
             progress_token: None,
             log_level: None,
@@ -256,7 +256,7 @@ mod tests {
         let mut parked = ParkedCall::new(Box::pin(std::future::pending()), questions, notifications);
         let (form, answer) = question("elicitation/create");
         asking.try_send(form).unwrap();
-        assert!(matches!(parked.go_on(&silent()).await, Round::Asked));
+        assert!(matches!(parked.go_on(&silent()).await, RoundEnd::Asked));
         (parked, answer)
     }
 
@@ -271,7 +271,7 @@ mod tests {
         let (model, model_answer) = question("sampling/createMessage");
         asking.try_send(form).unwrap();
         asking.try_send(model).unwrap();
-        assert!(matches!(parked.go_on(&silent()).await, Round::Asked));
+        assert!(matches!(parked.go_on(&silent()).await, RoundEnd::Asked));
         let asked: serde_json::Value =
             serde_json::from_str(&parked.input_required("s").replace("1e400", "1")).unwrap();
         for method in ["elicitation/create", "sampling/createMessage"] {
@@ -285,12 +285,12 @@ mod tests {
         assert!(form_answer.lock().as_ref().unwrap().contains("accept"));
         assert!(model_answer.lock().is_none(), "a number is no answer");
         assert!(
-            matches!(parked.go_on(&silent()).await, Round::Asked),
+            matches!(parked.go_on(&silent()).await, RoundEnd::Asked),
             "asked again"
         );
         parked.take_answers(Some(&raw(r#"{"sampling/createMessage":{"model":"m"}}"#)));
         reply.send(RawReply::Result(raw("{}"))).unwrap();
-        assert!(matches!(parked.go_on(&silent()).await, Round::Answered(Ok(_))));
+        assert!(matches!(parked.go_on(&silent()).await, RoundEnd::Answered(Ok(_))));
     }
 
     #[tokio::test(start_paused = true)]
@@ -302,12 +302,12 @@ mod tests {
         let (model, model_answer) = question("sampling/createMessage");
         asking.try_send(form).unwrap();
         asking.try_send(model).unwrap();
-        assert!(matches!(parked.go_on(&silent()).await, Round::Asked));
-        let forms_only = Listener {
+        assert!(matches!(parked.go_on(&silent()).await, RoundEnd::Asked));
+        let forms_only = RoundListener {
             profile: able(r#"{"elicitation":{}}"#),
             ..silent()
         };
-        assert!(matches!(parked.go_on(&forms_only).await, Round::Asked));
+        assert!(matches!(parked.go_on(&forms_only).await, RoundEnd::Asked));
         assert!(model_answer.lock().as_ref().unwrap().contains("-32601"));
         assert!(!parked.input_required("s").contains("sampling"));
     }
@@ -338,13 +338,13 @@ mod tests {
         let mut parked = ParkedCall::new(call, questions, notifications);
         let (sender, mut told) = mpsc::channel(4);
         let token = raw("\"second\"");
-        let listener = Listener {
+        let listener = RoundListener {
             notifications: Some(&sender),
             progress_token: Some(&token),
             log_level: Some(LogLevel::Warning),
             ..silent()
         };
-        assert!(matches!(parked.go_on(&listener).await, Round::Answered(_)));
+        assert!(matches!(parked.go_on(&listener).await, RoundEnd::Answered(_)));
         assert!(told.try_recv().unwrap().as_str().contains("\"second\""));
         assert!(told.try_recv().unwrap().as_str().contains("\"error\""));
         assert!(told.try_recv().is_err(), "less severe than what it wants");
@@ -375,7 +375,7 @@ mod tests {
         let ((), mut call) = tokio::join!(waiting, taking);
         assert!(matches!(
             call.go_on(&silent()).await,
-            Round::Answered(Ok(RawReply::Error(_)))
+            RoundEnd::Answered(Ok(RawReply::Error(_)))
         ));
     }
 

@@ -11,14 +11,14 @@ use troupe_runtime::Tick;
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 
 use super::call::ParkedCall;
-use super::seal::{self, Binding, StateKey, Ticket};
-use crate::endpoint::Endpoint;
+use super::seal::{self, StateBinding, StateKey, SuspendedCallId};
+use crate::endpoint::McpEndpoint;
 
 /// Timeout for suspending and resuming a call.
 const PARKING_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// A call to suspend.
-pub(super) struct Park {
+pub(super) struct SuspendRequest {
     pub id: u128,
     pub caller: String,
     pub round: u32,
@@ -26,7 +26,7 @@ pub(super) struct Park {
 }
 
 /// A call to resume.
-pub(super) struct Taker {
+pub(super) struct ResumeRequest {
     pub id: u128,
     pub round: u32,
 }
@@ -35,9 +35,9 @@ pub(super) struct Taker {
 #[derive(strum::IntoStaticStr)]
 pub(super) enum ParkingMessage {
     /// Keep a call until its client returns. The reply is `false` if the limit of calls is reached.
-    Park(Box<Park>, Reply<bool>),
+    Park(Box<SuspendRequest>, Reply<bool>),
     /// Return the call to its client, if the call is in this round.
-    Take(Taker, Reply<Option<Box<ParkedCall>>>),
+    Take(ResumeRequest, Reply<Option<Box<ParkedCall>>>),
     /// Remove expired calls.
     Sweep(Tick),
 }
@@ -72,18 +72,18 @@ pub enum ParkingError {
 }
 
 /// The caller and the request to which a state is bound.
-pub(crate) struct Whose<'a> {
+pub(crate) struct StateOwner<'a> {
     pub principal: &'a Principal,
-    pub endpoint: &'a Endpoint,
+    pub endpoint: &'a McpEndpoint,
     /// The called server of the endpoint.
     pub server: &'a ServerName,
     pub method: &'a str,
     pub params: Option<&'a RawValue>,
 }
 
-impl Whose<'_> {
-    fn binding(&self) -> Binding {
-        Binding::new(self)
+impl StateOwner<'_> {
+    fn binding(&self) -> StateBinding {
+        StateBinding::new(self)
     }
 }
 
@@ -129,12 +129,12 @@ impl ParkingHandle {
     /// [`ParkingError::Full`]: the server's request was answered with an error, and the call has ended.
     pub(crate) async fn park(
         &self,
-        whose: &Whose<'_>,
+        whose: &StateOwner<'_>,
         call: ParkedCall,
         round: u32,
     ) -> Result<String, ParkingError> {
         let id = fastrand::u128(..);
-        let ticket = Ticket {
+        let ticket = SuspendedCallId {
             node: self.node,
             call: id,
             round,
@@ -145,7 +145,7 @@ impl ParkingHandle {
             ParkingError::Unavailable("the operating system returned no random numbers".to_owned())
         })?;
         let result = call.input_required(&state);
-        let park = Box::new(Park {
+        let park = Box::new(SuspendRequest {
             id,
             caller: whose.principal.identity(),
             round,
@@ -165,7 +165,7 @@ impl ParkingHandle {
     /// [`ParkingError::NotForThis`] and [`ParkingError::Over`].
     pub(crate) async fn take(
         &self,
-        whose: &Whose<'_>,
+        whose: &StateOwner<'_>,
         state: &str,
     ) -> Result<(ParkedCall, u32), ParkingError> {
         let ticket = seal::open(&self.key, state).ok_or(ParkingError::NotForThis)?;
@@ -176,9 +176,9 @@ impl ParkingHandle {
             // The HTTP server forwards requests to the node with the call before they arrive here.
             return Err(ParkingError::NodeGone);
         }
-        let Ticket { call: id, round, .. } = ticket;
+        let SuspendedCallId { call: id, round, .. } = ticket;
         let taken = self.mailbox.ask(
-            |reply| ParkingMessage::Take(Taker { id, round }, reply),
+            |reply| ParkingMessage::Take(ResumeRequest { id, round }, reply),
             Deadline::within(PARKING_TIME_MAX),
         );
         let taken = taken.await.map_err(|error| unavailable(&error))?;

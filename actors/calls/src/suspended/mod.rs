@@ -29,16 +29,16 @@ use troupe_runtime::clock;
 
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Reply, System};
 
-pub(super) use call::{Listener, ParkedCall, Round};
-pub(super) use messages::Whose;
+pub(super) use call::{ParkedCall, RoundEnd, RoundListener};
+pub(super) use messages::StateOwner;
 pub use messages::{ParkingError, ParkingHandle};
 
-use messages::{ParkingMessage, Taker};
+use messages::{ParkingMessage, ResumeRequest};
 pub(super) use questions::{ASKED_TOGETHER_WITHIN, OpenQuestions};
 pub use seal::StateKey;
 pub use state::ParkingLimits;
 
-use state::Lot;
+use state::SuspendedCalls;
 
 /// Capacity of the mailbox.
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
@@ -46,11 +46,11 @@ const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 const SWEEP_EVERY: Duration = Duration::from_secs(5);
 
 /// Resumes a call. If dropped unused, it ends the call.
-type Pass = oneshot::Sender<Reply<Option<Box<ParkedCall>>>>;
+type ResumeToken = oneshot::Sender<Reply<Option<Box<ParkedCall>>>>;
 
 /// Owns the suspended calls. Each waits in a separate task, which ends with the actor.
 struct ParkingActor {
-    lot: Lot<Pass>,
+    lot: SuspendedCalls<ResumeToken>,
     expired: u64,
 }
 
@@ -65,7 +65,7 @@ pub fn parking(
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let handle = ParkingHandle::new(mailbox.clone(), node, key);
     let spec = ChildSpec::actor(mailbox, move || ParkingActor {
-        lot: Lot::new(limits),
+        lot: SuspendedCalls::new(limits),
         expired: 0,
     });
     (spec, handle)
@@ -84,7 +84,7 @@ impl Actor for ParkingActor {
         let now_ms = clock::unix_ms();
         match message {
             ParkingMessage::Park(request, reply) => {
-                let messages::Park {
+                let messages::SuspendRequest {
                     id,
                     caller,
                     round,
@@ -95,13 +95,15 @@ impl Actor for ParkingActor {
                 // Without room, the pass is already dropped: the server receives the same answer as from a client that does not return.
                 ctx.spawn("wait for client input", call.wait(taken));
             }
-            ParkingMessage::Take(Taker { id, round }, reply) => match self.lot.take(id, round, now_ms) {
-                Some(pass) => {
-                    // A call whose task has ended sends no reply: the caller gets an error.
-                    let _ = pass.send(reply);
+            ParkingMessage::Take(ResumeRequest { id, round }, reply) => {
+                match self.lot.take(id, round, now_ms) {
+                    Some(pass) => {
+                        // A call whose task has ended sends no reply: the caller gets an error.
+                        let _ = pass.send(reply);
+                    }
+                    None => reply.send(None),
                 }
-                None => reply.send(None),
-            },
+            }
             ParkingMessage::Sweep(_tick) => {
                 self.expired += self.lot.expire(now_ms);
             }

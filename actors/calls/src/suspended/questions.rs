@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
-use troupe_connections::upstream::Question;
+use troupe_connections::upstream::ServerQuestion;
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::mcp::{Profile, method};
 
@@ -16,7 +16,7 @@ const QUESTIONS_MAX: usize = 16;
 
 /// Open questions by key. Dropping them answers each with an error.
 #[derive(Debug, Default)]
-pub(crate) struct OpenQuestions(BTreeMap<String, Question>);
+pub(crate) struct OpenQuestions(BTreeMap<String, ServerQuestion>);
 
 impl OpenQuestions {
     pub fn is_empty(&self) -> bool {
@@ -24,7 +24,7 @@ impl OpenQuestions {
     }
 
     /// Adds a question, or answers it with an error if there is no room. Returns whether the question was added.
-    pub fn add(&mut self, question: Question) -> bool {
+    pub fn add(&mut self, question: ServerQuestion) -> bool {
         if self.0.len() >= QUESTIONS_MAX {
             question.fail(&format!(
                 "{QUESTIONS_MAX} requests of this call are already waiting for the client"

@@ -16,7 +16,7 @@ use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp;
 use zeroize::Zeroizing;
 
-use super::messages::Whose;
+use super::messages::StateOwner;
 
 /// Prefix of Troupe's states; those of servers pass unchanged.
 const PREFIX: &str = "troupe1.";
@@ -64,22 +64,22 @@ impl std::fmt::Debug for StateKey {
 
 /// Identifies a suspended call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Ticket {
+pub(super) struct SuspendedCallId {
     pub node: NodeId,
     pub call: u128,
     /// The number of the round, so that each state can be used once.
     pub round: u32,
     /// The request for which the state is valid.
-    pub binding: Binding,
+    pub binding: StateBinding,
 }
 
 /// Digest of caller and request: a state is valid only for the same ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Binding([u8; 32]);
+pub(super) struct StateBinding([u8; 32]);
 
-impl Binding {
-    pub fn new(whose: &Whose<'_>) -> Self {
-        let Whose {
+impl StateBinding {
+    pub fn new(whose: &StateOwner<'_>) -> Self {
+        let StateOwner {
             principal,
             endpoint,
             server,
@@ -132,7 +132,7 @@ pub(super) fn is_ours(state: &str) -> bool {
 }
 
 /// The state for a ticket; nothing if the operating system has no random numbers.
-pub(super) fn seal(key: &StateKey, ticket: &Ticket) -> Option<String> {
+pub(super) fn seal(key: &StateKey, ticket: &SuspendedCallId) -> Option<String> {
     let mut nonce = [0; NONCE_BYTES];
     getrandom::fill(&mut nonce).ok()?;
     let clear = serde_json::to_vec(ticket).ok()?;
@@ -145,7 +145,7 @@ pub(super) fn seal(key: &StateKey, ticket: &Ticket) -> Option<String> {
 }
 
 /// The ticket in a state; `None` if the state is not from this cluster or was changed. The caller checks the binding.
-pub(super) fn open(key: &StateKey, state: &str) -> Option<Ticket> {
+pub(super) fn open(key: &StateKey, state: &str) -> Option<SuspendedCallId> {
     let bytes = URL_SAFE_NO_PAD.decode(state.strip_prefix(PREFIX)?).ok()?;
     let (nonce, sealed) = bytes.split_at_checked(NONCE_BYTES)?;
     let nonce: [u8; NONCE_BYTES] = nonce.try_into().ok()?;
@@ -157,31 +157,31 @@ pub(super) fn open(key: &StateKey, state: &str) -> Option<Ticket> {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::endpoint::Endpoint;
+    use crate::endpoint::McpEndpoint;
     use troupe_protocol::access::Principal;
     use troupe_protocol::server::ServerName;
 
-    fn binding_at(server: &str, name: &str, params: &str) -> Binding {
+    fn binding_at(server: &str, name: &str, params: &str) -> StateBinding {
         let params = RawValue::from_string(params.to_owned()).unwrap();
         let principal = Principal {
             name: name.to_owned(),
             ..Principal::anonymous()
         };
-        Binding::new(&Whose {
+        StateBinding::new(&StateOwner {
             principal: &principal,
-            endpoint: &Endpoint::Aggregate,
+            endpoint: &McpEndpoint::Aggregate,
             server: &ServerName::new(server).unwrap(),
             method: "tools/call",
             params: Some(&params),
         })
     }
 
-    fn binding(name: &str, params: &str) -> Binding {
+    fn binding(name: &str, params: &str) -> StateBinding {
         binding_at("files", name, params)
     }
 
-    fn ticket(binding: Binding) -> Ticket {
-        Ticket {
+    fn ticket(binding: StateBinding) -> SuspendedCallId {
+        SuspendedCallId {
             node: NodeId::from_ulid(ulid::Ulid(1)),
             call: u128::MAX,
             round: 2,

@@ -28,12 +28,12 @@ struct SuspendedCall<Call> {
     call: Call,
 }
 
-pub(super) struct Lot<Call> {
+pub(super) struct SuspendedCalls<Call> {
     limits: ParkingLimits,
     places: HashMap<u128, SuspendedCall<Call>>,
 }
 
-impl<Call> Lot<Call> {
+impl<Call> SuspendedCalls<Call> {
     pub fn new(limits: ParkingLimits) -> Self {
         Self {
             limits,
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn a_call_is_taken_once_in_its_round_and_in_time() {
-        let mut lot = Lot::new(LIMITS);
+        let mut lot = SuspendedCalls::new(LIMITS);
         assert_eq!(lot.park(1, "ann", 1, "call", 0), Ok(()));
         assert_eq!(lot.take(1, 0, 50), None, "an older state");
         assert_eq!(lot.take(2, 1, 50), None, "another call");
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn all_calls_and_those_of_a_caller_are_limited() {
-        let mut lot = Lot::new(LIMITS);
+        let mut lot = SuspendedCalls::new(LIMITS);
         assert!(lot.park(1, "ann", 1, "a", 0).is_ok());
         assert!(lot.park(2, "ann", 1, "b", 0).is_ok());
         assert_eq!(lot.park(3, "ann", 1, "c", 0), Err("c"), "one caller");

@@ -261,8 +261,8 @@ impl Bed {
         }
     }
 
-    async fn ask(&self, endpoint: Endpoint, era: Era, method: &str, params: Value) -> Answered {
-        let client = Client {
+    async fn ask(&self, endpoint: McpEndpoint, era: Era, method: &str, params: Value) -> Answered {
+        let client = McpClient {
             era,
             url_era: era,
             principal: Principal::anonymous().into(),
@@ -282,11 +282,11 @@ impl Bed {
             disconnected: None,
         };
         match self.gateway.answer(request).await {
-            Answer::Result(result) => Answered {
+            GatewayResponse::Result(result) => Answered {
                 result: serde_json::from_str(&result).unwrap(),
                 code: 0,
             },
-            Answer::Error { code, object, .. } => Answered {
+            GatewayResponse::Error { code, object, .. } => Answered {
                 result: serde_json::from_str(&object).unwrap(),
                 code,
             },
@@ -295,7 +295,7 @@ impl Bed {
 
     async fn tool_names(&self) -> (Vec<String>, Value) {
         let list = self
-            .ask(Endpoint::Aggregate, Era::Legacy, "tools/list", json!({}))
+            .ask(McpEndpoint::Aggregate, Era::Legacy, "tools/list", json!({}))
             .await
             .result;
         let names = list["tools"]
@@ -312,8 +312,8 @@ struct Answered {
     code: i64,
 }
 
-fn echo() -> Endpoint {
-    Endpoint::Server(ServerName::new("echo").unwrap())
+fn echo() -> McpEndpoint {
+    McpEndpoint::Server(ServerName::new("echo").unwrap())
 }
 
 #[tokio::test]
@@ -326,7 +326,7 @@ async fn all_servers_are_one_under_exposed_names() {
     );
     let params = json!({ "name": "echo__echo", "arguments": { "a": 1 } });
     let called = bed
-        .ask(Endpoint::Aggregate, Era::Modern, "tools/call", params)
+        .ask(McpEndpoint::Aggregate, Era::Modern, "tools/call", params)
         .await
         .result;
     assert_eq!(called["structuredContent"]["a"], 1);
@@ -337,7 +337,7 @@ async fn all_servers_are_one_under_exposed_names() {
     assert_eq!(called["resultType"], "complete");
     let bare = json!({ "name": "echo", "arguments": {} });
     assert_eq!(
-        bed.ask(Endpoint::Aggregate, Era::Legacy, "tools/call", bare)
+        bed.ask(McpEndpoint::Aggregate, Era::Legacy, "tools/call", bare)
             .await
             .code,
         0
@@ -385,7 +385,7 @@ async fn missing_items_are_named() {
         ("ping", json!({}), -32601, "ping"),
     ];
     for (method, params, code, named) in cases {
-        let answered = bed.ask(Endpoint::Aggregate, Era::Modern, method, params).await;
+        let answered = bed.ask(McpEndpoint::Aggregate, Era::Modern, method, params).await;
         assert_eq!(answered.code, code, "{method}: {}", answered.result);
         assert!(
             answered.result["message"].as_str().unwrap().contains(named),
@@ -394,7 +394,7 @@ async fn missing_items_are_named() {
         );
     }
     assert_eq!(
-        bed.ask(Endpoint::Aggregate, Era::Legacy, "ping", json!({}))
+        bed.ask(McpEndpoint::Aggregate, Era::Legacy, "ping", json!({}))
             .await
             .code,
         0
@@ -431,7 +431,7 @@ async fn endpoints_introduce_themselves() {
     let bed = Bed::with(&[]).await;
     let all = bed
         .gateway
-        .introduce(&Endpoint::Aggregate, Era::Legacy, &Principal::anonymous())
+        .introduce(&McpEndpoint::Aggregate, Era::Legacy, &Principal::anonymous())
         .await
         .unwrap();
     assert_eq!(all.server_info["name"], "troupe");
@@ -445,8 +445,8 @@ async fn endpoints_introduce_themselves() {
     assert_eq!(bed.sessions.open_count(), 0);
 }
 
-fn desk() -> Endpoint {
-    Endpoint::Virtual(ServerName::new("desk").unwrap())
+fn desk() -> McpEndpoint {
+    McpEndpoint::Virtual(ServerName::new("desk").unwrap())
 }
 
 impl Bed {
@@ -579,7 +579,7 @@ async fn temporary_problems_are_warnings_and_permanent_ones_errors() {
     let hidden = json!([{ "server": "strict", "name": "strict", "hidden": ["needed"] }]);
     let refused = bed.put_desk(hidden).await.unwrap_err();
     assert!(refused.to_string().contains("\"needed\""), "{refused}");
-    let gone = Endpoint::Virtual(ServerName::new("gone").unwrap());
+    let gone = McpEndpoint::Virtual(ServerName::new("gone").unwrap());
     assert_eq!(
         bed.ask(gone, Era::Modern, "tools/list", json!({})).await.result["data"]["code"],
         "T2011"

@@ -204,7 +204,7 @@ async fn a_call_continues_without_its_client() {
     let mut call = sessions.unhurried(Box::pin(async move {
         tokio::time::sleep(gone * 2).await;
         done.store(true, Ordering::Relaxed);
-        Answer::Result("{}".into())
+        GatewayResponse::Result("{}".into())
     }));
     assert!(tokio::time::timeout(gone, &mut call).await.is_err());
     drop(call);

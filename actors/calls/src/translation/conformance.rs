@@ -18,7 +18,7 @@ use troupe_protocol::mcp::{Era, ListKind};
 const ANY_OBJECT: &str = r#"{"type":"object"}"#;
 
 /// What a value must be.
-enum Shape {
+enum ValueShape {
     Text,
     Flag,
     WholeNumber,
@@ -27,114 +27,114 @@ enum Shape {
     /// A date and time with an offset, in the form of ISO 8601.
     Time,
     OneOf(&'static [&'static str]),
-    Object(&'static [Member]),
+    Object(&'static [MemberRule]),
     /// Invalid elements are removed.
-    List(&'static Shape),
+    List(&'static ValueShape),
     /// A JSON Schema of an object.
     Schema,
 }
 
 /// A member of an object, and whether it must be there.
-struct Member(&'static str, Shape, Need);
+struct MemberRule(&'static str, ValueShape, MemberPresence);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Need {
+enum MemberPresence {
     Required,
     /// Removed if it is invalid.
     Optional,
     /// Optional, but its content matters: an invalid value is removed only if it is empty.
     Kept,
 }
-use Need::{Kept, Optional, Required};
+use MemberPresence::{Kept, Optional, Required};
 
-const ICONS: Shape = Shape::List(&Shape::Object(&[
-    Member("src", Shape::Text, Required),
-    Member("mimeType", Shape::Text, Optional),
-    Member("sizes", Shape::List(&Shape::Text), Optional),
-    Member("theme", Shape::OneOf(&["light", "dark"]), Optional),
+const ICONS: ValueShape = ValueShape::List(&ValueShape::Object(&[
+    MemberRule("src", ValueShape::Text, Required),
+    MemberRule("mimeType", ValueShape::Text, Optional),
+    MemberRule("sizes", ValueShape::List(&ValueShape::Text), Optional),
+    MemberRule("theme", ValueShape::OneOf(&["light", "dark"]), Optional),
 ]));
 /// An object that clients do not read.
-const OBJECT: Shape = Shape::Object(&[]);
-const ANNOTATIONS: Shape = Shape::Object(&[
-    Member(
+const OBJECT: ValueShape = ValueShape::Object(&[]);
+const ANNOTATIONS: ValueShape = ValueShape::Object(&[
+    MemberRule(
         "audience",
-        Shape::List(&Shape::OneOf(&["user", "assistant"])),
+        ValueShape::List(&ValueShape::OneOf(&["user", "assistant"])),
         Optional,
     ),
-    Member("priority", Shape::Fraction, Optional),
-    Member("lastModified", Shape::Time, Optional),
+    MemberRule("priority", ValueShape::Fraction, Optional),
+    MemberRule("lastModified", ValueShape::Time, Optional),
 ]);
 
-const TOOL: Shape = Shape::Object(&[
-    Member("name", Shape::Text, Required),
-    Member("title", Shape::Text, Optional),
-    Member("description", Shape::Text, Optional),
-    Member("inputSchema", Shape::Schema, Required),
-    Member("outputSchema", OBJECT, Optional),
-    Member(
+const TOOL: ValueShape = ValueShape::Object(&[
+    MemberRule("name", ValueShape::Text, Required),
+    MemberRule("title", ValueShape::Text, Optional),
+    MemberRule("description", ValueShape::Text, Optional),
+    MemberRule("inputSchema", ValueShape::Schema, Required),
+    MemberRule("outputSchema", OBJECT, Optional),
+    MemberRule(
         "annotations",
-        Shape::Object(&[
-            Member("title", Shape::Text, Optional),
-            Member("readOnlyHint", Shape::Flag, Optional),
-            Member("destructiveHint", Shape::Flag, Optional),
-            Member("idempotentHint", Shape::Flag, Optional),
-            Member("openWorldHint", Shape::Flag, Optional),
+        ValueShape::Object(&[
+            MemberRule("title", ValueShape::Text, Optional),
+            MemberRule("readOnlyHint", ValueShape::Flag, Optional),
+            MemberRule("destructiveHint", ValueShape::Flag, Optional),
+            MemberRule("idempotentHint", ValueShape::Flag, Optional),
+            MemberRule("openWorldHint", ValueShape::Flag, Optional),
         ]),
         Optional,
     ),
-    Member(
+    MemberRule(
         "execution",
-        Shape::Object(&[Member(
+        ValueShape::Object(&[MemberRule(
             "taskSupport",
-            Shape::OneOf(&["forbidden", "optional", "required"]),
+            ValueShape::OneOf(&["forbidden", "optional", "required"]),
             Optional,
         )]),
         Optional,
     ),
-    Member("icons", ICONS, Optional),
-    Member("_meta", OBJECT, Optional),
+    MemberRule("icons", ICONS, Optional),
+    MemberRule("_meta", OBJECT, Optional),
 ]);
-const PROMPT: Shape = Shape::Object(&[
-    Member("name", Shape::Text, Required),
-    Member("title", Shape::Text, Optional),
-    Member("description", Shape::Text, Optional),
-    Member(
+const PROMPT: ValueShape = ValueShape::Object(&[
+    MemberRule("name", ValueShape::Text, Required),
+    MemberRule("title", ValueShape::Text, Optional),
+    MemberRule("description", ValueShape::Text, Optional),
+    MemberRule(
         "arguments",
-        Shape::List(&Shape::Object(&[
-            Member("name", Shape::Text, Required),
-            Member("title", Shape::Text, Optional),
-            Member("description", Shape::Text, Optional),
-            Member("required", Shape::Flag, Optional),
+        ValueShape::List(&ValueShape::Object(&[
+            MemberRule("name", ValueShape::Text, Required),
+            MemberRule("title", ValueShape::Text, Optional),
+            MemberRule("description", ValueShape::Text, Optional),
+            MemberRule("required", ValueShape::Flag, Optional),
         ])),
         Kept,
     ),
-    Member("icons", ICONS, Optional),
-    Member("_meta", OBJECT, Optional),
+    MemberRule("icons", ICONS, Optional),
+    MemberRule("_meta", OBJECT, Optional),
 ]);
-const RESOURCE: Shape = Shape::Object(&[
-    Member("uri", Shape::Text, Required),
-    Member("name", Shape::Text, Required),
-    Member("title", Shape::Text, Optional),
-    Member("description", Shape::Text, Optional),
-    Member("mimeType", Shape::Text, Optional),
-    Member("size", Shape::WholeNumber, Optional),
-    Member("annotations", ANNOTATIONS, Optional),
-    Member("icons", ICONS, Optional),
-    Member("_meta", OBJECT, Optional),
+const RESOURCE: ValueShape = ValueShape::Object(&[
+    MemberRule("uri", ValueShape::Text, Required),
+    MemberRule("name", ValueShape::Text, Required),
+    MemberRule("title", ValueShape::Text, Optional),
+    MemberRule("description", ValueShape::Text, Optional),
+    MemberRule("mimeType", ValueShape::Text, Optional),
+    MemberRule("size", ValueShape::WholeNumber, Optional),
+    MemberRule("annotations", ANNOTATIONS, Optional),
+    MemberRule("icons", ICONS, Optional),
+    MemberRule("_meta", OBJECT, Optional),
 ]);
-const RESOURCE_TEMPLATE: Shape = Shape::Object(&[
-    Member("uriTemplate", Shape::Text, Required),
-    Member("name", Shape::Text, Required),
-    Member("title", Shape::Text, Optional),
-    Member("description", Shape::Text, Optional),
-    Member("mimeType", Shape::Text, Optional),
-    Member("annotations", ANNOTATIONS, Optional),
-    Member("icons", ICONS, Optional),
-    Member("_meta", OBJECT, Optional),
+const RESOURCE_TEMPLATE: ValueShape = ValueShape::Object(&[
+    MemberRule("uriTemplate", ValueShape::Text, Required),
+    MemberRule("name", ValueShape::Text, Required),
+    MemberRule("title", ValueShape::Text, Optional),
+    MemberRule("description", ValueShape::Text, Optional),
+    MemberRule("mimeType", ValueShape::Text, Optional),
+    MemberRule("annotations", ANNOTATIONS, Optional),
+    MemberRule("icons", ICONS, Optional),
+    MemberRule("_meta", OBJECT, Optional),
 ]);
 
 /// A repaired value, `None` if the value is valid as it is, or what is wrong with it.
-type Checked = Result<Option<String>, String>;
+type RepairedValue = Result<Option<String>, String>;
 
 /// A descriptor as clients of this generation can read it.
 ///
@@ -223,7 +223,7 @@ fn describes_object(schema: &RawValue) -> bool {
     }
 }
 
-fn check(shape: &Shape, value: &RawValue) -> Checked {
+fn check(shape: &ValueShape, value: &RawValue) -> RepairedValue {
     let text = value.get();
     let expect = |is_valid: bool, expected: &str| {
         if is_valid {
@@ -233,55 +233,55 @@ fn check(shape: &Shape, value: &RawValue) -> Checked {
         }
     };
     match shape {
-        Shape::Text => expect(text.starts_with('"'), "a string"),
-        Shape::Flag => expect(matches!(text, "true" | "false"), "true or false"),
-        Shape::WholeNumber => expect(
+        ValueShape::Text => expect(text.starts_with('"'), "a string"),
+        ValueShape::Flag => expect(matches!(text, "true" | "false"), "true or false"),
+        ValueShape::WholeNumber => expect(
             !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()),
             "a whole number",
         ),
-        Shape::Fraction => {
+        ValueShape::Fraction => {
             let number = text.parse::<f64>().ok();
             expect(
                 number.is_some_and(|number| (0.0..=1.0).contains(&number)),
                 "a number from 0 to 1",
             )
         }
-        Shape::Time => expect(
+        ValueShape::Time => expect(
             string_of(value).is_some_and(|time| is_time(&time)),
             "a date and time with an offset",
         ),
-        Shape::OneOf(words) => expect(
+        ValueShape::OneOf(words) => expect(
             string_of(value).is_some_and(|word| words.contains(&&*word)),
             &format!("one of {}", words.join(", ")),
         ),
-        Shape::Object(members) => check_object(members, value),
-        Shape::List(element) => check_list(element, value),
-        Shape::Schema => check_schema(value),
+        ValueShape::Object(members) => check_object(members, value),
+        ValueShape::List(element) => check_list(element, value),
+        ValueShape::Schema => check_schema(value),
     }
 }
 
-fn check_object(members: &[Member], value: &RawValue) -> Checked {
+fn check_object(members: &[MemberRule], value: &RawValue) -> RepairedValue {
     let given = members_of(value)?;
     let mut edits = ObjectEdits::default();
-    for Member(name, shape, need) in members {
+    for MemberRule(name, shape, need) in members {
         let Some(value) = given.get(*name) else {
             match need {
-                Need::Required => return Err(format!("`{name}` is missing")),
-                Need::Optional | Need::Kept => continue,
+                MemberPresence::Required => return Err(format!("`{name}` is missing")),
+                MemberPresence::Optional | MemberPresence::Kept => continue,
             }
         };
         match check(shape, value) {
             Ok(None) => {}
             Ok(Some(repaired)) => edits.set.push((*name, repaired.into())),
-            Err(_) if *need == Need::Optional => edits.remove.push(name),
-            Err(_) if *need == Need::Kept && is_empty(value) => edits.remove.push(name),
+            Err(_) if *need == MemberPresence::Optional => edits.remove.push(name),
+            Err(_) if *need == MemberPresence::Kept && is_empty(value) => edits.remove.push(name),
             Err(reason) => return Err(format!("`{name}` {reason}")),
         }
     }
     Ok(edited(value, &edits))
 }
 
-fn check_list(element: &Shape, value: &RawValue) -> Checked {
+fn check_list(element: &ValueShape, value: &RawValue) -> RepairedValue {
     let elements: Vec<&RawValue> =
         serde_json::from_str(value.get()).map_err(|_| "must be an array".to_owned())?;
     let mut is_changed = false;
@@ -300,7 +300,7 @@ fn check_list(element: &Shape, value: &RawValue) -> Checked {
 }
 
 /// Clients read `type`, `properties` and `required`; the rest of a schema is not checked.
-fn check_schema(value: &RawValue) -> Checked {
+fn check_schema(value: &RawValue) -> RepairedValue {
     // PHP writes an empty object as an empty array.
     if matches!(value.get(), "true" | "[]") {
         return Ok(Some(ANY_OBJECT.to_owned()));
@@ -323,7 +323,7 @@ fn check_schema(value: &RawValue) -> Checked {
         }
     }
     if let Some(names) = given.get("required") {
-        match check_list(&Shape::Text, names) {
+        match check_list(&ValueShape::Text, names) {
             Ok(None) => {}
             Ok(Some(repaired)) => edits.set.push(("required", repaired.into())),
             Err(_) => edits.remove.push("required"),
@@ -339,7 +339,7 @@ fn check_schema(value: &RawValue) -> Checked {
 }
 
 /// The schema of each property must be an object. The two others that JSON Schema has are written as objects.
-fn check_properties(value: &RawValue) -> Checked {
+fn check_properties(value: &RawValue) -> RepairedValue {
     let given = members_of(value)?;
     let mut edits = ObjectEdits::default();
     for (name, schema) in &given {

@@ -227,10 +227,10 @@ pub(crate) struct ExposedLists {
     short_names: Mutex<ToolsByShortName>,
 }
 
-type ListsByServer = HashMap<(Arc<str>, ListKind, Era, usize), KeptList>;
+type ListsByServer = HashMap<(Arc<str>, ListKind, Era, usize), CachedList>;
 type ToolsByShortName = HashMap<Box<str>, (ServerName, Arc<str>)>;
 
-struct KeptList {
+struct CachedList {
     source: Arc<Vec<Descriptor>>,
     exposed: Arc<ExposedList>,
 }
@@ -256,7 +256,7 @@ impl ExposedLists {
         {
             self.note_short_names(&server, source, chars_max);
         }
-        let kept = KeptList {
+        let kept = CachedList {
             source: Arc::clone(source),
             exposed: Arc::clone(&exposed),
         };
@@ -292,7 +292,7 @@ impl ExposedLists {
     /// The servers whose tools have interfaces; with `tool`, only those that have a tool of this name.
     pub fn servers_with_interfaces(&self, tool: Option<&str>) -> Vec<ServerName> {
         let lists = self.lists.lock();
-        let has_tool = |list: &KeptList| {
+        let has_tool = |list: &CachedList| {
             tool.is_none_or(|name| list.source.iter().any(|descriptor| descriptor.name == name))
         };
         let with_interfaces = lists

@@ -45,18 +45,18 @@ impl Default for PageLimits {
 
 /// What one server has of a kind: its own descriptors, or the list that clients are shown.
 #[derive(Debug, Clone)]
-pub struct Listing<List> {
+pub struct ServerListing<List> {
     /// The server's name; the empty text for the built-in server, whose things keep their names.
     pub server: Arc<str>,
     /// Its list, or why the list is missing.
-    pub items: Result<Arc<List>, Missing>,
+    pub items: Result<Arc<List>, MissingReason>,
     /// For how long the list counts; nothing if the server does not say.
     pub ttl: Option<Duration>,
 }
 
-impl<List> Listing<List> {
+impl<List> ServerListing<List> {
     /// Without saying how long it counts.
-    pub fn of(server: &str, items: Result<Arc<List>, Missing>) -> Self {
+    pub fn of(server: &str, items: Result<Arc<List>, MissingReason>) -> Self {
         Self {
             server: server.into(),
             items,
@@ -66,27 +66,27 @@ impl<List> Listing<List> {
 }
 
 /// For how long the shortest-lived of these lists counts; nothing if none says.
-pub fn ttl<List>(listings: &[Listing<List>]) -> Option<Duration> {
+pub fn ttl<List>(listings: &[ServerListing<List>]) -> Option<Duration> {
     listings.iter().filter_map(|listing| listing.ttl).min()
 }
 
 /// Why a server's things are missing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Missing {
+pub struct MissingReason {
     pub code: Code,
     pub reason: String,
 }
 
 /// Where a page begins: at this place in this server's list.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Position {
-    /// The server, as in [`Listing::server`].
+pub struct PagePosition {
+    /// The server, as in [`ServerListing::server`].
     pub server: String,
     /// The place in its list.
     pub index: usize,
 }
 
-impl Position {
+impl PagePosition {
     /// The position as a cursor, opaque to clients.
     pub fn to_cursor(&self) -> String {
         URL_SAFE_NO_PAD.encode(format!("{}:{}", self.index, self.server))
@@ -105,7 +105,7 @@ impl Position {
 
 /// A page of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Page {
+pub struct ListPage {
     /// The result object as JSON text: the list, `nextCursor` where there is more, `_meta` where something is missing.
     pub result: String,
     /// Whether something is missing, so that the page should be asked for again soon.
@@ -115,22 +115,22 @@ pub struct Page {
 /// A page that begins at `start`. `listings` are sorted by server; `leads_to` says whether an exposed name leads to a server.
 pub fn page(
     kind: ListKind,
-    listings: &[Listing<ExposedList>],
-    start: &Position,
+    listings: &[ServerListing<ExposedList>],
+    start: &PagePosition,
     limits: PageLimits,
     leads_to: impl Fn(&str, &str) -> bool,
-) -> Page {
+) -> ListPage {
     page_of(kind.member(), listings, start, limits, leads_to)
 }
 
 /// As [`page`], with the entries in this member of the result.
 pub fn page_of(
     member: &'static str,
-    listings: &[Listing<ExposedList>],
-    start: &Position,
+    listings: &[ServerListing<ExposedList>],
+    start: &PagePosition,
     limits: PageLimits,
     leads_to: impl Fn(&str, &str) -> bool,
-) -> Page {
+) -> ListPage {
     let mut writer = PageWriter::new(member, limits);
     for listing in listings.iter().filter(|listing| *listing.server >= *start.server) {
         match &listing.items {
@@ -153,12 +153,12 @@ pub fn page_of(
 
 /// Entries under one key of `_meta`: so many are written, and the rest is counted.
 #[derive(Default)]
-struct Notes {
+struct MetaNotes {
     written: Vec<String>,
     count: usize,
 }
 
-impl Notes {
+impl MetaNotes {
     fn push(&mut self, note: impl FnOnce() -> String) {
         self.count += 1;
         if self.written.len() < NOTES_MAX {
@@ -177,10 +177,10 @@ struct PageWriter {
     limits: PageLimits,
     items: String,
     count: usize,
-    unavailable: Notes,
-    shadowed: Notes,
-    invalid: Notes,
-    next: Option<Position>,
+    unavailable: MetaNotes,
+    shadowed: MetaNotes,
+    invalid: MetaNotes,
+    next: Option<PagePosition>,
 }
 
 impl PageWriter {
@@ -190,14 +190,14 @@ impl PageWriter {
             limits,
             items: String::new(),
             count: 0,
-            unavailable: Notes::default(),
-            shadowed: Notes::default(),
-            invalid: Notes::default(),
+            unavailable: MetaNotes::default(),
+            shadowed: MetaNotes::default(),
+            invalid: MetaNotes::default(),
             next: None,
         }
     }
 
-    fn note_missing(&mut self, server: &str, missing: &Missing) {
+    fn note_missing(&mut self, server: &str, missing: &MissingReason) {
         self.unavailable.push(|| {
             let mut note = String::from(r#"{"server":"#);
             edit::push_string(&mut note, server);
@@ -227,7 +227,7 @@ impl PageWriter {
             if self.count >= self.limits.items_max
                 || (self.count > 0 && self.items.len() >= self.limits.bytes_max)
             {
-                self.next = Some(Position {
+                self.next = Some(PagePosition {
                     server: server.to_owned(),
                     index,
                 });
@@ -248,7 +248,7 @@ impl PageWriter {
         self.count += 1;
     }
 
-    fn finish(self) -> Page {
+    fn finish(self) -> ListPage {
         let mut result = format!(r#"{{"{}":[{}]"#, self.member, self.items);
         if let Some(next) = &self.next {
             let _ = write!(result, r#","nextCursor":"{}""#, next.to_cursor());
@@ -266,7 +266,7 @@ impl PageWriter {
             let _ = write!(result, r#","_meta":{{{}}}"#, notes.join(","));
         }
         result.push('}');
-        Page {
+        ListPage {
             result,
             is_incomplete: self.unavailable.count > 0,
         }
@@ -285,21 +285,21 @@ mod tests {
         Descriptor::read(ListKind::Tools, &serde_json::from_str::<Box<_>>(&raw).unwrap()).unwrap()
     }
 
-    fn listing(server: &str, tools: &[&str]) -> Listing<ExposedList> {
+    fn listing(server: &str, tools: &[&str]) -> ServerListing<ExposedList> {
         let tools: Vec<Descriptor> = tools.iter().map(|name| tool(name)).collect();
         let list = match server {
             "" => ExposedList::of_builtin(&tools),
             _ => ExposedList::of_server(ListKind::Tools, Era::Legacy, server, &tools, 64),
         };
-        Listing::of(server, Ok(Arc::new(list)))
+        ServerListing::of(server, Ok(Arc::new(list)))
     }
 
-    fn down(server: &str) -> Listing<ExposedList> {
-        let missing = Missing {
+    fn down(server: &str) -> ServerListing<ExposedList> {
+        let missing = MissingReason {
             code: Code::UpstreamTimeout,
             reason: "no answer \"yet\"".to_owned(),
         };
-        Listing::of(server, Err(missing))
+        ServerListing::of(server, Err(missing))
     }
 
     fn limits(items_max: usize) -> PageLimits {
@@ -309,7 +309,7 @@ mod tests {
         }
     }
 
-    fn names_of(page: &Page) -> (Vec<String>, Option<String>) {
+    fn names_of(page: &ListPage) -> (Vec<String>, Option<String>) {
         let result: Value = serde_json::from_str(&page.result.replace("1e400", "1")).unwrap();
         let names = result["tools"]
             .as_array()
@@ -325,7 +325,7 @@ mod tests {
         let page = page(
             ListKind::Tools,
             &listings,
-            &Position::default(),
+            &PagePosition::default(),
             limits(10),
             |_, _| true,
         );
@@ -340,11 +340,14 @@ mod tests {
     fn an_invalid_tool_is_named_and_the_others_are_there() {
         let mut with_invalid = ExposedList::of_server(ListKind::Tools, Era::Legacy, "a", &[tool("x")], 64);
         with_invalid.push(Err("is odd".to_owned()), || "a__y".to_owned());
-        let listings = [Listing::of("a", Ok(Arc::new(with_invalid))), listing("b", &["z"])];
+        let listings = [
+            ServerListing::of("a", Ok(Arc::new(with_invalid))),
+            listing("b", &["z"]),
+        ];
         let first = page(
             ListKind::Tools,
             &listings,
-            &Position::default(),
+            &PagePosition::default(),
             limits(1),
             |_, _| true,
         );
@@ -353,7 +356,7 @@ mod tests {
         let note =
             r#""_meta":{"troupe/invalid":[{"name":"a__y","reason":"is odd"}],"troupe/invalid_count":1}"#;
         assert!(first.result.contains(note), "{}", first.result);
-        let start = Position::from_cursor(&names_of(&first).1.unwrap()).unwrap();
+        let start = PagePosition::from_cursor(&names_of(&first).1.unwrap()).unwrap();
         let second = page(ListKind::Tools, &listings, &start, limits(9), |_, _| true);
         assert_eq!(names_of(&second).0, ["b__z"]);
         assert!(
@@ -368,7 +371,7 @@ mod tests {
         let page = page(
             ListKind::Tools,
             &listings,
-            &Position::default(),
+            &PagePosition::default(),
             limits(10),
             |_, _| true,
         );
@@ -388,14 +391,14 @@ mod tests {
             listing("c", &["4", "5"]),
         ];
         let mut seen = Vec::new();
-        let mut start = Position::default();
+        let mut start = PagePosition::default();
         let mut pages = 0;
         loop {
             let (names, cursor) = names_of(&page(ListKind::Tools, &listings, &start, limits(2), |_, _| true));
             seen.extend(names);
             pages += 1;
             let Some(cursor) = cursor else { break };
-            start = Position::from_cursor(&cursor).unwrap();
+            start = PagePosition::from_cursor(&cursor).unwrap();
             listings.retain(|listing| &*listing.server != "b");
         }
         assert_eq!(seen, ["a__1", "a__2", "a__3", "c__4", "c__5"]);
@@ -411,7 +414,7 @@ mod tests {
         let page = page(
             ListKind::Tools,
             &[listing("a", &["1", "2"])],
-            &Position::default(),
+            &PagePosition::default(),
             tiny,
             |_, _| true,
         );
@@ -426,7 +429,7 @@ mod tests {
         let page = page(
             ListKind::Tools,
             &listings,
-            &Position::default(),
+            &PagePosition::default(),
             limits(10),
             leads_to,
         );
@@ -440,13 +443,13 @@ mod tests {
 
     #[test]
     fn only_our_own_cursors_are_read() {
-        let position = Position {
+        let position = PagePosition {
             server: "a".to_owned(),
             index: 7,
         };
-        assert_eq!(Position::from_cursor(&position.to_cursor()), Some(position));
+        assert_eq!(PagePosition::from_cursor(&position.to_cursor()), Some(position));
         for foreign in ["", "x", "!!", "bm8", "LTE6YQ"] {
-            assert_eq!(Position::from_cursor(foreign), None, "{foreign:?}");
+            assert_eq!(PagePosition::from_cursor(foreign), None, "{foreign:?}");
         }
     }
 }

@@ -23,7 +23,7 @@ use troupe_protocol::jsonrpc::string_of;
 use troupe_protocol::mcp::method;
 
 /// From a server's own address to the exposed one; nothing where they are the same.
-type Exposed<'a> = &'a dyn Fn(&str) -> Option<String>;
+type AddressMapper<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Members of `_meta` that hold the address of an interface, beside `ui.resourceUri`.
 const INTERFACE_MEMBERS: [&str; 2] = ["ui/resourceUri", OUTPUT_TEMPLATE];
@@ -32,7 +32,7 @@ const OUTPUT_TEMPLATE: &str = "openai/outputTemplate";
 const TEMPLATE_SEARCH_BYTES_MAX: usize = 1024 * 1024;
 
 /// The result of this method with its addresses as they are exposed.
-pub fn readdressed<'a>(method: &str, exposed: Exposed<'_>, result: &'a RawValue) -> Cow<'a, str> {
+pub fn readdressed<'a>(method: &str, exposed: AddressMapper<'_>, result: &'a RawValue) -> Cow<'a, str> {
     let text = result.get();
     let has_template = || text.len() <= TEMPLATE_SEARCH_BYTES_MAX && text.contains(OUTPUT_TEMPLATE);
     // Ends the names `uri` and `resourceUri`.
@@ -58,7 +58,7 @@ pub fn readdressed<'a>(method: &str, exposed: Exposed<'_>, result: &'a RawValue)
 }
 
 /// A tool's result, or a task with one, with the addresses of its resource links as they are exposed.
-pub fn with_exposed_links(exposed: Exposed<'_>, result: &RawValue) -> Option<String> {
+pub fn with_exposed_links(exposed: AddressMapper<'_>, result: &RawValue) -> Option<String> {
     let of_link = |block: &RawValue| {
         if edit::string_member(block, "type")? != "resource_link" {
             return None;
@@ -73,7 +73,7 @@ pub fn with_exposed_links(exposed: Exposed<'_>, result: &RawValue) -> Option<Str
 }
 
 /// An error object with the address of the resource that it is about as it is exposed.
-pub fn readdressed_error(exposed: Exposed<'_>, error: &RawValue) -> Option<String> {
+pub fn readdressed_error(exposed: AddressMapper<'_>, error: &RawValue) -> Option<String> {
     let data = edit::member(error, "data")?;
     with(error, "data", with_exposed_uri(exposed, data)?)
 }
@@ -92,7 +92,7 @@ pub fn interface_of(tool: &RawValue) -> Option<Cow<'_, str>> {
 }
 
 /// A tool, or the result of one, with the address of its interface as it is exposed; nothing if that changes nothing.
-pub fn with_exposed_interface(exposed: Exposed<'_>, object: &RawValue) -> Option<String> {
+pub fn with_exposed_interface(exposed: AddressMapper<'_>, object: &RawValue) -> Option<String> {
     let meta = edit::member(object, "_meta")?;
     let mut edits = ObjectEdits::default();
     if let Some(ui) = edit::member(meta, "ui")
@@ -113,13 +113,13 @@ pub fn with_exposed_interface(exposed: Exposed<'_>, object: &RawValue) -> Option
 }
 
 /// A skill with the addresses of its files as they are exposed; nothing if that changes nothing.
-pub fn of_skill(exposed: Exposed<'_>, skill: &RawValue) -> Option<String> {
+pub fn of_skill(exposed: AddressMapper<'_>, skill: &RawValue) -> Option<String> {
     let with_files = in_array(skill, "resources", |file| with_exposed_uri(exposed, file));
     let changed = with_files.as_deref().and_then(edit::known);
     with_exposed_uri(exposed, changed.unwrap_or(skill)).or(with_files)
 }
 
-fn of_tool(exposed: Exposed<'_>, result: &RawValue) -> Option<String> {
+fn of_tool(exposed: AddressMapper<'_>, result: &RawValue) -> Option<String> {
     let with_content = in_array(result, "content", |block| content_block(exposed, block));
     let changed: Option<Box<RawValue>> = with_content
         .as_deref()
@@ -127,7 +127,7 @@ fn of_tool(exposed: Exposed<'_>, result: &RawValue) -> Option<String> {
     with_exposed_interface(exposed, changed.as_deref().unwrap_or(result)).or(with_content)
 }
 
-fn content_block(exposed: Exposed<'_>, block: &RawValue) -> Option<String> {
+fn content_block(exposed: AddressMapper<'_>, block: &RawValue) -> Option<String> {
     match &*edit::string_member(block, "type")? {
         "resource_link" => with_exposed_uri(exposed, block),
         "resource" => with(
@@ -139,11 +139,11 @@ fn content_block(exposed: Exposed<'_>, block: &RawValue) -> Option<String> {
     }
 }
 
-fn with_exposed_uri(exposed: Exposed<'_>, object: &RawValue) -> Option<String> {
+fn with_exposed_uri(exposed: AddressMapper<'_>, object: &RawValue) -> Option<String> {
     with_exposed_member(exposed, object, "uri")
 }
 
-fn with_exposed_member(exposed: Exposed<'_>, object: &RawValue, key: &str) -> Option<String> {
+fn with_exposed_member(exposed: AddressMapper<'_>, object: &RawValue, key: &str) -> Option<String> {
     let uri = edit::string_member(object, key)?;
     with(object, key, json_string(&exposed(&uri)?))
 }

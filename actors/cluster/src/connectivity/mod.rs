@@ -27,10 +27,10 @@ use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_runtime::Ticker;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, NoMessage, System};
 
-use crate::context::{ClusterContext, Cut};
+use crate::context::{ClusterContext, CutLink};
 use crate::handle::ClusterHandle;
 use crate::rpc::Rpc;
-use state::{Patience, gives_way_to};
+use state::{Debouncer, gives_way_to};
 
 /// Answered with whether the node belongs to a majority that has declared the asking node down, a `bool`.
 const RPC: Rpc<(), bool> = Rpc::new("left_out");
@@ -39,7 +39,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 /// Longer than two nodes that reach each other take to reconnect.
 const PATIENCE_MIN: Duration = Duration::from_secs(5);
 
-struct Connectivity {
+struct ConnectivityActor {
     cluster: ClusterHandle,
     patience: Duration,
 }
@@ -53,19 +53,19 @@ pub(super) fn child(
 ) -> ChildSpec {
     serve(&cluster);
     let mailbox = Mailbox::<NoMessage>::new(system, path, 1);
-    ChildSpec::actor(mailbox, move || Connectivity {
+    ChildSpec::actor(mailbox, move || ConnectivityActor {
         cluster: cluster.clone(),
         patience: PATIENCE_MIN.max(noticed_within + LOOK_EVERY * 2),
     })
 }
 
-impl Actor for Connectivity {
+impl Actor for ConnectivityActor {
     type Message = NoMessage;
     const KIND: &'static str = "connectivity";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         let cluster = self.cluster.clone();
-        let mut patience = Patience::new(self.patience);
+        let mut patience = Debouncer::new(self.patience);
         ctx.spawn_untraced("watch the links", async move {
             let mut ticker = Ticker::new(LOOK_EVERY);
             loop {
@@ -87,7 +87,7 @@ impl Actor for Connectivity {
     }
 }
 
-async fn look(cluster: &ClusterHandle) -> Option<Cut> {
+async fn look(cluster: &ClusterHandle) -> Option<CutLink> {
     let reach = cluster.shared.reach.get()?;
     let own = cluster.node_id();
     let membership = cluster.membership();
@@ -98,7 +98,7 @@ async fn look(cluster: &ClusterHandle) -> Option<Cut> {
     let leader = reach.log.status().leader;
     if cluster.holds_lease() {
         let peer = gives_way_to(own, leader, &membership, &unlinked)?;
-        return Some(Cut { peer });
+        return Some(CutLink { peer });
     }
     let deadline = Deadline::within(cluster.with_stall(ANSWER_WITHIN));
     let mut questions = Vec::new();
@@ -108,7 +108,7 @@ async fn look(cluster: &ClusterHandle) -> Option<Cut> {
     let answers = join_all(questions).await;
     let is_left_out = answers.iter().any(|answer| matches!(answer, Ok(true)));
     let peer = leader.filter(|leader| unlinked.contains(leader)).unwrap_or(first);
-    is_left_out.then_some(Cut { peer })
+    is_left_out.then_some(CutLink { peer })
 }
 
 fn serve(cluster: &ClusterHandle) {
@@ -125,7 +125,7 @@ fn leaves_out(shared: &ClusterContext, node: NodeId) -> bool {
 
 impl ClusterHandle {
     /// The cut link that keeps this node from serving, while other nodes serve in full.
-    pub fn cut(&self) -> Option<Cut> {
+    pub fn cut(&self) -> Option<CutLink> {
         *self.shared.cut.read()
     }
 }

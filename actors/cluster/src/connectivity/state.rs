@@ -33,12 +33,12 @@ pub(super) fn gives_way_to(
 
 /// Lets only those findings pass that have lasted.
 #[derive(Debug)]
-pub(super) struct Patience {
+pub(super) struct Debouncer {
     lasts: Duration,
     found_since: Option<Instant>,
 }
 
-impl Patience {
+impl Debouncer {
     pub fn new(lasts: Duration) -> Self {
         Self {
             lasts,
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn a_finding_counts_only_while_it_has_lasted_without_a_break() {
-        let mut patience = Patience::new(Duration::from_secs(5));
+        let mut patience = Debouncer::new(Duration::from_secs(5));
         let start = Instant::now();
         let looks = [
             (0, true),

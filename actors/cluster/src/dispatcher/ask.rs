@@ -7,12 +7,12 @@ use tokio::sync::{mpsc, watch};
 use troupe_protocol::cluster::{Address, Epoch};
 use troupe_protocol::id::NodeId;
 
-use super::wire::{self, Head, Refusal};
-use crate::context::{ClusterContext, Reach};
+use super::wire::{self, RequestHead, RoutingRefusal};
+use crate::context::{ClusterContext, PeerAccess};
 use crate::error::ClusterError;
-use crate::host::Parts;
+use crate::host::PartialSender;
 use crate::link::{LinkError, Service, ServiceError, StreamItem};
-use crate::view::{ActorLocation, Nowhere};
+use crate::view::{ActorLocation, NoOwnerReason};
 use troupe_runtime::{Deadline, boxed_future};
 
 /// How long a request waits for an address to have a reachable owner, if the deadline allows.
@@ -25,7 +25,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(25);
 const HOPS_MAX: u8 = 3;
 
 /// A question on its way.
-struct Quest<'a> {
+struct RoutedRequest<'a> {
     shared: &'a ClusterContext,
     address: &'a Address,
     deadline: Deadline,
@@ -34,7 +34,7 @@ struct Quest<'a> {
 }
 
 /// What became of one attempt.
-enum Attempt {
+enum AttemptOutcome {
     Done(Result<Bytes, ClusterError>),
     /// No node has acted on it. Another attempt may succeed after a change.
     Again(ClusterError),
@@ -50,7 +50,7 @@ impl ClusterContext {
         deadline: Deadline,
         parts: Option<mpsc::Sender<Bytes>>,
     ) -> Result<Bytes, ClusterError> {
-        let mut quest = Quest {
+        let mut quest = RoutedRequest {
             shared: self,
             address,
             deadline,
@@ -61,7 +61,7 @@ impl ClusterContext {
     }
 }
 
-impl Quest<'_> {
+impl RoutedRequest<'_> {
     async fn run(
         &mut self,
         question: Bytes,
@@ -77,11 +77,11 @@ impl Quest<'_> {
                     hops += 1;
                     self.ask_there(node, &head, &question, parts.as_ref()).await
                 }
-                ActorLocation::Nowhere(reason) => Attempt::Again(self.nowhere(reason)),
+                ActorLocation::Nowhere(reason) => AttemptOutcome::Again(self.nowhere(reason)),
             };
             let error = match attempt {
-                Attempt::Done(outcome) => return outcome,
-                Attempt::Again(error) => error,
+                AttemptOutcome::Done(outcome) => return outcome,
+                AttemptOutcome::Again(error) => error,
             };
             if matches!(
                 error,
@@ -95,8 +95,8 @@ impl Quest<'_> {
         }
     }
 
-    fn head(&self, epoch: Epoch, hops: u8) -> Head {
-        Head {
+    fn head(&self, epoch: Epoch, hops: u8) -> RequestHead {
+        RequestHead {
             kind: self.address.kind,
             key: self.address.key_in(self.shared.view.load().format()).to_owned(),
             epoch,
@@ -104,15 +104,15 @@ impl Quest<'_> {
         }
     }
 
-    fn nowhere(&mut self, reason: Nowhere) -> ClusterError {
+    fn nowhere(&mut self, reason: NoOwnerReason) -> ClusterError {
         let address = self.address.clone();
         match reason {
-            Nowhere::NoLease => {
+            NoOwnerReason::NoLease => {
                 self.patience = self.patience.earlier(Deadline::within(PATIENCE_WITHOUT_LEASE));
                 ClusterError::NoQuorum { address }
             }
-            Nowhere::Moving => self.elsewhere("its move to another node has not finished"),
-            Nowhere::NobodyUp => self.elsewhere("no node is available"),
+            NoOwnerReason::Moving => self.elsewhere("its move to another node has not finished"),
+            NoOwnerReason::NobodyUp => self.elsewhere("no node is available"),
         }
     }
 
@@ -133,40 +133,42 @@ impl Quest<'_> {
         true
     }
 
-    async fn ask_here(&self, question: Bytes, parts: Option<mpsc::Sender<Bytes>>) -> Attempt {
+    async fn ask_here(&self, question: Bytes, parts: Option<mpsc::Sender<Bytes>>) -> AttemptOutcome {
         if self.shared.hosts.get(self.address.kind).is_none() {
-            return Attempt::Again(self.elsewhere(Refusal::Starting.as_str()));
+            return AttemptOutcome::Again(self.elsewhere(RoutingRefusal::Starting.as_str()));
         }
-        let parts = parts.map_or_else(Parts::ignored, Parts::here);
+        let parts = parts.map_or_else(PartialSender::ignored, PartialSender::here);
         let answer = self
             .shared
             .answer_here(self.address, question, self.deadline, parts);
-        Attempt::Done(answer.await)
+        AttemptOutcome::Done(answer.await)
     }
 
     async fn ask_there(
         &self,
         node: NodeId,
-        head: &Head,
+        head: &RequestHead,
         question: &[u8],
         parts: Option<&mpsc::Sender<Bytes>>,
-    ) -> Attempt {
+    ) -> AttemptOutcome {
         #[cfg(any(test, feature = "testkit"))]
         if self.shared.reach.get().is_none() {
-            let parts = parts.cloned().map_or_else(Parts::ignored, Parts::here);
+            let parts = parts
+                .cloned()
+                .map_or_else(PartialSender::ignored, PartialSender::here);
             let question = Bytes::copy_from_slice(question);
             let carried = crate::testkit::carry(self.shared, self.address, question, self.deadline, parts);
             return match carried.await {
-                Ok(answer) => Attempt::Done(answer),
-                Err(_) => Attempt::Again(self.elsewhere("another node has taken over")),
+                Ok(answer) => AttemptOutcome::Done(answer),
+                Err(_) => AttemptOutcome::Again(self.elsewhere("another node has taken over")),
             };
         }
         let Some(reach) = self.shared.reach.get() else {
-            return Attempt::Again(ClusterError::Unreachable { node });
+            return AttemptOutcome::Again(ClusterError::Unreachable { node });
         };
         let message = match wire::with_head(head, question) {
             Ok(message) => message,
-            Err(error) => return Attempt::Done(Err(ClusterError::Wire(error))),
+            Err(error) => return AttemptOutcome::Done(Err(ClusterError::Wire(error))),
         };
         let answer = match parts {
             None => {
@@ -180,21 +182,21 @@ impl Quest<'_> {
         let outcome = match answer {
             Ok(answer) => wire::outcome(answer),
             Err(LinkError::Unreachable { node }) => {
-                return Attempt::Again(ClusterError::Unreachable { node });
+                return AttemptOutcome::Again(ClusterError::Unreachable { node });
             }
-            Err(error) => return Attempt::Done(Err(link_error(error))),
+            Err(error) => return AttemptOutcome::Done(Err(link_error(error))),
         };
         match outcome {
-            Ok(Ok(answer)) => Attempt::Done(Ok(answer)),
-            Ok(Err(refusal)) => Attempt::Again(self.elsewhere(refusal.as_str())),
-            Err(error) => Attempt::Done(Err(ClusterError::Wire(error))),
+            Ok(Ok(answer)) => AttemptOutcome::Done(Ok(answer)),
+            Ok(Err(refusal)) => AttemptOutcome::Again(self.elsewhere(refusal.as_str())),
+            Err(error) => AttemptOutcome::Done(Err(ClusterError::Wire(error))),
         }
     }
 }
 
 /// Passes on the parts and gives the answer.
 async fn stream(
-    reach: &Reach,
+    reach: &PeerAccess,
     node: NodeId,
     message: Bytes,
     deadline: Deadline,
@@ -217,7 +219,7 @@ async fn stream(
 
 /// Asks another node about itself.
 pub(crate) async fn call_node(
-    reach: &Reach,
+    reach: &PeerAccess,
     node: NodeId,
     topic: &str,
     question: &[u8],

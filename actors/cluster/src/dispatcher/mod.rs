@@ -14,8 +14,10 @@ mod stream;
 mod wire;
 
 pub(crate) use ask::call_node;
-pub(crate) use service::{Answerer, EntityService, ObserveService};
+pub(crate) use service::{EntityService, ObserveService, RequestHandler};
 
-pub use crate::host::{EntityContext, EntityHost, NobodyListens, Owned, Parts, decode, encode};
+pub use crate::host::{
+    EntityContext, EntityHost, NobodyListens, OwnershipCheck, PartialSender, decode, encode,
+};
 pub(crate) use stream::decoded;
-pub use stream::{EntityStream, Streamed};
+pub use stream::{EntityStream, StreamItem};

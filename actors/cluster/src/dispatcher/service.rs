@@ -9,11 +9,11 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::trace::{Outcome, TraceContext};
 
-use super::wire::{self, Head, Refusal};
+use super::wire::{self, RequestHead, RoutingRefusal};
 use crate::context::ClusterContext;
-use crate::host::{EntityContext, Parts};
+use crate::host::{EntityContext, PartialSender};
 use crate::link::{LinkContext, LinkService, ServiceError};
-use crate::view::{ActorLocation, Nowhere};
+use crate::view::{ActorLocation, NoOwnerReason};
 use troupe_protocol::cluster::Address;
 use troupe_runtime::{Deadline, System, trace};
 
@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// What answers on this node, and as whom it shows in traces.
 #[derive(Clone)]
-pub(crate) struct Answerer {
+pub(crate) struct RequestHandler {
     pub shared: Arc<ClusterContext>,
     pub system: System,
     /// Under which name its steps are in traces.
@@ -30,10 +30,10 @@ pub(crate) struct Answerer {
 }
 
 /// Answers for this node's placed actors.
-pub(crate) struct EntityService(pub Answerer);
+pub(crate) struct EntityService(pub RequestHandler);
 
 /// Answers what other nodes ask about this one.
-pub(crate) struct ObserveService(pub Answerer);
+pub(crate) struct ObserveService(pub RequestHandler);
 
 impl LinkService for EntityService {
     fn ask(
@@ -44,7 +44,7 @@ impl LinkService for EntityService {
     ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
         let answerer = self.0.clone();
         Box::pin(async move {
-            let (head, question): (Head, Bytes) =
+            let (head, question): (RequestHead, Bytes) =
                 wire::without_head(request).map_err(|reason| misunderstood(from, &reason))?;
             let title = format!("{}/{}", head.kind.as_str(), head.key);
             let trace = context.trace;
@@ -96,11 +96,11 @@ fn entity_context(from: NodeId, context: LinkContext) -> EntityContext {
         from,
         deadline: context.deadline,
         trace: context.trace,
-        parts: Parts::over_link(context.parts),
+        parts: PartialSender::over_link(context.parts),
     }
 }
 
-impl Answerer {
+impl RequestHandler {
     /// Shows the work for another node's request as a step of that request's trace here.
     async fn traced<T: Send>(
         &self,
@@ -127,7 +127,7 @@ impl Answerer {
 async fn serve(
     shared: &ClusterContext,
     from: NodeId,
-    head: Head,
+    head: RequestHead,
     question: Bytes,
     context: LinkContext,
 ) -> Result<Bytes, ServiceError> {
@@ -139,7 +139,7 @@ async fn serve(
     let refusal = loop {
         epochs.mark_unchanged();
         let refusal = match shared.locate(&address) {
-            _ if shared.view.load().epoch() < head.epoch => Refusal::Behind,
+            _ if shared.view.load().epoch() < head.epoch => RoutingRefusal::Behind,
             ActorLocation::Here(_) => match shared.hosts.get(address.kind) {
                 Some(host) => {
                     let answer = host
@@ -147,11 +147,13 @@ async fn serve(
                         .await?;
                     return Ok(wire::answered(&answer));
                 }
-                None => break Refusal::Starting,
+                None => break RoutingRefusal::Starting,
             },
-            ActorLocation::At(_, epoch) => break Refusal::Elsewhere(epoch),
-            ActorLocation::Nowhere(Nowhere::NoLease | Nowhere::NobodyUp) => Refusal::NoLease,
-            ActorLocation::Nowhere(Nowhere::Moving) => Refusal::Moving,
+            ActorLocation::At(_, epoch) => break RoutingRefusal::Elsewhere(epoch),
+            ActorLocation::Nowhere(NoOwnerReason::NoLease | NoOwnerReason::NobodyUp) => {
+                RoutingRefusal::NoLease
+            }
+            ActorLocation::Nowhere(NoOwnerReason::Moving) => RoutingRefusal::Moving,
         };
         let changed = tokio::time::timeout_at(patience.instant(), epochs.changed()).await;
         if changed.is_err() {

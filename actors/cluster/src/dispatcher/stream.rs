@@ -12,7 +12,7 @@ use crate::error::ClusterError;
 
 /// The next item of a streamed answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Streamed<P, A> {
+pub enum StreamItem<P, A> {
     /// A part; more follows.
     Part(P),
     /// The answer itself, which is the last.
@@ -52,10 +52,10 @@ impl<P: DeserializeOwned, A: DeserializeOwned> EntityStream<P, A> {
     ///
     /// # Errors
     /// [`ClusterError`], which is an end, too.
-    pub async fn next(&mut self) -> Result<Streamed<P, A>, ClusterError> {
+    pub async fn next(&mut self) -> Result<StreamItem<P, A>, ClusterError> {
         match self.next_bytes().await? {
-            Streamed::Part(part) => Ok(Streamed::Part(decoded(&part)?)),
-            Streamed::End(answer) => Ok(Streamed::End(decoded(&answer)?)),
+            StreamItem::Part(part) => Ok(StreamItem::Part(decoded(&part)?)),
+            StreamItem::End(answer) => Ok(StreamItem::End(decoded(&answer)?)),
         }
     }
 
@@ -63,26 +63,26 @@ impl<P: DeserializeOwned, A: DeserializeOwned> EntityStream<P, A> {
     ///
     /// # Errors
     /// [`ClusterError`], which is an end, too.
-    pub async fn next_bytes(&mut self) -> Result<Streamed<Bytes, Bytes>, ClusterError> {
+    pub async fn next_bytes(&mut self) -> Result<StreamItem<Bytes, Bytes>, ClusterError> {
         // The answer produces the parts, so both are polled; all parts come before the end.
         while !self.parts_ended && self.answered.is_none() {
             tokio::select! {
                 biased;
                 part = self.parts.recv() => match part {
-                    Some(part) => return Ok(Streamed::Part(part)),
+                    Some(part) => return Ok(StreamItem::Part(part)),
                     None => self.parts_ended = true,
                 },
                 answer = &mut self.answer => self.answered = Some(answer),
             }
         }
         if let Ok(part) = self.parts.try_recv() {
-            return Ok(Streamed::Part(part));
+            return Ok(StreamItem::Part(part));
         }
         let answer = match self.answered.take() {
             Some(answer) => answer,
             None => (&mut self.answer).await,
         };
-        answer.map(Streamed::End)
+        answer.map(StreamItem::End)
     }
 }
 

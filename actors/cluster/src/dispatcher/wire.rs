@@ -8,7 +8,7 @@ use troupe_protocol::wire;
 
 /// The address of a question, and the epoch that the caller knows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Head {
+pub(super) struct RequestHead {
     pub kind: EntityKind,
     pub key: String,
     /// The epoch at which the asker looked for the owner.
@@ -19,7 +19,7 @@ pub(super) struct Head {
 
 /// Why a node does not answer for an address: it was not asked, so to speak.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Refusal {
+pub(super) enum RoutingRefusal {
     /// At this later epoch another node owns it.
     Elsewhere(Epoch),
     /// The owner may not act.
@@ -32,7 +32,7 @@ pub(super) enum Refusal {
     Behind,
 }
 
-impl Refusal {
+impl RoutingRefusal {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Elsewhere(_) => "another node has taken over",
@@ -82,7 +82,7 @@ pub(super) fn answered(answer: &[u8]) -> Bytes {
 }
 
 /// The bytes of a refusal.
-pub(super) fn refused(refusal: Refusal) -> Result<Bytes, String> {
+pub(super) fn refused(refusal: RoutingRefusal) -> Result<Bytes, String> {
     let refusal = wire::encode(&refusal).map_err(|error| error.to_string())?;
     let mut message = BytesMut::with_capacity(1 + refusal.len());
     message.put_u8(REFUSED);
@@ -91,7 +91,7 @@ pub(super) fn refused(refusal: Refusal) -> Result<Bytes, String> {
 }
 
 /// What another node answered.
-pub(super) fn outcome(mut message: Bytes) -> Result<Result<Bytes, Refusal>, String> {
+pub(super) fn outcome(mut message: Bytes) -> Result<Result<Bytes, RoutingRefusal>, String> {
     if message.is_empty() {
         return Err("the response is empty".to_owned());
     }
@@ -113,16 +113,16 @@ mod tests {
     proptest! {
         #[test]
         fn head_and_question_round_trip(key: String, epoch: u64, question: Vec<u8>) {
-            let head = Head { kind: EntityKind::Session, key, epoch: Epoch(epoch), hops: 1 };
+            let head = RequestHead { kind: EntityKind::Session, key, epoch: Epoch(epoch), hops: 1 };
             let message = with_head(&head, &question).unwrap();
-            let (read, rest): (Head, Bytes) = without_head(message).unwrap();
+            let (read, rest): (RequestHead, Bytes) = without_head(message).unwrap();
             prop_assert_eq!(read, head);
             prop_assert_eq!(&rest[..], &question[..]);
         }
 
         #[test]
         fn malformed_bytes_cause_no_panic(bytes: Vec<u8>) {
-            let _ = without_head::<Head>(bytes.clone().into());
+            let _ = without_head::<RequestHead>(bytes.clone().into());
             let _ = outcome(bytes.into());
         }
     }
@@ -130,15 +130,15 @@ mod tests {
     #[test]
     fn answers_and_refusals_are_distinguished() {
         assert_eq!(outcome(answered(b"yes")).unwrap(), Ok(Bytes::from_static(b"yes")));
-        let refusal = Refusal::Elsewhere(Epoch(7));
+        let refusal = RoutingRefusal::Elsewhere(Epoch(7));
         assert_eq!(outcome(refused(refusal).unwrap()).unwrap(), Err(refusal));
     }
 
     #[test]
     fn messages_are_pinned() {
         Pinned::new("dispatcher")
-            .with::<Head>("question head")
-            .with::<Refusal>("refusal")
+            .with::<RequestHead>("question head")
+            .with::<RoutingRefusal>("refusal")
             .check();
     }
 }

@@ -19,12 +19,12 @@ struct StoredVote {
 }
 
 /// The state of the formation and the file with its vote.
-pub(super) struct Ballot {
+pub(super) struct FormationBallot {
     file: PathBuf,
     formation: Mutex<Formation>,
 }
 
-impl Ballot {
+impl FormationBallot {
     /// Continues with the vote in the data folder.
     pub(super) fn open(data: &Path, own: NewNode, initial_nodes: usize) -> Result<Self, IdentityError> {
         let file = data.join(FILE);
@@ -82,11 +82,11 @@ mod tests {
         };
         let alpha = node("alpha", 1);
         let beta = node("beta", 2);
-        let ballot = Ballot::open(data.path(), beta.clone(), 3).unwrap();
+        let ballot = FormationBallot::open(data.path(), beta.clone(), 3).unwrap();
         ballot
             .decide(|formation| formation.vote_requested(&alpha))
             .unwrap();
-        let again = Ballot::open(data.path(), beta, 3).unwrap();
+        let again = FormationBallot::open(data.path(), beta, 3).unwrap();
         assert_eq!(
             again.decide(|formation| formation.vote().cloned()).unwrap(),
             Some(alpha)

@@ -10,14 +10,14 @@ const RESOLVE_WITHIN: Duration = Duration::from_secs(5);
 
 /// Where other nodes may listen.
 #[derive(Debug, Default)]
-pub(super) struct Discovered {
+pub(super) struct DiscoveredPeers {
     pub addresses: BTreeSet<SocketAddr>,
     /// Names without an address, with the reason.
     pub unresolved: BTreeMap<String, String>,
 }
 
 /// Resolves each `host:port` to all its addresses. A node that listens on IPv4 is reached, and reaches others, by IPv4 only.
-pub(super) async fn resolve(places: &[String], own: SocketAddr) -> Discovered {
+pub(super) async fn resolve(places: &[String], own: SocketAddr) -> DiscoveredPeers {
     let lookups = places.iter().map(|place| async move {
         let lookup = tokio::time::timeout(RESOLVE_WITHIN, tokio::net::lookup_host(place.as_str()));
         let found = match lookup.await {
@@ -27,7 +27,7 @@ pub(super) async fn resolve(places: &[String], own: SocketAddr) -> Discovered {
         };
         (place.clone(), found)
     });
-    let mut discovered = Discovered::default();
+    let mut discovered = DiscoveredPeers::default();
     for (place, found) in futures::future::join_all(lookups).await {
         let usable = found.map(|addresses| {
             let usable = addresses
@@ -51,7 +51,7 @@ pub(super) async fn resolve(places: &[String], own: SocketAddr) -> Discovered {
     discovered
 }
 
-impl Discovered {
+impl DiscoveredPeers {
     /// An address that is not asked counts as one without an answer: a node with too many addresses joins a cluster, but
     /// creates none.
     fn leave_out_surplus(&mut self) {
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn addresses_above_the_limit_count_as_unanswered() {
-        let of_ports = |ports| Discovered {
+        let of_ports = |ports| DiscoveredPeers {
             addresses: (1..=ports)
                 .map(|port| SocketAddr::from(([127, 0, 0, 1], port)))
                 .collect(),

@@ -10,9 +10,9 @@ use tokio_rustls::TlsAcceptor;
 use troupe_protocol::error::Coded;
 use troupe_protocol::id::NodeId;
 
-use super::ballot::Ballot;
+use super::ballot::FormationBallot;
 use crate::identity::{
-    IdentityError, JoinSecretSource, MeetingError, MeetingReply, MeetingRequest, NewNode, Refusal,
+    IdentityError, JoinRefusal, JoinSecretSource, MeetingError, MeetingReply, MeetingRequest, NewNode,
     answer_meeting, new_node_configuration,
 };
 use crate::link::NodePort;
@@ -24,18 +24,18 @@ const HANDSHAKE_WITHIN: Duration = Duration::from_secs(2);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Answers other nodes until it is dropped.
-pub(super) struct Lobby {
+pub(super) struct FormationListener {
     port: NodePort,
     configuration: Arc<ServerConfig>,
-    ballot: Arc<Ballot>,
+    ballot: Arc<FormationBallot>,
     secrets: JoinSecretSource,
 }
 
-impl Lobby {
+impl FormationListener {
     pub(super) fn new(
         port: NodePort,
         node: NodeId,
-        ballot: Arc<Ballot>,
+        ballot: Arc<FormationBallot>,
         secrets: JoinSecretSource,
     ) -> Result<Self, IdentityError> {
         Ok(Self {
@@ -76,7 +76,7 @@ impl Lobby {
 async fn answer(
     acceptor: TlsAcceptor,
     tcp: TcpStream,
-    ballot: &Ballot,
+    ballot: &FormationBallot,
     secrets: &JoinSecretSource,
 ) -> Result<(), MeetingError> {
     let failed = MeetingError::Failed;
@@ -93,7 +93,7 @@ async fn answer(
         });
         match answered {
             Ok(standing) => MeetingReply::Standing(standing),
-            Err(error) => MeetingReply::Refused(Refusal {
+            Err(error) => MeetingReply::Refused(JoinRefusal {
                 code: error.code(),
                 detail: error.to_string(),
             }),

@@ -43,14 +43,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::identity::{
-    IdentityError, JoinSecretSource, JoinSecrets, JoinString, MeetingReply, MeetingRequest, NewNode,
-    Standing, meet,
+    FormationStatus, IdentityError, JoinSecretSource, JoinSecrets, JoinString, MeetingReply, MeetingRequest,
+    NewNode, meet,
 };
 use crate::link::NodePort;
-use ballot::Ballot;
-use discovery::Discovered;
-use lobby::Lobby;
-use state::{Step, Waiting};
+use ballot::FormationBallot;
+use discovery::DiscoveredPeers;
+use lobby::FormationListener;
+use state::{FormationStep, WaitReason};
 
 /// The pause between two rounds, at least; up to twice as long.
 const ROUND_PAUSE: Duration = Duration::from_millis(400);
@@ -60,7 +60,7 @@ const ASKED_TOGETHER: usize = 64;
 const REPORT_EVERY: Duration = Duration::from_secs(30);
 
 /// What a node without a cluster brings along.
-pub struct FormationParts {
+pub struct FormationDependencies {
     /// The data folder.
     pub data: PathBuf,
     pub own: NewNode,
@@ -77,9 +77,13 @@ pub struct FormationParts {
 ///
 /// # Errors
 /// When the vote cannot be read or written, or no certificate can be created.
-pub async fn find_cluster(parts: FormationParts) -> Result<Option<JoinString>, IdentityError> {
-    let ballot = Arc::new(Ballot::open(&parts.data, parts.own.clone(), parts.initial_nodes)?);
-    let lobby = Lobby::new(
+pub async fn find_cluster(parts: FormationDependencies) -> Result<Option<JoinString>, IdentityError> {
+    let ballot = Arc::new(FormationBallot::open(
+        &parts.data,
+        parts.own.clone(),
+        parts.initial_nodes,
+    )?);
+    let lobby = FormationListener::new(
         parts.port.clone(),
         parts.own.node,
         Arc::clone(&ballot),
@@ -92,22 +96,25 @@ pub async fn find_cluster(parts: FormationParts) -> Result<Option<JoinString>, I
 }
 
 /// What a round has led to.
-enum Outcome {
+enum RoundOutcome {
     Invited(JoinString),
     Elected,
     Waiting(String),
 }
 
-async fn search(parts: &FormationParts, ballot: &Ballot) -> Result<Option<JoinString>, IdentityError> {
+async fn search(
+    parts: &FormationDependencies,
+    ballot: &FormationBallot,
+) -> Result<Option<JoinString>, IdentityError> {
     let mut reported: Option<(String, Instant)> = None;
     loop {
         let reason = match round(parts, ballot).await? {
-            Outcome::Invited(join) => return Ok(Some(join)),
-            Outcome::Elected => {
+            RoundOutcome::Invited(join) => return Ok(Some(join)),
+            RoundOutcome::Elected => {
                 tracing::info!("this node creates the cluster");
                 return Ok(None);
             }
-            Outcome::Waiting(reason) => reason,
+            RoundOutcome::Waiting(reason) => reason,
         };
         let is_known = |(known, at): &(String, Instant)| *known == reason && at.elapsed() < REPORT_EVERY;
         if !reported.as_ref().is_some_and(is_known) {
@@ -118,49 +125,52 @@ async fn search(parts: &FormationParts, ballot: &Ballot) -> Result<Option<JoinSt
     }
 }
 
-async fn round(parts: &FormationParts, ballot: &Ballot) -> Result<Outcome, IdentityError> {
+async fn round(
+    parts: &FormationDependencies,
+    ballot: &FormationBallot,
+) -> Result<RoundOutcome, IdentityError> {
     let secrets = match parts.secrets.read() {
         Ok(secrets) => secrets,
-        Err(reason) => return Ok(Outcome::Waiting(reason)),
+        Err(reason) => return Ok(RoundOutcome::Waiting(reason)),
     };
     let round = ballot.decide(|formation| formation.begin_round())?;
     let discovered = discovery::resolve(&parts.discovery, parts.port.address()).await;
     let heard = ask_all(&discovered, parts, MeetingRequest::Introduce, &secrets).await;
     let step = ballot.decide(|formation| formation.after_round(round, &standings(&heard)))?;
     match step {
-        Step::Join => Ok(request_invitation(&heard, parts, &secrets).await),
-        Step::RequestVotes => {
+        FormationStep::Join => Ok(request_invitation(&heard, parts, &secrets).await),
+        FormationStep::RequestVotes => {
             let votes = ask_all(&discovered, parts, MeetingRequest::Vote, &secrets).await;
             let is_elected = ballot.decide(|formation| formation.is_elected(&standings(&votes)))?;
             Ok(if is_elected {
-                Outcome::Elected
+                RoundOutcome::Elected
             } else {
-                Outcome::Waiting(
+                RoundOutcome::Waiting(
                     "the new nodes have not yet agreed on which node creates the cluster".to_owned(),
                 )
             })
         }
-        Step::Wait(waiting) => Ok(Outcome::Waiting(in_words(&waiting, parts, &heard))),
+        FormationStep::Wait(waiting) => Ok(RoundOutcome::Waiting(in_words(&waiting, parts, &heard))),
     }
 }
 
 /// The answer from a discovered address or name.
-struct Heard {
+struct PeerResponse {
     place: String,
     address: Option<SocketAddr>,
-    standing: Result<Standing, String>,
+    standing: Result<FormationStatus, String>,
 }
 
-fn standings(heard: &[Heard]) -> Vec<Option<Standing>> {
+fn standings(heard: &[PeerResponse]) -> Vec<Option<FormationStatus>> {
     heard.iter().map(|heard| heard.standing.clone().ok()).collect()
 }
 
 async fn ask_all(
-    discovered: &Discovered,
-    parts: &FormationParts,
+    discovered: &DiscoveredPeers,
+    parts: &FormationDependencies,
     request: MeetingRequest,
     secrets: &JoinSecrets,
-) -> Vec<Heard> {
+) -> Vec<PeerResponse> {
     let addresses: Vec<SocketAddr> = discovered.addresses.iter().copied().collect();
     let mut heard = Vec::with_capacity(addresses.len());
     for some in addresses.chunks(ASKED_TOGETHER) {
@@ -172,7 +182,7 @@ async fn ask_all(
                 }
                 Err(error) => Err(error.to_string()),
             };
-            Heard {
+            PeerResponse {
                 place: address.to_string(),
                 address: Some(*address),
                 standing,
@@ -180,7 +190,7 @@ async fn ask_all(
         });
         heard.extend(futures::future::join_all(asked).await);
     }
-    heard.extend(discovered.unresolved.iter().map(|(name, reason)| Heard {
+    heard.extend(discovered.unresolved.iter().map(|(name, reason)| PeerResponse {
         place: name.clone(),
         address: None,
         standing: Err(reason.clone()),
@@ -189,30 +199,34 @@ async fn ask_all(
 }
 
 /// Asks one member after the other for an invitation, beginning with any of them.
-async fn request_invitation(heard: &[Heard], parts: &FormationParts, secrets: &JoinSecrets) -> Outcome {
+async fn request_invitation(
+    heard: &[PeerResponse],
+    parts: &FormationDependencies,
+    secrets: &JoinSecrets,
+) -> RoundOutcome {
     let members = heard
         .iter()
-        .filter(|heard| heard.standing == Ok(Standing::Member));
+        .filter(|heard| heard.standing == Ok(FormationStatus::Member));
     let mut members: Vec<SocketAddr> = members.filter_map(|heard| heard.address).collect();
     fastrand::shuffle(&mut members);
     let mut reason = "no member responded".to_owned();
     for member in members {
         match meet(member, &parts.own, MeetingRequest::Invite, secrets).await {
-            Ok(MeetingReply::Invitation(join)) => return Outcome::Invited(join.via(member.to_string())),
+            Ok(MeetingReply::Invitation(join)) => return RoundOutcome::Invited(join.via(member.to_string())),
             Ok(_) => reason = format!("{member} sent an unexpected response"),
             Err(error) => reason = format!("{member} cannot invite this node ({error})"),
         }
     }
-    Outcome::Waiting(reason)
+    RoundOutcome::Waiting(reason)
 }
 
-fn in_words(waiting: &Waiting, parts: &FormationParts, heard: &[Heard]) -> String {
+fn in_words(waiting: &WaitReason, parts: &FormationDependencies, heard: &[PeerResponse]) -> String {
     match waiting {
-        Waiting::SameName => format!(
+        WaitReason::SameName => format!(
             "another new node also has the name `{}`. Set a different node.name on each node",
             parts.own.name
         ),
-        Waiting::NoAnswer => {
+        WaitReason::NoAnswer => {
             let silent = heard.iter().filter_map(|heard| {
                 let reason = heard.standing.as_ref().err()?;
                 Some(format!("{} ({reason})", heard.place))
@@ -224,10 +238,10 @@ fn in_words(waiting: &Waiting, parts: &FormationParts, heard: &[Heard]) -> Strin
                 silent.join(", ")
             )
         }
-        Waiting::TooFewNodes { found } => format!(
+        WaitReason::TooFewNodes { found } => format!(
             "{found} of {} new nodes found (cluster.initial_nodes)",
             parts.initial_nodes
         ),
-        Waiting::Founder(founder) => format!("{founder} creates the cluster"),
+        WaitReason::Founder(founder) => format!("{founder} creates the cluster"),
     }
 }

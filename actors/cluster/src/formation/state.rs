@@ -2,21 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use crate::identity::{NewNode, Standing};
+use crate::identity::{FormationStatus, NewNode};
 
 /// What to do after all discovered addresses were asked.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum FormationStep {
     /// A cluster exists.
     Join,
     /// Ask all for their votes; then see [`Formation::is_elected`].
     RequestVotes,
-    Wait(Waiting),
+    Wait(WaitReason),
 }
 
 /// Why a node waits.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Waiting {
+pub(super) enum WaitReason {
     /// Another new node has the same name.
     SameName,
     /// An address gave no answer: a cluster may exist there.
@@ -30,7 +30,7 @@ pub(super) enum Waiting {
 
 /// The votes cast when a round of questions began.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Round(u64);
+pub(super) struct VotingRound(u64);
 
 /// What a node without a cluster knows and has promised.
 #[derive(Debug, Clone)]
@@ -58,8 +58,8 @@ impl Formation {
     }
 
     /// The state that this node reports to others.
-    pub(super) fn standing(&self) -> Standing {
-        Standing::New {
+    pub(super) fn standing(&self) -> FormationStatus {
+        FormationStatus::New {
             own: self.own.clone(),
             vote: self.vote.clone(),
         }
@@ -79,18 +79,22 @@ impl Formation {
     }
 
     /// Begins a round: from now on, each discovered address is asked once.
-    pub(super) fn begin_round(&self) -> Round {
-        Round(self.votes_cast)
+    pub(super) fn begin_round(&self) -> VotingRound {
+        VotingRound(self.votes_cast)
     }
 
     /// Decides after a round. `heard` has an entry for each address, empty without an answer; the node may hear itself.
-    pub(super) fn after_round(&mut self, round: Round, heard: &[Option<Standing>]) -> Step {
-        if heard.contains(&Some(Standing::Member)) {
-            return Step::Join;
+    pub(super) fn after_round(
+        &mut self,
+        round: VotingRound,
+        heard: &[Option<FormationStatus>],
+    ) -> FormationStep {
+        if heard.contains(&Some(FormationStatus::Member)) {
+            return FormationStep::Join;
         }
         let peers = self.peers(heard);
         if peers.keys().any(|peer| peer.name == self.own.name) {
-            return Step::Wait(Waiting::SameName);
+            return FormationStep::Wait(WaitReason::SameName);
         }
         if round.0 == self.votes_cast && self.vote.as_ref().is_some_and(|vote| has_withdrawn(vote, &peers)) {
             self.cast(None);
@@ -100,25 +104,25 @@ impl Formation {
             self.cast(None);
         }
         if heard.contains(&None) {
-            return Step::Wait(Waiting::NoAnswer);
+            return FormationStep::Wait(WaitReason::NoAnswer);
         }
         let found = peers.len() + 1;
         if found < self.initial_nodes {
-            return Step::Wait(Waiting::TooFewNodes { found });
+            return FormationStep::Wait(WaitReason::TooFewNodes { found });
         }
         let promised = self.vote.as_ref().filter(|vote| **vote != self.own);
         if let Some(founder) = promised.or(first) {
-            return Step::Wait(Waiting::Founder(founder.clone()));
+            return FormationStep::Wait(WaitReason::Founder(founder.clone()));
         }
         self.cast(Some(self.own.clone()));
-        Step::RequestVotes
+        FormationStep::RequestVotes
     }
 
     /// Whether this node creates the cluster, after all addresses were asked for their votes.
-    pub(super) fn is_elected(&self, heard: &[Option<Standing>]) -> bool {
-        let votes_for_this = |standing: &Option<Standing>| match standing {
-            Some(Standing::New { own, vote }) => *own == self.own || vote.as_ref() == Some(&self.own),
-            Some(Standing::Member) | None => false,
+    pub(super) fn is_elected(&self, heard: &[Option<FormationStatus>]) -> bool {
+        let votes_for_this = |standing: &Option<FormationStatus>| match standing {
+            Some(FormationStatus::New { own, vote }) => *own == self.own || vote.as_ref() == Some(&self.own),
+            Some(FormationStatus::Member) | None => false,
         };
         let voters = self.peers(heard).len() + 1;
         self.vote.as_ref() == Some(&self.own)
@@ -127,9 +131,11 @@ impl Formation {
     }
 
     /// The other new nodes with their votes. A node that has several addresses counts once.
-    fn peers(&self, heard: &[Option<Standing>]) -> BTreeMap<NewNode, Option<NewNode>> {
+    fn peers(&self, heard: &[Option<FormationStatus>]) -> BTreeMap<NewNode, Option<NewNode>> {
         let peers = heard.iter().flatten().filter_map(|standing| match standing {
-            Standing::New { own, vote } if own.node != self.own.node => Some((own.clone(), vote.clone())),
+            FormationStatus::New { own, vote } if own.node != self.own.node => {
+                Some((own.clone(), vote.clone()))
+            }
             _ => None,
         });
         peers.collect()
@@ -159,14 +165,14 @@ mod tests {
         }
     }
 
-    fn new(own: &NewNode, vote: Option<&NewNode>) -> Option<Standing> {
-        Some(Standing::New {
+    fn new(own: &NewNode, vote: Option<&NewNode>) -> Option<FormationStatus> {
+        Some(FormationStatus::New {
             own: own.clone(),
             vote: vote.cloned(),
         })
     }
 
-    fn decide(formation: &mut Formation, heard: &[Option<Standing>]) -> Step {
+    fn decide(formation: &mut Formation, heard: &[Option<FormationStatus>]) -> FormationStep {
         let round = formation.begin_round();
         formation.after_round(round, heard)
     }
@@ -176,21 +182,27 @@ mod tests {
         let [alpha, beta, gamma] = [node("alpha", 3), node("beta", 2), node("gamma", 1)];
         let mut first = Formation::new(alpha.clone(), 3, None);
         let too_few = decide(&mut first, &[new(&alpha, None), new(&beta, None)]);
-        assert_eq!(too_few, Step::Wait(Waiting::TooFewNodes { found: 2 }));
+        assert_eq!(too_few, FormationStep::Wait(WaitReason::TooFewNodes { found: 2 }));
         let all = [new(&beta, None), new(&gamma, None)];
         let silent = [new(&beta, None), new(&gamma, None), None];
-        assert_eq!(decide(&mut first, &silent), Step::Wait(Waiting::NoAnswer));
-        assert_eq!(decide(&mut first, &all), Step::RequestVotes);
+        assert_eq!(
+            decide(&mut first, &silent),
+            FormationStep::Wait(WaitReason::NoAnswer)
+        );
+        assert_eq!(decide(&mut first, &all), FormationStep::RequestVotes);
         assert!(!first.is_elected(&[new(&beta, Some(&alpha)), new(&gamma, None)]));
         assert!(!first.is_elected(&[new(&beta, Some(&alpha)), None]));
         assert!(first.is_elected(&[new(&beta, Some(&alpha)), new(&gamma, Some(&alpha))]));
 
         let mut second = Formation::new(beta.clone(), 3, None);
         let heard = [new(&alpha, Some(&alpha)), new(&gamma, None)];
-        assert_eq!(decide(&mut second, &heard), Step::Wait(Waiting::Founder(alpha)));
         assert_eq!(
-            decide(&mut second, &[None, Some(Standing::Member)]),
-            Step::Join,
+            decide(&mut second, &heard),
+            FormationStep::Wait(WaitReason::Founder(alpha))
+        );
+        assert_eq!(
+            decide(&mut second, &[None, Some(FormationStatus::Member)]),
+            FormationStep::Join,
             "an existing cluster needs no other answer"
         );
     }
@@ -221,10 +233,10 @@ mod tests {
     fn a_candidate_withdraws_for_an_earlier_one() {
         let [alpha, beta] = [node("alpha", 1), node("beta", 2)];
         let mut candidate = Formation::new(beta, 1, None);
-        assert_eq!(decide(&mut candidate, &[]), Step::RequestVotes);
+        assert_eq!(decide(&mut candidate, &[]), FormationStep::RequestVotes);
         decide(&mut candidate, &[new(&alpha, None)]);
         assert_eq!(candidate.vote(), None);
         let namesake = decide(&mut candidate, &[new(&node("beta", 7), None)]);
-        assert_eq!(namesake, Step::Wait(Waiting::SameName));
+        assert_eq!(namesake, FormationStep::Wait(WaitReason::SameName));
     }
 }

@@ -7,8 +7,8 @@ use fastrand::Rng;
 use troupe_protocol::id::NodeId;
 use ulid::Ulid;
 
-use super::state::{Formation, Round, Step};
-use crate::identity::{NewNode, Standing};
+use super::state::{Formation, FormationStep, VotingRound};
+use crate::identity::{FormationStatus, NewNode};
 
 const SEEDS: u64 = 100;
 /// Steps with faults, and all steps.
@@ -17,10 +17,10 @@ const STEPS: usize = 8_000;
 
 /// What a node does between two decisions: it asks one address after the other.
 struct Questions {
-    round: Round,
+    round: VotingRound,
     requests_votes: bool,
     left: Vec<usize>,
-    heard: Vec<Option<Standing>>,
+    heard: Vec<Option<FormationStatus>>,
     /// The cluster of a member that answered.
     cluster: Option<u32>,
 }
@@ -105,10 +105,10 @@ impl World {
         });
     }
 
-    fn answer(&mut self, from: &NewNode, to: usize, requests_vote: bool) -> Standing {
+    fn answer(&mut self, from: &NewNode, to: usize, requests_vote: bool) -> FormationStatus {
         let node = &mut self.nodes[to];
         if node.cluster.is_some() {
-            return Standing::Member;
+            return FormationStatus::Member;
         }
         if requests_vote {
             node.formation.vote_requested(from);
@@ -131,7 +131,7 @@ impl World {
             };
             let answer = (!is_lost).then(|| self.answer(&own, other, questions.requests_votes));
             let answer = if !is_answer_lost { answer } else { None };
-            if answer == Some(Standing::Member) {
+            if answer == Some(FormationStatus::Member) {
                 questions.cluster = self.nodes[other].cluster;
             }
             questions.heard.push(answer);
@@ -151,14 +151,14 @@ impl World {
             .formation
             .after_round(questions.round, &questions.heard)
         {
-            Step::Join => {
+            FormationStep::Join => {
                 let mut others = self.nodes.iter().map(|node| node.cluster);
                 if others.any(|cluster| cluster == questions.cluster) {
                     self.nodes[number].cluster = questions.cluster;
                 }
             }
-            Step::RequestVotes => self.begin_questions(number, true),
-            Step::Wait(_) => {}
+            FormationStep::RequestVotes => self.begin_questions(number, true),
+            FormationStep::Wait(_) => {}
         }
     }
 

@@ -13,11 +13,11 @@ use troupe_protocol::cluster::{Address, EntityKind};
 
 use super::EntityContext;
 use super::EntityHost;
-use super::Owned;
+use super::OwnershipCheck;
 use super::decode;
 use super::encode;
 use crate::link::ServiceError;
-use crate::view::{ActorLocation, View};
+use crate::view::{ActorLocation, OwnershipView};
 use troupe_runtime::Deadline;
 
 /// How many placed actors of each kind a node runs.
@@ -32,7 +32,7 @@ impl PlacedCounts {
 }
 
 /// The hosts of a node. They come one by one while the node starts.
-pub(crate) struct Hosts {
+pub(crate) struct EntityHosts {
     by_kind: RwLock<BTreeMap<EntityKind, Arc<dyn RawHost>>>,
     changes: watch::Sender<()>,
 }
@@ -45,7 +45,7 @@ pub(crate) trait RawHost: Send + Sync {
         request: Bytes,
         context: EntityContext,
     ) -> BoxFuture<'static, Result<Bytes, ServiceError>>;
-    fn settle(&self, epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()>;
+    fn settle(&self, epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()>;
     fn finish_work(&self, deadline: Deadline) -> BoxFuture<'static, ()>;
     fn count(&self) -> usize;
 }
@@ -61,7 +61,7 @@ impl<Host: EntityHost> RawHost for Host {
         Box::pin(async move { encode(&responding?.await?) })
     }
 
-    fn settle(&self, epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+    fn settle(&self, epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()> {
         EntityHost::settle(self, epoch, owned)
     }
 
@@ -74,7 +74,7 @@ impl<Host: EntityHost> RawHost for Host {
     }
 }
 
-impl Hosts {
+impl EntityHosts {
     pub fn new() -> Self {
         Self {
             by_kind: RwLock::new(BTreeMap::new()),
@@ -110,7 +110,7 @@ impl Hosts {
     }
 
     /// Has all hosts keep to what the view allows, and ends when they do.
-    pub async fn settle(&self, view: &Arc<View>, lease_held: bool) {
+    pub async fn settle(&self, view: &Arc<OwnershipView>, lease_held: bool) {
         let hosts: Vec<_> = {
             let by_kind = self.by_kind.read();
             by_kind

@@ -22,7 +22,7 @@ use troupe_protocol::wire;
 use crate::link::{PartSender, ServiceError};
 use troupe_runtime::Deadline;
 
-pub(crate) use by_kind::Hosts;
+pub(crate) use by_kind::EntityHosts;
 pub use by_kind::PlacedCounts;
 
 /// A request to a placed actor. Its encoding and that of its response are released, and must not change.
@@ -48,7 +48,7 @@ pub trait EntityHost: Send + Sync + 'static {
     /// time), and begins to start owned actors that run without a request. Ends once all actors that are not owned have stopped,
     /// and does not wait for starts. After another change, the future is dropped and another call follows. After the end of a
     /// lease, all actors must stop within 150 ms.
-    fn settle(&self, epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()>;
+    fn settle(&self, epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()>;
 
     /// This node is about to give all its actors away. New work waits for their next node; ends when the running work is done, or at
     /// the deadline. [`settle`](Self::settle) follows, and ends what is left.
@@ -61,7 +61,7 @@ pub trait EntityHost: Send + Sync + 'static {
 }
 
 /// Returns whether this node may act for a key.
-pub type Owned = Arc<dyn Fn(&str) -> bool + Send + Sync>;
+pub type OwnershipCheck = Arc<dyn Fn(&str) -> bool + Send + Sync>;
 
 /// What a question comes with.
 #[derive(Debug)]
@@ -73,7 +73,7 @@ pub struct EntityContext {
     /// The step that asked. The task that answers is within it already.
     pub trace: Option<TraceContext>,
     /// Takes the parts that come before the answer.
-    pub parts: Parts,
+    pub parts: PartialSender,
 }
 
 /// The receiver of an answer's parts is gone.
@@ -83,7 +83,7 @@ pub struct NobodyListens;
 
 /// Takes the parts of an answer before the answer is complete. A plain ask ignores them.
 #[derive(Debug)]
-pub struct Parts(PartsRoute);
+pub struct PartialSender(PartsRoute);
 
 #[derive(Debug)]
 enum PartsRoute {
@@ -95,7 +95,7 @@ enum PartsRoute {
 /// How many parts may wait for a listener on the same node.
 pub(crate) const PARTS_WAITING_MAX: usize = 64;
 
-impl Parts {
+impl PartialSender {
     /// Discards all parts.
     pub fn ignored() -> Self {
         Self(PartsRoute::Nowhere)

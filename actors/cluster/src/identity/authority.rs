@@ -18,7 +18,7 @@ const VALID_BEFORE_DAYS: i64 = 1;
 const DAY_S: i64 = 24 * 3600;
 
 /// The cluster's certificate authority.
-pub(super) struct Authority {
+pub(super) struct CertificateAuthority {
     certificate: Certificate,
     issuer: Issuer<'static, KeyPair>,
 }
@@ -72,7 +72,7 @@ pub(super) fn is_renewal_due(valid_until_s: i64, now: jiff::Timestamp) -> bool {
     left_s <= VALID_DAYS * DAY_S / 3 || left_s > (VALID_DAYS + 1) * DAY_S
 }
 
-impl Authority {
+impl CertificateAuthority {
     /// A new authority, valid for as long as certificates can say.
     pub(super) fn create() -> Result<Self, IdentityError> {
         let key = new_key()?;

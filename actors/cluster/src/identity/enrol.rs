@@ -21,7 +21,7 @@ use troupe_protocol::id::NodeId;
 use troupe_runtime::clock;
 use zeroize::{Zeroize, Zeroizing};
 
-use super::authority::{self, Authority, NodeCertificate};
+use super::authority::{self, CertificateAuthority, NodeCertificate};
 use super::join::{JoinString, TokenHash};
 use super::join_secret::JoinSecrets;
 use super::meeting::NewNode;
@@ -34,7 +34,7 @@ const MESSAGE_BYTES_MAX: u32 = 64 * 1024;
 
 /// A node that wants to join.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Applicant {
+pub struct JoiningNode {
     /// Its id, made by itself.
     pub node: NodeId,
     /// The name that it requests.
@@ -63,7 +63,7 @@ pub struct EnrolGrant {
 
 /// Why the cluster does not take a newcomer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refusal {
+pub struct JoinRefusal {
     pub code: Code,
     /// What to tell the newcomer.
     pub detail: String,
@@ -81,8 +81,8 @@ pub trait EnrolDesk: Send + Sync + 'static {
         &self,
         token: TokenHash,
         key: KeyFingerprint,
-        applicant: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>>;
+        applicant: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>>;
 
     /// Whether this node knows of an unused invitation with this token, as far as it can tell without asking others.
     fn knows(&self, token: TokenHash) -> bool;
@@ -93,13 +93,13 @@ pub trait EnrolDesk: Send + Sync + 'static {
     }
 
     /// Invites a node that has proven that it knows a join secret.
-    fn invite(&self, newcomer: NewNode) -> BoxFuture<'static, Result<JoinString, Refusal>> {
+    fn invite(&self, newcomer: NewNode) -> BoxFuture<'static, Result<JoinString, JoinRefusal>> {
         let detail = format!(
             "the cluster member has no join secret, so `{newcomer}` cannot join. Set \
              cluster.join_secret_file on all members"
         );
         Box::pin(async move {
-            Err(Refusal {
+            Err(JoinRefusal {
                 code: Code::JoinRefused,
                 detail,
             })
@@ -108,13 +108,13 @@ pub trait EnrolDesk: Send + Sync + 'static {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Application {
+struct JoinRequest {
     token: String,
     request: String,
-    applicant: Applicant,
+    applicant: JoiningNode,
 }
 
-impl Drop for Application {
+impl Drop for JoinRequest {
     fn drop(&mut self) {
         self.token.zeroize();
     }
@@ -122,13 +122,13 @@ impl Drop for Application {
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Decision {
-    Accepted(Box<Papers>),
+enum JoinResponse {
+    Accepted(Box<IssuedCredentials>),
     Refused { code: String, detail: String },
 }
 
 #[derive(Serialize, Deserialize)]
-struct Papers {
+struct IssuedCredentials {
     certificate: String,
     authority_certificate: String,
     authority_key: String,
@@ -136,7 +136,7 @@ struct Papers {
     grant: EnrolGrant,
 }
 
-impl Drop for Papers {
+impl Drop for IssuedCredentials {
     fn drop(&mut self) {
         self.authority_key.zeroize();
         self.cluster_key.zeroize();
@@ -144,8 +144,8 @@ impl Drop for Papers {
 }
 
 /// What a newcomer has got.
-pub(super) struct Accepted {
-    pub authority: Authority,
+pub(super) struct AcceptedJoin {
+    pub authority: CertificateAuthority,
     pub cluster_key: ClusterKey,
     pub certificate: NodeCertificate,
     pub grant: EnrolGrant,
@@ -154,10 +154,10 @@ pub(super) struct Accepted {
 /// The newcomer's side: tries one address after the other until a member decides. The caller keeps the key: when the answer
 /// was lost and the request is repeated, members recognize the node by it.
 pub(super) async fn apply(
-    applicant: &Applicant,
+    applicant: &JoiningNode,
     join: &JoinString,
     key_pem: &str,
-) -> Result<Accepted, EnrolError> {
+) -> Result<AcceptedJoin, EnrolError> {
     join.check_time(clock::precise())?;
     let mut failures = Vec::new();
     for address in join.addresses() {
@@ -193,10 +193,10 @@ fn is_of_this_member(refusal: Code) -> bool {
 
 async fn apply_at(
     address: &str,
-    applicant: &Applicant,
+    applicant: &JoiningNode,
     join: &JoinString,
     key_pem: &str,
-) -> Result<Accepted, EnrolError> {
+) -> Result<AcceptedJoin, EnrolError> {
     let unreachable = |error: std::io::Error| EnrolError::Unreachable(format!("{address} ({error})"));
     let broken = |error: std::io::Error| EnrolError::Protocol(address.to_owned(), error.to_string());
     let (configuration, name) = tls::newcomer(*join.fingerprint())?;
@@ -205,18 +205,18 @@ async fn apply_at(
     // A member that cannot prove who it is may be a leftover of another cluster: the next address may be right.
     let mut stream = connector.connect(name, tcp).await.map_err(unreachable)?;
     let key = authority::key_from_pem(key_pem)?;
-    let application = Application {
+    let application = JoinRequest {
         token: STANDARD.encode(join.token()),
         request: STANDARD.encode(authority::request(&key)?),
         applicant: applicant.clone(),
     };
     send(&mut stream, &application).await.map_err(broken)?;
     match receive(&mut stream).await.map_err(broken)? {
-        Decision::Refused { code, detail } => Err(EnrolError::Refused {
+        JoinResponse::Refused { code, detail } => Err(EnrolError::Refused {
             code: code.parse().unwrap_or(Code::JoinRefused),
             detail,
         }),
-        Decision::Accepted(papers) => {
+        JoinResponse::Accepted(papers) => {
             let papers_broken = |what: &str| EnrolError::Protocol(address.to_owned(), what.to_owned());
             let cluster_key = ClusterKey::from_text(&papers.cluster_key)
                 .ok_or_else(|| papers_broken("the cluster key is not 32 bytes"))?;
@@ -224,8 +224,11 @@ async fn apply_at(
             if tls::node_of(&certificate)? != applicant.node {
                 return Err(papers_broken("the certificate is for another node"));
             }
-            Ok(Accepted {
-                authority: Authority::from_pem(&papers.authority_certificate, &papers.authority_key)?,
+            Ok(AcceptedJoin {
+                authority: CertificateAuthority::from_pem(
+                    &papers.authority_certificate,
+                    &papers.authority_key,
+                )?,
                 cluster_key,
                 certificate: NodeCertificate::new(certificate, key),
                 grant: papers.grant.clone(),
@@ -249,18 +252,18 @@ pub async fn answer_applicant<S: AsyncRead + AsyncWrite + Unpin>(
     let exchange = async {
         let broken =
             |error: std::io::Error| EnrolError::Protocol("the new node".to_owned(), error.to_string());
-        let application: Application = receive(&mut stream).await.map_err(broken)?;
+        let application: JoinRequest = receive(&mut stream).await.map_err(broken)?;
         let node = application.applicant.node;
         if token_of(&application).is_ok_and(|token| desk.knows(TokenHash::of(&token))) {
             known();
         }
         let decided = decide(identity, desk, from, &application).await;
         let (decision, outcome) = match decided {
-            Ok(papers) => (Decision::Accepted(Box::new(papers)), Ok(node)),
-            Err(Refusal { code, detail }) => {
+            Ok(papers) => (JoinResponse::Accepted(Box::new(papers)), Ok(node)),
+            Err(JoinRefusal { code, detail }) => {
                 let code_text = code.to_string();
                 let text = detail.clone();
-                let decision = Decision::Refused {
+                let decision = JoinResponse::Refused {
                     code: code_text,
                     detail: text,
                 };
@@ -278,7 +281,7 @@ pub async fn answer_applicant<S: AsyncRead + AsyncWrite + Unpin>(
         .unwrap_or_else(|_| Err(timed_out()))
 }
 
-fn token_of(application: &Application) -> Result<Zeroizing<Vec<u8>>, base64::DecodeError> {
+fn token_of(application: &JoinRequest) -> Result<Zeroizing<Vec<u8>>, base64::DecodeError> {
     STANDARD.decode(&application.token).map(Zeroizing::new)
 }
 
@@ -286,9 +289,9 @@ async fn decide(
     identity: &ClusterIdentity,
     desk: &dyn EnrolDesk,
     from: IpAddr,
-    application: &Application,
-) -> Result<Papers, Refusal> {
-    let refuse = |detail: &str| Refusal {
+    application: &JoinRequest,
+) -> Result<IssuedCredentials, JoinRefusal> {
+    let refuse = |detail: &str| JoinRefusal {
         code: Code::JoinRefused,
         detail: detail.to_owned(),
     };
@@ -318,7 +321,7 @@ async fn decide(
             application.applicant.clone(),
         )
         .await?;
-    Ok(Papers {
+    Ok(IssuedCredentials {
         certificate: authority::to_pem(&certificate),
         authority_certificate: authority::to_pem(identity.authority().certificate()),
         authority_key: identity.authority().key_pem(),

@@ -43,12 +43,12 @@ pub struct JoinSecrets(Vec<SecretString>);
 
 /// Which side of a connection proves that it knows the secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Side {
+pub(super) enum ConnectionSide {
     Asking,
     Answering,
 }
 
-impl Side {
+impl ConnectionSide {
     /// Different labels, so that an answer cannot repeat the proof of the question.
     fn label(self) -> &'static [u8] {
         match self {
@@ -88,7 +88,7 @@ impl JoinSecrets {
     pub(super) fn proofs(
         &self,
         connection: &TlsStream<TcpStream>,
-        side: Side,
+        side: ConnectionSide,
     ) -> Result<Vec<String>, rustls::Error> {
         let proofs = self.0.iter().map(|secret| proof(secret, connection, side));
         proofs.collect()
@@ -100,7 +100,7 @@ impl JoinSecrets {
         &self,
         proofs: &[String],
         connection: &TlsStream<TcpStream>,
-        side: Side,
+        side: ConnectionSide,
     ) -> Result<Option<&SecretString>, rustls::Error> {
         for secret in &self.0 {
             if proofs.contains(&proof(secret, connection, side)?) {
@@ -115,7 +115,7 @@ impl JoinSecrets {
 pub(super) fn proof(
     secret: &SecretString,
     connection: &TlsStream<TcpStream>,
-    side: Side,
+    side: ConnectionSide,
 ) -> Result<String, rustls::Error> {
     let output = [0_u8; PROOF_BYTES];
     let context = Some(secret.expose_secret().as_bytes());

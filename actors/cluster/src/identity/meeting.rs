@@ -22,11 +22,11 @@ use troupe_runtime::clock;
 use zeroize::Zeroize;
 
 use super::IdentityError;
-use super::authority::{self, Authority};
-use super::enrol::{EnrolDesk, Refusal, receive, send};
+use super::authority::{self, CertificateAuthority};
+use super::enrol::{EnrolDesk, JoinRefusal, receive, send};
 use super::join::JoinString;
-use super::join_secret::{self, JoinSecrets, Side};
-use super::tls::{self, Protocol};
+use super::join_secret::{self, ConnectionSide, JoinSecrets};
+use super::tls::{self, PortProtocol};
 
 /// The longest exchange, on both sides. A member may have to remove the former node of the same name.
 const MEET_WITHIN: Duration = Duration::from_secs(15);
@@ -62,7 +62,7 @@ pub enum MeetingRequest {
 /// What a node is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Standing {
+pub enum FormationStatus {
     /// It belongs to a cluster.
     Member,
     /// It belongs to none.
@@ -75,9 +75,9 @@ pub enum Standing {
 
 /// The answer to a [`MeetingRequest`].
 pub enum MeetingReply {
-    Standing(Standing),
+    Standing(FormationStatus),
     Invitation(JoinString),
-    Refused(Refusal),
+    Refused(JoinRefusal),
 }
 
 /// Why another node gave no usable answer.
@@ -91,7 +91,7 @@ pub enum MeetingError {
     )]
     OtherSecret,
     #[error("{}", .0.detail)]
-    Refused(Refusal),
+    Refused(JoinRefusal),
 }
 
 fn failed(error: impl Display) -> MeetingError {
@@ -99,7 +99,7 @@ fn failed(error: impl Display) -> MeetingError {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Question {
+struct MeetingEnvelope {
     proofs: Vec<String>,
     from: NewNode,
     request: MeetingRequest,
@@ -107,7 +107,7 @@ struct Question {
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Answer {
+enum MeetingResponse {
     /// The proofs belong to no secret that is valid here.
     OtherSecret,
     Proven {
@@ -119,7 +119,7 @@ enum Answer {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum WireReply {
-    Standing(Standing),
+    Standing(FormationStatus),
     Invitation(WireInvitation),
     Refused { code: String, detail: String },
 }
@@ -142,7 +142,7 @@ impl From<MeetingReply> for WireReply {
             MeetingReply::Invitation(join) => Self::Invitation(WireInvitation {
                 join: join.to_string(),
             }),
-            MeetingReply::Refused(Refusal { code, detail }) => Self::Refused {
+            MeetingReply::Refused(JoinRefusal { code, detail }) => Self::Refused {
                 code: code.to_string(),
                 detail,
             },
@@ -169,17 +169,17 @@ pub async fn meet(
         let (configuration, name) = tls::unknown_node().map_err(failed)?;
         let connector = TlsConnector::from(configuration);
         let mut stream = TlsStream::from(connector.connect(name, tcp).await.map_err(failed)?);
-        let question = Question {
-            proofs: secrets.proofs(&stream, Side::Asking).map_err(failed)?,
+        let question = MeetingEnvelope {
+            proofs: secrets.proofs(&stream, ConnectionSide::Asking).map_err(failed)?,
             from: own.clone(),
             request,
         };
         send(&mut stream, &question).await.map_err(failed)?;
         let (proof, reply) = match receive(&mut stream).await.map_err(failed)? {
-            Answer::OtherSecret => return Err(MeetingError::OtherSecret),
-            Answer::Proven { proof, reply } => (proof, reply),
+            MeetingResponse::OtherSecret => return Err(MeetingError::OtherSecret),
+            MeetingResponse::Proven { proof, reply } => (proof, reply),
         };
-        let proven = secrets.proven_by(&[proof], &stream, Side::Answering);
+        let proven = secrets.proven_by(&[proof], &stream, ConnectionSide::Answering);
         if proven.map_err(failed)?.is_none() {
             return Err(MeetingError::OtherSecret);
         }
@@ -189,7 +189,7 @@ pub async fn meet(
                 let join = invitation.join.parse::<JoinString>().map_err(failed)?;
                 Ok(MeetingReply::Invitation(join))
             }
-            WireReply::Refused { code, detail } => Err(MeetingError::Refused(Refusal {
+            WireReply::Refused { code, detail } => Err(MeetingError::Refused(JoinRefusal {
                 code: code.parse().unwrap_or(Code::JoinRefused),
                 detail,
             })),
@@ -211,24 +211,24 @@ pub async fn answer_meeting<Replying: Future<Output = MeetingReply>>(
     reply: impl FnOnce(NewNode, MeetingRequest) -> Replying,
 ) -> Result<(), MeetingError> {
     let exchange = async {
-        let question: Question = receive(&mut stream).await.map_err(failed)?;
-        let proven = secrets.proven_by(&question.proofs, &stream, Side::Asking);
+        let question: MeetingEnvelope = receive(&mut stream).await.map_err(failed)?;
+        let proven = secrets.proven_by(&question.proofs, &stream, ConnectionSide::Asking);
         let answer = match proven.map_err(failed)? {
             Some(secret) => {
                 known();
-                Answer::Proven {
-                    proof: join_secret::proof(secret, &stream, Side::Answering).map_err(failed)?,
+                MeetingResponse::Proven {
+                    proof: join_secret::proof(secret, &stream, ConnectionSide::Answering).map_err(failed)?,
                     reply: reply(question.from, question.request).await.into(),
                 }
             }
-            None => Answer::OtherSecret,
+            None => MeetingResponse::OtherSecret,
         };
         send(&mut stream, &answer).await.map_err(failed)?;
         // The other side closes first, so that the answer is not lost with the connection.
         let _ = stream.read(&mut [0; 1]).await;
         match answer {
-            Answer::Proven { .. } => Ok(()),
-            Answer::OtherSecret => Err(MeetingError::OtherSecret),
+            MeetingResponse::Proven { .. } => Ok(()),
+            MeetingResponse::OtherSecret => Err(MeetingError::OtherSecret),
         }
     };
     tokio::time::timeout(MEET_WITHIN, exchange)
@@ -249,7 +249,9 @@ pub async fn answer_meeting_as_member(
     let secrets = desk.join_secrets().ok_or_else(off)?.map_err(failed)?;
     let reply = |from: NewNode, request: MeetingRequest| async move {
         match request {
-            MeetingRequest::Introduce | MeetingRequest::Vote => MeetingReply::Standing(Standing::Member),
+            MeetingRequest::Introduce | MeetingRequest::Vote => {
+                MeetingReply::Standing(FormationStatus::Member)
+            }
             MeetingRequest::Invite => match desk.invite(from).await {
                 Ok(join) => MeetingReply::Invitation(join),
                 Err(refusal) => MeetingReply::Refused(refusal),
@@ -264,9 +266,9 @@ pub async fn answer_meeting_as_member(
 /// # Errors
 /// When the certificate cannot be created.
 pub fn new_node_configuration(node: NodeId) -> Result<Arc<ServerConfig>, IdentityError> {
-    let authority = Authority::create()?;
+    let authority = CertificateAuthority::create()?;
     let certificate = authority.issue(node, &authority::new_key()?, clock::precise())?;
-    tls::open_server(authority.certificate(), &certificate, Protocol::Meet)
+    tls::open_server(authority.certificate(), &certificate, PortProtocol::Meet)
 }
 
 #[cfg(test)]
@@ -306,7 +308,7 @@ mod tests {
 
     /// Answers one question as a member.
     async fn answer(listener: &TcpListener, secrets: &JoinSecrets) -> Result<(), MeetingError> {
-        let reply = |_: NewNode, _: MeetingRequest| async { MeetingReply::Standing(Standing::Member) };
+        let reply = |_: NewNode, _: MeetingRequest| async { MeetingReply::Standing(FormationStatus::Member) };
         answer_meeting(secrets, || (), accept(listener).await, reply).await
     }
 
@@ -323,7 +325,10 @@ mod tests {
             let new = secrets(new);
             let (answered, reply) = tokio::join!(answer(&listener, &member), introduce(address, &new));
             answered.unwrap();
-            assert!(matches!(reply, Ok(MeetingReply::Standing(Standing::Member))));
+            assert!(matches!(
+                reply,
+                Ok(MeetingReply::Standing(FormationStatus::Member))
+            ));
         }
         let member = secrets(&["b"]);
         let new = secrets(&["a"]);

@@ -45,19 +45,21 @@ use zeroize::Zeroizing;
 
 use troupe_store::files;
 
-pub use enrol::{Applicant, ENROL_WITHIN, EnrolDesk, EnrolGrant, KeyFingerprint, Refusal, answer_applicant};
+pub use enrol::{
+    ENROL_WITHIN, EnrolDesk, EnrolGrant, JoinRefusal, JoiningNode, KeyFingerprint, answer_applicant,
+};
 pub use error::{EnrolError, IdentityError};
 pub use join::{INVITATION_VALID_FOR, JoinString, JoinStringError, TokenHash};
 pub use join_secret::{JoinSecretError, JoinSecretSource, JoinSecrets};
 pub use meeting::{
-    MeetingError, MeetingReply, MeetingRequest, NewNode, Standing, answer_meeting, answer_meeting_as_member,
-    meet, new_node_configuration,
+    FormationStatus, MeetingError, MeetingReply, MeetingRequest, NewNode, answer_meeting,
+    answer_meeting_as_member, meet, new_node_configuration,
 };
 pub use node_record::NodeRecord;
-pub use tls::{Protocol, node_of, server_name};
+pub use tls::{PortProtocol, node_of, server_name};
 
-use authority::{Authority, NodeCertificate};
-use tls::Configurations;
+use authority::{CertificateAuthority, NodeCertificate};
+use tls::TlsConfigurations;
 
 /// The folder within the data folder.
 const FOLDER: &str = "cluster";
@@ -99,7 +101,7 @@ fn random<const N: usize>() -> Result<[u8; N], IdentityError> {
 /// `cluster/identity.json`: one file, so that it is there whole or not at all.
 #[derive(Serialize, Deserialize)]
 #[cfg_attr(test, derive(Debug))]
-struct Stored {
+struct IdentityFile {
     node: NodeId,
     authority_certificate: String,
     authority_key: String,
@@ -112,11 +114,11 @@ struct Stored {
 pub struct ClusterIdentity {
     node: NodeId,
     file: PathBuf,
-    authority: Authority,
+    authority: CertificateAuthority,
     cluster_key: ClusterKey,
     /// When the certificate in use ends, in seconds since 1970; also the lock of renewals.
     valid_until_s: Mutex<i64>,
-    configurations: ArcSwap<Configurations>,
+    configurations: ArcSwap<TlsConfigurations>,
 }
 
 impl std::fmt::Debug for ClusterIdentity {
@@ -139,14 +141,14 @@ impl ClusterIdentity {
             file: file.clone(),
             reason,
         };
-        let stored: Stored = serde_json::from_str(&text).map_err(|error| damaged(error.to_string()))?;
+        let stored: IdentityFile = serde_json::from_str(&text).map_err(|error| damaged(error.to_string()))?;
         if stored.node != node {
             return Err(damaged(format!(
                 "the file belongs to node {}, but this is node {node}",
                 stored.node
             )));
         }
-        let authority = Authority::from_pem(&stored.authority_certificate, &stored.authority_key)
+        let authority = CertificateAuthority::from_pem(&stored.authority_certificate, &stored.authority_key)
             .map_err(|error| damaged(error.to_string()))?;
         let certificate = NodeCertificate::from_pem(&stored.certificate, &stored.key)
             .map_err(|error| damaged(error.to_string()))?;
@@ -160,7 +162,7 @@ impl ClusterIdentity {
     /// # Errors
     /// When the files cannot be written.
     pub fn create(data: &Path, node: NodeId) -> Result<Arc<Self>, IdentityError> {
-        let authority = Authority::create()?;
+        let authority = CertificateAuthority::create()?;
         let cluster_key = ClusterKey::random()?;
         let key = authority::new_key()?;
         Self::adopt(data, node, authority, cluster_key, &key)
@@ -172,7 +174,7 @@ impl ClusterIdentity {
     /// See [`EnrolError`].
     pub async fn enrol(
         data: &Path,
-        applicant: &Applicant,
+        applicant: &JoiningNode,
         join: &JoinString,
     ) -> Result<(Arc<Self>, EnrolGrant), EnrolError> {
         let key_file = data.join(FOLDER).join(APPLICANT_KEY_FILE);
@@ -202,7 +204,7 @@ impl ClusterIdentity {
     fn adopt(
         data: &Path,
         node: NodeId,
-        authority: Authority,
+        authority: CertificateAuthority,
         cluster_key: ClusterKey,
         key: &KeyPair,
     ) -> Result<Arc<Self>, IdentityError> {
@@ -215,11 +217,11 @@ impl ClusterIdentity {
     fn new(
         node: NodeId,
         file: PathBuf,
-        authority: Authority,
+        authority: CertificateAuthority,
         cluster_key: ClusterKey,
         certificate: NodeCertificate,
     ) -> Result<Arc<Self>, IdentityError> {
-        let configurations = Configurations::new(authority.certificate(), &certificate)?;
+        let configurations = TlsConfigurations::new(authority.certificate(), &certificate)?;
         Ok(Arc::new(Self {
             node,
             file,
@@ -278,7 +280,7 @@ impl ClusterIdentity {
             return Ok(false);
         }
         let certificate = self.authority.issue(self.node, &authority::new_key()?, now)?;
-        let configurations = Configurations::new(self.authority.certificate(), &certificate)?;
+        let configurations = TlsConfigurations::new(self.authority.certificate(), &certificate)?;
         let data = self.file.parent().and_then(Path::parent);
         write(
             data.unwrap_or(Path::new(".")),
@@ -294,12 +296,12 @@ impl ClusterIdentity {
     }
 
     /// What a listener tells a peer that wants this protocol.
-    pub fn server_configuration(&self, protocol: Protocol) -> Arc<ServerConfig> {
+    pub fn server_configuration(&self, protocol: PortProtocol) -> Arc<ServerConfig> {
         self.configurations.load().server(protocol)
     }
 
     /// How another node is dialled for this protocol.
-    pub fn client_configuration(&self, protocol: Protocol) -> Arc<ClientConfig> {
+    pub fn client_configuration(&self, protocol: PortProtocol) -> Arc<ClientConfig> {
         self.configurations.load().client(protocol)
     }
 
@@ -307,12 +309,12 @@ impl ClusterIdentity {
     #[cfg(test)]
     pub(crate) fn sibling(&self, data: &Path, node: NodeId) -> Result<Arc<Self>, IdentityError> {
         let certificate = authority::to_pem(self.authority.certificate());
-        let authority = Authority::from_pem(&certificate, &self.authority.key_pem())?;
+        let authority = CertificateAuthority::from_pem(&certificate, &self.authority.key_pem())?;
         let key = authority::new_key()?;
         Self::adopt(data, node, authority, self.cluster_key.clone(), &key)
     }
 
-    fn authority(&self) -> &Authority {
+    fn authority(&self) -> &CertificateAuthority {
         &self.authority
     }
 }
@@ -337,11 +339,11 @@ fn write(
     data: &Path,
     file: &Path,
     node: NodeId,
-    authority: &Authority,
+    authority: &CertificateAuthority,
     cluster_key: &ClusterKey,
     certificate: &NodeCertificate,
 ) -> Result<(), IdentityError> {
-    let stored = Stored {
+    let stored = IdentityFile {
         node,
         authority_certificate: authority::to_pem(authority.certificate()),
         authority_key: authority.key_pem(),

@@ -26,15 +26,15 @@ impl EnrolDesk for Desk {
         &self,
         token: TokenHash,
         _: KeyFingerprint,
-        _: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
+        _: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>> {
         let mut open = self.0.lock().unwrap();
         let found = open.iter().position(|known| *known == token);
         let decided = found.map(|at| {
             open.remove(at);
             EnrolGrant::default()
         });
-        let refusal = Refusal {
+        let refusal = JoinRefusal {
             code: Code::JoinRefused,
             detail: "the invitation has been used".to_owned(),
         };
@@ -46,8 +46,8 @@ impl EnrolDesk for Desk {
     }
 }
 
-fn applicant(number: u128) -> Applicant {
-    Applicant {
+fn applicant(number: u128) -> JoiningNode {
+    JoiningNode {
         node: node(number),
         name: "beta".parse().unwrap(),
         generation: Generation(1),
@@ -68,12 +68,12 @@ impl EnrolDesk for Doorman {
         &self,
         _: TokenHash,
         key: KeyFingerprint,
-        _: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
+        _: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>> {
         self.0.lock().unwrap().push(key);
         let code = Code::JoinRefused;
         let detail = "not today".to_owned();
-        Box::pin(async move { Err(Refusal { code, detail }) })
+        Box::pin(async move { Err(JoinRefusal { code, detail }) })
     }
 
     fn knows(&self, _: TokenHash) -> bool {
@@ -103,7 +103,7 @@ async fn member_reached_from(
     let serving = tokio::spawn(async move {
         for _ in 0..newcomers {
             let (tcp, _) = listener.accept().await.unwrap();
-            let acceptor = TlsAcceptor::from(identity.server_configuration(Protocol::Enrol));
+            let acceptor = TlsAcceptor::from(identity.server_configuration(PortProtocol::Enrol));
             if let Ok(stream) = acceptor.accept(tcp).await {
                 let _ = answer_applicant(&identity, &desk, from, || (), stream).await;
             }
@@ -122,7 +122,7 @@ async fn shake_hands(
     let address = listener.local_addr().unwrap();
     let accepting = async {
         let (tcp, _) = listener.accept().await?;
-        let stream = TlsAcceptor::from(server.server_configuration(Protocol::Link))
+        let stream = TlsAcceptor::from(server.server_configuration(PortProtocol::Link))
             .accept(tcp)
             .await?;
         let certificates = stream.get_ref().1.peer_certificates().unwrap();
@@ -131,7 +131,7 @@ async fn shake_hands(
     let dialling = async {
         let tcp = TcpStream::connect(address).await?;
         let name = server_name(expected).unwrap();
-        let connector = TlsConnector::from(client.client_configuration(Protocol::Link));
+        let connector = TlsConnector::from(client.client_configuration(PortProtocol::Link));
         let stream = connector.connect(name, tcp).await?;
         let certificates = stream.get_ref().1.peer_certificates().unwrap();
         Ok(node_of(&certificates[0]).unwrap())
@@ -274,11 +274,14 @@ fn a_certificate_is_renewed_when_a_third_of_its_time_is_left() {
     let identity = ClusterIdentity::create(data.path(), node(1)).unwrap();
     let day =
         |days: i64| jiff::Timestamp::from_second(clock::precise().as_second() + days * 24 * 3600).unwrap();
-    let old = identity.server_configuration(Protocol::Link);
+    let old = identity.server_configuration(PortProtocol::Link);
     assert!(!identity.renew_if_due(day(18)).unwrap());
     assert!(identity.renew_if_due(day(21)).unwrap());
     assert!(!identity.renew_if_due(day(22)).unwrap());
-    assert!(!Arc::ptr_eq(&old, &identity.server_configuration(Protocol::Link)));
+    assert!(!Arc::ptr_eq(
+        &old,
+        &identity.server_configuration(PortProtocol::Link)
+    ));
     let loaded = ClusterIdentity::load(data.path(), node(1)).unwrap().unwrap();
     assert!(!loaded.renew_if_due(day(22)).unwrap(), "the new one is kept");
 }
@@ -335,5 +338,5 @@ fn invalid_join_strings_have_distinct_errors() {
 
 #[test]
 fn the_identity_keeps_its_format() {
-    troupe_store::pinned::assert_json::<Stored>("data/cluster/identity.json");
+    troupe_store::pinned::assert_json::<IdentityFile>("data/cluster/identity.json");
 }

@@ -17,7 +17,7 @@ use super::{Certificate, IdentityError};
 
 /// The protocol on a connection to the node port, agreed on during the TLS handshake (ALPN).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Protocol {
+pub enum PortProtocol {
     /// A link: asks, tells and streams. Certificates on both sides.
     Link,
     /// HTTP between nodes. Certificates on both sides.
@@ -28,7 +28,7 @@ pub enum Protocol {
     Meet,
 }
 
-impl Protocol {
+impl PortProtocol {
     /// Its name in the handshake.
     pub fn name(self) -> &'static [u8] {
         match self {
@@ -90,7 +90,7 @@ pub fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeId, IdentityError
 }
 
 /// The configurations for one certificate of this node.
-pub(super) struct Configurations {
+pub(super) struct TlsConfigurations {
     link_server: Arc<ServerConfig>,
     http_server: Arc<ServerConfig>,
     enrol_server: Arc<ServerConfig>,
@@ -99,32 +99,32 @@ pub(super) struct Configurations {
     http_client: Arc<ClientConfig>,
 }
 
-impl Configurations {
+impl TlsConfigurations {
     pub(super) fn new(authority: &Certificate, node: &NodeCertificate) -> Result<Self, IdentityError> {
         Ok(Self {
-            link_server: mutual_server(authority, node, Protocol::Link)?,
-            http_server: mutual_server(authority, node, Protocol::Http)?,
-            enrol_server: open_server(authority, node, Protocol::Enrol)?,
-            meet_server: open_server(authority, node, Protocol::Meet)?,
-            link_client: client(authority, node, Protocol::Link)?,
-            http_client: client(authority, node, Protocol::Http)?,
+            link_server: mutual_server(authority, node, PortProtocol::Link)?,
+            http_server: mutual_server(authority, node, PortProtocol::Http)?,
+            enrol_server: open_server(authority, node, PortProtocol::Enrol)?,
+            meet_server: open_server(authority, node, PortProtocol::Meet)?,
+            link_client: client(authority, node, PortProtocol::Link)?,
+            http_client: client(authority, node, PortProtocol::Http)?,
         })
     }
 
-    pub(super) fn server(&self, protocol: Protocol) -> Arc<ServerConfig> {
+    pub(super) fn server(&self, protocol: PortProtocol) -> Arc<ServerConfig> {
         Arc::clone(match protocol {
-            Protocol::Link => &self.link_server,
-            Protocol::Http => &self.http_server,
-            Protocol::Enrol => &self.enrol_server,
-            Protocol::Meet => &self.meet_server,
+            PortProtocol::Link => &self.link_server,
+            PortProtocol::Http => &self.http_server,
+            PortProtocol::Enrol => &self.enrol_server,
+            PortProtocol::Meet => &self.meet_server,
         })
     }
 
     /// A member has no reason to enrol; it dials as for a link.
-    pub(super) fn client(&self, protocol: Protocol) -> Arc<ClientConfig> {
+    pub(super) fn client(&self, protocol: PortProtocol) -> Arc<ClientConfig> {
         Arc::clone(match protocol {
-            Protocol::Link | Protocol::Enrol | Protocol::Meet => &self.link_client,
-            Protocol::Http => &self.http_client,
+            PortProtocol::Link | PortProtocol::Enrol | PortProtocol::Meet => &self.link_client,
+            PortProtocol::Http => &self.http_client,
         })
     }
 }
@@ -146,7 +146,7 @@ fn chain(authority: &Certificate, node: &NodeCertificate) -> Vec<Certificate> {
 fn mutual_server(
     authority: &Certificate,
     node: &NodeCertificate,
-    protocol: Protocol,
+    protocol: PortProtocol,
 ) -> Result<Arc<ServerConfig>, IdentityError> {
     let verifier = WebPkiClientVerifier::builder_with_provider(roots(authority)?, provider())
         .build()
@@ -162,7 +162,7 @@ fn mutual_server(
 pub(super) fn open_server(
     authority: &Certificate,
     node: &NodeCertificate,
-    protocol: Protocol,
+    protocol: PortProtocol,
 ) -> Result<Arc<ServerConfig>, IdentityError> {
     let builder = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -172,7 +172,7 @@ pub(super) fn open_server(
 }
 
 /// Without resumption: each handshake looks at the certificates as they are now.
-fn finished(mut configuration: ServerConfig, protocol: Protocol) -> Arc<ServerConfig> {
+fn finished(mut configuration: ServerConfig, protocol: PortProtocol) -> Arc<ServerConfig> {
     configuration.alpn_protocols = vec![protocol.name().to_vec()];
     configuration.session_storage = Arc::new(NoServerSessionStorage {});
     configuration.send_tls13_tickets = 0;
@@ -182,7 +182,7 @@ fn finished(mut configuration: ServerConfig, protocol: Protocol) -> Arc<ServerCo
 fn client(
     authority: &Certificate,
     node: &NodeCertificate,
-    protocol: Protocol,
+    protocol: PortProtocol,
 ) -> Result<Arc<ClientConfig>, IdentityError> {
     let mut configuration = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -197,17 +197,17 @@ fn client(
 pub(super) fn newcomer(
     fingerprint: [u8; 32],
 ) -> Result<(Arc<ClientConfig>, ServerName<'static>), IdentityError> {
-    without_certificate(Some(fingerprint), Protocol::Enrol)
+    without_certificate(Some(fingerprint), PortProtocol::Enrol)
 }
 
 /// How a node dials another one of which it knows nothing. The two prove a join secret to each other instead.
 pub(super) fn unknown_node() -> Result<(Arc<ClientConfig>, ServerName<'static>), IdentityError> {
-    without_certificate(None, Protocol::Meet)
+    without_certificate(None, PortProtocol::Meet)
 }
 
 fn without_certificate(
     fingerprint: Option<[u8; 32]>,
-    protocol: Protocol,
+    protocol: PortProtocol,
 ) -> Result<(Arc<ClientConfig>, ServerName<'static>), IdentityError> {
     let verifier = ByFingerprint {
         fingerprint,

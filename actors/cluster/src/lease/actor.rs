@@ -16,11 +16,11 @@ use troupe_protocol::wire;
 use super::LeaseTiming;
 use super::grantor::LeaseGrantor;
 use super::holder::LeaseHolder;
-use super::lapse::{Lapse, is_sole_voter};
+use super::lapse::{LeaseLapse, is_sole_voter};
 use super::messages::{LeaseHandle, LeaseMessage};
-use super::wire::{Notice, Renewal, Verdict};
+use super::wire::{LeaseNotice, RenewalRequest, RenewalResponse};
 use crate::context::ClusterContext;
-use crate::lease_clock::Reading;
+use crate::lease_clock::ClockReading;
 use crate::link::{LinksHandle, Service};
 use crate::log::{LogHandle, Term};
 use crate::membership::MembershipHandle;
@@ -38,7 +38,7 @@ const SETTLE_BEFORE_LEAVING: Duration = Duration::from_secs(2);
 
 /// What the lease's actor works with.
 #[derive(Clone)]
-pub(crate) struct LeaseParts {
+pub(crate) struct LeaseDependencies {
     pub shared: Arc<ClusterContext>,
     pub log: LogHandle,
     pub links: LinksHandle,
@@ -51,11 +51,11 @@ pub(crate) struct LeaseParts {
 
 /// Owned state. A restart begins without a lease and has to settle first.
 pub(crate) struct LeaseActor {
-    parts: LeaseParts,
+    parts: LeaseDependencies,
     own: LeaseHandle,
     holder: LeaseHolder,
     leader: Option<(NodeId, Term)>,
-    grantor: Option<(Term, LeaseGrantor<Reply<Verdict>>)>,
+    grantor: Option<(Term, LeaseGrantor<Reply<RenewalResponse>>)>,
     /// Requests that came after the election, before this node could grant leases.
     early: Vec<LeaseRequest>,
     renewed_at: Option<Instant>,
@@ -67,7 +67,7 @@ pub(crate) struct LeaseActor {
     /// Total delay of the ticks since the last renewal: the time for which this node waited for a processor.
     waited: Duration,
     /// Of the last message.
-    reading: Reading,
+    reading: ClockReading,
     /// When the machine was found to have been suspended. Answers to anything that was sent before count for nothing.
     woke_at: Option<Instant>,
 }
@@ -75,12 +75,12 @@ pub(crate) struct LeaseActor {
 /// A node asks for its lease.
 struct LeaseRequest {
     node: NodeId,
-    renewal: Renewal,
-    reply: Reply<Verdict>,
+    renewal: RenewalRequest,
+    reply: Reply<RenewalResponse>,
 }
 
 /// The lease's actor, for the cluster's supervisor.
-pub(crate) fn child(handle: LeaseHandle, parts: LeaseParts) -> ChildSpec {
+pub(crate) fn child(handle: LeaseHandle, parts: LeaseDependencies) -> ChildSpec {
     ChildSpec::actor(handle.mailbox.clone(), move || {
         let membership = Arc::clone(&parts.log.membership().borrow());
         let lapses_before = parts.shared.view.load().lapses;
@@ -96,7 +96,7 @@ pub(crate) fn child(handle: LeaseHandle, parts: LeaseParts) -> ChildSpec {
             timer: None,
             tick_at: None,
             waited: Duration::ZERO,
-            reading: Reading::now(),
+            reading: ClockReading::now(),
             woke_at: None,
         }
     })
@@ -134,7 +134,7 @@ impl Actor for LeaseActor {
 
     async fn handle(&mut self, message: LeaseMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         let now = Instant::now();
-        let reading = Reading::now();
+        let reading = ClockReading::now();
         let suspended_for = reading.suspended_since(self.reading);
         self.reading = reading;
         if !suspended_for.is_zero() && !self.holder.is_alone() {
@@ -215,7 +215,7 @@ impl Actor for LeaseActor {
         let Some((leader, _)) = self.leader.filter(|(leader, _)| *leader != shared.node_id) else {
             return;
         };
-        if is_settled && let Ok(notice) = wire::encode(&Notice::Leaving) {
+        if is_settled && let Ok(notice) = wire::encode(&LeaseNotice::Leaving) {
             let _ = self.parts.links.tell(leader, Service::Lease, notice.into());
         }
     }
@@ -245,7 +245,10 @@ impl Actor for LeaseActor {
 }
 
 impl LeaseActor {
-    fn with_grantor<T: Default>(&mut self, change: impl FnOnce(&mut LeaseGrantor<Reply<Verdict>>) -> T) -> T {
+    fn with_grantor<T: Default>(
+        &mut self,
+        change: impl FnOnce(&mut LeaseGrantor<Reply<RenewalResponse>>) -> T,
+    ) -> T {
         self.grantor
             .as_mut()
             .map(|(_, grantor)| change(grantor))
@@ -277,7 +280,7 @@ impl LeaseActor {
         let until = self.holder.until();
         if self.holder.expire(now) {
             let membership = self.holder.view().membership;
-            let lapse = Lapse {
+            let lapse = LeaseLapse {
                 waited: self.waited,
                 overdue: since(until),
                 lasts: self.parts.timing.lasts_among(&membership),
@@ -330,7 +333,7 @@ impl LeaseActor {
         for early in self.early.drain(..) {
             early
                 .reply
-                .send(Verdict::NotLeader(leader.map(|(leader, _)| leader)));
+                .send(RenewalResponse::NotLeader(leader.map(|(leader, _)| leader)));
         }
         self.is_granted = false;
         let Some((leader, term)) = leader else { return };
@@ -364,8 +367,8 @@ impl LeaseActor {
         });
     }
 
-    fn answered(&mut self, asked_at: Instant, verdict: Option<Verdict>, now: Instant) {
-        let Some(Verdict::Granted { lasts_us, cleared }) = verdict else {
+    fn answered(&mut self, asked_at: Instant, verdict: Option<RenewalResponse>, now: Instant) {
+        let Some(RenewalResponse::Granted { lasts_us, cleared }) = verdict else {
             self.is_granted = false;
             return;
         };
@@ -421,9 +424,9 @@ impl LeaseActor {
 async fn ask_leader(
     links: &LinksHandle,
     leader: NodeId,
-    renewal: &Renewal,
+    renewal: &RenewalRequest,
     deadline: Deadline,
-) -> Option<Verdict> {
+) -> Option<RenewalResponse> {
     let question = wire::encode(renewal).ok()?;
     let answer = links.ask(leader, Service::Lease, question.into(), deadline).await;
     wire::decode(&answer.ok()?).ok()

@@ -8,24 +8,24 @@ use troupe_protocol::cluster::{Epoch, Membership};
 use troupe_protocol::id::NodeId;
 
 use super::LeaseTiming;
-use super::wire::{Renewal, Verdict};
+use super::wire::{RenewalRequest, RenewalResponse};
 
 /// What the leader is to do. `W` is where an answer goes.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Effect<W> {
+pub(crate) enum GrantorEffect<W> {
     /// Have a majority confirm the leadership; [`LeaseGrantor::round_done`] takes the outcome. What waits for an urgent one waits
     /// for nothing else.
     StartRound {
         is_urgent: bool,
     },
-    Answer(W, Verdict),
+    Answer(W, RenewalResponse),
     /// Tell all members that this epoch is cleared.
     Announce(Epoch),
 }
 
 /// A node that may hold a lease.
 #[derive(Debug, Clone, Copy)]
-struct Holder {
+struct LeaseHolder {
     settled: Epoch,
     /// When it surely has stopped, if it does not renew.
     gone_at: Instant,
@@ -33,16 +33,16 @@ struct Holder {
 
 /// A confirmation of the leadership, under way or done.
 #[derive(Debug, Clone, Copy)]
-struct Round {
+struct ConfirmationRound {
     /// When it was asked for; once it is confirmed, when what the majority confirmed was sent, which was later.
     at: Instant,
     /// The cleared epoch at the start of the round; certain once the round is confirmed.
     cleared: Epoch,
 }
 
-struct Waiting<W> {
+struct PendingRenewal<W> {
     node: NodeId,
-    renewal: Renewal,
+    renewal: RenewalRequest,
     arrived_at: Instant,
     to: W,
 }
@@ -74,13 +74,13 @@ pub(crate) struct LeaseGrantor<W> {
     members: BTreeSet<NodeId>,
     /// The nodes that got a lease in this turn, which ends their leases from earlier turns.
     served: BTreeSet<NodeId>,
-    holders: BTreeMap<NodeId, Holder>,
+    holders: BTreeMap<NodeId, LeaseHolder>,
     cleared: Epoch,
     /// The last cleared epoch of which members may know.
     certain: Epoch,
-    confirmed: Option<Round>,
-    running: Option<(Round, Vec<Waiting<W>>)>,
-    waiting: Vec<Waiting<W>>,
+    confirmed: Option<ConfirmationRound>,
+    running: Option<(ConfirmationRound, Vec<PendingRenewal<W>>)>,
+    waiting: Vec<PendingRenewal<W>>,
 }
 
 impl<W> LeaseGrantor<W> {
@@ -113,7 +113,13 @@ impl<W> LeaseGrantor<W> {
     }
 
     /// A node asks for its lease.
-    pub fn asked(&mut self, node: NodeId, renewal: Renewal, to: W, now: Instant) -> Vec<Effect<W>> {
+    pub fn asked(
+        &mut self,
+        node: NodeId,
+        renewal: RenewalRequest,
+        to: W,
+        now: Instant,
+    ) -> Vec<GrantorEffect<W>> {
         // A later epoch than the leader knows is of a state that is about to be replaced.
         if renewal.cleared <= self.applied {
             self.cleared = self.cleared.max(renewal.cleared);
@@ -126,12 +132,12 @@ impl<W> LeaseGrantor<W> {
         match self.confirmed.filter(|round| self.still_serves(round, now)) {
             Some(round) => {
                 let verdict = self.decide(node, renewal, round, now);
-                let mut effects = vec![Effect::Answer(to, verdict)];
+                let mut effects = vec![GrantorEffect::Answer(to, verdict)];
                 effects.extend(self.advance(now));
                 effects
             }
             None => {
-                self.waiting.push(Waiting {
+                self.waiting.push(PendingRenewal {
                     node,
                     renewal,
                     arrived_at: now,
@@ -144,7 +150,7 @@ impl<W> LeaseGrantor<W> {
     }
 
     /// This node has applied a new membership.
-    pub fn applied(&mut self, membership: &Membership, now: Instant) -> Vec<Effect<W>> {
+    pub fn applied(&mut self, membership: &Membership, now: Instant) -> Vec<GrantorEffect<W>> {
         if membership.epoch > self.applied {
             self.applied = membership.epoch;
             self.lasts = self.timing.lasts_among(membership);
@@ -154,19 +160,19 @@ impl<W> LeaseGrantor<W> {
     }
 
     /// The voters say that no other leader began a confirmed round after this time.
-    pub fn witnessed(&mut self, last_round_at: Instant, now: Instant) -> Vec<Effect<W>> {
+    pub fn witnessed(&mut self, last_round_at: Instant, now: Instant) -> Vec<GrantorEffect<W>> {
         self.others_over_at = self.others_over_at.min(last_round_at + self.lasts);
         self.advance(now).into_iter().collect()
     }
 
     /// A node has stopped acting for ever and gives its lease back.
-    pub fn left(&mut self, node: NodeId, now: Instant) -> Vec<Effect<W>> {
+    pub fn left(&mut self, node: NodeId, now: Instant) -> Vec<GrantorEffect<W>> {
         self.holders.remove(&node);
         self.served.insert(node);
         self.advance(now).into_iter().collect()
     }
 
-    pub fn tick(&mut self, now: Instant) -> Vec<Effect<W>> {
+    pub fn tick(&mut self, now: Instant) -> Vec<GrantorEffect<W>> {
         self.advance(now).into_iter().collect()
     }
 
@@ -176,17 +182,17 @@ impl<W> LeaseGrantor<W> {
     }
 
     /// The round is over: when that was sent which a majority has followed, if one has.
-    pub fn round_done(&mut self, confirmed: Option<Instant>, now: Instant) -> Vec<Effect<W>> {
+    pub fn round_done(&mut self, confirmed: Option<Instant>, now: Instant) -> Vec<GrantorEffect<W>> {
         let Some((round, served)) = self.running.take() else {
             return Vec::new();
         };
         let Some(sent_at) = confirmed else {
             let refused = served.into_iter().chain(self.waiting.drain(..));
             return refused
-                .map(|waiting| Effect::Answer(waiting.to, Verdict::NotLeader(None)))
+                .map(|waiting| GrantorEffect::Answer(waiting.to, RenewalResponse::NotLeader(None)))
                 .collect();
         };
-        let round = Round {
+        let round = ConfirmationRound {
             at: sent_at.max(round.at),
             ..round
         };
@@ -194,7 +200,7 @@ impl<W> LeaseGrantor<W> {
         let mut effects = Vec::new();
         if round.cleared > self.certain {
             self.certain = round.cleared;
-            effects.push(Effect::Announce(round.cleared));
+            effects.push(GrantorEffect::Announce(round.cleared));
         }
         // Who came while the round was under way need not wait for another.
         let came_meanwhile = if self.still_serves(&round, now) {
@@ -202,7 +208,7 @@ impl<W> LeaseGrantor<W> {
         } else {
             Vec::new()
         };
-        for Waiting {
+        for PendingRenewal {
             node,
             renewal,
             arrived_at,
@@ -210,7 +216,7 @@ impl<W> LeaseGrantor<W> {
         } in served.into_iter().chain(came_meanwhile)
         {
             let verdict = self.decide(node, renewal, round, arrived_at);
-            effects.push(Effect::Answer(to, verdict));
+            effects.push(GrantorEffect::Answer(to, verdict));
         }
         effects.extend(self.advance(now));
         if self.running.is_none() && !self.waiting.is_empty() {
@@ -219,19 +225,28 @@ impl<W> LeaseGrantor<W> {
         effects
     }
 
-    fn still_serves(&self, round: &Round, now: Instant) -> bool {
+    fn still_serves(&self, round: &ConfirmationRound, now: Instant) -> bool {
         now.saturating_duration_since(round.at) <= self.timing.round_serves
     }
 
     /// The length counts from the arrival of the request. The node counts from when it sent the request, which was earlier.
-    fn decide(&mut self, node: NodeId, renewal: Renewal, round: Round, arrived_at: Instant) -> Verdict {
+    fn decide(
+        &mut self,
+        node: NodeId,
+        renewal: RenewalRequest,
+        round: ConfirmationRound,
+        arrived_at: Instant,
+    ) -> RenewalResponse {
         let needed = self.cleared.max(self.floor);
         let Some(settled) = renewal.settled.filter(|settled| *settled >= needed) else {
-            return Verdict::Behind(needed);
+            return RenewalResponse::Behind(needed);
         };
         let ends = round.at + self.lasts;
         let gone_at = ends + self.timing.grace;
-        let holder = self.holders.entry(node).or_insert(Holder { settled, gone_at });
+        let holder = self
+            .holders
+            .entry(node)
+            .or_insert(LeaseHolder { settled, gone_at });
         // A node without a lease acts for nothing, so its report counts even if it has settled for a later epoch before.
         holder.settled = if renewal.has_lease {
             holder.settled.max(settled)
@@ -241,14 +256,14 @@ impl<W> LeaseGrantor<W> {
         holder.gone_at = holder.gone_at.max(gone_at);
         self.served.insert(node);
         let lasts = ends.saturating_duration_since(arrived_at);
-        Verdict::Granted {
+        RenewalResponse::Granted {
             lasts_us: u64::try_from(lasts.as_micros()).unwrap_or(0),
             cleared: self.certain,
         }
     }
 
     /// Clears the current epoch, if that is possible; a round makes it certain.
-    fn advance(&mut self, now: Instant) -> Option<Effect<W>> {
+    fn advance(&mut self, now: Instant) -> Option<GrantorEffect<W>> {
         self.holders.retain(|_, holder| holder.gone_at > now);
         let all_stopped_at = self.others_over_at.max(self.own_former_over_at) + self.timing.grace;
         let earlier_turns_are_over = now >= all_stopped_at || self.members.is_subset(&self.served);
@@ -261,18 +276,18 @@ impl<W> LeaseGrantor<W> {
             .flatten()
     }
 
-    fn start_round(&mut self, now: Instant) -> Option<Effect<W>> {
+    fn start_round(&mut self, now: Instant) -> Option<GrantorEffect<W>> {
         if self.running.is_some() {
             return None;
         }
-        let round = Round {
+        let round = ConfirmationRound {
             at: now,
             cleared: self.cleared,
         };
         self.running = Some((round, std::mem::take(&mut self.waiting)));
         // At the begin of a turn, leases of the former turn run out. While an epoch is cleared, some addresses have no owner.
         let is_urgent = self.confirmed.is_none() || round.cleared > self.certain;
-        Some(Effect::StartRound { is_urgent })
+        Some(GrantorEffect::StartRound { is_urgent })
     }
 
     /// The nodes that may hold a lease, and the epoch up to which each has settled.

@@ -6,8 +6,8 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::{Epoch, Membership};
 use troupe_protocol::id::NodeId;
 
-use super::wire::Renewal;
-use crate::view::{Owners, View};
+use super::wire::RenewalRequest;
+use crate::view::{Owners, OwnershipView};
 
 /// Epochs that may follow each other while none is cleared; at one more the lease is given up.
 const UNCLEARED_EPOCHS_MAX: usize = 64;
@@ -95,8 +95,8 @@ impl LeaseHolder {
     }
 
     /// What to ask the leader for.
-    pub fn renewal(&self) -> Renewal {
-        Renewal {
+    pub fn renewal(&self) -> RenewalRequest {
+        RenewalRequest {
             settled: self.settled,
             cleared: self.cleared,
             has_lease: self.until.is_some(),
@@ -136,8 +136,8 @@ impl LeaseHolder {
     }
 
     /// The picture for everyone else.
-    pub fn view(&self) -> View {
-        View {
+    pub fn view(&self) -> OwnershipView {
+        OwnershipView {
             node_id: self.node_id,
             membership: Arc::clone(&self.membership),
             owners: self.owners.clone(),

@@ -8,7 +8,7 @@ use troupe_protocol::id::NodeId;
 
 /// A lease that this node did not renew in time.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Lapse {
+pub(super) struct LeaseLapse {
     /// How long this node has waited for processor time since the last renewal.
     pub waited: Duration,
     /// From the end of the lease until this node noticed it.
@@ -19,14 +19,14 @@ pub(super) struct Lapse {
     pub is_sole_voter: bool,
 }
 
-impl Lapse {
+impl LeaseLapse {
     /// Whether this node itself was the cause: it ran for less than half of the lease, too short to renew it.
     fn is_stall(&self) -> bool {
         self.waited > self.overdue + self.lasts / 2
     }
 }
 
-impl fmt::Display for Lapse {
+impl fmt::Display for LeaseLapse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let waited = self.waited.as_secs_f64();
         let lease_ms = self.lasts.as_millis();
@@ -72,7 +72,7 @@ mod tests {
     const LASTS: Duration = Duration::from_millis(1_100);
 
     fn text(waited_ms: u64, overdue_ms: u64, is_sole_voter: bool) -> String {
-        let lapse = Lapse {
+        let lapse = LeaseLapse {
             waited: Duration::from_millis(waited_ms),
             overdue: Duration::from_millis(overdue_ms),
             lasts: LASTS,

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::{Epoch, Membership};
 use troupe_protocol::id::{ActorPath, NodeId};
 
-use super::wire::{Renewal, Verdict};
+use super::wire::{RenewalRequest, RenewalResponse};
 use crate::log::Term;
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply, System};
 
@@ -41,15 +41,15 @@ pub(crate) enum LeaseMessage {
     /// The leader's answer to the renewal sent at that time, if there was one.
     Answered {
         asked_at: Instant,
-        verdict: Option<Verdict>,
+        verdict: Option<RenewalResponse>,
     },
     /// The leader says that an epoch is cleared.
     Cleared(Epoch),
     /// To the leader: a node asks for its lease.
     Asked {
         node: NodeId,
-        renewal: Renewal,
-        reply: Reply<Verdict>,
+        renewal: RenewalRequest,
+        reply: Reply<RenewalResponse>,
     },
     /// To the leader: a node has stopped all its placed actors and leaves.
     Left(NodeId),
@@ -79,9 +79,9 @@ impl LeaseHandle {
     pub(super) async fn asked(
         &self,
         node: NodeId,
-        renewal: Renewal,
+        renewal: RenewalRequest,
         deadline: Deadline,
-    ) -> Result<Verdict, AskError> {
+    ) -> Result<RenewalResponse, AskError> {
         let question = |reply| LeaseMessage::Asked { node, renewal, reply };
         self.mailbox.ask(question, deadline).await
     }

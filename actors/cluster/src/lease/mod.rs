@@ -56,7 +56,7 @@ use std::time::Duration;
 
 use troupe_protocol::cluster::{ClusterFormat, Membership};
 
-pub(crate) use actor::{LeaseParts, child};
+pub(crate) use actor::{LeaseDependencies, child};
 pub(crate) use holder::LeaseHolder;
 pub(crate) use lapse::is_sole_voter;
 pub(crate) use messages::LeaseHandle;

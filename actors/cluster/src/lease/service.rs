@@ -7,7 +7,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::wire;
 
 use super::messages::{LeaseHandle, LeaseMessage};
-use super::wire::{Notice, Renewal};
+use super::wire::{LeaseNotice, RenewalRequest};
 use crate::link::{LinkContext, LinkService, ServiceError};
 
 /// Answers other nodes about leases, and receives their notices.
@@ -25,7 +25,8 @@ impl LinkService for LeaseService {
             let refuse = |error: String| {
                 ServiceError::new(Code::Internal, format!("cannot process a lease request: {error}"))
             };
-            let renewal: Renewal = wire::decode(&request).map_err(|error| refuse(error.to_string()))?;
+            let renewal: RenewalRequest =
+                wire::decode(&request).map_err(|error| refuse(error.to_string()))?;
             let verdict = lease.asked(from, renewal, context.deadline).await;
             let verdict = verdict.map_err(|error| ServiceError::from(&error))?;
             let answer = wire::encode(&verdict).map_err(|error| refuse(error.to_string()))?;
@@ -35,8 +36,8 @@ impl LinkService for LeaseService {
 
     fn tell(&self, from: NodeId, message: Bytes) {
         match wire::decode(&message) {
-            Ok(Notice::Cleared(epoch)) => self.0.tell(LeaseMessage::Cleared(epoch)),
-            Ok(Notice::Leaving) => self.0.tell(LeaseMessage::Left(from)),
+            Ok(LeaseNotice::Cleared(epoch)) => self.0.tell(LeaseMessage::Cleared(epoch)),
+            Ok(LeaseNotice::Leaving) => self.0.tell(LeaseMessage::Left(from)),
             Err(error) => tracing::debug!(%from, %error, "cannot decode a lease notice"),
         }
     }

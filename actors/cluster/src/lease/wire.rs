@@ -6,7 +6,7 @@ use troupe_protocol::id::NodeId;
 
 /// A node asks the leader for its lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Renewal {
+pub(crate) struct RenewalRequest {
     /// Up to which epoch it has given up what it does not own; nothing while it is still stopping after the end of a
     /// lease.
     pub settled: Option<Epoch>,
@@ -19,7 +19,7 @@ pub(crate) struct Renewal {
 
 /// What the leader answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Verdict {
+pub(crate) enum RenewalResponse {
     /// The lease lasts so long from when the node asked.
     Granted {
         /// In microseconds, from when the question arrived.
@@ -35,7 +35,7 @@ pub(crate) enum Verdict {
 
 /// A message without an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Notice {
+pub(crate) enum LeaseNotice {
     /// The leader: an epoch is cleared.
     Cleared(Epoch),
     /// A node stops: it has stopped all its placed actors and returns its lease.
@@ -50,9 +50,9 @@ mod tests {
     #[test]
     fn messages_are_pinned() {
         Pinned::new("lease")
-            .with::<Renewal>("renewal")
-            .with::<Verdict>("verdict")
-            .with::<Notice>("notice")
+            .with::<RenewalRequest>("renewal")
+            .with::<RenewalResponse>("verdict")
+            .with::<LeaseNotice>("notice")
             .check();
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-pub(crate) use suspend::{Reading, running_ns};
+pub(crate) use suspend::{ClockReading, running_ns};
 
 /// Until when the lease lasts. Readers compare with the clock, so a lease ends in time even before the lease's actor has
 /// noticed. A lease from before a suspend has ended.
@@ -16,7 +16,7 @@ pub(crate) struct LeaseClock {
     base: Instant,
     /// In nanoseconds after the base; zero for none.
     until_ns: AtomicU64,
-    /// [`Reading::ahead_ns_max`] when the lease was asked for.
+    /// [`ClockReading::ahead_ns_max`] when the lease was asked for.
     ahead_ns: AtomicI64,
 }
 
@@ -42,11 +42,11 @@ impl LeaseClock {
 
     fn was_suspended(&self) -> bool {
         let ahead_ns = self.ahead_ns.load(Ordering::Relaxed);
-        let asked = Reading {
+        let asked = ClockReading {
             ahead_ns_min: ahead_ns,
             ahead_ns_max: ahead_ns,
         };
-        !Reading::now().suspended_since(asked).is_zero()
+        !ClockReading::now().suspended_since(asked).is_zero()
     }
 
     /// When the lease ends, if it is held now and ends at all.
@@ -63,11 +63,11 @@ impl LeaseClock {
 
     /// The lease lasts until then, or is lost.
     pub fn set(&self, until: Option<Instant>) {
-        self.set_as_of(until, Reading::now());
+        self.set_as_of(until, ClockReading::now());
     }
 
     /// The lease lasts until then unless the machine was suspended after this reading; or is lost.
-    pub fn set_as_of(&self, until: Option<Instant>, reading: Reading) {
+    pub fn set_as_of(&self, until: Option<Instant>, reading: ClockReading) {
         let until_ns = until.map_or(0, |until| {
             let after_base = until.saturating_duration_since(self.base).as_nanos();
             u64::try_from(after_base).unwrap_or(u64::MAX - 1)
@@ -92,9 +92,9 @@ mod tests {
         let until = Some(Instant::now() + Duration::from_secs(600));
         lease.set(until);
         assert!(lease.is_held());
-        let now = Reading::now();
+        let now = ClockReading::now();
         let five_seconds_ns = 5_000_000_000;
-        let before = Reading {
+        let before = ClockReading {
             ahead_ns_min: now.ahead_ns_min - five_seconds_ns,
             ahead_ns_max: now.ahead_ns_max - five_seconds_ns,
         };

@@ -16,12 +16,12 @@ const DRIFT_MAX: Duration = Duration::from_secs(1);
 /// How far the clock that runs on was ahead of the one that stands still, at one moment. The clocks cannot be read at once,
 /// so this is a range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Reading {
+pub(crate) struct ClockReading {
     pub(super) ahead_ns_min: i64,
     pub(super) ahead_ns_max: i64,
 }
 
-impl Reading {
+impl ClockReading {
     pub fn now() -> Self {
         let before = standing_ns();
         let runs_on = running_ns();
@@ -39,7 +39,7 @@ impl Reading {
 }
 
 /// For how long the machine was suspended between two readings: nothing up to `drift_max`.
-fn suspended(earlier: Reading, later: Reading, drift_max: Duration) -> Duration {
+fn suspended(earlier: ClockReading, later: ClockReading, drift_max: Duration) -> Duration {
     let apart_ns = later.ahead_ns_min.saturating_sub(earlier.ahead_ns_max);
     let apart = Duration::from_nanos(u64::try_from(apart_ns).unwrap_or(0));
     if apart > drift_max { apart } else { Duration::ZERO }
@@ -81,8 +81,8 @@ mod tests {
 
     const SECOND_NS: i64 = 1_000_000_000;
 
-    fn reading(ahead_ns_min: i64, ahead_ns_max: i64) -> Reading {
-        Reading {
+    fn reading(ahead_ns_min: i64, ahead_ns_max: i64) -> ClockReading {
+        ClockReading {
             ahead_ns_min,
             ahead_ns_max,
         }
@@ -110,8 +110,8 @@ mod tests {
 
     #[test]
     fn a_machine_that_runs_is_not_suspended() {
-        let earlier = Reading::now();
+        let earlier = ClockReading::now();
         std::thread::yield_now();
-        assert_eq!(Reading::now().suspended_since(earlier), Duration::ZERO);
+        assert_eq!(ClockReading::now().suspended_since(earlier), Duration::ZERO);
     }
 }

@@ -13,7 +13,7 @@ use troupe_protocol::id::NodeId;
 use troupe_runtime::Tick;
 use troupe_runtime::clock;
 
-use super::connection::Connection;
+use super::connection::PeerConnection;
 use super::error::ServiceError;
 use super::handshake;
 use super::messages::{LinkEvent, Peer};
@@ -21,7 +21,7 @@ use super::port::{self, NodePort};
 use super::pulse;
 use super::session::RunningDispatcher;
 use super::shared::{LinkManagerState, PeerState, SessionParent};
-use super::state::{Effect, LinksState};
+use super::state::{LinkEffect, LinksState};
 use troupe_runtime::{Actor, ActorError, Context, Reply};
 
 /// How often ended connections are removed and the certificate is checked.
@@ -40,9 +40,9 @@ pub(super) enum LinksMessage {
         reply: Reply<Result<(), ServiceError>>,
     },
     /// A connection is open.
-    Opened(Arc<Connection>),
+    Opened(Arc<PeerConnection>),
     /// A connection has ended.
-    Ended(Arc<Connection>),
+    Ended(Arc<PeerConnection>),
     /// It is time to dial.
     DialDue { peer: Peer, attempt: u64 },
     /// An attempt to dial failed.
@@ -60,7 +60,7 @@ pub(super) enum LinksMessage {
 }
 
 /// The actor.
-pub(super) struct Links {
+pub(super) struct LinksActor {
     shared: Arc<LinkManagerState>,
     port: NodePort,
     state: LinksState,
@@ -69,7 +69,7 @@ pub(super) struct Links {
     unreachable: HashMap<NodeId, (String, Instant)>,
 }
 
-impl Links {
+impl LinksActor {
     /// `peers` are the peers known before a restart of the actor.
     pub(super) fn new(shared: Arc<LinkManagerState>, port: NodePort) -> Self {
         Self {
@@ -93,12 +93,12 @@ impl Links {
         }
     }
 
-    fn carry_out(&mut self, effects: impl IntoIterator<Item = Effect>, ctx: &Context<Self>) {
+    fn carry_out(&mut self, effects: impl IntoIterator<Item = LinkEffect>, ctx: &Context<Self>) {
         for effect in effects {
             match effect {
-                Effect::Close { node, reason } => self.cut(node, reason),
-                Effect::Dial { peer, attempt, after } if after.is_zero() => self.dial(peer, attempt, ctx),
-                Effect::Dial { peer, attempt, after } => {
+                LinkEffect::Close { node, reason } => self.cut(node, reason),
+                LinkEffect::Dial { peer, attempt, after } if after.is_zero() => self.dial(peer, attempt, ctx),
+                LinkEffect::Dial { peer, attempt, after } => {
                     self.standing(peer.id, |standing| standing.is_connecting = true);
                     ctx.send_after(after, LinksMessage::DialDue { peer, attempt });
                 }
@@ -135,7 +135,7 @@ impl Links {
         }
     }
 
-    fn opened(&mut self, connection: Arc<Connection>, ctx: &Context<Self>) {
+    fn opened(&mut self, connection: Arc<PeerConnection>, ctx: &Context<Self>) {
         let node = connection.peer();
         let start = connection.agreement().peer;
         let before = self.shared.live.load().get(&node).cloned();
@@ -171,7 +171,7 @@ impl Links {
         });
     }
 
-    fn ended(&mut self, connection: &Arc<Connection>, ctx: &Context<Self>) {
+    fn ended(&mut self, connection: &Arc<PeerConnection>, ctx: &Context<Self>) {
         let node = connection.peer();
         let key = connection.agreement().own_key;
         let (was_current, effect) = self.state.ended(node, key, connection.opened_at().elapsed());
@@ -181,7 +181,7 @@ impl Links {
         }
     }
 
-    fn forget(&mut self, connection: &Arc<Connection>) {
+    fn forget(&mut self, connection: &Arc<PeerConnection>) {
         let node = connection.peer();
         self.change_live(|live| {
             live.remove(&node);
@@ -198,7 +198,7 @@ impl Links {
         let _ = self.shared.events.send(LinkEvent::Down { node });
     }
 
-    fn change_live(&self, change: impl FnOnce(&mut HashMap<NodeId, Arc<Connection>>)) {
+    fn change_live(&self, change: impl FnOnce(&mut HashMap<NodeId, Arc<PeerConnection>>)) {
         let mut live = HashMap::clone(&self.shared.live.load());
         change(&mut live);
         self.shared.live.store(Arc::new(live));
@@ -257,7 +257,7 @@ impl Links {
     }
 }
 
-impl Actor for Links {
+impl Actor for LinksActor {
     type Message = LinksMessage;
     const KIND: &'static str = "links";
 

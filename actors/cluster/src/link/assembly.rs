@@ -9,10 +9,10 @@ const FRAME_BYTES_MAX: usize = MESSAGE_BYTES_MAX + FRAME_OVERHEAD_BYTES_MAX;
 
 /// The large frame under way from a peer: at most one.
 #[derive(Debug, Default)]
-pub(super) struct Assembly(Option<Partial>);
+pub(super) struct FrameAssembly(Option<PartialFrame>);
 
 #[derive(Debug)]
-struct Partial {
+struct PartialFrame {
     total: usize,
     bytes: Vec<u8>,
 }
@@ -28,7 +28,7 @@ pub(super) enum AssemblyError {
     Stray,
 }
 
-impl Assembly {
+impl FrameAssembly {
     /// The first piece of a frame; the frame if it is whole.
     pub(super) fn begin(&mut self, total: u32, piece: &[u8]) -> Result<Option<Bytes>, AssemblyError> {
         let total = total as usize;
@@ -39,7 +39,7 @@ impl Assembly {
             return Err(AssemblyError::TooLarge(total));
         }
         // Room is made as pieces come: a promise of much costs the peer as much.
-        self.0 = Some(Partial {
+        self.0 = Some(PartialFrame {
             total,
             bytes: Vec::with_capacity(total.min(2 * piece.len())),
         });
@@ -68,7 +68,7 @@ mod tests {
 
     #[test]
     fn pieces_make_a_frame() {
-        let mut assembly = Assembly::default();
+        let mut assembly = FrameAssembly::default();
         assert_eq!(assembly.begin(5, b"ab").unwrap(), None);
         assert_eq!(assembly.add(b"cd").unwrap(), None);
         assert_eq!(assembly.add(b"e").unwrap().as_deref(), Some(&b"abcde"[..]));
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn invalid_pieces_are_refused() {
-        let mut assembly = Assembly::default();
+        let mut assembly = FrameAssembly::default();
         assert_eq!(assembly.add(b"x"), Err(AssemblyError::Stray));
         let too_large = u32::MAX;
         assert_eq!(

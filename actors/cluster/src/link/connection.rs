@@ -20,16 +20,16 @@ use troupe_protocol::wire::MESSAGE_BYTES_MAX;
 
 pub(super) use ask::PendingRequest;
 
-use super::assembly::Assembly;
+use super::assembly::FrameAssembly;
 use super::error::LinkError;
 use super::outbox::Outbox;
-use super::pulse::Pulse;
+use super::pulse::LinkTiming;
 use super::service::Service;
-use super::serving::Serving;
+use super::serving::InboundRequests;
 use super::settings::{LinkSettings, SMALL_BYTES_MAX};
-use super::shared::Services;
-use super::waiting::Waiting;
-use super::window::Window;
+use super::shared::LinkServices;
+use super::waiting::PendingRequests;
+use super::window::FlowWindow;
 use troupe_runtime::trace;
 
 /// The node at the other end.
@@ -42,7 +42,7 @@ pub(super) struct PeerStart {
 
 /// What both ends agreed on.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Agreement {
+pub(super) struct LinkAgreement {
     pub peer: PeerStart,
     pub wire_version: u16,
     /// Whether the peer's hello named its version.
@@ -55,13 +55,13 @@ pub(super) struct Agreement {
 
 /// Bytes that went by.
 #[derive(Debug, Default)]
-pub(super) struct Traffic {
+pub(super) struct LinkTraffic {
     bytes_in: AtomicU64,
     bytes_out: AtomicU64,
     read_at: Mutex<Option<Instant>>,
 }
 
-impl Traffic {
+impl LinkTraffic {
     pub(super) fn read(&self, bytes: usize) {
         self.bytes_in.fetch_add(bytes as u64, Ordering::Relaxed);
         if bytes > 0 {
@@ -83,36 +83,40 @@ impl Traffic {
 }
 
 /// One connection to a peer.
-pub(super) struct Connection {
-    agreement: Agreement,
+pub(super) struct PeerConnection {
+    agreement: LinkAgreement,
     opened_at: Instant,
     outbox: Mutex<Outbox>,
     /// The outbox may have a batch.
     outgoing: Notify,
     /// The session has written to the socket.
     pub(super) flushed: Notify,
-    small_window: Window,
-    bulk_window: Window,
-    waiting: Waiting,
-    pub(super) serving: Mutex<Serving>,
-    pub(super) assembly: Mutex<Assembly>,
-    pub(super) services: Arc<Services>,
-    traffic: Traffic,
-    pulse: Pulse,
+    small_window: FlowWindow,
+    bulk_window: FlowWindow,
+    waiting: PendingRequests,
+    pub(super) serving: Mutex<InboundRequests>,
+    pub(super) assembly: Mutex<FrameAssembly>,
+    pub(super) services: Arc<LinkServices>,
+    traffic: LinkTraffic,
+    pulse: LinkTiming,
     is_watched: AtomicBool,
     expecting: Notify,
     ended: CancellationToken,
     end_reason: OnceLock<String>,
 }
 
-impl std::fmt::Debug for Connection {
+impl std::fmt::Debug for PeerConnection {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Connection({:?})", self.agreement.peer)
     }
 }
 
-impl Connection {
-    pub(super) fn new(agreement: Agreement, settings: &LinkSettings, services: Arc<Services>) -> Arc<Self> {
+impl PeerConnection {
+    pub(super) fn new(
+        agreement: LinkAgreement,
+        settings: &LinkSettings,
+        services: Arc<LinkServices>,
+    ) -> Arc<Self> {
         let window_bytes = settings.window_bytes as usize;
         let small_window_bytes = window_bytes / 4;
         let bulk_window_bytes = (window_bytes - small_window_bytes).max(MESSAGE_BYTES_MAX + SMALL_BYTES_MAX);
@@ -122,14 +126,14 @@ impl Connection {
             outbox: Mutex::new(Outbox::new(agreement.peer_key)),
             outgoing: Notify::new(),
             flushed: Notify::new(),
-            small_window: Window::new(small_window_bytes.max(2 * SMALL_BYTES_MAX)),
-            bulk_window: Window::new(bulk_window_bytes),
-            waiting: Waiting::new(),
+            small_window: FlowWindow::new(small_window_bytes.max(2 * SMALL_BYTES_MAX)),
+            bulk_window: FlowWindow::new(bulk_window_bytes),
+            waiting: PendingRequests::new(),
             serving: Mutex::default(),
             assembly: Mutex::default(),
             services,
-            traffic: Traffic::default(),
-            pulse: Pulse::new(),
+            traffic: LinkTraffic::default(),
+            pulse: LinkTiming::new(),
             is_watched: AtomicBool::new(false),
             expecting: Notify::new(),
             ended: CancellationToken::new(),
@@ -146,7 +150,7 @@ impl Connection {
         self.traffic.read_at.lock().unwrap_or(self.opened_at)
     }
 
-    pub(super) fn agreement(&self) -> &Agreement {
+    pub(super) fn agreement(&self) -> &LinkAgreement {
         &self.agreement
     }
 
@@ -154,11 +158,11 @@ impl Connection {
         self.opened_at
     }
 
-    pub(super) fn traffic(&self) -> &Traffic {
+    pub(super) fn traffic(&self) -> &LinkTraffic {
         &self.traffic
     }
 
-    pub(super) fn pulse(&self) -> &Pulse {
+    pub(super) fn pulse(&self) -> &LinkTiming {
         &self.pulse
     }
 
@@ -225,11 +229,11 @@ impl Connection {
         &self,
         frame: &Frame<'_>,
         payload: &Bytes,
-        order: Order,
+        order: FrameOrder,
     ) -> Result<(), LinkError> {
         self.check_size(payload)?;
         let bytes = frame.bytes();
-        let is_small = bytes <= SMALL_BYTES_MAX && order == Order::Free;
+        let is_small = bytes <= SMALL_BYTES_MAX && order == FrameOrder::Free;
         let window = if is_small {
             &self.small_window
         } else {
@@ -314,7 +318,7 @@ impl Connection {
         self.pump();
     }
 
-    pub(super) fn waiting(&self) -> &Waiting {
+    pub(super) fn waiting(&self) -> &PendingRequests {
         &self.waiting
     }
 
@@ -337,7 +341,7 @@ impl Connection {
 
 /// Whether a small frame may overtake large ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Order {
+pub(super) enum FrameOrder {
     Free,
     /// After the large ones of the same stream.
     AfterLarge,

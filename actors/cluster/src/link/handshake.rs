@@ -13,16 +13,16 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
 use super::actor::LinksMessage;
-use super::connection::{Agreement, Connection, PeerStart};
+use super::connection::{LinkAgreement, PeerConnection, PeerStart};
 use super::error::ServiceError;
 use super::messages::{HttpStream, NodeStream, Peer};
-use super::port::Proof;
+use super::port::MembershipProof;
 use super::session::{self, SessionStart};
 use super::settings::HANDSHAKE_WITHIN;
 use super::shared::{LinkManagerState, SessionParent};
 use super::state::{check_version, compare_timing, negotiate};
 use crate::identity::{
-    EnrolError, Protocol, answer_applicant, answer_meeting_as_member, node_of, server_name,
+    EnrolError, PortProtocol, answer_applicant, answer_meeting_as_member, node_of, server_name,
 };
 use troupe_runtime::Deadline;
 
@@ -51,12 +51,12 @@ pub(super) enum HandshakeError {
 pub(super) async fn accept(
     shared: Arc<LinkManagerState>,
     tcp: TcpStream,
-    proof: Proof,
+    proof: MembershipProof,
 ) -> Result<(), HandshakeError> {
     let from = tcp.peer_addr()?.ip();
     let (protocol, stream) = within(HANDSHAKE_WITHIN, accept_tls(&shared, tcp)).await?;
     match protocol {
-        Protocol::Enrol => {
+        PortProtocol::Enrol => {
             let desk = shared.desk.read().clone().ok_or(HandshakeError::NotReady)?;
             let known = || proof.give();
             match answer_applicant(&shared.identity, desk.as_ref(), from, known, stream).await {
@@ -68,7 +68,7 @@ pub(super) async fn accept(
             }
             Ok(())
         }
-        Protocol::Meet => {
+        PortProtocol::Meet => {
             let desk = shared.desk.read().clone().ok_or(HandshakeError::NotReady)?;
             let known = || proof.give();
             if let Err(error) = answer_meeting_as_member(desk.as_ref(), known, stream).await {
@@ -76,7 +76,7 @@ pub(super) async fn accept(
             }
             Ok(())
         }
-        Protocol::Http => {
+        PortProtocol::Http => {
             let from = peer_of(&stream)?;
             shared.let_in(from).map_err(HandshakeError::Refused)?;
             proof.give();
@@ -88,7 +88,7 @@ pub(super) async fn accept(
                 Err(_) => Err(HandshakeError::TimedOut),
             }
         }
-        Protocol::Link => {
+        PortProtocol::Link => {
             proof.give();
             let connection = within(HANDSHAKE_WITHIN, welcome(&shared, stream)).await?;
             announce(&shared, connection)
@@ -105,7 +105,7 @@ async fn within<T>(
         .unwrap_or(Err(HandshakeError::TimedOut))
 }
 
-fn announce(shared: &LinkManagerState, connection: Arc<Connection>) -> Result<(), HandshakeError> {
+fn announce(shared: &LinkManagerState, connection: Arc<PeerConnection>) -> Result<(), HandshakeError> {
     let opened = LinksMessage::Opened(Arc::clone(&connection));
     shared.mailbox.tell(opened).map_err(|error| {
         connection.end("too many other nodes connect to this node at once");
@@ -116,13 +116,13 @@ fn announce(shared: &LinkManagerState, connection: Arc<Connection>) -> Result<()
 async fn accept_tls(
     shared: &LinkManagerState,
     tcp: TcpStream,
-) -> Result<(Protocol, NodeStream), HandshakeError> {
+) -> Result<(PortProtocol, NodeStream), HandshakeError> {
     tcp.set_nodelay(true)?;
     let begun = LazyConfigAcceptor::new(rustls::server::Acceptor::default(), tcp).await?;
     let hello = begun.client_hello();
     let protocol = hello
         .alpn()
-        .and_then(Protocol::of_offer)
+        .and_then(PortProtocol::of_offer)
         .ok_or(HandshakeError::Protocol)?;
     let configuration = shared.identity.server_configuration(protocol);
     let stream = begun.into_stream(configuration).await?;
@@ -142,7 +142,7 @@ fn peer_of(stream: &NodeStream) -> Result<NodeId, HandshakeError> {
 pub(super) async fn dial_tls(
     shared: &LinkManagerState,
     peer: &Peer,
-    protocol: Protocol,
+    protocol: PortProtocol,
 ) -> Result<NodeStream, HandshakeError> {
     let tcp = TcpStream::connect(&peer.address).await?;
     tcp.set_nodelay(true)?;
@@ -162,8 +162,11 @@ fn ground(shared: &LinkManagerState) -> Result<SessionParent, HandshakeError> {
 }
 
 /// The dialling side of the hellos.
-async fn introduce(shared: &Arc<LinkManagerState>, peer: &Peer) -> Result<Arc<Connection>, HandshakeError> {
-    let mut stream = dial_tls(shared, peer, Protocol::Link).await?;
+async fn introduce(
+    shared: &Arc<LinkManagerState>,
+    peer: &Peer,
+) -> Result<Arc<PeerConnection>, HandshakeError> {
+    let mut stream = dial_tls(shared, peer, PortProtocol::Link).await?;
     let ground = ground(shared)?;
     let own = shared.hello(&ground);
     send(&mut stream, &own).await?;
@@ -185,7 +188,7 @@ async fn introduce(shared: &Arc<LinkManagerState>, peer: &Peer) -> Result<Arc<Co
 async fn welcome(
     shared: &Arc<LinkManagerState>,
     mut stream: NodeStream,
-) -> Result<Arc<Connection>, HandshakeError> {
+) -> Result<Arc<PeerConnection>, HandshakeError> {
     let theirs: Hello = receive(&mut stream).await?;
     let ground = ground(shared)?;
     let own = shared.hello(&ground);
@@ -228,7 +231,7 @@ fn agree(
     stream: &NodeStream,
     own: &Hello,
     theirs: &Hello,
-) -> Result<Agreement, HandshakeError> {
+) -> Result<LinkAgreement, HandshakeError> {
     let certified = peer_of(stream)?;
     if certified != theirs.node {
         return Err(HandshakeError::OtherNode {
@@ -237,7 +240,7 @@ fn agree(
         });
     }
     let wire_version = negotiate(shared.settings.wire_versions, theirs).map_err(HandshakeError::Refused)?;
-    let agreement = Agreement {
+    let agreement = LinkAgreement {
         peer: PeerStart {
             node: theirs.node,
             generation: theirs.generation,
@@ -259,11 +262,11 @@ async fn begin(
     shared: &Arc<LinkManagerState>,
     ground: SessionParent,
     stream: NodeStream,
-    agreement: Agreement,
+    agreement: LinkAgreement,
     theirs: &Hello,
     is_server: bool,
-) -> Result<Arc<Connection>, HandshakeError> {
-    let connection = Connection::new(agreement, &shared.settings, Arc::clone(&shared.services));
+) -> Result<Arc<PeerConnection>, HandshakeError> {
+    let connection = PeerConnection::new(agreement, &shared.settings, Arc::clone(&shared.services));
     // Ends the connection if this future is dropped: the time is over, or the actor has ended.
     let unopened = EndOnDrop(Some(Arc::clone(&connection)));
     shared.enter(&connection);
@@ -283,7 +286,7 @@ async fn begin(
     Ok(connection)
 }
 
-struct EndOnDrop(Option<Arc<Connection>>);
+struct EndOnDrop(Option<Arc<PeerConnection>>);
 
 impl EndOnDrop {
     fn keep(mut self) {

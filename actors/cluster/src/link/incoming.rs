@@ -9,7 +9,7 @@ use troupe_protocol::error::Code;
 use troupe_runtime::clock;
 
 use super::assembly::AssemblyError;
-use super::connection::Connection;
+use super::connection::PeerConnection;
 use super::error::LinkError;
 use super::serving::IncomingRequest;
 use troupe_runtime::trace;
@@ -19,7 +19,7 @@ const COPIED_BYTES_MAX: usize = 1024;
 
 /// How a peer breaks the protocol.
 #[derive(Debug, thiserror::Error)]
-enum Broken {
+enum ProtocolViolation {
     #[error(transparent)]
     Frame(#[from] FrameError),
     #[error(transparent)]
@@ -39,7 +39,7 @@ struct BatchBytes {
     bulk_bytes: usize,
 }
 
-impl Connection {
+impl PeerConnection {
     /// Takes a batch. Invalid data ends the connection.
     pub(super) fn receive(self: &Arc<Self>, batch: &Bytes) {
         if self.has_ended() {
@@ -53,10 +53,10 @@ impl Connection {
         self.took(taken.small_bytes, taken.bulk_bytes);
     }
 
-    fn take_batch(self: &Arc<Self>, batch: &Bytes, taken: &mut BatchBytes) -> Result<(), Broken> {
+    fn take_batch(self: &Arc<Self>, batch: &Bytes, taken: &mut BatchBytes) -> Result<(), ProtocolViolation> {
         let (head, frames) = BatchHead::split(batch)?;
         if head.key != self.agreement().own_key {
-            return Err(Broken::Key);
+            return Err(ProtocolViolation::Key);
         }
         self.peer_took(head.small_bytes_taken, head.bulk_bytes_taken);
         for frame in frames {
@@ -85,7 +85,7 @@ impl Connection {
         Ok(())
     }
 
-    fn take_frame(self: &Arc<Self>, frame: &Frame<'_>, within: &Bytes) -> Result<(), Broken> {
+    fn take_frame(self: &Arc<Self>, frame: &Frame<'_>, within: &Bytes) -> Result<(), ProtocolViolation> {
         match *frame {
             Frame::Ask {
                 number,
@@ -110,7 +110,7 @@ impl Connection {
             }
             Frame::Part { number, payload } => {
                 if !self.waiting().part_came(number, owned(payload, within)) {
-                    return Err(Broken::TooManyParts);
+                    return Err(ProtocolViolation::TooManyParts);
                 }
             }
             Frame::Tell {
@@ -128,7 +128,7 @@ impl Connection {
                 let own_clock_us = clock::precise().as_microsecond();
                 self.pulse().heard(sent_us, clock_us, own_clock_us);
             }
-            Frame::Begin { .. } | Frame::More { .. } => return Err(Broken::Nested),
+            Frame::Begin { .. } | Frame::More { .. } => return Err(ProtocolViolation::Nested),
         }
         Ok(())
     }

@@ -12,14 +12,14 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::wire::MESSAGE_BYTES_MAX;
 
 use super::actor::LinksMessage;
-use super::connection::Connection;
+use super::connection::PeerConnection;
 use super::error::{LinkError, ServiceError};
 use super::handshake;
 use super::service::{LinkContext, LinkService, Service};
 use super::settings::REDIAL_MS_MIN;
 use super::shared::LinkManagerState;
 use super::stream::{LinkStream, PartSender, remote_error};
-use crate::identity::{EnrolDesk, Protocol};
+use crate::identity::{EnrolDesk, PortProtocol};
 use troupe_runtime::{Deadline, trace};
 
 /// Another node of the cluster and where it listens.
@@ -54,7 +54,7 @@ pub struct HttpStream {
 }
 
 /// Decides which other nodes may have connections to this one.
-pub trait Gate: Send + Sync + 'static {
+pub trait PeerFilter: Send + Sync + 'static {
     /// Lets a node in whose certificate is good, or says why not.
     ///
     /// # Errors
@@ -147,7 +147,7 @@ impl LinksHandle {
     }
 
     /// Says who decides which nodes may have connections. Without it all may that have a certificate of the cluster.
-    pub fn guard_with(&self, gate: Arc<dyn Gate>) {
+    pub fn guard_with(&self, gate: Arc<dyn PeerFilter>) {
         *self.shared.gate.write() = Some(gate);
     }
 
@@ -262,7 +262,7 @@ impl LinksHandle {
             return Err(unreachable);
         };
         let peer = Peer { id: to, address };
-        let dialling = handshake::dial_tls(&self.shared, &peer, Protocol::Http);
+        let dialling = handshake::dial_tls(&self.shared, &peer, PortProtocol::Http);
         match tokio::time::timeout_at(deadline.instant(), dialling).await {
             Ok(Ok(stream)) => Ok(stream),
             Ok(Err(error)) => {
@@ -278,7 +278,7 @@ impl LinksHandle {
         self.shared.dismissed.send_replace(None);
     }
 
-    fn connection(&self, to: NodeId) -> Result<Arc<Connection>, LinkError> {
+    fn connection(&self, to: NodeId) -> Result<Arc<PeerConnection>, LinkError> {
         let connection = self.shared.connection(to);
         connection.ok_or(LinkError::Unreachable { node: to })
     }

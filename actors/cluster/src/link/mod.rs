@@ -51,14 +51,14 @@ use crate::identity::ClusterIdentity;
 use troupe_runtime::{ChildSpec, Mailbox, System, mailbox};
 
 pub use error::{LinkError, ServiceError};
-pub use messages::{Gate, HttpStream, LinkEvent, LinksHandle, NodeStream, Peer};
+pub use messages::{HttpStream, LinkEvent, LinksHandle, NodeStream, Peer, PeerFilter};
 pub use port::NodePort;
 pub use service::{LinkContext, LinkService, Service};
 pub use settings::LinkSettings;
 pub(crate) use state::old_release;
 pub use stream::{LinkStream, PartSender, StreamItem};
 
-use actor::Links;
+use actor::LinksActor;
 use connection::PeerStart;
 use settings::HTTP_STREAMS_MAX;
 use shared::LinkManagerState;
@@ -97,7 +97,9 @@ pub fn links(
     let handle = LinksHandle {
         shared: Arc::clone(&shared),
     };
-    let child = ChildSpec::actor(mailbox, move || Links::new(Arc::clone(&shared), port.clone()));
+    let child = ChildSpec::actor(mailbox, move || {
+        LinksActor::new(Arc::clone(&shared), port.clone())
+    });
     NodeLinks {
         handle,
         child,

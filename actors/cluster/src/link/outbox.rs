@@ -29,7 +29,7 @@ pub(super) struct Outbox {
     key: u64,
     /// The frames of the next batch.
     small: Vec<u8>,
-    large: VecDeque<Large>,
+    large: VecDeque<LargeFrame>,
     /// More is about to be put here.
     is_corked: bool,
     bulk_flight_bytes: usize,
@@ -40,13 +40,13 @@ pub(super) struct Outbox {
 
 /// A large frame: what precedes its payload, the payload, and how much of both is sent.
 #[derive(Debug)]
-struct Large {
+struct LargeFrame {
     head: Vec<u8>,
     payload: Bytes,
     sent: usize,
 }
 
-impl Large {
+impl LargeFrame {
     fn total(&self) -> usize {
         self.head.len() + self.payload.len()
     }
@@ -90,7 +90,7 @@ impl Outbox {
     pub(super) fn push_large(&mut self, frame: &Frame<'_>, payload: Bytes) {
         let mut head = Vec::with_capacity(64);
         frame.put_head(&mut head, payload.len());
-        self.large.push_back(Large {
+        self.large.push_back(LargeFrame {
             head,
             payload,
             sent: 0,
@@ -139,7 +139,7 @@ impl Outbox {
     fn put_piece(&mut self, bulk_flight_bytes_max: usize) -> bool {
         let flight_bytes_max = bulk_flight_bytes_max.max(BULK_FLIGHT_BYTES_MIN);
         let flight_bytes = self.bulk_flight_bytes;
-        let may_go = |large: &&mut Large| {
+        let may_go = |large: &&mut LargeFrame| {
             flight_bytes == 0 || flight_bytes + large.next_piece_bytes() <= flight_bytes_max
         };
         let Some(large) = self.large.front_mut().filter(may_go) else {

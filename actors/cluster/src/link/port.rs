@@ -55,9 +55,9 @@ impl NodePort {
 
 /// Whether a connection has shown that it is made by one that belongs here.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Proof(Arc<AtomicBool>);
+pub(super) struct MembershipProof(Arc<AtomicBool>);
 
-impl Proof {
+impl MembershipProof {
     pub(super) fn give(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
@@ -70,7 +70,7 @@ impl Proof {
 /// Accepts connections until it is dropped, and all handshakes with it.
 pub(super) async fn serve(shared: Arc<LinkManagerState>, port: NodePort) {
     let mut handshakes = JoinSet::new();
-    let mut oldest_first: VecDeque<(AbortHandle, Proof)> = VecDeque::new();
+    let mut oldest_first: VecDeque<(AbortHandle, MembershipProof)> = VecDeque::new();
     loop {
         tokio::select! {
             accepted = port.listener.accept() => match accepted {
@@ -80,7 +80,7 @@ pub(super) async fn serve(shared: Arc<LinkManagerState>, port: NodePort) {
                 }
                 Ok((tcp, from)) => {
                     let shared = Arc::clone(&shared);
-                    let proof = Proof::default();
+                    let proof = MembershipProof::default();
                     let given = proof.clone();
                     let handshake = handshakes.spawn(async move {
                         if let Err(error) = handshake::accept(shared, tcp, given).await {

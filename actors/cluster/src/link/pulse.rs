@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use troupe_runtime::Ticker;
 
-use super::connection::Connection;
+use super::connection::PeerConnection;
 use super::settings::{BULK_BYTES_PER_US, BULK_FLIGHT_BYTES_MIN, LinkSettings};
 
 /// Looks at a peer of which something is expected, before its silence counts as a stall.
@@ -24,14 +24,14 @@ const UNKNOWN: u64 = u64::MAX;
 
 /// The measured round trips and clock of a peer.
 #[derive(Debug)]
-pub(super) struct Pulse {
+pub(super) struct LinkTiming {
     began: Instant,
     round_trip_us: AtomicU64,
     round_trip_us_min: AtomicU64,
     clock_skew_ms: AtomicI64,
 }
 
-impl Pulse {
+impl LinkTiming {
     pub(super) fn new() -> Self {
         Self {
             began: Instant::now(),
@@ -84,7 +84,7 @@ impl Pulse {
 
 /// Whether a peer is alive, decided at each check by the bytes received since the last one.
 #[derive(Debug, Default)]
-struct Vigil {
+struct FailureDetector {
     bytes_heard: u64,
     silent_looks: u32,
     /// For how many further looks a peer may stand still.
@@ -93,30 +93,30 @@ struct Vigil {
 
 /// The result of a check.
 #[derive(Debug, PartialEq, Eq)]
-enum Verdict {
+enum Liveness {
     Alive,
     Wait,
     Ask,
     Dead,
 }
 
-impl Vigil {
+impl FailureDetector {
     /// `was_late`: this node did not get to look in time, so that it may not have got to hear either.
-    fn look(&mut self, bytes_heard: u64, was_late: bool) -> Verdict {
+    fn look(&mut self, bytes_heard: u64, was_late: bool) -> Liveness {
         let is_heard = bytes_heard != self.bytes_heard;
         self.bytes_heard = bytes_heard;
         if is_heard {
             self.silent_looks = 0;
-            return Verdict::Alive;
+            return Liveness::Alive;
         }
         if !was_late {
             self.silent_looks += 1;
         }
         match self.silent_looks {
-            looks if looks >= LOOKS + self.stall_looks => Verdict::Dead,
-            LOOKS.. => Verdict::Wait,
-            looks if looks >= ASK_FROM_LOOK && (looks - ASK_FROM_LOOK).is_multiple_of(2) => Verdict::Ask,
-            _ => Verdict::Wait,
+            looks if looks >= LOOKS + self.stall_looks => Liveness::Dead,
+            LOOKS.. => Liveness::Wait,
+            looks if looks >= ASK_FROM_LOOK && (looks - ASK_FROM_LOOK).is_multiple_of(2) => Liveness::Ask,
+            _ => Liveness::Wait,
         }
     }
 }
@@ -125,7 +125,7 @@ impl Vigil {
 ///
 /// While something is expected of the peer it is looked at often; else it is asked for a sign of life now and then, so
 /// that an idle cluster sends next to nothing. What it says by itself, its own questions included, is such a sign.
-pub(super) async fn watch(connection: Arc<Connection>, settings: LinkSettings) {
+pub(super) async fn watch(connection: Arc<PeerConnection>, settings: LinkSettings) {
     let look_every = Duration::from_millis(settings.silence_ms_max.max(50)) / LOOKS;
     let stall = Duration::from_millis(settings.stall_tolerance_ms);
     let stall_looks = stall.div_duration_f64(look_every).ceil() as u32;
@@ -155,8 +155,8 @@ pub(super) async fn watch(connection: Arc<Connection>, settings: LinkSettings) {
 }
 
 /// Looks until nothing is expected any more and the peer has been heard. False when the connection has ended.
-async fn keep_vigil(connection: &Connection, look_every: Duration, stall_looks: u32) -> bool {
-    let mut vigil = Vigil {
+async fn keep_vigil(connection: &PeerConnection, look_every: Duration, stall_looks: u32) -> bool {
+    let mut vigil = FailureDetector {
         bytes_heard: connection.traffic().bytes_in(),
         silent_looks: 0,
         stall_looks,
@@ -172,10 +172,10 @@ async fn keep_vigil(connection: &Connection, look_every: Duration, stall_looks: 
         let was_late = last_look.elapsed() > look_every * LATE_LOOKS;
         last_look = Instant::now();
         match vigil.look(connection.traffic().bytes_in(), was_late) {
-            Verdict::Alive if !connection.expects_something() => return true,
-            Verdict::Alive | Verdict::Wait => {}
-            Verdict::Ask => connection.ping(),
-            Verdict::Dead => {
+            Liveness::Alive if !connection.expects_something() => return true,
+            Liveness::Alive | Liveness::Wait => {}
+            Liveness::Ask => connection.ping(),
+            Liveness::Dead => {
                 let silence_ms = (look_every * vigil.silent_looks).as_millis();
                 connection.end(&format!("the other node sent no data for {silence_ms} ms"));
                 return false;
@@ -185,7 +185,7 @@ async fn keep_vigil(connection: &Connection, look_every: Duration, stall_looks: 
 }
 
 /// Measures the round trip and the peer's clock every now and then, however busy or idle the link is, until it ends.
-pub(super) async fn measure(connection: &Connection) {
+pub(super) async fn measure(connection: &PeerConnection) {
     let mut ticks = Ticker::immediate(MEASURE_EVERY);
     loop {
         tokio::select! {
@@ -201,37 +201,37 @@ mod tests {
 
     #[test]
     fn a_silent_peer_is_dead_after_several_punctual_checks() {
-        let mut vigil = Vigil::default();
-        assert_eq!(vigil.look(10, false), Verdict::Alive);
-        let verdicts: Vec<Verdict> = (1..LOOKS).map(|_| vigil.look(10, false)).collect();
-        use Verdict::{Ask, Wait};
+        let mut vigil = FailureDetector::default();
+        assert_eq!(vigil.look(10, false), Liveness::Alive);
+        let verdicts: Vec<Liveness> = (1..LOOKS).map(|_| vigil.look(10, false)).collect();
+        use Liveness::{Ask, Wait};
         assert_eq!(verdicts, [Wait, Wait, Wait, Ask, Wait, Ask, Wait, Ask, Wait]);
-        assert_eq!(vigil.look(10, false), Verdict::Dead);
+        assert_eq!(vigil.look(10, false), Liveness::Dead);
     }
 
     #[test]
     fn a_tolerated_stall_delays_the_verdict_and_causes_no_further_pings() {
-        let mut vigil = Vigil {
+        let mut vigil = FailureDetector {
             silent_looks: LOOKS - 1,
             stall_looks: 80,
-            ..Vigil::default()
+            ..FailureDetector::default()
         };
-        assert!((0..80).all(|_| vigil.look(0, false) == Verdict::Wait));
-        assert_eq!(vigil.look(0, false), Verdict::Dead);
+        assert!((0..80).all(|_| vigil.look(0, false) == Liveness::Wait));
+        assert_eq!(vigil.look(0, false), Liveness::Dead);
     }
 
     #[test]
     fn a_paused_node_declares_no_peer_dead() {
-        let mut vigil = Vigil::default();
+        let mut vigil = FailureDetector::default();
         for _ in 0..20 {
-            assert_ne!(vigil.look(0, true), Verdict::Dead);
+            assert_ne!(vigil.look(0, true), Liveness::Dead);
         }
-        assert_eq!(vigil.look(1, true), Verdict::Alive);
+        assert_eq!(vigil.look(1, true), Liveness::Alive);
     }
 
     #[tokio::test(start_paused = true)]
     async fn round_trips_and_clocks_are_measured() {
-        let pulse = Pulse::new();
+        let pulse = LinkTiming::new();
         assert_eq!(pulse.last(), None);
         assert_eq!(pulse.bulk_flight_bytes_max(), BULK_FLIGHT_BYTES_MIN);
         let sent_us = pulse.now_us();

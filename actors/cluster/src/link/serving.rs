@@ -16,7 +16,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::trace::TraceContext;
 use troupe_protocol::wire::MESSAGE_BYTES_MAX;
 
-use super::connection::Connection;
+use super::connection::PeerConnection;
 use super::error::{LinkError, ServiceError};
 use super::service::{LinkContext, LinkService};
 use super::settings::{SERVING_BYTES_MAX, SERVING_MAX, STREAM_BYTES_MAX};
@@ -38,21 +38,21 @@ pub(super) struct IncomingRequest {
 
 /// The requests that are being answered. Their tasks end with the connection.
 #[derive(Debug, Default)]
-pub(super) struct Serving {
+pub(super) struct InboundRequests {
     tasks: JoinSet<()>,
-    by_number: HashMap<u64, Served>,
+    by_number: HashMap<u64, InboundRequest>,
     bytes: usize,
     has_ended: bool,
 }
 
 #[derive(Debug)]
-struct Served {
+struct InboundRequest {
     task: AbortHandle,
     credit: Option<Arc<Semaphore>>,
     request_bytes: usize,
 }
 
-impl Serving {
+impl InboundRequests {
     /// Runs a task of the connection itself.
     pub(super) fn own(&mut self, task: impl Future<Output = ()> + Send + 'static) {
         if !self.has_ended {
@@ -86,7 +86,7 @@ impl Serving {
         }
     }
 
-    fn done(&mut self, number: u64) -> Option<Served> {
+    fn done(&mut self, number: u64) -> Option<InboundRequest> {
         let served = self.by_number.remove(&number)?;
         self.bytes -= served.request_bytes;
         Some(served)
@@ -97,7 +97,7 @@ impl Serving {
     }
 }
 
-impl Connection {
+impl PeerConnection {
     /// Has a question answered: at once if the service can, else in a task of its own.
     pub(super) fn serve(self: &Arc<Self>, asked: IncomingRequest, request: Bytes) {
         let Some(handler) = self.services.get(asked.service) else {
@@ -125,7 +125,7 @@ impl Connection {
             return;
         }
         while serving.tasks.try_join_next().is_some() {}
-        let served = Served {
+        let served = InboundRequest {
             task: serving.tasks.spawn(answering),
             credit,
             request_bytes,
@@ -148,7 +148,7 @@ impl Connection {
 }
 
 async fn answer(
-    connection: Arc<Connection>,
+    connection: Arc<PeerConnection>,
     handler: Arc<dyn LinkService>,
     asked: IncomingRequest,
     request: Bytes,
@@ -185,7 +185,7 @@ async fn answer(
 }
 
 async fn deliver(
-    connection: &Connection,
+    connection: &PeerConnection,
     number: u64,
     answered: Result<Bytes, ServiceError>,
     parts: &PartSender,
@@ -208,7 +208,7 @@ async fn deliver(
             }
         }
     };
-    if parts.order() == super::connection::Order::Free {
+    if parts.order() == super::connection::FrameOrder::Free {
         return connection.refuse(number, &error);
     }
     // After large parts the error must not overtake them: it goes their way.

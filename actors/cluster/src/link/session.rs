@@ -17,18 +17,18 @@ use ractor_cluster::node::{NodeConnectionMode, NodeServerSessionInformation, Ses
 use ractor_cluster::{NetworkStream, NodeServerMessage, NodeSession, NodeSessionMessage};
 use tokio::sync::oneshot;
 
-use super::connection::Connection;
+use super::connection::PeerConnection;
 use super::messages::NodeStream;
 use super::shared::LinkManagerState;
-use super::transport::Watched;
+use super::transport::MeteredStream;
 
 /// The largest message between sessions: far more than ever comes, since small frames are bounded by the window.
 const MESSAGE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 /// A batch on its way to a dispatcher.
-struct Batch(Vec<u8>);
+struct FrameBatch(Vec<u8>);
 
-impl ractor::Message for Batch {
+impl ractor::Message for FrameBatch {
     fn serializable() -> bool {
         true
     }
@@ -53,15 +53,20 @@ impl ractor::Message for Batch {
 struct Dispatcher(Arc<LinkManagerState>);
 
 impl Actor for Dispatcher {
-    type Msg = Batch;
+    type Msg = FrameBatch;
     type State = ();
     type Arguments = ();
 
-    async fn pre_start(&self, _: ActorRef<Batch>, (): ()) -> Result<(), ActorProcessingErr> {
+    async fn pre_start(&self, _: ActorRef<FrameBatch>, (): ()) -> Result<(), ActorProcessingErr> {
         Ok(())
     }
 
-    async fn handle(&self, _: ActorRef<Batch>, batch: Batch, (): &mut ()) -> Result<(), ActorProcessingErr> {
+    async fn handle(
+        &self,
+        _: ActorRef<FrameBatch>,
+        batch: FrameBatch,
+        (): &mut (),
+    ) -> Result<(), ActorProcessingErr> {
         let batch = Bytes::from(batch.0);
         let key = batch.first_chunk().map(|key| u64::from_le_bytes(*key));
         if let Some(connection) = key.and_then(|key| self.0.by_key(key)) {
@@ -72,7 +77,7 @@ impl Actor for Dispatcher {
 
     async fn handle_supervisor_evt(
         &self,
-        _: ActorRef<Batch>,
+        _: ActorRef<FrameBatch>,
         _: SupervisionEvent,
         (): &mut (),
     ) -> Result<(), ActorProcessingErr> {
@@ -109,8 +114,8 @@ impl RunningDispatcher {
         self.0.get_id().pid()
     }
 
-    pub(super) fn supervisor(&self) -> Supervisor {
-        Supervisor(self.0.clone())
+    pub(super) fn supervisor(&self) -> SessionSupervisor {
+        SessionSupervisor(self.0.clone())
     }
 }
 
@@ -122,7 +127,7 @@ impl Drop for RunningDispatcher {
 
 /// The parent of all sessions.
 #[derive(Debug, Clone)]
-pub(super) struct Supervisor(ActorCell);
+pub(super) struct SessionSupervisor(ActorCell);
 
 /// What a session begins with.
 pub(super) struct SessionStart {
@@ -142,13 +147,13 @@ pub(super) struct SessionStart {
 
 /// Opens a session and waits until the peer's dispatcher is there.
 pub(super) async fn open(
-    supervisor: Supervisor,
-    connection: &Arc<Connection>,
+    supervisor: SessionSupervisor,
+    connection: &Arc<PeerConnection>,
     start: SessionStart,
 ) -> Result<(), String> {
     let (ready, is_ready) = oneshot::channel();
     let peer_dispatcher = start.peer_dispatcher;
-    let host = Host {
+    let host = SessionHost {
         connection: Arc::downgrade(connection),
         peer_name: start.peer_name.clone(),
     };
@@ -180,16 +185,16 @@ pub(super) async fn open(
 
 /// Casts one batch for each write to the socket. The library's mailboxes have neither a bound nor priorities, so frames wait in the
 /// outbox instead, where they share batches and small ones overtake large ones.
-async fn send_batches(connection: Arc<Connection>, dispatcher: ActorRef<Batch>) {
-    while dispatcher.cast(Batch(connection.next_batch().await)).is_ok() {
+async fn send_batches(connection: Arc<PeerConnection>, dispatcher: ActorRef<FrameBatch>) {
+    while dispatcher.cast(FrameBatch(connection.next_batch().await)).is_ok() {
         connection.flushed.notified().await;
     }
     connection.end("the other node closed the connection");
 }
 
 /// Supervises the session of one connection.
-struct Host {
-    connection: Weak<Connection>,
+struct SessionHost {
+    connection: Weak<PeerConnection>,
     peer_name: String,
 }
 
@@ -198,7 +203,7 @@ struct HostState {
     ready: Option<oneshot::Sender<ActorCell>>,
 }
 
-impl Host {
+impl SessionHost {
     fn end(&self, myself: &ActorRef<NodeServerMessage>, reason: &str) {
         if let Some(connection) = self.connection.upgrade() {
             connection.end(reason);
@@ -207,7 +212,7 @@ impl Host {
     }
 }
 
-impl Actor for Host {
+impl Actor for SessionHost {
     type Msg = NodeServerMessage;
     type State = HostState;
     type Arguments = (SessionStart, oneshot::Sender<ActorCell>);
@@ -234,8 +239,8 @@ impl Actor for Host {
         let stream = NetworkStream::External {
             peer_label: Some(start.peer_name),
             local_label: None,
-            reader: Box::new(Watched::new(reader, &connection)),
-            writer: Box::new(Watched::new(writer, &connection)),
+            reader: Box::new(MeteredStream::new(reader, &connection)),
+            writer: Box::new(MeteredStream::new(writer, &connection)),
         };
         let session = session.with_max_inbound_frame_size(MESSAGE_BYTES_MAX);
         let (session, _) = Actor::spawn_linked(None, session, stream, myself.get_cell()).await?;

@@ -12,20 +12,20 @@ use troupe_protocol::cluster::{LinkState, LinkStatus};
 use troupe_protocol::id::NodeId;
 
 use super::actor::LinksMessage;
-use super::connection::{Agreement, Connection, PeerStart};
+use super::connection::{LinkAgreement, PeerConnection, PeerStart};
 use super::error::ServiceError;
-use super::messages::{Gate, HttpStream, LinkEvent, Peer};
+use super::messages::{HttpStream, LinkEvent, Peer, PeerFilter};
 use super::service::{LinkService, SERVICES_MAX, Service};
-use super::session::Supervisor;
+use super::session::SessionSupervisor;
 use super::settings::LinkSettings;
 use crate::identity::{ClusterIdentity, EnrolDesk};
 use troupe_runtime::Mailbox;
 
 /// Who answers for what at this node.
 #[derive(Default)]
-pub(super) struct Services(ArcSwap<[Option<Arc<dyn LinkService>>; SERVICES_MAX]>);
+pub(super) struct LinkServices(ArcSwap<[Option<Arc<dyn LinkService>>; SERVICES_MAX]>);
 
-impl Services {
+impl LinkServices {
     pub(super) fn get(&self, service: u8) -> Option<Arc<dyn LinkService>> {
         self.0.load().get(usize::from(service)).cloned().flatten()
     }
@@ -70,14 +70,14 @@ impl Default for PeerState {
 #[derive(Debug, Clone)]
 pub(super) struct SessionParent {
     pub dispatcher: u64,
-    pub supervisor: Supervisor,
+    pub supervisor: SessionSupervisor,
 }
 
 pub(super) struct LinkManagerState {
     pub own: PeerStart,
     pub identity: Arc<ClusterIdentity>,
     pub settings: LinkSettings,
-    pub services: Arc<Services>,
+    pub services: Arc<LinkServices>,
     pub mailbox: Mailbox<LinksMessage>,
     /// The latest list of peers, until the actor takes it.
     pub next_peers: Mutex<Option<Vec<Peer>>>,
@@ -86,12 +86,12 @@ pub(super) struct LinkManagerState {
     pub desk: RwLock<Option<Arc<dyn EnrolDesk>>>,
     pub ground: RwLock<Option<SessionParent>>,
     /// The connection of each link that has one. Written by the actor only.
-    pub live: ArcSwap<HashMap<NodeId, Arc<Connection>>>,
+    pub live: ArcSwap<HashMap<NodeId, Arc<PeerConnection>>>,
     /// Decides which nodes with a certificate may connect.
-    pub gate: RwLock<Option<Arc<dyn Gate>>>,
+    pub gate: RwLock<Option<Arc<dyn PeerFilter>>>,
     /// What the first peer said that refused this node because it was removed.
     pub dismissed: watch::Sender<Option<String>>,
-    by_key: RwLock<HashMap<u64, Arc<Connection>>>,
+    by_key: RwLock<HashMap<u64, Arc<PeerConnection>>>,
     /// Written by the actor only.
     pub board: Mutex<BTreeMap<NodeId, PeerState>>,
 }
@@ -131,7 +131,7 @@ impl LinkManagerState {
     }
 
     /// The open connection to a node.
-    pub(super) fn connection(&self, node: NodeId) -> Option<Arc<Connection>> {
+    pub(super) fn connection(&self, node: NodeId) -> Option<Arc<PeerConnection>> {
         let live = self.live.load();
         let connection = live.get(&node).filter(|connection| !connection.has_ended());
         connection.cloned()
@@ -146,7 +146,7 @@ impl LinkManagerState {
     }
 
     /// Whether a node may have a link, or keep it: the gate learns more while the link is open.
-    pub(super) fn let_link(&self, agreement: &Agreement) -> Result<(), ServiceError> {
+    pub(super) fn let_link(&self, agreement: &LinkAgreement) -> Result<(), ServiceError> {
         let peer = agreement.peer;
         self.let_in(peer.node)?;
         match self.gate.read().as_ref() {
@@ -156,11 +156,11 @@ impl LinkManagerState {
     }
 
     /// The connection whose batches carry this key.
-    pub(super) fn by_key(&self, key: u64) -> Option<Arc<Connection>> {
+    pub(super) fn by_key(&self, key: u64) -> Option<Arc<PeerConnection>> {
         self.by_key.read().get(&key).cloned()
     }
 
-    pub(super) fn enter(&self, connection: &Arc<Connection>) {
+    pub(super) fn enter(&self, connection: &Arc<PeerConnection>) {
         let key = connection.agreement().own_key;
         self.by_key.write().insert(key, Arc::clone(connection));
     }
@@ -207,7 +207,7 @@ impl LinkManagerState {
             };
             let connection = connection.as_deref();
             let pulse = connection.and_then(|connection| connection.pulse().last());
-            let figure = |read: fn(&Connection) -> u64| connection.map_or(0, read);
+            let figure = |read: fn(&PeerConnection) -> u64| connection.map_or(0, read);
             LinkStatus {
                 node,
                 state,

@@ -16,7 +16,7 @@ use super::settings::{HIGHER_ID_DIALS_AFTER, PROVEN_AFTER, REDIAL_MS_MIN};
 
 /// The next action.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Effect {
+pub(super) enum LinkEffect {
     /// Dial a peer, now or after a pause.
     Dial {
         peer: Peer,
@@ -35,7 +35,7 @@ pub(super) struct LinksState {
     peers: BTreeMap<NodeId, DesiredLink>,
     /// Nodes that were peers since the actor started. (Nodes removed from the cluster are known from its membership.)
     removed: BTreeSet<NodeId>,
-    open: BTreeMap<NodeId, Open>,
+    open: BTreeMap<NodeId, OpenConnection>,
     attempts: u64,
 }
 
@@ -50,7 +50,7 @@ struct DesiredLink {
 
 /// A connection that there is.
 #[derive(Debug)]
-struct Open {
+struct OpenConnection {
     start: PeerStart,
     key: u64,
 }
@@ -68,7 +68,7 @@ impl LinksState {
     }
 
     /// These are the nodes.
-    pub(super) fn connect_to(&mut self, peers: Vec<Peer>) -> Vec<Effect> {
+    pub(super) fn connect_to(&mut self, peers: Vec<Peer>) -> Vec<LinkEffect> {
         let peers: BTreeMap<NodeId, Peer> = peers
             .into_iter()
             .filter(|peer| peer.id != self.own)
@@ -85,7 +85,7 @@ impl LinksState {
             self.peers.remove(&node);
             self.removed.insert(node);
             if self.open.contains_key(&node) {
-                effects.push(Effect::Close {
+                effects.push(LinkEffect::Close {
                     node,
                     reason: "the node is no longer a member of the cluster",
                 });
@@ -111,7 +111,7 @@ impl LinksState {
 
     /// Of two nodes the one with the lower id dials at once, the other when no link has come of that: the address that the
     /// first one knows may be wrong.
-    fn dial(&mut self, node: NodeId, after: Duration) -> Option<Effect> {
+    fn dial(&mut self, node: NodeId, after: Duration) -> Option<LinkEffect> {
         let after = if self.own > node {
             after + HIGHER_ID_DIALS_AFTER
         } else {
@@ -120,7 +120,7 @@ impl LinksState {
         let wanted = self.peers.get_mut(&node)?;
         self.attempts += 1;
         wanted.attempt = Some(self.attempts);
-        Some(Effect::Dial {
+        Some(LinkEffect::Dial {
             peer: Peer {
                 id: node,
                 address: wanted.address.clone(),
@@ -137,7 +137,7 @@ impl LinksState {
     }
 
     /// An attempt failed; another follows.
-    pub(super) fn dial_failed(&mut self, node: NodeId, attempt: u64) -> Option<Effect> {
+    pub(super) fn dial_failed(&mut self, node: NodeId, attempt: u64) -> Option<LinkEffect> {
         if !self.is_due(node, attempt) {
             return None;
         }
@@ -151,7 +151,7 @@ impl LinksState {
     ///
     /// # Errors
     /// Why it may not.
-    pub(super) fn admit(&self, hello: &Hello) -> Result<Option<Effect>, ServiceError> {
+    pub(super) fn admit(&self, hello: &Hello) -> Result<Option<LinkEffect>, ServiceError> {
         let node = hello.node;
         if node == self.own {
             return Err(ServiceError::new(Code::NodeNameTaken, shared_folder(node)));
@@ -177,7 +177,7 @@ impl LinksState {
             return taken(shared_folder(node));
         }
         // The peer has restarted, or has lost a connection that still seems open here.
-        Ok(Some(Effect::Close {
+        Ok(Some(LinkEffect::Close {
             node,
             reason: "the other node opened a new connection",
         }))
@@ -185,14 +185,14 @@ impl LinksState {
 
     /// A connection is open.
     pub(super) fn opened(&mut self, start: PeerStart, key: u64) {
-        self.open.insert(start.node, Open { start, key });
+        self.open.insert(start.node, OpenConnection { start, key });
         if let Some(wanted) = self.peers.get_mut(&start.node) {
             wanted.attempt = None;
         }
     }
 
     /// A connection has ended after so long. False if another has taken its place.
-    pub(super) fn ended(&mut self, node: NodeId, key: u64, lived: Duration) -> (bool, Option<Effect>) {
+    pub(super) fn ended(&mut self, node: NodeId, key: u64, lived: Duration) -> (bool, Option<LinkEffect>) {
         let is_current = self.open.get(&node).is_some_and(|open| open.key == key);
         if !is_current {
             return (false, None);
@@ -355,10 +355,10 @@ mod tests {
         LinksState::new(node(5), 2_000)
     }
 
-    fn dialled(effects: &[Effect]) -> Vec<(NodeId, u64, Duration)> {
+    fn dialled(effects: &[LinkEffect]) -> Vec<(NodeId, u64, Duration)> {
         let dials = effects.iter().filter_map(|effect| match effect {
-            Effect::Dial { peer, attempt, after } => Some((peer.id, *attempt, *after)),
-            Effect::Close { .. } => None,
+            LinkEffect::Dial { peer, attempt, after } => Some((peer.id, *attempt, *after)),
+            LinkEffect::Close { .. } => None,
         });
         dials.collect()
     }
@@ -425,11 +425,11 @@ mod tests {
         assert_eq!(state.admit(&hello(4, 3, 1)).unwrap(), None);
         state.opened(start(4, 3, 1), 10);
         assert!(
-            matches!(state.admit(&hello(4, 4, 2)), Ok(Some(Effect::Close { .. }))),
+            matches!(state.admit(&hello(4, 4, 2)), Ok(Some(LinkEffect::Close { .. }))),
             "a later start"
         );
         assert!(
-            matches!(state.admit(&hello(4, 3, 1)), Ok(Some(Effect::Close { .. }))),
+            matches!(state.admit(&hello(4, 3, 1)), Ok(Some(LinkEffect::Close { .. }))),
             "the same process"
         );
         for (copy, says) in [(hello(4, 3, 2), "copies"), (hello(4, 2, 9), "restarted")] {
@@ -453,7 +453,7 @@ mod tests {
         state.connect_to(vec![peer(4), peer(6)]);
         state.opened(start(4, 1, 1), 10);
         let effects = state.connect_to(vec![peer(6)]);
-        assert!(matches!(effects[..], [Effect::Close { .. }]));
+        assert!(matches!(effects[..], [LinkEffect::Close { .. }]));
         assert_eq!(
             state.ended(node(4), 10, Duration::ZERO),
             (true, None),

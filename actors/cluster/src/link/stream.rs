@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, mpsc};
 use troupe_protocol::cluster::frame::Frame;
 use troupe_protocol::id::NodeId;
 
-use super::connection::{Connection, Order, PendingRequest};
+use super::connection::{FrameOrder, PeerConnection, PendingRequest};
 use super::error::{LinkError, ServiceError};
 use super::settings::{PART_BYTES_MIN, SMALL_BYTES_MAX, STREAM_BYTES_MAX};
 use troupe_runtime::Deadline;
@@ -35,11 +35,11 @@ pub enum StreamItem {
 pub struct LinkStream {
     node: NodeId,
     deadline: Deadline,
-    source: Source,
+    source: StreamSource,
     has_ended: bool,
 }
 
-enum Source {
+enum StreamSource {
     Remote {
         items: mpsc::Receiver<StreamItem>,
         consumed_bytes: usize,
@@ -70,7 +70,7 @@ impl LinkStream {
         question: PendingRequest,
         items: mpsc::Receiver<StreamItem>,
     ) -> Self {
-        let source = Source::Remote {
+        let source = StreamSource::Remote {
             items,
             consumed_bytes: 0,
             question,
@@ -90,9 +90,9 @@ impl LinkStream {
         begin: impl FnOnce(PartSender) -> BoxFuture<'static, Result<Bytes, ServiceError>>,
     ) -> Self {
         let (sender, parts) = mpsc::channel(LOCAL_PARTS_MAX);
-        let source = Source::Local {
+        let source = StreamSource::Local {
             parts,
-            answer: begin(PartSender(Kind::Local(sender))),
+            answer: begin(PartSender(StreamKind::Local(sender))),
             outcome: None,
         };
         Self {
@@ -117,7 +117,7 @@ impl LinkStream {
     }
 }
 
-impl Source {
+impl StreamSource {
     async fn next(&mut self, node: NodeId) -> StreamItem {
         match self {
             Self::Remote {
@@ -169,10 +169,10 @@ pub(super) fn remote_error(error: ServiceError) -> LinkError {
 
 /// Where the one who answers puts parts.
 #[derive(Debug, Clone)]
-pub struct PartSender(Kind);
+pub struct PartSender(StreamKind);
 
 #[derive(Debug, Clone)]
-enum Kind {
+enum StreamKind {
     Unwanted,
     Local(mpsc::Sender<Bytes>),
     Remote(Arc<RemoteParts>),
@@ -181,7 +181,7 @@ enum Kind {
 /// Parts for a peer.
 #[derive(Debug)]
 pub(super) struct RemoteParts {
-    pub connection: Arc<Connection>,
+    pub connection: Arc<PeerConnection>,
     pub number: u64,
     pub credit: Arc<Semaphore>,
     /// From the first large part on, small ones must not overtake.
@@ -191,16 +191,16 @@ pub(super) struct RemoteParts {
 impl PartSender {
     /// For an asker who takes no parts; and for tests of services.
     pub fn unwanted() -> Self {
-        Self(Kind::Unwanted)
+        Self(StreamKind::Unwanted)
     }
 
     pub(super) fn remote(parts: RemoteParts) -> Self {
-        Self(Kind::Remote(Arc::new(parts)))
+        Self(StreamKind::Remote(Arc::new(parts)))
     }
 
     /// Whether the asker takes parts.
     pub fn is_wanted(&self) -> bool {
-        !matches!(self.0, Kind::Unwanted)
+        !matches!(self.0, StreamKind::Unwanted)
     }
 
     /// Sends a part; waits while the asker reads more slowly. Dropped in silence when no parts are wanted.
@@ -209,20 +209,22 @@ impl PartSender {
     /// [`LinkError::TooLarge`]; [`LinkError::Unreachable`] when the link has ended.
     pub async fn send(&self, part: Bytes) -> Result<(), LinkError> {
         match &self.0 {
-            Kind::Unwanted => Ok(()),
-            Kind::Local(sender) => {
+            StreamKind::Unwanted => Ok(()),
+            StreamKind::Local(sender) => {
                 let _ = sender.send(part).await; // the reader is gone: the service is about to be dropped
                 Ok(())
             }
-            Kind::Remote(parts) => parts.send(part).await,
+            StreamKind::Remote(parts) => parts.send(part).await,
         }
     }
 
     /// Whether what follows may overtake the parts sent so far.
-    pub(super) fn order(&self) -> Order {
+    pub(super) fn order(&self) -> FrameOrder {
         match &self.0 {
-            Kind::Remote(parts) if parts.has_sent_large.load(Ordering::Acquire) => Order::AfterLarge,
-            _ => Order::Free,
+            StreamKind::Remote(parts) if parts.has_sent_large.load(Ordering::Acquire) => {
+                FrameOrder::AfterLarge
+            }
+            _ => FrameOrder::Free,
         }
     }
 }
@@ -243,7 +245,11 @@ impl RemoteParts {
             self.has_sent_large.store(true, Ordering::Release);
         }
         let is_large = self.has_sent_large.load(Ordering::Acquire);
-        let order = if is_large { Order::AfterLarge } else { Order::Free };
+        let order = if is_large {
+            FrameOrder::AfterLarge
+        } else {
+            FrameOrder::Free
+        };
         self.connection.send(&frame, &part, order).await
     }
 }

@@ -10,17 +10,17 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
-use super::connection::Connection;
+use super::connection::PeerConnection;
 
 /// One half of the stream.
-pub(super) struct Watched<Half> {
+pub(super) struct MeteredStream<Half> {
     half: Half,
-    connection: Arc<Connection>,
+    connection: Arc<PeerConnection>,
     ended: Pin<Box<WaitForCancellationFutureOwned>>,
 }
 
-impl<Half: Unpin> Watched<Half> {
-    pub(super) fn new(half: Half, connection: &Arc<Connection>) -> Self {
+impl<Half: Unpin> MeteredStream<Half> {
+    pub(super) fn new(half: Half, connection: &Arc<PeerConnection>) -> Self {
         Self {
             half,
             connection: Arc::clone(connection),
@@ -45,7 +45,7 @@ impl<Half: Unpin> Watched<Half> {
     }
 }
 
-impl<Half: AsyncRead + Unpin> AsyncRead for Watched<Half> {
+impl<Half: AsyncRead + Unpin> AsyncRead for MeteredStream<Half> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -57,7 +57,7 @@ impl<Half: AsyncRead + Unpin> AsyncRead for Watched<Half> {
     }
 }
 
-impl<Half: AsyncWrite + Unpin> AsyncWrite for Watched<Half> {
+impl<Half: AsyncWrite + Unpin> AsyncWrite for MeteredStream<Half> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = ready!(self.poll(cx, |half, cx| half.poll_write(cx, bytes)))?;
         self.connection.traffic().written(written);

@@ -11,7 +11,7 @@ use super::error::LinkError;
 use super::stream::StreamItem;
 
 /// Who waits for an answer.
-pub(super) enum Asker {
+pub(super) enum ResponseWaiter {
     Answer {
         reply: oneshot::Sender<Result<Bytes, LinkError>>,
         is_call: bool,
@@ -22,7 +22,7 @@ pub(super) enum Asker {
     },
 }
 
-impl Asker {
+impl ResponseWaiter {
     fn is_call(&self) -> bool {
         let (Self::Answer { is_call, .. } | Self::Stream { is_call, .. }) = self;
         *is_call
@@ -41,12 +41,12 @@ impl Asker {
 }
 
 /// All who wait, by the numbers of their questions.
-pub(super) struct Waiting {
+pub(super) struct PendingRequests {
     next_number: AtomicU64,
-    askers: Mutex<HashMap<u64, Asker>>,
+    askers: Mutex<HashMap<u64, ResponseWaiter>>,
 }
 
-impl Waiting {
+impl PendingRequests {
     pub(super) fn new() -> Self {
         Self {
             next_number: AtomicU64::new(1),
@@ -55,7 +55,7 @@ impl Waiting {
     }
 
     /// One more; the number of its question.
-    pub(super) fn add(&self, asker: Asker) -> u64 {
+    pub(super) fn add(&self, asker: ResponseWaiter) -> u64 {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
         self.askers.lock().insert(number, asker);
         number
@@ -77,7 +77,7 @@ impl Waiting {
     /// A part has come. False when the peer sends more than it may.
     pub(super) fn part_came(&self, number: u64, part: Bytes) -> bool {
         let askers = self.askers.lock();
-        let Some(Asker::Stream { items, .. }) = askers.get(&number) else {
+        let Some(ResponseWaiter::Stream { items, .. }) = askers.get(&number) else {
             return true;
         };
         let sent = items.try_send(StreamItem::Part(part));
@@ -92,6 +92,6 @@ impl Waiting {
 
     /// Whether one of them waits for an answer that should come soon.
     pub(super) fn has_calls(&self) -> bool {
-        self.askers.lock().values().any(Asker::is_call)
+        self.askers.lock().values().any(ResponseWaiter::is_call)
     }
 }

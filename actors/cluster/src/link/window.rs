@@ -4,12 +4,12 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Bytes that may be under way and not yet taken by the peer.
 #[derive(Debug)]
-pub(super) struct Window {
+pub(super) struct FlowWindow {
     bytes: usize,
     free: Semaphore,
 }
 
-impl Window {
+impl FlowWindow {
     pub(super) fn new(bytes: usize) -> Self {
         Self {
             bytes,

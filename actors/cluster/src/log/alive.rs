@@ -23,7 +23,7 @@ use troupe_protocol::wire as encoding;
 use troupe_runtime::Ticker;
 
 use super::command::Term;
-use super::core::Core;
+use super::core::LogCore;
 use super::error::LogError;
 use super::wire::LogRequest;
 use troupe_runtime::Deadline;
@@ -33,14 +33,14 @@ const STUCK_AFTER: Duration = Duration::from_secs(2);
 
 /// The liveness of this node.
 #[derive(Debug, Default)]
-pub(super) struct Alive {
+pub(super) struct LeaderContact {
     /// Since when openraft has not come to answering.
     waits_since: Mutex<Option<Instant>>,
     /// Has the voters asked at once, for a request that waits for a majority.
     urgent: Notify,
 }
 
-impl Alive {
+impl LeaderContact {
     /// Has the voters asked now, if this node leads.
     pub(super) fn ask_now(&self) {
         self.urgent.notify_one();
@@ -53,7 +53,7 @@ impl Alive {
 }
 
 /// Answers whether this node follows the leader of this term, and if so, stays with it for a while.
-pub(super) fn follow(core: &Core, leader: NodeId, term: Term) -> Result<Bytes, LogError> {
+pub(super) fn follow(core: &LogCore, leader: NodeId, term: Term) -> Result<Bytes, LogError> {
     let known = core.leader_now();
     let may_follow = known == Some((leader, term)) && !core.alive.is_stuck();
     if !may_follow || !core.network.voice.follow((term, leader)) {
@@ -66,11 +66,11 @@ pub(super) fn follow(core: &Core, leader: NodeId, term: Term) -> Result<Bytes, L
 }
 
 /// Asks while this node leads, and watches openraft, until cancelled.
-pub(super) async fn run(core: &Core) {
+pub(super) async fn run(core: &LogCore) {
     tokio::join!(watch_openraft(core), ask_voters(core));
 }
 
-async fn watch_openraft(core: &Core) {
+async fn watch_openraft(core: &LogCore) {
     loop {
         let mut replaced = core.replaced();
         core.alive.waits_since.lock().get_or_insert_with(Instant::now);
@@ -86,7 +86,7 @@ async fn watch_openraft(core: &Core) {
     }
 }
 
-async fn ask_voters(core: &Core) {
+async fn ask_voters(core: &LogCore) {
     let mut asked = BTreeSet::new();
     let mut questions = FuturesUnordered::new();
     let mut look = Ticker::immediate(core.settings.heartbeat() / 2);
@@ -120,14 +120,14 @@ async fn ask_voters(core: &Core) {
 }
 
 /// The term in which this node leads and says so.
-fn speaks_as_leader(core: &Core) -> Option<Term> {
+fn speaks_as_leader(core: &LogCore) -> Option<Term> {
     let (leader, term) = core.leader_now()?;
     let is_silent = core.hands_over.load(Ordering::SeqCst) || core.alive.is_stuck();
     (leader == core.own && !is_silent).then_some(term)
 }
 
 /// Returns the voter, and when it was asked.
-async fn ask(core: &Core, voter: NodeId, term: Term) -> (NodeId, Instant) {
+async fn ask(core: &LogCore, voter: NodeId, term: Term) -> (NodeId, Instant) {
     let sent_at = Instant::now();
     if let Ok(question) = encoding::encode(&LogRequest::Follow { term: term.0 }) {
         // A later answer promises nothing any more.

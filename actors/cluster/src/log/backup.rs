@@ -29,8 +29,8 @@ use troupe_store::replicated::{
 };
 use troupe_store::{RecordBatch, StoreError};
 
-use super::command::Command;
-use super::core::Core;
+use super::command::LogCommand;
+use super::core::LogCore;
 use super::error::LogError;
 use super::forward;
 use super::image::{ImageError, ImageReader, ImageWriter};
@@ -64,7 +64,7 @@ pub struct BackupHeader {
 
 /// What a restore did.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Restored {
+pub struct RestoreCounts {
     /// Records that were put.
     pub put: u64,
     /// Records that are in no backup and were removed.
@@ -75,7 +75,7 @@ pub struct Restored {
 
 /// Writes a backup of the entries that this node has applied, and returns its header. Needs no majority.
 pub(super) async fn backup<W: Write + Send + 'static>(
-    core: &Core,
+    core: &LogCore,
     out: W,
     authority: String,
     made_at: Timestamp,
@@ -127,7 +127,7 @@ pub fn inspect_backup(backup: &mut File) -> Result<BackupHeader, LogError> {
 
 /// What of the cluster's records a restore leaves as it is.
 #[derive(Debug, Clone, Default)]
-pub struct Spared {
+pub struct SparedRecords {
     /// All of these trees.
     pub trees: Vec<&'static str>,
     /// The records of these trees, to which the backup's other records are added.
@@ -138,7 +138,7 @@ pub struct Spared {
     pub guards: Vec<RecordGuard>,
 }
 
-impl Spared {
+impl SparedRecords {
     fn includes(&self, change: &RecordChange) -> bool {
         let tree = change.tree.as_str();
         OWN_TREES.contains(&tree)
@@ -148,7 +148,7 @@ impl Spared {
 }
 
 /// Restores on their way: one after the other, to the end, whether or not who asked for them still waits.
-pub(super) struct Restores {
+pub(super) struct RestoreQueue {
     queue: mpsc::Sender<RestoreRequest>,
     /// Locked by the task that runs the restores, again after a restart of the actor.
     waiting: Mutex<mpsc::Receiver<RestoreRequest>>,
@@ -156,12 +156,12 @@ pub(super) struct Restores {
 
 struct RestoreRequest {
     backup: File,
-    spared: Spared,
+    spared: SparedRecords,
     deadline: Deadline,
-    reply: oneshot::Sender<Result<Restored, LogError>>,
+    reply: oneshot::Sender<Result<RestoreCounts, LogError>>,
 }
 
-impl Default for Restores {
+impl Default for RestoreQueue {
     fn default() -> Self {
         let (queue, waiting) = mpsc::channel(RESTORES_WAITING_MAX);
         Self {
@@ -171,14 +171,14 @@ impl Default for Restores {
     }
 }
 
-impl Restores {
+impl RestoreQueue {
     /// Replaces the records of the cluster by those of a backup.
     pub(super) async fn ask(
         &self,
         backup: File,
-        spared: Spared,
+        spared: SparedRecords,
         deadline: Deadline,
-    ) -> Result<Restored, LogError> {
+    ) -> Result<RestoreCounts, LogError> {
         let (reply, restored) = oneshot::channel();
         let asked = RestoreRequest {
             backup,
@@ -194,12 +194,12 @@ impl Restores {
 }
 
 /// Carries out restores, until cancelled.
-pub(super) async fn run(core: &Core) {
+pub(super) async fn run(core: &LogCore) {
     let mut waiting = core.restores.waiting.lock().await;
     while let Some(asked) = waiting.recv().await {
         let restored = restore(core, asked.backup, asked.spared, asked.deadline).await;
         match &restored {
-            Ok(Restored {
+            Ok(RestoreCounts {
                 put,
                 removed,
                 unchanged,
@@ -212,11 +212,11 @@ pub(super) async fn run(core: &Core) {
 
 /// Replaces the records by those of a backup, except the spared ones.
 async fn restore(
-    core: &Core,
+    core: &LogCore,
     mut backup: File,
-    spared: Spared,
+    spared: SparedRecords,
     deadline: Deadline,
-) -> Result<Restored, LogError> {
+) -> Result<RestoreCounts, LogError> {
     forward::linearize(core, deadline).await?;
     let state = core.store.replicated_state();
     let (batches, mut ready) = mpsc::channel(BATCHES_READY_MAX);
@@ -237,10 +237,10 @@ async fn restore(
 }
 
 /// What a restore writes may be written twice: so it is, while another node comes to lead.
-async fn write_for_sure(core: &Core, batch: RecordBatch, deadline: Deadline) -> Result<(), LogError> {
+async fn write_for_sure(core: &LogCore, batch: RecordBatch, deadline: Deadline) -> Result<(), LogError> {
     let deadline = deadline.earlier(Deadline::within(WRITE_WITHIN));
     loop {
-        let written = forward::write(core, Command::Records(batch.clone()), deadline).await;
+        let written = forward::write(core, LogCommand::Records(batch.clone()), deadline).await;
         let may_pass = matches!(
             written,
             Err(LogError::NoQuorum { .. } | LogError::OutcomeUnknown { .. } | LogError::Overloaded { .. })
@@ -252,21 +252,21 @@ async fn write_for_sure(core: &Core, batch: RecordBatch, deadline: Deadline) -> 
     }
 }
 
-type Changes<I> = Peekable<I>;
+type RestoreChanges<I> = Peekable<I>;
 
 /// Walks both in the order of trees and keys, and sends what makes the second like the first.
 fn find_differences(
-    mut wanted: Changes<impl Iterator<Item = Result<RecordChange, LogError>>>,
-    mut current: Changes<impl Iterator<Item = Result<RecordChange, LogError>>>,
-    spared: &Spared,
+    mut wanted: RestoreChanges<impl Iterator<Item = Result<RecordChange, LogError>>>,
+    mut current: RestoreChanges<impl Iterator<Item = Result<RecordChange, LogError>>>,
+    spared: &SparedRecords,
     batches: &mpsc::Sender<RecordBatch>,
-) -> Result<Restored, LogError> {
+) -> Result<RestoreCounts, LogError> {
     let guards: HashMap<_, _> = spared
         .guards
         .iter()
         .map(|guard| ((&guard.tree, &guard.key), guard))
         .collect();
-    let mut restored = Restored::default();
+    let mut restored = RestoreCounts::default();
     let mut batch = RecordBatch::default();
     let mut bytes = 0;
     loop {

@@ -10,7 +10,7 @@ use troupe_store::RecordBatch;
 
 /// One write: it happens on all nodes at the same place in the same order, or nowhere.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Command {
+pub enum LogCommand {
     /// Changes records, if its guards hold.
     Records(RecordBatch),
     Member(MemberCommand),
@@ -62,7 +62,7 @@ pub enum MemberCommand {
 
 /// A command that was committed and applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Written {
+pub struct CommittedWrite {
     /// The entry of the log that holds it; this node has applied it.
     pub index: u64,
 }
@@ -77,23 +77,23 @@ pub(super) struct RequestId(pub(super) u64);
 
 /// A write with its name, as it is handed from node to node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Request {
+pub(super) struct WriteRequest {
     pub(super) id: RequestId,
     /// The last entry that the node which made the request knew of. The log remembers requests for a bounded number of
     /// entries; one that was made before that is refused, because it could be a repetition.
     pub(super) made_after: u64,
-    pub(super) command: Command,
+    pub(super) command: LogCommand,
 }
 
 /// What one entry of the log holds: requests that arrived together share it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Entry {
-    pub(super) requests: Vec<Request>,
+pub(super) struct RequestBatch {
+    pub(super) requests: Vec<WriteRequest>,
 }
 
 /// What became of a request, the same on every node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Outcome {
+pub(super) enum WriteOutcome {
     /// It happened, now or when it was handed over before.
     Applied,
     /// A guard did not hold.
@@ -151,7 +151,7 @@ pub enum MemberRefusal {
     },
 }
 
-impl Entry {
+impl RequestBatch {
     /// How many requests it holds.
     pub(super) fn len(&self) -> usize {
         self.requests.len()

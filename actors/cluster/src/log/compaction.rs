@@ -9,7 +9,7 @@ use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use troupe_store::StoreError;
 
-use super::core::Core;
+use super::core::LogCore;
 use super::error::LogError;
 use super::forward;
 use super::image::for_each_chunk;
@@ -29,12 +29,12 @@ const LAGGARDS_AWAITED: Duration = Duration::from_secs(10);
 
 /// What the log has gained since the last snapshot.
 #[derive(Debug, Clone, Copy)]
-struct Growth {
+struct LogGrowth {
     entries: u64,
     bytes: u64,
 }
 
-impl Growth {
+impl LogGrowth {
     fn is_due(self, entries_min: u64, snapshot_bytes: u64) -> bool {
         let bytes = self.bytes.max(self.entries * ENTRY_BYTES_MIN);
         let is_in_proportion = snapshot_bytes <= SMALL_SNAPSHOT_BYTES || bytes >= snapshot_bytes / 2;
@@ -43,7 +43,7 @@ impl Growth {
 }
 
 /// Takes snapshots when they are due, until cancelled.
-pub(super) async fn run(core: &Core) {
+pub(super) async fn run(core: &LogCore) {
     let mut applied = core.views.applied.clone();
     let entries_min = core.settings.snapshot_every_entries;
     // When the last snapshot was requested, which may still be under way.
@@ -53,7 +53,7 @@ pub(super) async fn run(core: &Core) {
         let status = core.status();
         let since = status.snapshot.max(requested_entry.min(status.applied));
         let written_bytes = core.entries.written_bytes();
-        let growth = Growth {
+        let growth = LogGrowth {
             entries: status.applied.saturating_sub(since),
             bytes: written_bytes.saturating_sub(requested_bytes),
         };
@@ -79,7 +79,7 @@ pub(super) async fn run(core: &Core) {
 }
 
 /// See [`LogHandle::compact`](super::LogHandle::compact).
-pub(super) async fn compact(core: &Core, deadline: Deadline) -> Result<(), LogError> {
+pub(super) async fn compact(core: &LogCore, deadline: Deadline) -> Result<(), LogError> {
     let entries = forward::linearize(core, deadline).await?;
     core.receiver.give_up().await;
     let laggards = Deadline::within(LAGGARDS_AWAITED);
@@ -105,14 +105,14 @@ pub(super) async fn compact(core: &Core, deadline: Deadline) -> Result<(), LogEr
     Err(LogError::NotCompacted)
 }
 
-fn has_laggards(core: &Core, metrics: &Metrics, entries: u64) -> bool {
+fn has_laggards(core: &LogCore, metrics: &Metrics, entries: u64) -> bool {
     let membership = core.membership();
     let mut members = metrics.replication.iter().flatten();
     members.any(|(node, matched)| membership.is_alive(node.0) && number(matched.as_ref()) < entries)
 }
 
 /// See [`LogHandle::state_bytes`](super::LogHandle::state_bytes).
-pub(super) async fn state_bytes(core: &Core) -> Result<u64, LogError> {
+pub(super) async fn state_bytes(core: &LogCore) -> Result<u64, LogError> {
     let machine = core.machine.clone();
     let counted = blocking(move || -> Result<u64, StoreError> {
         let mut state = machine.behold().1?;
@@ -128,7 +128,8 @@ mod tests {
     #[test]
     fn a_larger_state_waits_for_a_larger_log() {
         const MB: u64 = 1_000_000;
-        let is_due = |entries, bytes, snapshot_bytes| Growth { entries, bytes }.is_due(5_000, snapshot_bytes);
+        let is_due =
+            |entries, bytes, snapshot_bytes| LogGrowth { entries, bytes }.is_due(5_000, snapshot_bytes);
         assert!(is_due(5_000, MB, 0) && !is_due(4_999, MB, 0));
         assert!(is_due(500, 70 * MB, 0), "few large entries");
         assert!(!is_due(100_000, 400 * MB, 1_000 * MB) && is_due(100_000, 500 * MB, 1_000 * MB));

@@ -15,29 +15,29 @@ use troupe_protocol::id::NodeId;
 use troupe_runtime::blocking;
 use troupe_store::Store;
 
-use super::alive::Alive;
-use super::backup::Restores;
+use super::alive::LeaderContact;
+use super::backup::RestoreQueue;
 use super::command::Term;
 use super::entries::LogEntries;
 use super::error::LogError;
-use super::machine::{Machine, MachineViews, number};
+use super::machine::{MachineViews, StateMachine, number};
 use super::network::Network;
 use super::propose::Proposals;
 use super::quorum::QuorumClock;
 use super::raft::{LogSettings, Metrics, Raft, RaftNode, StorageError, Vote};
-use super::reach::Reach;
-use super::receive::Receiver;
+use super::reach::LeaderReachability;
+use super::receive::SnapshotReceiver;
 use super::repair::Repair;
 use super::stand::OwnStalls;
 use super::transport::RaftTransport;
-use super::voice::{Voice, candidate_of};
+use super::voice::{VoteTracker, candidate_of};
 use super::words::LeaderWords;
 
 /// The leader, if there is one, and its term.
 pub type Leader = Option<(NodeId, Term)>;
 
 /// What the parts of the log share.
-pub(super) struct Core {
+pub(super) struct LogCore {
     pub(super) own: NodeId,
     pub(super) settings: LogSettings,
     pub(super) store: Store,
@@ -45,14 +45,14 @@ pub(super) struct Core {
     rafts: watch::Sender<Raft>,
     pub(super) network: Network,
     pub(super) entries: LogEntries,
-    pub(super) machine: Machine,
+    pub(super) machine: StateMachine,
     pub(super) views: MachineViews,
     pub(super) proposals: Proposals,
-    pub(super) restores: Restores,
-    pub(super) receiver: Receiver,
+    pub(super) restores: RestoreQueue,
+    pub(super) receiver: SnapshotReceiver,
     pub(super) repair: Arc<Repair>,
     pub(super) leader: watch::Sender<Leader>,
-    pub(super) reach: Mutex<Reach>,
+    pub(super) reach: Mutex<LeaderReachability>,
     pub(super) words: Mutex<LeaderWords>,
     /// When this was opened.
     pub(super) opened_at: Instant,
@@ -60,23 +60,23 @@ pub(super) struct Core {
     pub(super) lost_leader: watch::Sender<Option<NodeId>>,
     /// Whether this node leads and wants to hand over.
     pub(super) hands_over: AtomicBool,
-    pub(super) alive: Alive,
+    pub(super) alive: LeaderContact,
     pub(super) own_stalls: Mutex<OwnStalls>,
     /// Whether this node led when it ended, and is to stand for election as soon as voters are free to vote.
     pub(super) led_before: AtomicBool,
-    resumed: Option<Resumed>,
+    resumed: Option<ResumedLeadership>,
 }
 
 /// The only voter resumes its leadership after a restart, in its old term. Its log holds everything that it had committed,
 /// but the disk does not say up to where.
 #[derive(Debug, Clone, Copy)]
-struct Resumed {
+struct ResumedLeadership {
     term: Term,
     /// The number of the last entry that it had then.
     last: u64,
 }
 
-impl Core {
+impl LogCore {
     /// Opens what is on the disk and starts openraft on it. A voter that confirmed a leader before it ended has that in its
     /// vote on the disk, and openraft grants no vote for `election_max_ms` from here on, as if it had just heard of that
     /// leader.
@@ -92,7 +92,7 @@ impl Core {
         let opening = store.clone();
         let opened = blocking(move || {
             let entries = LogEntries::open(&opening)?;
-            Machine::open(&opening).map(|(machine, views)| (entries, machine, views))
+            StateMachine::open(&opening).map(|(machine, views)| (entries, machine, views))
         });
         let opened = opened.await.map_err(|error| stopped(&error))?;
         let (mut entries, machine, views) = opened.map_err(|error| stopped(&error))?;
@@ -105,7 +105,7 @@ impl Core {
         let vote = vote.map_err(|error| stopped(&error))?;
         let state = entries.get_log_state().await.map_err(|error| stopped(&error))?;
         let led = vote.filter(|vote| vote.is_committed() && vote.leader_id.node_id.0 == own);
-        let resumed = led.map(|vote| Resumed {
+        let resumed = led.map(|vote| ResumedLeadership {
             term: Term(vote.leader_id.term),
             last: number(state.last_log_id.as_ref()),
         });
@@ -115,7 +115,7 @@ impl Core {
             transport,
             quorum: Arc::new(QuorumClock::new(settings.silence_before_election())),
             voters: Arc::new(ArcSwap::default()),
-            voice: Arc::new(Voice::new(settings.silence_before_election(), voted)),
+            voice: Arc::new(VoteTracker::new(settings.silence_before_election(), voted)),
         };
         let raft = start(own, &settings, &network, &entries, &machine).await?;
         Ok(Self {
@@ -128,8 +128,8 @@ impl Core {
             machine,
             views,
             proposals: Proposals::default(),
-            restores: Restores::default(),
-            receiver: Receiver::default(),
+            restores: RestoreQueue::default(),
+            receiver: SnapshotReceiver::default(),
             repair: Arc::default(),
             leader: watch::Sender::new(None),
             reach: Mutex::default(),
@@ -137,7 +137,7 @@ impl Core {
             opened_at: Instant::now(),
             lost_leader: watch::Sender::new(None),
             hands_over: AtomicBool::new(false),
-            alive: Alive::default(),
+            alive: LeaderContact::default(),
             own_stalls: Mutex::default(),
             led_before: AtomicBool::new(vote != vote_before),
             resumed,
@@ -385,7 +385,7 @@ async fn start(
     settings: &LogSettings,
     network: &Network,
     entries: &LogEntries,
-    machine: &Machine,
+    machine: &StateMachine,
 ) -> Result<Raft, LogError> {
     let stopped = |error: &dyn std::error::Error| LogError::Stopped {
         reason: error.to_string(),
@@ -409,7 +409,7 @@ async fn start(
 async fn vote_to_start_with(
     own: NodeId,
     entries: &mut LogEntries,
-    machine: &mut Machine,
+    machine: &mut StateMachine,
 ) -> Result<Option<Vote>, StorageError> {
     let vote = entries.read_vote().await?;
     let Some(led) = vote.filter(|vote| vote.is_committed() && vote.leader_id.node_id.0 == own) else {

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::ClusterFormat;
 
-use super::command::{Outcome, RequestId};
+use super::command::{RequestId, WriteOutcome};
 use super::machine::number;
 use super::raft::LogId;
 
@@ -19,7 +19,7 @@ const RECENT_MAX: usize = 4_096;
 
 /// The digest up to an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Digest {
+pub(super) struct LogDigest {
     /// The number of the entry.
     pub(super) entry: u64,
     pub(super) crc32: u32,
@@ -27,7 +27,7 @@ pub(super) struct Digest {
 
 /// How the digest of another node compares with this node's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Comparison {
+pub(super) enum DigestComparison {
     Same,
     Different,
     /// This node has not applied that entry yet, or too long ago.
@@ -36,13 +36,13 @@ pub(super) enum Comparison {
 
 /// The digests of the entries that were applied last.
 #[derive(Debug, Default)]
-pub(super) struct Digests {
-    recent: VecDeque<Digest>,
+pub(super) struct RecentDigests {
+    recent: VecDeque<LogDigest>,
 }
 
-impl Digests {
+impl RecentDigests {
     /// Continues from the replicated state. A record of an earlier entry was left by a 0.1 node and does not count.
-    pub(super) fn load(record: Option<Digest>, applied: u64, format: ClusterFormat) -> Self {
+    pub(super) fn load(record: Option<LogDigest>, applied: u64, format: ClusterFormat) -> Self {
         let current = record.filter(|record| record.entry == applied && format >= ClusterFormat::V2);
         Self {
             recent: current.into_iter().collect(),
@@ -50,7 +50,7 @@ impl Digests {
     }
 
     /// The digest up to the last applied entry; nothing below [`ClusterFormat::V2`].
-    pub(super) fn latest(&self) -> Option<Digest> {
+    pub(super) fn latest(&self) -> Option<LogDigest> {
         self.recent.back().copied()
     }
 
@@ -58,7 +58,7 @@ impl Digests {
     pub(super) fn applied<'a>(
         &mut self,
         entry: &LogId,
-        outcomes: impl IntoIterator<Item = (RequestId, &'a Outcome)>,
+        outcomes: impl IntoIterator<Item = (RequestId, &'a WriteOutcome)>,
         format: ClusterFormat,
     ) {
         if format < ClusterFormat::V2 {
@@ -77,30 +77,30 @@ impl Digests {
         if self.recent.len() >= RECENT_MAX {
             self.recent.pop_front();
         }
-        self.recent.push_back(Digest {
+        self.recent.push_back(LogDigest {
             entry: number(Some(entry)),
             crc32: crc32.finalize(),
         });
     }
 
     /// Compares with the digest of another node.
-    pub(super) fn compare(&self, theirs: Digest) -> Comparison {
+    pub(super) fn compare(&self, theirs: LogDigest) -> DigestComparison {
         let first = self.recent.front().map_or(u64::MAX, |first| first.entry);
         let offset = theirs.entry.checked_sub(first).map(usize::try_from);
         match offset.and_then(|offset| self.recent.get(offset.ok()?)) {
-            Some(own) if *own == theirs => Comparison::Same,
-            Some(_) => Comparison::Different,
-            None => Comparison::Unknown,
+            Some(own) if *own == theirs => DigestComparison::Same,
+            Some(_) => DigestComparison::Different,
+            None => DigestComparison::Unknown,
         }
     }
 }
 
-fn kind_of(outcome: &Outcome) -> u8 {
+fn kind_of(outcome: &WriteOutcome) -> u8 {
     match outcome {
-        Outcome::Applied => 0,
-        Outcome::Conflict { .. } => 1,
-        Outcome::Refused(_) => 2,
-        Outcome::TooOld => 3,
+        WriteOutcome::Applied => 0,
+        WriteOutcome::Conflict { .. } => 1,
+        WriteOutcome::Refused(_) => 2,
+        WriteOutcome::TooOld => 3,
     }
 }
 
@@ -114,8 +114,8 @@ mod tests {
         LogId::new(openraft::CommittedLeaderId::new(1, RaftNode::default()), index)
     }
 
-    fn apply(digests: &mut Digests, index: u64, request: u64) {
-        let outcome = Outcome::Applied;
+    fn apply(digests: &mut RecentDigests, index: u64, request: u64) {
+        let outcome = WriteOutcome::Applied;
         digests.applied(
             &log_id(index),
             [(RequestId(request), &outcome)],
@@ -125,52 +125,57 @@ mod tests {
 
     #[test]
     fn one_different_entry_changes_all_later_digests() {
-        let mut own = Digests::default();
-        let mut other = Digests::default();
+        let mut own = RecentDigests::default();
+        let mut other = RecentDigests::default();
         for index in 0..10 {
             apply(&mut own, index, 100 + index);
             apply(&mut other, index, if index == 4 { 7 } else { 100 + index });
         }
-        let compared: Vec<Comparison> = other.recent.iter().map(|theirs| own.compare(*theirs)).collect();
-        assert_eq!(compared[..4], [Comparison::Same; 4]);
-        assert_eq!(compared[4..], [Comparison::Different; 6]);
+        let compared: Vec<DigestComparison> =
+            other.recent.iter().map(|theirs| own.compare(*theirs)).collect();
+        assert_eq!(compared[..4], [DigestComparison::Same; 4]);
+        assert_eq!(compared[4..], [DigestComparison::Different; 6]);
     }
 
     #[test]
     fn another_outcome_changes_the_digest() {
-        let mut own = Digests::default();
-        let mut other = Digests::default();
+        let mut own = RecentDigests::default();
+        let mut other = RecentDigests::default();
         apply(&mut own, 0, 1);
-        other.applied(&log_id(0), [(RequestId(1), &Outcome::TooOld)], ClusterFormat::V2);
-        assert_eq!(own.compare(other.latest().unwrap()), Comparison::Different);
+        other.applied(
+            &log_id(0),
+            [(RequestId(1), &WriteOutcome::TooOld)],
+            ClusterFormat::V2,
+        );
+        assert_eq!(own.compare(other.latest().unwrap()), DigestComparison::Different);
     }
 
     #[test]
     fn a_bounded_number_of_digests_can_be_compared() {
-        let mut digests = Digests::default();
+        let mut digests = RecentDigests::default();
         for index in 0..RECENT_MAX as u64 + 5 {
             apply(&mut digests, index, index);
         }
-        let digest = |entry| Digest { entry, crc32: 0 };
-        assert_eq!(digests.compare(digest(5)), Comparison::Unknown);
-        assert_eq!(digests.compare(digest(6)), Comparison::Different);
+        let digest = |entry| LogDigest { entry, crc32: 0 };
+        assert_eq!(digests.compare(digest(5)), DigestComparison::Unknown);
+        assert_eq!(digests.compare(digest(6)), DigestComparison::Different);
         assert_eq!(
             digests.compare(digest(RECENT_MAX as u64 + 6)),
-            Comparison::Unknown
+            DigestComparison::Unknown
         );
     }
 
     #[test]
     fn the_digest_begins_with_the_second_format_and_ends_with_it() {
-        let mut digests = Digests::default();
+        let mut digests = RecentDigests::default();
         digests.applied(&log_id(0), [], ClusterFormat::V1);
         assert_eq!(digests.latest(), None);
         digests.applied(&log_id(1), [], ClusterFormat::V2);
         let latest = digests.latest();
         assert_eq!(latest.unwrap().entry, 2);
-        assert_eq!(Digests::load(latest, 2, ClusterFormat::V2).latest(), latest);
-        assert_eq!(Digests::load(latest, 3, ClusterFormat::V2).latest(), None);
-        assert_eq!(Digests::load(latest, 2, ClusterFormat::V1).latest(), None);
+        assert_eq!(RecentDigests::load(latest, 2, ClusterFormat::V2).latest(), latest);
+        assert_eq!(RecentDigests::load(latest, 3, ClusterFormat::V2).latest(), None);
+        assert_eq!(RecentDigests::load(latest, 2, ClusterFormat::V1).latest(), None);
         digests.applied(&log_id(2), [], ClusterFormat::V1);
         assert_eq!(digests.latest(), None);
     }

@@ -13,7 +13,7 @@ use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{LogState, OptionalSend, RaftLogId, RaftLogReader};
 use parking_lot::Mutex;
 use troupe_protocol::wire;
-use troupe_store::{Durable, RawLog, Store, StoreError};
+use troupe_store::{PendingSync, RawLog, Store, StoreError};
 
 use super::raft::{LogId, RaftEntry, StorageError, StorageIOError, Types, Vote};
 
@@ -32,19 +32,19 @@ const CACHE_BYTES_MAX: usize = 2 * 1024 * 1024;
 #[derive(Clone)]
 pub(super) struct LogEntries {
     log: RawLog,
-    cache: Arc<Mutex<Cache>>,
+    cache: Arc<Mutex<EntryCache>>,
     /// Bytes of entries written since the start.
     written_bytes: Arc<AtomicU64>,
 }
 
 /// The last entries, without a gap.
 #[derive(Default)]
-struct Cache {
-    entries: BTreeMap<u64, Cached>,
+struct EntryCache {
+    entries: BTreeMap<u64, CachedEntry>,
     bytes: usize,
 }
 
-struct Cached {
+struct CachedEntry {
     entry: RaftEntry,
     bytes: usize,
 }
@@ -103,7 +103,7 @@ impl LogEntries {
 
     /// Removes all entries. The next is the one after `last`. The vote stays.
     pub(super) async fn restart_at(&self, last: LogId) -> Result<(), EntriesError> {
-        *self.cache.lock() = Cache::default();
+        *self.cache.lock() = EntryCache::default();
         let purged = wire::encode(&last)?;
         let removed = self.log.remove(.., true, &[(PURGED, &purged)])?;
         Ok(removed.wait().await?)
@@ -159,7 +159,7 @@ impl LogEntries {
         Ok(value.map(|value| wire::decode(&value)).transpose()?)
     }
 
-    pub(super) fn write_entries(&self, entries: Vec<RaftEntry>) -> Result<Durable, EntriesError> {
+    pub(super) fn write_entries(&self, entries: Vec<RaftEntry>) -> Result<PendingSync, EntriesError> {
         let encoded: Result<Vec<Vec<u8>>, wire::WireError> = entries.iter().map(wire::encode).collect();
         let encoded = encoded?;
         let numbered = entries.iter().map(|entry| entry.log_id.index);
@@ -256,7 +256,7 @@ impl RaftLogStorage<Types> for LogEntries {
     }
 }
 
-impl Cache {
+impl EntryCache {
     /// The entries from `first` to `last`; nothing when not all of them are here.
     fn read(&self, first: u64, last: u64, bytes_max: usize) -> Option<Vec<RaftEntry>> {
         let oldest = self.entries.first_key_value()?.0;
@@ -284,7 +284,8 @@ impl Cache {
         }
         for (entry, bytes) in entries {
             self.bytes += bytes;
-            self.entries.insert(entry.log_id.index, Cached { entry, bytes });
+            self.entries
+                .insert(entry.log_id.index, CachedEntry { entry, bytes });
         }
         while self.bytes > CACHE_BYTES_MAX && self.entries.len() > 1 {
             if let Some((_, oldest)) = self.entries.pop_first() {

@@ -12,8 +12,8 @@ use troupe_protocol::wire as encoding;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::Conflict;
 
-use super::command::{Command, Outcome, Request, RequestId, Written};
-use super::core::Core;
+use super::command::{CommittedWrite, LogCommand, RequestId, WriteOutcome, WriteRequest};
+use super::core::LogCore;
 use super::error::LogError;
 use super::serve;
 use super::transport::TransportError;
@@ -25,19 +25,23 @@ const PAUSE: Duration = Duration::from_millis(40);
 const ATTEMPT_MAX: Duration = Duration::from_secs(4);
 
 /// Writes a command, and waits until this node has applied it.
-pub(super) async fn write(core: &Core, command: Command, deadline: Deadline) -> Result<Written, LogError> {
-    if let Command::Records(batch) = &command {
+pub(super) async fn write(
+    core: &LogCore,
+    command: LogCommand,
+    deadline: Deadline,
+) -> Result<CommittedWrite, LogError> {
+    if let LogCommand::Records(batch) = &command {
         batch.check()?;
     }
-    let mut request = Request {
+    let mut request = WriteRequest {
         id: RequestId(fastrand::u64(..)),
         made_after: *core.views.applied.borrow(),
         command,
     };
     loop {
         let requests = vec![request.clone()];
-        let attempt = Attempt::new(core, deadline);
-        let (answer, may_repeat) = attempt.run(Ask::Propose(requests)).await?;
+        let attempt = ForwardAttempt::new(core, deadline);
+        let (answer, may_repeat) = attempt.run(LeaderRequest::Propose(requests)).await?;
         let LeaderAnswer::Done(done) = answer else {
             return Err(unexpected());
         };
@@ -45,25 +49,25 @@ pub(super) async fn write(core: &Core, command: Command, deadline: Deadline) -> 
             return Err(unexpected());
         };
         match outcome {
-            Outcome::TooOld if !may_repeat => {
+            WriteOutcome::TooOld if !may_repeat => {
                 // This node is far behind, and the request was certainly not written: replace it with a new one.
                 request.id = RequestId(fastrand::u64(..));
                 request.made_after = number;
             }
-            Outcome::TooOld => {
+            WriteOutcome::TooOld => {
                 return Err(LogError::OutcomeUnknown {
                     reason: "an earlier attempt may have succeeded".to_owned(),
                 });
             }
-            Outcome::Applied => {
+            WriteOutcome::Applied => {
                 applied_here(core, number, deadline).await?;
-                return Ok(Written { index: number });
+                return Ok(CommittedWrite { index: number });
             }
-            Outcome::Conflict { tree, key } => {
+            WriteOutcome::Conflict { tree, key } => {
                 applied_here(core, number, deadline).await?;
                 return Err(Conflict { tree, key }.into());
             }
-            Outcome::Refused(refusal) => {
+            WriteOutcome::Refused(refusal) => {
                 applied_here(core, number, deadline).await?;
                 return Err(refusal.into());
             }
@@ -72,8 +76,10 @@ pub(super) async fn write(core: &Core, command: Command, deadline: Deadline) -> 
 }
 
 /// Afterwards reads on this node show everything that was acknowledged, anywhere, before this was called.
-pub(super) async fn linearize(core: &Core, deadline: Deadline) -> Result<u64, LogError> {
-    let answer = Attempt::new(core, deadline).run(Ask::ReadIndex).await;
+pub(super) async fn linearize(core: &LogCore, deadline: Deadline) -> Result<u64, LogError> {
+    let answer = ForwardAttempt::new(core, deadline)
+        .run(LeaderRequest::ReadIndex)
+        .await;
     let (answer, _) = answer.map_err(|error| match error {
         LogError::OutcomeUnknown { reason } => LogError::NoQuorum { reason }, // nothing was written anyway
         error => error,
@@ -85,7 +91,7 @@ pub(super) async fn linearize(core: &Core, deadline: Deadline) -> Result<u64, Lo
     Ok(number)
 }
 
-async fn applied_here(core: &Core, number: u64, deadline: Deadline) -> Result<(), LogError> {
+async fn applied_here(core: &LogCore, number: u64, deadline: Deadline) -> Result<(), LogError> {
     let mut applied = core.views.applied.clone();
     let reached = applied.wait_for(|applied| *applied >= number);
     match tokio::time::timeout_at(deadline.instant(), reached).await {
@@ -103,14 +109,14 @@ fn unexpected() -> LogError {
 }
 
 /// What the leader is asked.
-enum Ask {
-    Propose(Vec<Request>),
+enum LeaderRequest {
+    Propose(Vec<WriteRequest>),
     ReadIndex,
 }
 
 /// The attempts to have the leader do something.
-struct Attempt<'a> {
-    core: &'a Core,
+struct ForwardAttempt<'a> {
+    core: &'a LogCore,
     deadline: Deadline,
     /// The last error, if an attempt may have been carried out although its answer was lost.
     may_have: Option<String>,
@@ -118,8 +124,8 @@ struct Attempt<'a> {
     hint: Option<NodeId>,
 }
 
-impl<'a> Attempt<'a> {
-    fn new(core: &'a Core, deadline: Deadline) -> Self {
+impl<'a> ForwardAttempt<'a> {
+    fn new(core: &'a LogCore, deadline: Deadline) -> Self {
         Self {
             core,
             deadline,
@@ -129,7 +135,7 @@ impl<'a> Attempt<'a> {
     }
 
     /// The leader's answer, and whether it may be about a repetition.
-    async fn run(mut self, ask: Ask) -> Result<(LeaderAnswer, bool), LogError> {
+    async fn run(mut self, ask: LeaderRequest) -> Result<(LeaderAnswer, bool), LogError> {
         loop {
             if let Err(stopped) = self.core.refuse_stopped() {
                 return Err(self.refused(stopped));
@@ -165,12 +171,14 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    async fn ask_here(&self, ask: &Ask) -> Option<LeaderAnswer> {
+    async fn ask_here(&self, ask: &LeaderRequest) -> Option<LeaderAnswer> {
         let core = self.core;
         let asked = async {
             Ok(match ask {
-                Ask::Propose(requests) => serve::propose_all(core, requests.clone(), self.deadline).await,
-                Ask::ReadIndex => serve::read_index(core, self.deadline).await,
+                LeaderRequest::Propose(requests) => {
+                    serve::propose_all(core, requests.clone(), self.deadline).await
+                }
+                LeaderRequest::ReadIndex => serve::read_index(core, self.deadline).await,
             })
         };
         let answer = self.unless_it_ends(core.own, asked).await;
@@ -181,15 +189,19 @@ impl<'a> Attempt<'a> {
     }
 
     /// Nothing when the leader could not be asked.
-    async fn ask_there(&mut self, leader: NodeId, ask: &Ask) -> Result<Option<LeaderAnswer>, LogError> {
+    async fn ask_there(
+        &mut self,
+        leader: NodeId,
+        ask: &LeaderRequest,
+    ) -> Result<Option<LeaderAnswer>, LogError> {
         let deadline = self.deadline.earlier(Deadline::within(ATTEMPT_MAX));
         let within_ms = u64::try_from(deadline.remaining().as_millis()).unwrap_or(u64::MAX);
         let question = match ask {
-            Ask::Propose(requests) => LogRequest::Propose {
+            LeaderRequest::Propose(requests) => LogRequest::Propose {
                 requests: requests.clone(),
                 within_ms,
             },
-            Ask::ReadIndex => LogRequest::ReadIndex { within_ms },
+            LeaderRequest::ReadIndex => LogRequest::ReadIndex { within_ms },
         };
         let question = encoding::encode(&question).map_err(|error| LogError::Misunderstood {
             from: self.core.own,

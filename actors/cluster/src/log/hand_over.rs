@@ -9,7 +9,7 @@ use std::time::Duration;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
 
-use super::core::Core;
+use super::core::LogCore;
 use super::error::LogError;
 use super::wire::LogRequest;
 use troupe_runtime::Deadline;
@@ -20,8 +20,8 @@ const MARGIN: Duration = Duration::from_millis(50);
 const ELECTED_WITHIN: Duration = Duration::from_secs(2);
 
 /// Has another node lead. Returns once some other node does.
-pub(super) async fn run(core: &Core, to: NodeId, deadline: Deadline) -> Result<(), LogError> {
-    let _silence = Silence::begin(core);
+pub(super) async fn run(core: &LogCore, to: NodeId, deadline: Deadline) -> Result<(), LogError> {
+    let _silence = HandoverGuard::begin(core);
     let free_after = Duration::from_millis(core.settings.election_max_ms) + MARGIN;
     tokio::time::sleep(free_after).await;
     let question = encoding::encode(&LogRequest::StandForElection);
@@ -42,17 +42,17 @@ pub(super) async fn run(core: &Core, to: NodeId, deadline: Deadline) -> Result<(
 }
 
 /// While this is there, this node neither speaks as leader nor takes writes.
-struct Silence<'a>(&'a Core);
+struct HandoverGuard<'a>(&'a LogCore);
 
-impl<'a> Silence<'a> {
-    fn begin(core: &'a Core) -> Self {
+impl<'a> HandoverGuard<'a> {
+    fn begin(core: &'a LogCore) -> Self {
         core.hands_over.store(true, Ordering::SeqCst);
         core.raft().runtime_config().heartbeat(false);
         Self(core)
     }
 }
 
-impl Drop for Silence<'_> {
+impl Drop for HandoverGuard<'_> {
     fn drop(&mut self) {
         self.0.raft().runtime_config().heartbeat(true);
         self.0.hands_over.store(false, Ordering::SeqCst);

@@ -22,11 +22,11 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{LogIndex, ReplicatedSnapshot};
 use troupe_store::{RecordBatch, ReplicatedState, ReplicatedTree, Store, StoreError};
 
-use super::digest::{Comparison, Digest, Digests};
+use super::digest::{DigestComparison, LogDigest, RecentDigests};
 use super::entries::{EntriesError, LogEntries};
 use super::image::for_each_chunk;
 use super::raft::{LogId, SnapshotMeta, StoredMembership};
-use super::requests::{RequestRecord, Requests};
+use super::requests::{RecentRequests, RequestRecord};
 use super::snapshot::{SnapshotError, SnapshotFile, Snapshots};
 
 /// Replicated trees that are the log's own: no part of a backup.
@@ -52,20 +52,20 @@ const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::None, 
 
 /// The state machine. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Machine {
-    inner: Arc<Mutex<Inner>>,
+pub(super) struct StateMachine {
+    inner: Arc<Mutex<MachineState>>,
     state: ReplicatedState,
     snapshots: Snapshots,
-    shared: Arc<Mutex<Position>>,
+    shared: Arc<Mutex<AppliedPosition>>,
     /// Which openraft this was handed to.
     user: u64,
 }
 
 /// How far the state is; locked for moments only, also while the disk is slow.
 #[derive(Default)]
-struct Position {
+struct AppliedPosition {
     applied: Option<LogId>,
-    digests: Digests,
+    digests: RecentDigests,
     /// The last entry of the last snapshot that was installed since the start.
     installed: Option<LogId>,
 }
@@ -79,18 +79,18 @@ pub(super) struct MachineViews {
     pub(super) voters: watch::Receiver<BTreeSet<NodeId>>,
 }
 
-struct Inner {
+struct MachineState {
     state: ReplicatedState,
-    trees: Trees,
+    trees: LogTrees,
     applied: Option<LogId>,
     membership: Arc<Membership>,
     /// That of the membership.
     format: ClusterFormat,
     configuration: StoredMembership,
-    requests: Requests,
+    requests: RecentRequests,
     /// Whether the state holds a digest.
     has_digest: bool,
-    shared: Arc<Mutex<Position>>,
+    shared: Arc<Mutex<AppliedPosition>>,
     /// The only openraft that may apply entries.
     user: u64,
     applied_view: watch::Sender<u64>,
@@ -99,7 +99,7 @@ struct Inner {
 }
 
 /// The log's own trees.
-pub(super) struct Trees {
+pub(super) struct LogTrees {
     membership: ReplicatedTree<Membership>,
     /// By the ID of the member.
     labels: ReplicatedTree<NodeLabels>,
@@ -107,10 +107,10 @@ pub(super) struct Trees {
     placements: ReplicatedTree<Arc<Placement>>,
     configuration: ReplicatedTree<StoredMembership>,
     requests: ReplicatedTree<RequestRecord>,
-    digest: ReplicatedTree<Digest>,
+    digest: ReplicatedTree<LogDigest>,
 }
 
-impl Trees {
+impl LogTrees {
     pub(super) fn open(store: &Store) -> Self {
         Self {
             membership: store.replicated(MEMBERSHIP_TREE, SCHEMA, LIFE_CYCLE).strict(),
@@ -190,22 +190,22 @@ pub(super) fn number(log_id: Option<&LogId>) -> u64 {
     log_id.map_or(0, |log_id| log_id.index + 1)
 }
 
-impl Machine {
+impl StateMachine {
     pub(super) fn open(store: &Store) -> Result<(Self, MachineViews), MachineError> {
         let state = store.replicated_state();
-        let trees = Trees::open(store);
-        let shared: Arc<Mutex<Position>> = Arc::default();
+        let trees = LogTrees::open(store);
+        let shared: Arc<Mutex<AppliedPosition>> = Arc::default();
         let (applied_view, applied) = watch::channel(0);
         let (membership_view, membership) = watch::channel(Arc::default());
         let (voters_view, voters) = watch::channel(BTreeSet::new());
-        let mut inner = Inner {
+        let mut inner = MachineState {
             state: state.clone(),
             trees,
             applied: None,
             membership: Arc::default(),
             format: ClusterFormat::V1,
             configuration: StoredMembership::default(),
-            requests: Requests::default(),
+            requests: RecentRequests::default(),
             has_digest: false,
             shared: Arc::clone(&shared),
             user: 0,
@@ -250,12 +250,12 @@ impl Machine {
     }
 
     /// The digest up to the last applied entry.
-    pub(super) fn digest(&self) -> Option<Digest> {
+    pub(super) fn digest(&self) -> Option<LogDigest> {
         self.shared.lock().digests.latest()
     }
 
     /// Compares the digest of another node.
-    pub(super) fn compare(&self, theirs: Digest) -> Comparison {
+    pub(super) fn compare(&self, theirs: LogDigest) -> DigestComparison {
         self.shared.lock().digests.compare(theirs)
     }
 
@@ -359,7 +359,7 @@ impl Machine {
     }
 }
 
-impl Inner {
+impl MachineState {
     /// Reads the stored state.
     fn load(&mut self) -> Result<(), MachineError> {
         self.applied = match self.state.applied()? {
@@ -371,11 +371,11 @@ impl Inner {
         let records: Result<Vec<_>, StoreError> = self.trees.requests.scan_prefix("").collect();
         let records = records?.into_iter().map(|(_, record)| record);
         let applied = number(self.applied.as_ref());
-        self.requests = Requests::load(records, applied);
+        self.requests = RecentRequests::load(records, applied);
         self.format = self.membership.format();
         let digest = self.trees.digest.get(ONLY_KEY)?;
         self.has_digest = digest.is_some();
-        self.shared.lock().digests = Digests::load(digest, applied, self.format);
+        self.shared.lock().digests = RecentDigests::load(digest, applied, self.format);
         self.publish();
         Ok(())
     }

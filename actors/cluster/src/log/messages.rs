@@ -16,20 +16,20 @@ use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::replicated::LogIndex;
 use troupe_store::{RecordBatch, ReplicatedWrites, Store, WriteError};
 
-use super::backup::{self, BackupHeader, Restored, Spared};
-use super::command::{Command, MemberCommand, Term, Written};
-use super::core::{Core, Leader};
+use super::backup::{self, BackupHeader, RestoreCounts, SparedRecords};
+use super::command::{CommittedWrite, LogCommand, MemberCommand, Term};
+use super::core::{Leader, LogCore};
 use super::error::LogError;
 use super::raft::LogSettings;
-use super::serve::Confirmation;
-use super::state::{self, Exchange};
+use super::serve::LeadershipConfirmation;
+use super::state::{self, VoterExchange};
 use super::transport::RaftTransport;
 use super::{alive, compaction, forward, hand_over, propose, reconcile, repair, serve, stand};
 
 /// The log of this node. Cheap to clone.
 #[derive(Clone)]
 pub struct LogHandle {
-    pub(super) core: Arc<Core>,
+    pub(super) core: Arc<LogCore>,
 }
 
 impl std::fmt::Debug for LogHandle {
@@ -52,7 +52,7 @@ impl LogHandle {
         transport: Arc<dyn RaftTransport>,
         settings: LogSettings,
     ) -> Result<Self, LogError> {
-        let core = Core::open(own, store, transport, settings).await?;
+        let core = LogCore::open(own, store, transport, settings).await?;
         Ok(Self { core: Arc::new(core) })
     }
 
@@ -93,7 +93,7 @@ impl LogHandle {
     /// # Errors
     /// [`LogError`] says whether it may have been written all the same.
     #[boxed_future]
-    pub async fn write(&self, command: Command, deadline: Deadline) -> Result<Written, LogError> {
+    pub async fn write(&self, command: LogCommand, deadline: Deadline) -> Result<CommittedWrite, LogError> {
         forward::write(&self.core, command, deadline).await
     }
 
@@ -102,8 +102,12 @@ impl LogHandle {
     /// # Errors
     /// As [`write`](Self::write).
     #[boxed_future]
-    pub async fn change(&self, command: MemberCommand, deadline: Deadline) -> Result<Written, LogError> {
-        self.write(Command::Member(command), deadline).await
+    pub async fn change(
+        &self,
+        command: MemberCommand,
+        deadline: Deadline,
+    ) -> Result<CommittedWrite, LogError> {
+        self.write(LogCommand::Member(command), deadline).await
     }
 
     /// Afterwards reads on this node show everything that was acknowledged anywhere before this was called. Gives the
@@ -121,7 +125,7 @@ impl LogHandle {
     ///
     /// # Errors
     /// When this node does not lead, or no majority answers.
-    pub async fn confirm_leadership(&self, deadline: Deadline) -> Result<Confirmation, LogError> {
+    pub async fn confirm_leadership(&self, deadline: Deadline) -> Result<LeadershipConfirmation, LogError> {
         serve::confirm_leadership(&self.core, deadline).await
     }
 
@@ -129,7 +133,10 @@ impl LogHandle {
     ///
     /// # Errors
     /// As there.
-    pub async fn confirm_leadership_now(&self, deadline: Deadline) -> Result<Confirmation, LogError> {
+    pub async fn confirm_leadership_now(
+        &self,
+        deadline: Deadline,
+    ) -> Result<LeadershipConfirmation, LogError> {
         serve::speak(&self.core).await?;
         serve::confirm_leadership(&self.core, deadline).await
     }
@@ -207,7 +214,7 @@ impl LogHandle {
     ///
     /// # Errors
     /// As [`write`](Self::write); [`LogError::AgainstSpread`] if the member would not keep the vote.
-    pub async fn promote(&self, id: NodeId, deadline: Deadline) -> Result<Written, LogError> {
+    pub async fn promote(&self, id: NodeId, deadline: Deadline) -> Result<CommittedWrite, LogError> {
         let membership = self.core.membership();
         let leader = self.core.leader_now().map(|(leader, _)| leader);
         let command = state::promotion(&membership, id, leader, self.core.settings.voters_max);
@@ -219,10 +226,10 @@ impl LogHandle {
     /// # Errors
     /// As [`write`](Self::write); [`MajorityNeeded`](troupe_protocol::error::Code::MajorityNeeded) for the last voter;
     /// [`LogError::AgainstSpread`] if the member would get its vote back.
-    pub async fn demote(&self, id: NodeId, deadline: Deadline) -> Result<Written, LogError> {
+    pub async fn demote(&self, id: NodeId, deadline: Deadline) -> Result<CommittedWrite, LogError> {
         let command = match state::demotion(&self.core.membership(), id) {
-            Exchange::For(learner) => MemberCommand::Exchange { voter: id, learner },
-            Exchange::NoLearner => MemberCommand::SetRole {
+            VoterExchange::For(learner) => MemberCommand::Exchange { voter: id, learner },
+            VoterExchange::NoLearner => MemberCommand::SetRole {
                 id,
                 role: Role::Learner,
             },
@@ -236,7 +243,7 @@ impl LogHandle {
         command: MemberCommand,
         (id, role): (NodeId, Role),
         deadline: Deadline,
-    ) -> Result<Written, LogError> {
+    ) -> Result<CommittedWrite, LogError> {
         let leader = self.core.leader_now().map(|(leader, _)| leader);
         if state::would_be_undone(&self.core.membership(), &command, (id, role), leader) {
             return Err(LogError::AgainstSpread(id));
@@ -314,9 +321,9 @@ impl LogHandle {
     pub async fn restore(
         &self,
         backup: File,
-        spared: Spared,
+        spared: SparedRecords,
         deadline: Deadline,
-    ) -> Result<Restored, LogError> {
+    ) -> Result<RestoreCounts, LogError> {
         self.core.restores.ask(backup, spared, deadline).await
     }
 
@@ -332,7 +339,7 @@ impl LogHandle {
 impl ReplicatedWrites for LogHandle {
     fn write(&self, batch: RecordBatch, deadline: Deadline) -> BoxFuture<'_, Result<LogIndex, WriteError>> {
         Box::pin(async move {
-            let written = forward::write(&self.core, Command::Records(batch), deadline).await?;
+            let written = forward::write(&self.core, LogCommand::Records(batch), deadline).await?;
             Ok(LogIndex(written.index))
         })
     }

@@ -63,8 +63,8 @@ use std::time::Duration;
 use serde_json::json;
 use troupe_runtime::Tick;
 
-pub use backup::{BackupHeader, Restored, Spared, inspect_backup};
-pub use command::{Command, MemberCommand, MemberRefusal, Term, Written};
+pub use backup::{BackupHeader, RestoreCounts, SparedRecords, inspect_backup};
+pub use command::{CommittedWrite, LogCommand, MemberCommand, MemberRefusal, Term};
 pub use core::Leader;
 pub use error::LogError;
 pub use image::{ImageError, ImageReader, ImageWriter, PARTS_FORMAT, RECORDS_FORMAT};
@@ -72,9 +72,9 @@ pub use machine::OWN_TREES;
 pub use messages::LogHandle;
 pub use raft::LogSettings;
 pub use recover::{Recovery, RecoveryError};
-pub use serve::Confirmation;
+pub use serve::LeadershipConfirmation;
 pub(crate) use state::voters_wanted;
-pub use transport::{Nowhere, RaftTransport, TransportError};
+pub use transport::{NoTransport, RaftTransport, TransportError};
 #[cfg(test)]
 pub(crate) use words::LeaderWords;
 
@@ -85,7 +85,7 @@ use troupe_store::Store;
 
 /// Opens the log's own trees, for the list of all trees.
 pub fn open_trees(store: &Store) {
-    machine::Trees::open(store);
+    machine::LogTrees::open(store);
 }
 
 /// How often the actor looks whether the log still runs.

@@ -27,8 +27,10 @@ use super::command::Term;
 use super::quorum::QuorumClock;
 use super::raft::{LogId, RaftNode, Snapshot, Types, Vote};
 use super::transport::{RaftTransport, TransportError};
-use super::voice::{Voice, candidate_of};
-use super::wire::{Append, AppendAnswer, Heartbeat, LogRequest, SnapshotAnswer, SnapshotPart, VoteAnswer};
+use super::voice::{VoteTracker, candidate_of};
+use super::wire::{
+    AppendAnswer, AppendRequest, Heartbeat, LogRequest, SnapshotAnswer, SnapshotPart, VoteAnswer,
+};
 use troupe_runtime::Deadline;
 
 /// Learners do not elect: they need not hear several times a second that the leader lives.
@@ -51,7 +53,7 @@ pub(super) struct Network {
     pub(super) quorum: Arc<QuorumClock>,
     /// The voters, as of the latest configuration that this node knows.
     pub(super) voters: Arc<ArcSwap<BTreeSet<NodeId>>>,
-    pub(super) voice: Arc<Voice>,
+    pub(super) voice: Arc<VoteTracker>,
 }
 
 /// The way to one node.
@@ -67,7 +69,7 @@ pub(super) struct Connection {
 
 /// Entries on their way to a node and to its disk.
 struct UnderWay {
-    stretch: Stretch,
+    stretch: EntryRange,
     sent_at: Instant,
     /// Never locked: it makes the future shareable, as openraft wants it.
     answer: Mutex<BoxFuture<'static, Result<Bytes, TransportError>>>,
@@ -75,7 +77,7 @@ struct UnderWay {
 
 /// A stretch of the log, as a leader sends it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Stretch {
+struct EntryRange {
     term: Term,
     previous: Option<LogId>,
     last: Option<LogId>,
@@ -137,7 +139,7 @@ impl Connection {
 
     async fn beat(
         &mut self,
-        append: Append,
+        append: AppendRequest,
         heartbeat: Heartbeat,
         term: Term,
         wait: Duration,
@@ -158,8 +160,8 @@ impl Connection {
 
     async fn replicate(
         &mut self,
-        append: Append,
-        stretch: Stretch,
+        append: AppendRequest,
+        stretch: EntryRange,
         wait: Duration,
     ) -> Result<AppendResponse, AppendError> {
         self.heartbeat = None;
@@ -186,7 +188,7 @@ impl Connection {
         Ok(stretch.answer(&beginning, answer))
     }
 
-    fn send(&self, append: Append, stretch: Stretch) -> Result<UnderWay, AskError> {
+    fn send(&self, append: AppendRequest, stretch: EntryRange) -> Result<UnderWay, AskError> {
         let request = wire::encode(&LogRequest::Append(append)).map_err(AskError::Request)?;
         let sent_at = Instant::now();
         let within = Deadline::within(ENTRIES_WITHIN);
@@ -255,7 +257,7 @@ impl Connection {
     }
 }
 
-impl Stretch {
+impl EntryRange {
     fn of(rpc: &AppendEntriesRequest<Types>) -> Self {
         Self {
             term: Term(rpc.vote.leader_id.term),
@@ -297,8 +299,8 @@ impl RaftNetwork<Types> for Connection {
         rpc: AppendEntriesRequest<Types>,
         option: RPCOption,
     ) -> Result<AppendResponse, AppendError> {
-        let stretch = Stretch::of(&rpc);
-        let append = Append::pack(rpc, self.network.own);
+        let stretch = EntryRange::of(&rpc);
+        let append = AppendRequest::pack(rpc, self.network.own);
         match append.heartbeat() {
             Some(heartbeat) => {
                 self.beat(append, heartbeat, stretch.term, option.hard_ttl())

@@ -9,8 +9,8 @@ use futures::{StreamExt, stream};
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit, mpsc, oneshot};
 
 use super::command::MemberCommand;
-use super::command::{Command, Entry, Outcome, Request};
-use super::core::Core;
+use super::command::{LogCommand, RequestBatch, WriteOutcome, WriteRequest};
+use super::core::LogCore;
 use super::entries::REPLICATED_BYTES_MAX;
 use super::machine::number;
 
@@ -29,9 +29,9 @@ const REQUEST_BYTES: usize = 64;
 
 /// What became of a request that was handed to openraft.
 #[derive(Debug)]
-pub(super) enum Proposed {
+pub(super) enum ProposalOutcome {
     /// Committed and applied, in the entry with this number.
-    Done(u64, Outcome),
+    Done(u64, WriteOutcome),
     /// This node does not lead, or no longer. When it `may` have been written, it may yet be committed.
     NotLeader { may: bool },
     /// Too much waits already.
@@ -40,16 +40,16 @@ pub(super) enum Proposed {
     Stopped(String),
 }
 
-struct Waiting {
-    request: Request,
-    reply: oneshot::Sender<Proposed>,
+struct PendingProposal {
+    request: WriteRequest,
+    reply: oneshot::Sender<ProposalOutcome>,
 }
 
 /// Requests on their way to entries.
 pub(super) struct Proposals {
-    queue: mpsc::Sender<Waiting>,
+    queue: mpsc::Sender<PendingProposal>,
     /// Locked by the task that runs the proposals, again after a restart of the actor.
-    waiting: Mutex<mpsc::Receiver<Waiting>>,
+    waiting: Mutex<mpsc::Receiver<PendingProposal>>,
     count: AtomicUsize,
 }
 
@@ -66,12 +66,12 @@ impl Default for Proposals {
 
 impl Proposals {
     /// Hands a request to openraft and waits for what becomes of it.
-    pub(super) async fn propose(&self, request: Request) -> Proposed {
+    pub(super) async fn propose(&self, request: WriteRequest) -> ProposalOutcome {
         let (reply, proposed) = oneshot::channel();
-        if self.queue.try_send(Waiting { request, reply }).is_err() {
-            return Proposed::Overloaded;
+        if self.queue.try_send(PendingProposal { request, reply }).is_err() {
+            return ProposalOutcome::Overloaded;
         }
-        proposed.await.unwrap_or(Proposed::NotLeader { may: true })
+        proposed.await.unwrap_or(ProposalOutcome::NotLeader { may: true })
     }
 
     /// How many requests wait or are on their way.
@@ -81,7 +81,7 @@ impl Proposals {
 }
 
 /// Makes entries of requests, until cancelled.
-pub(super) async fn run(core: &Core) {
+pub(super) async fn run(core: &LogCore) {
     let waiting = core.proposals.waiting.lock().await;
     core.proposals.count.store(0, Ordering::Relaxed); // entries of an earlier run were given up with it
     let places = &Semaphore::new(HOLDING_ENTRIES_MAX);
@@ -104,7 +104,7 @@ pub(super) async fn run(core: &Core) {
 }
 
 /// Keeps an entry's place until only other voters delay it. Never returns.
-async fn hold_back(core: &Core, place: SemaphorePermit<'_>) {
+async fn hold_back(core: &LogCore, place: SemaphorePermit<'_>) {
     tokio::time::sleep(HOLDING_TIME_MAX).await;
     // openraft answers once the entries before are on the disk, so a slow disk still gets few and large ones.
     let _ = core.raft().with_raft_state(|_| ()).await;
@@ -112,7 +112,7 @@ async fn hold_back(core: &Core, place: SemaphorePermit<'_>) {
     std::future::pending().await
 }
 
-fn fill(next: &mut VecDeque<Waiting>, waiting: &mut mpsc::Receiver<Waiting>) {
+fn fill(next: &mut VecDeque<PendingProposal>, waiting: &mut mpsc::Receiver<PendingProposal>) {
     while next.len() < ENTRY_REQUESTS_MAX {
         match waiting.try_recv() {
             Ok(request) => next.push_back(request),
@@ -122,7 +122,7 @@ fn fill(next: &mut VecDeque<Waiting>, waiting: &mut mpsc::Receiver<Waiting>) {
 }
 
 /// As many of the first as fit into an entry.
-fn take_group(next: &mut VecDeque<Waiting>) -> Vec<Waiting> {
+fn take_group(next: &mut VecDeque<PendingProposal>) -> Vec<PendingProposal> {
     let mut bytes = 0;
     let mut group = Vec::new();
     while let Some(waiting) = next.front() {
@@ -135,42 +135,42 @@ fn take_group(next: &mut VecDeque<Waiting>) -> Vec<Waiting> {
     group
 }
 
-fn bytes_of(request: &Request) -> usize {
+fn bytes_of(request: &WriteRequest) -> usize {
     REQUEST_BYTES
         + match &request.command {
-            Command::Records(batch) => batch.bytes(),
-            Command::Member(MemberCommand::Place(changes)) => {
+            LogCommand::Records(batch) => batch.bytes(),
+            LogCommand::Member(MemberCommand::Place(changes)) => {
                 serde_json::to_vec(changes).map_or(0, |json| json.len())
             }
-            Command::Member(_) => 4_096,
+            LogCommand::Member(_) => 4_096,
         }
 }
 
-async fn write(core: &Core, group: Vec<Waiting>) {
-    let (requests, replies): (Vec<Request>, Vec<_>) = group
+async fn write(core: &LogCore, group: Vec<PendingProposal>) {
+    let (requests, replies): (Vec<WriteRequest>, Vec<_>) = group
         .into_iter()
         .map(|waiting| (waiting.request, waiting.reply))
         .unzip();
     let count = requests.len();
     core.proposals.count.fetch_add(count, Ordering::Relaxed);
-    let proposed = write_entry(core, Entry { requests }).await;
+    let proposed = write_entry(core, RequestBatch { requests }).await;
     core.proposals.count.fetch_sub(count, Ordering::Relaxed);
     for (reply, proposed) in replies.into_iter().zip(proposed) {
         let _ = reply.send(proposed); // the caller may have given up
     }
 }
 
-async fn write_entry(core: &Core, entry: Entry) -> Vec<Proposed> {
+async fn write_entry(core: &LogCore, entry: RequestBatch) -> Vec<ProposalOutcome> {
     let count = entry.len();
-    let all = |proposed: fn() -> Proposed| (0..count).map(|_| proposed()).collect();
+    let all = |proposed: fn() -> ProposalOutcome| (0..count).map(|_| proposed()).collect();
     let leads = core.leader_now().is_some_and(|(leader, _)| leader == core.own);
     if !leads {
-        return all(|| Proposed::NotLeader { may: false });
+        return all(|| ProposalOutcome::NotLeader { may: false });
     }
     let receiver = match core.raft().client_write_ff(entry).await {
         Ok(receiver) => receiver,
         Err(error) => {
-            let stopped = || Proposed::Stopped(error.to_string());
+            let stopped = || ProposalOutcome::Stopped(error.to_string());
             return (0..count).map(|_| stopped()).collect();
         }
     };
@@ -178,9 +178,11 @@ async fn write_entry(core: &Core, entry: Entry) -> Vec<Proposed> {
         Ok(Ok(written)) => {
             let at = number(Some(&written.log_id));
             let outcomes = written.data.0.into_iter();
-            outcomes.map(|outcome| Proposed::Done(at, outcome)).collect()
+            outcomes
+                .map(|outcome| ProposalOutcome::Done(at, outcome))
+                .collect()
         }
         // Refused at once, or removed from the log again: then it may be in the logs of others.
-        Ok(Err(_)) | Err(_) => all(|| Proposed::NotLeader { may: true }),
+        Ok(Err(_)) | Err(_) => all(|| ProposalOutcome::NotLeader { may: true }),
     }
 }

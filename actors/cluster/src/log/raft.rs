@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use troupe_protocol::id::NodeId;
 use ulid::Ulid;
 
-use super::command::{Entry, Outcome};
+use super::command::{RequestBatch, WriteOutcome};
 use super::snapshot::SnapshotFile;
 use super::stand::MARGIN;
 
@@ -58,12 +58,12 @@ impl<'de> Deserialize<'de> for RaftNode {
 
 /// What became of the requests of an entry, in their order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Outcomes(pub(super) Vec<Outcome>);
+pub(super) struct Outcomes(pub(super) Vec<WriteOutcome>);
 
 openraft::declare_raft_types!(
     /// The types of our log. Members' addresses are in the membership record, not in the log's configuration.
     pub(super) Types:
-        D = Entry,
+        D = RequestBatch,
         R = Outcomes,
         NodeId = RaftNode,
         Node = EmptyNode,

@@ -9,7 +9,7 @@ use super::core::Leader;
 
 /// For how long the leader has been unknown or unreachable.
 #[derive(Debug, Default)]
-pub(super) struct Reach {
+pub(super) struct LeaderReachability {
     /// Since when none is known.
     leaderless_since: Option<Instant>,
     /// Since when the one that is known cannot be reached from here.
@@ -20,7 +20,7 @@ pub(super) struct Reach {
     heard_at: Option<Instant>,
 }
 
-impl Reach {
+impl LeaderReachability {
     pub(super) fn note_leader(&mut self, leader: Leader, own: NodeId) {
         if leader.is_some_and(|(leader, _)| leader == own) {
             self.leads_since.get_or_insert_with(Instant::now);

@@ -8,7 +8,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
 use troupe_runtime::blocking;
 
-use super::core::Core;
+use super::core::LogCore;
 use super::error::LogError;
 use super::raft::{Raft, Snapshot, SnapshotMeta, Vote};
 use super::repair::{self, Repair};
@@ -18,8 +18,8 @@ use super::wire::{SnapshotAnswer, SnapshotPart};
 /// At most one snapshot is received at a time: a leader that begins another gives up the first. One that is being installed
 /// is not given up, and no other is begun meanwhile.
 #[derive(Default)]
-pub(super) struct Receiver {
-    receiving: Mutex<Option<Receiving>>,
+pub(super) struct SnapshotReceiver {
+    receiving: Mutex<Option<IncomingSnapshot>>,
     /// Held while one is installed.
     installing: Arc<Mutex<()>>,
 }
@@ -27,20 +27,20 @@ pub(super) struct Receiver {
 const IS_REPAIRED: &str = "the state of this node differs from the leader's and is being replaced";
 const IS_INSTALLING: &str = "a snapshot is being installed";
 
-struct Receiving {
+struct IncomingSnapshot {
     from: NodeId,
     snapshot: u64,
     file: SnapshotFile,
     bytes: u64,
 }
 
-impl Drop for Receiving {
+impl Drop for IncomingSnapshot {
     fn drop(&mut self) {
         self.file.discard();
     }
 }
 
-impl Receiver {
+impl SnapshotReceiver {
     /// Removes a snapshot that was received in part. A leader that still sends it begins again.
     pub(super) async fn give_up(&self) {
         *self.receiving.lock().await = None;
@@ -49,7 +49,7 @@ impl Receiver {
     /// Takes the next part.
     pub(super) async fn part(
         &self,
-        core: &Core,
+        core: &LogCore,
         from: NodeId,
         part: SnapshotPart,
     ) -> Result<SnapshotAnswer, LogError> {
@@ -67,7 +67,7 @@ impl Receiver {
             let file = begun
                 .map_err(|error| core.fatal(error))?
                 .map_err(|error| core.fatal(error))?;
-            *receiving = Some(Receiving {
+            *receiving = Some(IncomingSnapshot {
                 from,
                 snapshot: part.snapshot,
                 file,
@@ -94,7 +94,7 @@ impl Receiver {
     /// Checks the received file and installs it. The installation continues when the sender stops waiting.
     pub(super) async fn end(
         &self,
-        core: &Core,
+        core: &LogCore,
         from: NodeId,
         snapshot: u64,
         vote: Vote,
@@ -135,7 +135,7 @@ impl Receiver {
 struct Installation {
     raft: Raft,
     snapshots: Snapshots,
-    received: Receiving,
+    received: IncomingSnapshot,
     /// Takes the snapshot in openraft's place: it replaces a state that differs.
     repair: Option<Arc<Repair>>,
     _turn: OwnedMutexGuard<()>,
@@ -174,13 +174,13 @@ impl Installation {
     }
 }
 
-impl Receiving {
+impl IncomingSnapshot {
     fn is(&self, from: NodeId, snapshot: u64) -> bool {
         self.from == from && self.snapshot == snapshot
     }
 }
 
-async fn own_vote(core: &Core) -> Result<Vote, LogError> {
+async fn own_vote(core: &LogCore) -> Result<Vote, LogError> {
     let vote = core.raft().with_raft_state(|state| *state.vote_ref()).await;
     vote.map_err(|error| core.fatal(error))
 }

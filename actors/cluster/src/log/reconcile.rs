@@ -7,11 +7,11 @@ use openraft::{ChangeMembers, EmptyNode};
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 
-use super::command::Command;
-use super::core::Core;
+use super::command::LogCommand;
+use super::core::LogCore;
 use super::error::LogError;
 use super::raft::{Metrics, RaftNode};
-use super::state::{DownSince, Situation, Step, next_step};
+use super::state::{DownSince, LeaderView, MembershipStep, next_step};
 use super::{forward, hand_over};
 use troupe_runtime::Deadline;
 
@@ -27,7 +27,7 @@ const LAST_WORDS: Duration = Duration::from_millis(500);
 const CAUGHT_UP_ENTRIES: u64 = 200;
 
 /// Looks and acts whenever the membership or the leader changes, and every now and then, until cancelled.
-pub(super) async fn run(core: &Core) {
+pub(super) async fn run(core: &LogCore) {
     let mut membership = core.views.membership.clone();
     let mut leader = core.leader.subscribe();
     let mut down = DownSince::default();
@@ -55,7 +55,7 @@ pub(super) async fn run(core: &Core) {
 }
 
 /// A node that votes alone need not wait whether another leads.
-async fn stand_if_alone(core: &Core) {
+async fn stand_if_alone(core: &LogCore) {
     // openraft's metrics may not show the voters yet.
     let raft = core.raft();
     let voters = raft.with_raft_state(|state| {
@@ -81,12 +81,12 @@ pub(super) fn caught_up(metrics: &Metrics) -> BTreeSet<NodeId> {
     caught_up.map(|(node, _)| node.0).chain([metrics.id.0]).collect()
 }
 
-fn situation(core: &Core, down: &DownSince<Instant>) -> Situation {
+fn situation(core: &LogCore, down: &DownSince<Instant>) -> LeaderView {
     let metrics = core.raft().metrics();
     let metrics = metrics.borrow();
     let groups = metrics.membership_config.membership().get_joint_config().iter();
     let replace_after = core.settings.replace_voter_after;
-    Situation {
+    LeaderView {
         own: Some(core.own),
         membership: core.membership().as_ref().clone(),
         voters: groups
@@ -103,20 +103,20 @@ fn situation(core: &Core, down: &DownSince<Instant>) -> Situation {
     }
 }
 
-async fn carry_out(core: &Core, step: Step) -> Result<(), LogError> {
+async fn carry_out(core: &LogCore, step: MembershipStep) -> Result<(), LogError> {
     let change = match step {
-        Step::Write(command) => {
+        MembershipStep::Write(command) => {
             let deadline = Deadline::within(STEP_WITHIN);
-            forward::write(core, Command::Member(command), deadline).await?;
+            forward::write(core, LogCommand::Member(command), deadline).await?;
             return Ok(());
         }
-        Step::HandOver(to) => return hand_over::run(core, to, Deadline::within(STEP_WITHIN)).await,
-        Step::AddLearners(nodes) => {
+        MembershipStep::HandOver(to) => return hand_over::run(core, to, Deadline::within(STEP_WITHIN)).await,
+        MembershipStep::AddLearners(nodes) => {
             let nodes = raft_nodes(nodes).into_iter();
             ChangeMembers::AddNodes(nodes.map(|node| (node, EmptyNode {})).collect())
         }
-        Step::SetVoters(nodes) => ChangeMembers::ReplaceAllVoters(raft_nodes(nodes)),
-        Step::Drop(nodes) => {
+        MembershipStep::SetVoters(nodes) => ChangeMembers::ReplaceAllVoters(raft_nodes(nodes)),
+        MembershipStep::Drop(nodes) => {
             tokio::time::sleep(LAST_WORDS).await;
             ChangeMembers::RemoveNodes(raft_nodes(nodes))
         }

@@ -13,9 +13,9 @@ use troupe_protocol::cluster::{Member, MemberState, Membership, Role};
 use troupe_protocol::id::NodeId;
 use troupe_store::{RecordBatch, Store, StoreError};
 
-use super::command::{Command, Entry, MemberCommand, Request, RequestId};
+use super::command::{LogCommand, MemberCommand, RequestBatch, RequestId, WriteRequest};
 use super::entries::LogEntries;
-use super::machine::{Machine, number};
+use super::machine::{StateMachine, number};
 use super::members;
 use super::raft::{LogId, RaftEntry, RaftNode, Vote};
 
@@ -56,7 +56,7 @@ impl Recovery {
     /// When the log cannot be read, or belongs to no cluster of which this node is a member.
     pub async fn begin(own: NodeId, store: &Store) -> Result<Self, RecoveryError> {
         let mut entries = LogEntries::open(store)?;
-        let (machine, views) = Machine::open(store).map_err(|error| failed(&error))?;
+        let (machine, views) = StateMachine::open(store).map_err(|error| failed(&error))?;
         let finished = machine.finish_installing(&entries).await;
         finished.map_err(|error| failed(&error))?;
         let state = entries.get_log_state().await.map_err(|error| failed(&error))?;
@@ -113,17 +113,17 @@ impl Recovery {
             self.others()
                 .map(|member| MemberCommand::Remove { id: member.id }),
         );
-        let mut commands: Vec<Command> = commands.into_iter().map(Command::Member).collect();
+        let mut commands: Vec<LogCommand> = commands.into_iter().map(LogCommand::Member).collect();
         if !records.is_empty() {
-            commands.push(Command::Records(records));
+            commands.push(LogCommand::Records(records));
         }
         let made_after = number(Some(&self.last));
-        let requests = commands.into_iter().map(|command| Request {
+        let requests = commands.into_iter().map(|command| WriteRequest {
             id: RequestId(fastrand::u64(..)),
             made_after,
             command,
         });
-        let requests = Entry {
+        let requests = RequestBatch {
             requests: requests.collect(),
         };
         let entries = vec![
@@ -155,7 +155,7 @@ fn follow(membership: &mut Membership, entry: RaftEntry) {
         return;
     };
     for request in entry.requests {
-        if let Command::Member(command) = request.command
+        if let LogCommand::Member(command) = request.command
             && let Ok(Some(next)) = members::after(membership, &command)
         {
             *membership = next;

@@ -7,7 +7,7 @@
 //! From then on the node takes no more entries and counts for no majority. It asks the leader for the whole state, which
 //! holds all that the leader had committed by then and all that this node had acknowledged to it. Only when that state is on
 //! the disk does it take the place of the former state and log, in one step that a crash cannot interrupt
-//! ([`Machine::finish_replacing`](super::machine::Machine::finish_replacing)). So no vote is ever based on a log that was
+//! ([`Machine::finish_replacing`](super::machine::StateMachine::finish_replacing)). So no vote is ever based on a log that was
 //! discarded and not yet replaced.
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,9 +26,9 @@ use troupe_protocol::wire as encoding;
 use troupe_runtime::Ticker;
 
 use super::command::Term;
-use super::core::Core;
+use super::core::LogCore;
 use super::difference::contradiction;
-use super::digest::{Comparison, Digest};
+use super::digest::{DigestComparison, LogDigest};
 use super::error::LogError;
 use super::machine::number;
 use super::raft::{LogId, RaftNode, Snapshot, SnapshotMeta, Types};
@@ -56,7 +56,7 @@ pub(super) struct Repair {
     differs_at: watch::Sender<Option<u64>>,
     /// Held in common while entries are taken.
     taking: RwLock<()>,
-    expected: Mutex<Expected>,
+    expected: Mutex<ExpectedState>,
     is_replacing: AtomicBool,
     /// The entry that differed last, and when the state was replaced.
     replaced: Mutex<Option<(u64, Instant)>>,
@@ -66,7 +66,7 @@ pub(super) struct Repair {
 
 /// The state that the leader is to send.
 #[derive(Debug, Default)]
-enum Expected {
+enum ExpectedState {
     #[default]
     Nothing,
     /// A state with at least this number of entries.
@@ -102,14 +102,14 @@ impl Repair {
     /// Whether the leader's state, which ends so, may take the place of this node's.
     pub(super) fn expects(&self, meta: &SnapshotMeta) -> bool {
         match &*self.expected.lock() {
-            Expected::Entries(entries) => number(meta.last_log_id.as_ref()) >= *entries,
-            Expected::Nothing | Expected::Received(_) => false,
+            ExpectedState::Entries(entries) => number(meta.last_log_id.as_ref()) >= *entries,
+            ExpectedState::Nothing | ExpectedState::Received(_) => false,
         }
     }
 
     /// The leader's state is on the disk.
     pub(super) fn received(&self, meta: &SnapshotMeta) {
-        *self.expected.lock() = Expected::Received(meta.last_log_id);
+        *self.expected.lock() = ExpectedState::Received(meta.last_log_id);
     }
 
     /// What the status says about it.
@@ -121,7 +121,7 @@ impl Repair {
         (at.elapsed() < TOLD_FOR).then_some(ClusterWarning::StateReplaced { entry })
     }
 
-    fn differs(&self, core: &Core, entry: u64) {
+    fn differs(&self, core: &LogCore, entry: u64) {
         let applied = number(core.machine.applied().as_ref());
         let is_new = self.differs_at.send_if_modified(|known| {
             let is_new = known.is_none();
@@ -141,7 +141,7 @@ impl Repair {
 
 /// Accepts entries of a leader, unless its log contradicts the entries that this node has applied.
 pub(super) async fn take(
-    core: &Core,
+    core: &LogCore,
     sent: AppendEntriesRequest<Types>,
 ) -> Result<AppendEntriesResponse<RaftNode>, LogError> {
     let _taking = core.repair.taking.read().await;
@@ -175,7 +175,7 @@ pub(super) async fn take(
 }
 
 async fn append(
-    core: &Core,
+    core: &LogCore,
     sent: AppendEntriesRequest<Types>,
 ) -> Result<AppendEntriesResponse<RaftNode>, LogError> {
     let taken = core.raft().append_entries(sent).await;
@@ -183,7 +183,7 @@ async fn append(
 }
 
 /// Whether a snapshot that the leader sends contradicts what this node has applied: openraft cannot install it then.
-pub(super) fn refuses(core: &Core, meta: &SnapshotMeta) -> Result<bool, LogError> {
+pub(super) fn refuses(core: &LogCore, meta: &SnapshotMeta) -> Result<bool, LogError> {
     if core.repair.is_under_way() {
         return Ok(true);
     }
@@ -198,17 +198,17 @@ pub(super) fn refuses(core: &Core, meta: &SnapshotMeta) -> Result<bool, LogError
 }
 
 /// Compares this node with the leader, and repairs it, until cancelled.
-pub(super) async fn run(core: &Core) {
+pub(super) async fn run(core: &LogCore) {
     tokio::join!(compare(core), repair(core));
 }
 
 /// The leader that this node follows.
-fn other_leader(core: &Core) -> Option<NodeId> {
+fn other_leader(core: &LogCore) -> Option<NodeId> {
     let (leader, _) = core.leader_now()?;
     (leader != core.own).then_some(leader)
 }
 
-async fn compare(core: &Core) {
+async fn compare(core: &LogCore) {
     let mut compared = None;
     let mut ticker = Ticker::new(COMPARE_EVERY);
     loop {
@@ -225,31 +225,31 @@ async fn compare(core: &Core) {
             continue;
         };
         let question = LogRequest::Compare(own);
-        match ask::<Comparison>(core, leader, &question, Deadline::within(COMPARED_WITHIN)).await {
-            Ok(Comparison::Same) => compared = digest,
-            Ok(Comparison::Different) => core.repair.differs(core, own.entry),
-            Ok(Comparison::Unknown) => {}
+        match ask::<DigestComparison>(core, leader, &question, Deadline::within(COMPARED_WITHIN)).await {
+            Ok(DigestComparison::Same) => compared = digest,
+            Ok(DigestComparison::Different) => core.repair.differs(core, own.entry),
+            Ok(DigestComparison::Unknown) => {}
             Err(error) => tracing::debug!(%error, "cannot compare the digest of the state"),
         }
     }
 }
 
 pub(super) async fn compare_for(
-    core: &Core,
+    core: &LogCore,
     follower: NodeId,
-    theirs: Digest,
-) -> Result<Comparison, LogError> {
+    theirs: LogDigest,
+) -> Result<DigestComparison, LogError> {
     let leader = core.leader_now().map(|(leader, _)| leader);
     if leader != Some(core.own) {
         return Err(LogError::NotLeader { leader });
     }
     // What a follower has applied was committed, so the leader has it.
     let compared = if theirs.entry > last_entry(core).await? {
-        Comparison::Different
+        DigestComparison::Different
     } else {
         core.machine.compare(theirs)
     };
-    if compared == Comparison::Different {
+    if compared == DigestComparison::Different {
         // A deposed leader that does not know it yet lacks the entries of its successor.
         serve::confirm_leadership(core, Deadline::within(CONFIRMED_WITHIN)).await?;
         tracing::error!(%follower, entry = theirs.entry, "the replicated state of a follower differs from this leader's");
@@ -258,13 +258,13 @@ pub(super) async fn compare_for(
 }
 
 /// The number of the last entry in this node's log.
-async fn last_entry(core: &Core) -> Result<u64, LogError> {
+async fn last_entry(core: &LogCore) -> Result<u64, LogError> {
     let state = core.entries.clone().get_log_state().await;
     let state = state.map_err(|error| core.fatal(error))?;
     Ok(number(state.last_log_id.as_ref()))
 }
 
-async fn repair(core: &Core) {
+async fn repair(core: &LogCore) {
     let mut differs_at = core.repair.differs_at.subscribe();
     loop {
         let entry = match differs_at.wait_for(Option::is_some).await {
@@ -278,7 +278,7 @@ async fn repair(core: &Core) {
     }
 }
 
-async fn replace_state(core: &Core, entry: u64) -> Result<(), LogError> {
+async fn replace_state(core: &LogCore, entry: u64) -> Result<(), LogError> {
     let repair = &core.repair;
     if !repair.is_replacing() {
         match core.leader_now() {
@@ -305,9 +305,9 @@ async fn replace_state(core: &Core, entry: u64) -> Result<(), LogError> {
 }
 
 /// Has the leader send its state, and notes durably that it is to take the place of this node's.
-async fn fetch(core: &Core, leader: NodeId, term: Term) -> Result<(), LogError> {
+async fn fetch(core: &LogCore, leader: NodeId, term: Term) -> Result<(), LogError> {
     let entries = acknowledged_to(core, leader, term).await?;
-    *core.repair.expected.lock() = Expected::Entries(entries);
+    *core.repair.expected.lock() = ExpectedState::Entries(entries);
     let question = LogRequest::SendState { entries };
     let sent = tokio::select! {
         sent = ask::<()>(core, leader, &question, Deadline::within(SENT_WITHIN)) => sent,
@@ -315,7 +315,7 @@ async fn fetch(core: &Core, leader: NodeId, term: Term) -> Result<(), LogError> 
     };
     let received = std::mem::take(&mut *core.repair.expected.lock());
     sent?;
-    let Expected::Received(Some(last)) = received else {
+    let ExpectedState::Received(Some(last)) = received else {
         return Err(transfer("the leader sent no data"));
     };
     let planned = core.entries.plan_restart(last).await;
@@ -325,7 +325,7 @@ async fn fetch(core: &Core, leader: NodeId, term: Term) -> Result<(), LogError> 
 }
 
 /// Returns once this node follows another leader.
-async fn another_leads(core: &Core, leader: NodeId) {
+async fn another_leads(core: &LogCore, leader: NodeId) {
     let mut leaders = core.leader.subscribe();
     let _ = leaders
         .wait_for(|now| now.is_some_and(|(now, _)| now != leader))
@@ -333,7 +333,7 @@ async fn another_leads(core: &Core, leader: NodeId) {
 }
 
 /// How many entries the leader's state must have at least: it may count on this node for what the node has acknowledged.
-async fn acknowledged_to(core: &Core, leader: NodeId, term: Term) -> Result<u64, LogError> {
+async fn acknowledged_to(core: &LogCore, leader: NodeId, term: Term) -> Result<u64, LogError> {
     let _nothing_is_taken = core.repair.taking.write().await;
     let state = core.entries.clone().get_log_state().await;
     let last = state.map_err(|error| core.fatal(error))?.last_log_id;
@@ -342,7 +342,7 @@ async fn acknowledged_to(core: &Core, leader: NodeId, term: Term) -> Result<u64,
     Ok(if is_of_leader { number(last.as_ref()) } else { 0 })
 }
 
-async fn replace(core: &Core) -> Result<(), LogError> {
+async fn replace(core: &LogCore) -> Result<(), LogError> {
     let _ = core.raft().shutdown().await; // only fails when its task was cancelled
     let replaced = core.machine.finish_replacing(&core.entries).await;
     replaced.map_err(|error| core.fatal(error))?;
@@ -350,7 +350,7 @@ async fn replace(core: &Core) -> Result<(), LogError> {
 }
 
 /// Sends the state of this node, which leads, to a member that differs; returns once the member has it.
-pub(super) async fn send_state(core: &Core, to: NodeId, entries: u64) -> Result<(), LogError> {
+pub(super) async fn send_state(core: &LogCore, to: NodeId, entries: u64) -> Result<(), LogError> {
     let Ok(_turn) = core.repair.sending.try_lock() else {
         return Err(transfer("the leader is sending its state to another node"));
     };
@@ -391,7 +391,7 @@ fn transfer(reason: &str) -> LogError {
 }
 
 async fn ask<T: DeserializeOwned>(
-    core: &Core,
+    core: &LogCore,
     leader: NodeId,
     question: &LogRequest,
     deadline: Deadline,

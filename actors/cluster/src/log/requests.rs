@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, Serialize};
 
-use super::command::{Outcome, RequestId};
+use super::command::{RequestId, WriteOutcome};
 
 /// Entries whose requests are remembered.
 pub(super) const REMEMBERED_ENTRIES: u64 = 4_096;
@@ -21,12 +21,12 @@ pub(super) struct RequestRecord {
     number: u64,
     applied: Vec<RequestId>,
     /// Those that did not.
-    refused: Vec<(RequestId, Outcome)>,
+    refused: Vec<(RequestId, WriteOutcome)>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Requests {
-    outcomes: HashMap<RequestId, (u64, Outcome)>,
+pub(super) struct RecentRequests {
+    outcomes: HashMap<RequestId, (u64, WriteOutcome)>,
     entries: BTreeMap<u64, Vec<RequestId>>,
 }
 
@@ -35,9 +35,9 @@ pub(super) fn record_key(number: u64) -> String {
     format!("{:04}", number % REMEMBERED_ENTRIES)
 }
 
-impl Requests {
+impl RecentRequests {
     /// What became of a request that was in an earlier entry, as seen by entry `number`.
-    pub(super) fn outcome(&self, id: RequestId, number: u64) -> Option<&Outcome> {
+    pub(super) fn outcome(&self, id: RequestId, number: u64) -> Option<&WriteOutcome> {
         let (at, outcome) = self.outcomes.get(&id)?;
         is_remembered(*at, number).then_some(outcome)
     }
@@ -51,7 +51,7 @@ impl Requests {
     pub(super) fn remember(
         &mut self,
         number: u64,
-        outcomes: &[(RequestId, Outcome)],
+        outcomes: &[(RequestId, WriteOutcome)],
     ) -> Option<RequestRecord> {
         self.forget_before(number);
         if outcomes.is_empty() {
@@ -63,7 +63,7 @@ impl Requests {
         };
         for (id, outcome) in outcomes {
             match outcome {
-                Outcome::Applied => record.applied.push(*id),
+                WriteOutcome::Applied => record.applied.push(*id),
                 other => record.refused.push((*id, shortened(other.clone()))),
             }
         }
@@ -81,7 +81,7 @@ impl Requests {
     }
 
     fn take(&mut self, record: &RequestRecord) {
-        let applied = record.applied.iter().map(|id| (*id, Outcome::Applied));
+        let applied = record.applied.iter().map(|id| (*id, WriteOutcome::Applied));
         for (id, outcome) in applied.chain(record.refused.iter().cloned()) {
             self.outcomes.insert(id, (record.number, outcome));
             self.entries.entry(record.number).or_default().push(id);
@@ -101,13 +101,13 @@ impl Requests {
 }
 
 /// Of a conflict the beginning of its key is enough: all requests of an entry must fit one record.
-fn shortened(outcome: Outcome) -> Outcome {
+fn shortened(outcome: WriteOutcome) -> WriteOutcome {
     let beginning = |text: String| match text.char_indices().nth(CONFLICT_LETTERS_MAX) {
         Some((end, _)) => text[..end].to_owned(),
         None => text,
     };
     match outcome {
-        Outcome::Conflict { tree, key } => Outcome::Conflict {
+        WriteOutcome::Conflict { tree, key } => WriteOutcome::Conflict {
             tree: beginning(tree),
             key: beginning(key),
         },
@@ -132,10 +132,13 @@ mod tests {
 
     #[test]
     fn a_request_is_remembered_for_so_many_entries() {
-        let mut requests = Requests::default();
+        let mut requests = RecentRequests::default();
         let id = RequestId(7);
-        requests.remember(1, &[(id, Outcome::Applied)]).unwrap();
-        assert_eq!(requests.outcome(id, REMEMBERED_ENTRIES), Some(&Outcome::Applied));
+        requests.remember(1, &[(id, WriteOutcome::Applied)]).unwrap();
+        assert_eq!(
+            requests.outcome(id, REMEMBERED_ENTRIES),
+            Some(&WriteOutcome::Applied)
+        );
         assert_eq!(requests.outcome(id, REMEMBERED_ENTRIES + 1), None);
         requests.remember(REMEMBERED_ENTRIES + 1, &[]);
         assert!(requests.outcomes.is_empty() && requests.entries.is_empty());
@@ -143,13 +146,13 @@ mod tests {
 
     #[test]
     fn loaded_requests_have_the_same_outcomes() {
-        let mut requests = Requests::default();
+        let mut requests = RecentRequests::default();
         let mut kept = BTreeMap::new();
         for number in 1..=3 * REMEMBERED_ENTRIES {
             let outcome = if number % 3 == 0 {
-                Outcome::TooOld
+                WriteOutcome::TooOld
             } else {
-                Outcome::Applied
+                WriteOutcome::Applied
             };
             let record = requests
                 .remember(number, &[(RequestId(number), outcome)])
@@ -158,7 +161,7 @@ mod tests {
         }
         assert_eq!(kept.len() as u64, REMEMBERED_ENTRIES);
         let now = 3 * REMEMBERED_ENTRIES + 1;
-        let loaded = Requests::load(kept.into_values(), now);
+        let loaded = RecentRequests::load(kept.into_values(), now);
         for number in 1..now {
             let id = RequestId(number);
             assert_eq!(loaded.outcome(id, now), requests.outcome(id, now));
@@ -173,15 +176,15 @@ mod tests {
         let long = "\u{1}".repeat(KEY_BYTES_MAX);
         let name = "n".repeat(40);
         let holder = NodeId::from_ulid(ulid::Ulid(u128::MAX));
-        let conflict = Outcome::Conflict {
+        let conflict = WriteOutcome::Conflict {
             tree: long.clone(),
             key: long,
         };
-        let refusal = Outcome::Refused(MemberRefusal::NameTaken { name, holder });
+        let refusal = WriteOutcome::Refused(MemberRefusal::NameTaken { name, holder });
         for outcome in [conflict, refusal] {
             let ids = (0..ENTRY_REQUESTS_MAX as u64).map(|number| RequestId(u64::MAX - number));
             let outcomes: Vec<_> = ids.map(|id| (id, outcome.clone())).collect();
-            let record = Requests::default().remember(u64::MAX, &outcomes).unwrap();
+            let record = RecentRequests::default().remember(u64::MAX, &outcomes).unwrap();
             assert_eq!(record.refused.len(), ENTRY_REQUESTS_MAX);
             tree.put_into(&mut RecordBatch::default(), "0", &record).unwrap();
         }
@@ -193,10 +196,10 @@ mod tests {
             for age in [0, 1, REMEMBERED_ENTRIES - 1, REMEMBERED_ENTRIES] {
                 let made_after = number - age.min(number);
                 // The earliest entry that can hold the request is the one after.
-                let mut requests = Requests::default();
-                requests.remember(made_after + 1, &[(RequestId(1), Outcome::Applied)]);
+                let mut requests = RecentRequests::default();
+                requests.remember(made_after + 1, &[(RequestId(1), WriteOutcome::Applied)]);
                 let is_known = requests.outcome(RequestId(1), number).is_some();
-                assert!(Requests::is_too_old(made_after, number) || is_known);
+                assert!(RecentRequests::is_too_old(made_after, number) || is_known);
             }
         }
     }

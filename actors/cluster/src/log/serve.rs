@@ -11,11 +11,11 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
 
 use super::alive;
-use super::command::{Request, Term};
-use super::core::Core;
+use super::command::{Term, WriteRequest};
+use super::core::LogCore;
 use super::error::LogError;
 use super::machine::number;
-use super::propose::Proposed;
+use super::propose::ProposalOutcome;
 use super::raft::RaftNode;
 use super::voice::candidate_of;
 use super::wire::{AppendAnswer, LeaderAnswer, LogRequest, VoteAnswer};
@@ -28,7 +28,7 @@ const WITHIN_MAX: Duration = Duration::from_secs(60);
 const CONFIRM_AGAIN: Duration = Duration::from_millis(20);
 
 /// Answers a question of another node.
-pub(super) async fn answer(core: &Core, from: NodeId, question: &[u8]) -> Result<Bytes, LogError> {
+pub(super) async fn answer(core: &LogCore, from: NodeId, question: &[u8]) -> Result<Bytes, LogError> {
     let question: LogRequest = encoding::decode(question).map_err(|error| LogError::Misunderstood {
         from,
         reason: error.to_string(),
@@ -76,7 +76,7 @@ pub(super) async fn answer(core: &Core, from: NodeId, question: &[u8]) -> Result
     }
 }
 
-async fn vote(core: &Core, request: VoteRequest<RaftNode>) -> Result<VoteResponse<RaftNode>, LogError> {
+async fn vote(core: &LogCore, request: VoteRequest<RaftNode>) -> Result<VoteResponse<RaftNode>, LogError> {
     let mut ballot = core.network.voice.ballot().await;
     if !ballot.is_free() || !core.may_vote() {
         return Ok(core.refusal());
@@ -102,7 +102,11 @@ fn encoded<T: Serialize>(answer: &T) -> Result<Bytes, LogError> {
 }
 
 /// Proposes requests at this node, if it leads.
-pub(super) async fn propose_all(core: &Core, requests: Vec<Request>, deadline: Deadline) -> LeaderAnswer {
+pub(super) async fn propose_all(
+    core: &LogCore,
+    requests: Vec<WriteRequest>,
+    deadline: Deadline,
+) -> LeaderAnswer {
     if let Err(refusal) = refuse_to_lead(core) {
         return refusal;
     }
@@ -117,27 +121,27 @@ pub(super) async fn propose_all(core: &Core, requests: Vec<Request>, deadline: D
     let mut done = Vec::with_capacity(proposed.len());
     for proposed in proposed {
         match proposed {
-            Proposed::Done(number, outcome) => done.push((number, outcome)),
-            Proposed::NotLeader { may: false } => {
+            ProposalOutcome::Done(number, outcome) => done.push((number, outcome)),
+            ProposalOutcome::NotLeader { may: false } => {
                 return LeaderAnswer::NotLeader {
                     leader: core.leader_now().map(|(leader, _)| leader),
                 };
             }
-            Proposed::NotLeader { may: true } => {
+            ProposalOutcome::NotLeader { may: true } => {
                 let reason = "the leader stepped down".to_owned();
                 return LeaderAnswer::Unknown { reason };
             }
-            Proposed::Overloaded => {
+            ProposalOutcome::Overloaded => {
                 let waiting = core.proposals.waiting() as u64;
                 return LeaderAnswer::Overloaded { waiting };
             }
-            Proposed::Stopped(reason) => return LeaderAnswer::Stopped { reason },
+            ProposalOutcome::Stopped(reason) => return LeaderAnswer::Stopped { reason },
         }
     }
     LeaderAnswer::Done(done)
 }
 
-fn refuse_to_lead(core: &Core) -> Result<(), LeaderAnswer> {
+fn refuse_to_lead(core: &LogCore) -> Result<(), LeaderAnswer> {
     if let Err(error) = core.refuse_stopped() {
         let reason = match error {
             LogError::Stopped { reason } => reason,
@@ -167,7 +171,7 @@ fn refuse_to_lead(core: &Core) -> Result<(), LeaderAnswer> {
 /// The entry that a node must have applied to show everything acknowledged before this request.
 ///
 /// Not openraft's own confirmation, which waits for only one heartbeat interval and so always fails between distant nodes.
-pub(super) async fn read_index(core: &Core, deadline: Deadline) -> LeaderAnswer {
+pub(super) async fn read_index(core: &LogCore, deadline: Deadline) -> LeaderAnswer {
     loop {
         if let Err(refusal) = refuse_to_lead(core) {
             return refusal;
@@ -187,7 +191,7 @@ pub(super) async fn read_index(core: &Core, deadline: Deadline) -> LeaderAnswer 
 
 /// The last committed entry, once a majority has confirmed that no other leader can have committed a later one (Raft dissertation,
 /// section 6.4).
-async fn confirmed_commit(core: &Core, deadline: Deadline) -> Option<u64> {
+async fn confirmed_commit(core: &LogCore, deadline: Deadline) -> Option<u64> {
     // Before a majority confirms: a leader that steps down meanwhile forgets it.
     let committed_before_start = core.committed_before_start();
     let raft = core.raft();
@@ -204,7 +208,7 @@ async fn confirmed_commit(core: &Core, deadline: Deadline) -> Option<u64> {
 
 /// A majority has followed this node as leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Confirmation {
+pub struct LeadershipConfirmation {
     /// Which turn it is.
     pub term: Term,
     /// When it sent what the majority has followed: not before this was asked for.
@@ -212,7 +216,7 @@ pub struct Confirmation {
 }
 
 /// Makes this node, if it leads, send to the others now, unless it has stopped sending in order to hand over.
-pub(super) async fn speak(core: &Core) -> Result<(), LogError> {
+pub(super) async fn speak(core: &LogCore) -> Result<(), LogError> {
     if core.hands_over.load(Ordering::SeqCst) {
         return Ok(());
     }
@@ -224,15 +228,18 @@ pub(super) async fn speak(core: &Core) -> Result<(), LogError> {
 /// Returns once a majority has followed this node in a round that was sent after the call.
 ///
 /// Waits for the answers to the heartbeats that are sent anyway, so that many nodes which ask often cost no messages.
-pub(super) async fn confirm_leadership(core: &Core, deadline: Deadline) -> Result<Confirmation, LogError> {
+pub(super) async fn confirm_leadership(
+    core: &LogCore,
+    deadline: Deadline,
+) -> Result<LeadershipConfirmation, LogError> {
     confirmed_after(core, Instant::now(), deadline).await
 }
 
 async fn confirmed_after(
-    core: &Core,
+    core: &LogCore,
     asked_at: Instant,
     deadline: Deadline,
-) -> Result<Confirmation, LogError> {
+) -> Result<LeadershipConfirmation, LogError> {
     let mut changes = core.network.quorum.changes();
     let mut leaders = core.leader.subscribe();
     loop {
@@ -247,7 +254,7 @@ async fn confirmed_after(
         let sent_at = core.quorum_at().filter(|sent_at| *sent_at > asked_at);
         let still = core.leader_now() == Some((core.own, term));
         if still && let Some(sent_at) = sent_at {
-            return Ok(Confirmation { term, sent_at });
+            return Ok(LeadershipConfirmation { term, sent_at });
         }
         let changed = async {
             tokio::select! {

@@ -258,7 +258,7 @@ impl SnapshotFile {
 
     /// Its chunks, from the first. Blocks while they are read.
     pub(super) fn chunks(&self) -> Result<ImageReader<Box<dyn Read>>, SnapshotError> {
-        let mut reader = BufReader::new(Positioned {
+        let mut reader = BufReader::new(PositionedReader {
             file: Arc::clone(&self.file),
             offset: 0,
         });
@@ -310,12 +310,12 @@ impl SnapshotFile {
 }
 
 /// Reads a file from its beginning, wherever others are in it.
-struct Positioned {
+struct PositionedReader {
     file: Arc<File>,
     offset: u64,
 }
 
-impl Read for Positioned {
+impl Read for PositionedReader {
     fn read(&mut self, bytes: &mut [u8]) -> std::io::Result<usize> {
         let read = self.file.read_at(bytes, self.offset)?;
         self.offset += read as u64;

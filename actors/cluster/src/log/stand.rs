@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 
-use super::core::Core;
+use super::core::LogCore;
 use super::error::LogError;
 
 /// What clocks and messages may take beyond the time after which voters are free.
@@ -47,18 +47,18 @@ impl OwnStalls {
     }
 }
 
-fn is_listening(core: &Core) -> bool {
+fn is_listening(core: &LogCore) -> bool {
     let gap_max = core.settings.silence_tolerated();
     core.own_stalls.lock().is_listening(gap_max, Instant::now())
 }
 
 /// Decides when this voter stands for election, until cancelled.
-pub(super) async fn run(core: &Core) {
+pub(super) async fn run(core: &LogCore) {
     tokio::join!(after_lost_links(core), after_silence(core));
 }
 
 /// Holds back openraft's own elections, which know neither the tolerated stall nor [signs of life](super::alive), until they are due.
-async fn after_silence(core: &Core) {
+async fn after_silence(core: &LogCore) {
     let mut was_due = false;
     loop {
         let (due_at, silent_leader) = due(core).await;
@@ -86,7 +86,7 @@ async fn after_silence(core: &Core) {
 }
 
 /// From when this voter may stand unless it hears of a leader, and the leader for which it waits over an open link.
-async fn due(core: &Core) -> (Option<Instant>, Option<NodeId>) {
+async fn due(core: &LogCore) -> (Option<Instant>, Option<NodeId>) {
     let free_at = core.network.voice.free_at().await;
     let Some((leader, _)) = core.leader_now().filter(|(leader, _)| *leader != core.own) else {
         return (free_at, None);
@@ -104,7 +104,7 @@ async fn due(core: &Core) -> (Option<Instant>, Option<NodeId>) {
 }
 
 /// Stands for election after a restart if this node led before, and whenever the link to the leader has ended.
-async fn after_lost_links(core: &Core) {
+async fn after_lost_links(core: &LogCore) {
     let mut lost = core.lost_leader.subscribe();
     if core.led_before.swap(false, Ordering::Relaxed)
         && let Err(error) = when_free(core, core.own, MARGIN).await
@@ -137,7 +137,7 @@ async fn after_lost_links(core: &Core) {
 
 /// Stands for election so long after this voter has become free to vote. Does not, and answers false, when a leader was
 /// heard meanwhile.
-pub(super) async fn when_free(core: &Core, leader: NodeId, after: Duration) -> Result<bool, LogError> {
+pub(super) async fn when_free(core: &LogCore, leader: NodeId, after: Duration) -> Result<bool, LogError> {
     let heard_before = core.reach.lock().heard_at();
     let silence = Duration::from_millis(core.settings.election_max_ms);
     let free_at = heard_before.unwrap_or(core.opened_at) + silence;
@@ -150,16 +150,16 @@ pub(super) async fn when_free(core: &Core, leader: NodeId, after: Duration) -> R
 }
 
 /// Whether no other leader is known.
-fn may_stand_after(core: &Core, leader: NodeId) -> bool {
+fn may_stand_after(core: &LogCore, leader: NodeId) -> bool {
     core.leader_now().is_none_or(|(known, _)| known == leader)
 }
 
-fn follows(core: &Core, leader: NodeId) -> bool {
+fn follows(core: &LogCore, leader: NodeId) -> bool {
     core.leader_now().is_some_and(|(known, _)| known == leader)
 }
 
 /// How many voters stand before this one; nothing when it need not stand in haste.
-fn rank_after(core: &Core, leader: NodeId) -> Option<u32> {
+fn rank_after(core: &LogCore, leader: NodeId) -> Option<u32> {
     let metrics = core.raft().metrics();
     let metrics = metrics.borrow();
     let mut others: Vec<NodeId> = metrics

@@ -19,7 +19,7 @@ use super::command::MemberCommand;
 
 /// What the leader sees.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Situation {
+pub(super) struct LeaderView {
     /// The leader: this node.
     pub(super) own: Option<NodeId>,
     pub(super) membership: Membership,
@@ -36,7 +36,7 @@ pub(super) struct Situation {
 
 /// The next step.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum MembershipStep {
     Write(MemberCommand),
     /// Have these get the entries.
     AddLearners(BTreeSet<NodeId>),
@@ -48,7 +48,7 @@ pub(super) enum Step {
     HandOver(NodeId),
 }
 
-impl Step {
+impl MembershipStep {
     /// The step for the log of the node, with the names of members. A removed member has only its ID.
     pub(super) fn describe(&self, membership: &Membership) -> String {
         let name = |id: &NodeId| {
@@ -85,34 +85,34 @@ pub(crate) fn voters_wanted(members: usize, voters_max: usize) -> usize {
 }
 
 /// The next step, if any is needed.
-pub(super) fn next_step(now: &Situation) -> Option<Step> {
+pub(super) fn next_step(now: &LeaderView) -> Option<MembershipStep> {
     let members: BTreeSet<NodeId> = now.membership.members.keys().copied().collect();
     let newcomers: BTreeSet<NodeId> = members.difference(&now.configured).copied().collect();
     if !newcomers.is_empty() {
-        return Some(Step::AddLearners(newcomers));
+        return Some(MembershipStep::AddLearners(newcomers));
     }
     let wanted: BTreeSet<NodeId> = voters_of(&now.membership).map(|member| member.id).collect();
     let is_settled = now.voters.len() == 1 && now.voters.first() == Some(&wanted);
     if !is_settled {
         // The intended voters have no majority without the former ones. Another choice of voters may have one.
         return if may_vote(now, &wanted) {
-            Some(Step::SetVoters(wanted))
+            Some(MembershipStep::SetVoters(wanted))
         } else {
-            next_role(now).map(Step::Write)
+            next_role(now).map(MembershipStep::Write)
         };
     }
     if now.own.is_some_and(|own| !wanted.contains(&own)) {
-        return successor(&now.membership, now.own, &now.caught_up).map(Step::HandOver);
+        return successor(&now.membership, now.own, &now.caught_up).map(MembershipStep::HandOver);
     }
     let gone: BTreeSet<NodeId> = now.configured.difference(&members).copied().collect();
     if !gone.is_empty() {
-        return Some(Step::Drop(gone));
+        return Some(MembershipStep::Drop(gone));
     }
-    next_role(now).map(Step::Write)
+    next_role(now).map(MembershipStep::Write)
 }
 
 /// Whether these voters could go on at once: a majority of them is up and has the entries.
-fn may_vote(now: &Situation, voters: &BTreeSet<NodeId>) -> bool {
+fn may_vote(now: &LeaderView, voters: &BTreeSet<NodeId>) -> bool {
     let is_ready = |id: &&NodeId| {
         let is_up = now.membership.members.get(*id).is_some_and(is_alive);
         is_up && (now.caught_up.contains(*id) || now.own == Some(**id))
@@ -131,7 +131,7 @@ pub(super) fn successor(
     able.map(|voter| voter.id).next()
 }
 
-fn next_role(now: &Situation) -> Option<MemberCommand> {
+fn next_role(now: &LeaderView) -> Option<MemberCommand> {
     let membership = &now.membership;
     let wanted = voters_wanted(membership.members.len(), now.voters_max);
     let voters: Vec<&Member> = voters_of(membership).collect();
@@ -295,18 +295,18 @@ pub(super) fn promotion(
 
 /// The learner that replaces a voter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Exchange {
+pub(super) enum VoterExchange {
     For(NodeId),
     NoLearner,
 }
 
 /// Chooses the learner that replaces a voter which an operator demotes.
-pub(super) fn demotion(membership: &Membership, id: NodeId) -> Exchange {
+pub(super) fn demotion(membership: &Membership, id: NodeId) -> VoterExchange {
     let mut learners = learners_up(membership);
     learners.retain(|member| member.id != id);
     match best(membership, &learners, Some(id)) {
-        Some(learner) => Exchange::For(learner),
-        None => Exchange::NoLearner,
+        Some(learner) => VoterExchange::For(learner),
+        None => VoterExchange::NoLearner,
     }
 }
 

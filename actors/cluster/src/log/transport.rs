@@ -46,9 +46,9 @@ const UNKNOWN_WAY_TRUSTED_FOR: Duration = Duration::from_secs(1);
 
 /// Reaches no node: for a cluster of one.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Nowhere;
+pub struct NoTransport;
 
-impl RaftTransport for Nowhere {
+impl RaftTransport for NoTransport {
     fn ask(
         &self,
         to: NodeId,

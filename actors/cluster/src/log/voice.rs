@@ -25,7 +25,7 @@ pub(super) fn candidate_of(vote: &Vote) -> Candidate {
 }
 
 /// The votes of this node.
-pub(super) struct Voice {
+pub(super) struct VoteTracker {
     /// How long a node that has followed a leader grants no vote.
     silence: Duration,
     /// Locked while a vote is decided on.
@@ -41,13 +41,13 @@ struct VoteState {
 }
 
 /// A vote that is being decided on. Meanwhile this node confirms no leader.
-pub(super) struct Ballot<'a> {
+pub(super) struct PendingVote<'a> {
     silence: Duration,
     given: MutexGuard<'a, VoteState>,
     voted_before: Option<Candidate>,
 }
 
-impl Voice {
+impl VoteTracker {
     /// Of a node that voted last for this one, as its disk says.
     pub(super) fn new(silence: Duration, voted: Option<Candidate>) -> Self {
         Self {
@@ -77,9 +77,9 @@ impl Voice {
     }
 
     /// Begins to decide on a vote.
-    pub(super) async fn ballot(&self) -> Ballot<'_> {
+    pub(super) async fn ballot(&self) -> PendingVote<'_> {
         let given = self.given.lock().await;
-        Ballot {
+        PendingVote {
             silence: self.silence,
             voted_before: given.voted,
             given,
@@ -117,7 +117,7 @@ impl VoteState {
     }
 }
 
-impl Ballot<'_> {
+impl PendingVote<'_> {
     /// Whether this node has followed no leader for a while.
     pub(super) fn is_free(&self) -> bool {
         let free_at = self.given.free_at(self.silence);
@@ -153,7 +153,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_follower_grants_no_vote_and_does_not_stand_for_a_while() {
-        let voice = Voice::new(SILENCE, Some(first(3)));
+        let voice = VoteTracker::new(SILENCE, Some(first(3)));
         assert!(voice.ballot().await.is_free());
         assert!(voice.follow(first(3)));
         assert!(!voice.ballot().await.is_free());
@@ -168,7 +168,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_node_that_may_have_voted_follows_no_leader_of_an_earlier_term() {
-        let voice = Voice::new(SILENCE, Some(first(3)));
+        let voice = VoteTracker::new(SILENCE, Some(first(3)));
         assert!(!voice.follow(first(2)), "it voted before it was restarted");
         let mut ballot = voice.ballot().await;
         assert!(!voice.follow(first(3)), "while it is decided");
@@ -190,7 +190,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_node_that_may_have_voted_follows_no_earlier_candidate_of_the_same_term() {
-        let voice = Voice::new(SILENCE, None);
+        let voice = VoteTracker::new(SILENCE, None);
         assert!(voice.follow(first(5)));
         tokio::time::advance(SILENCE).await;
         voice.ballot().await.give(second(5)); // later, though of the same term
@@ -203,7 +203,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_leader_that_may_have_voted_notes_no_answers() {
-        let voice = Voice::new(SILENCE, Some(first(3)));
+        let voice = VoteTracker::new(SILENCE, Some(first(3)));
         let noted = || {
             let mut noted = false;
             voice.unless_voted(first(3), || noted = true);

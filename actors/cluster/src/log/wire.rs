@@ -8,14 +8,14 @@ use openraft::{CommittedLeaderId, LeaderId};
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 
-use super::command::{Outcome, Request};
-use super::digest::Digest;
+use super::command::{WriteOutcome, WriteRequest};
+use super::digest::LogDigest;
 use super::raft::{LogId, RaftEntry, RaftNode, SnapshotMeta, Types, Vote};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum LogRequest {
     /// The leader's entries, or none: it lives.
-    Append(Append),
+    Append(AppendRequest),
     Vote(VoteRequest<RaftNode>),
     /// A part of a snapshot's file.
     SnapshotPart(SnapshotPart),
@@ -29,7 +29,7 @@ pub(super) enum LogRequest {
     /// Writes for the leader.
     Propose {
         /// They share an entry if they can.
-        requests: Vec<Request>,
+        requests: Vec<WriteRequest>,
         /// How long the other side waits for the answer.
         within_ms: u64,
     },
@@ -45,7 +45,7 @@ pub(super) enum LogRequest {
         term: u64,
     },
     /// A follower's digest, to be compared with the leader's. From cluster format 2 on.
-    Compare(Digest),
+    Compare(LogDigest),
     /// A member whose state differs from the leader's asks for that. Answered with nothing, once all was sent. From cluster
     /// format 2 on.
     SendState {
@@ -56,7 +56,7 @@ pub(super) enum LogRequest {
 
 /// Entries from the leader.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Append {
+pub(super) struct AppendRequest {
     term: u64,
     /// The entry before the first; nothing before the very first.
     previous: Option<ShortLogId>,
@@ -106,7 +106,7 @@ pub(super) enum SnapshotAnswer {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum LeaderAnswer {
     /// What became of the requests, in their order, and the number of the entry that each was in.
-    Done(Vec<(u64, Outcome)>),
+    Done(Vec<(u64, WriteOutcome)>),
     /// The number of the entry.
     ReadIndex(u64),
     /// Nothing was done: this node does not lead.
@@ -127,7 +127,7 @@ pub(super) enum LeaderAnswer {
     Stopped { reason: String },
 }
 
-impl Append {
+impl AppendRequest {
     /// What openraft wants sent. `leader` is this node.
     pub(super) fn pack(request: AppendEntriesRequest<Types>, leader: NodeId) -> Self {
         let short = |log_id: LogId| ShortLogId::pack(log_id, leader);
@@ -223,7 +223,8 @@ mod tests {
                 leader_commit: committed,
                 entries: vec![],
             };
-            let bytes = wire::encode(&LogRequest::Append(Append::pack(request.clone(), id(1)))).unwrap();
+            let bytes =
+                wire::encode(&LogRequest::Append(AppendRequest::pack(request.clone(), id(1)))).unwrap();
             let LogRequest::Append(append) = wire::decode(&bytes).unwrap() else {
                 panic!("another question")
             };

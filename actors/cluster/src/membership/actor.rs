@@ -12,7 +12,7 @@ use troupe_protocol::id::NodeId;
 
 use super::DetectionTiming;
 use super::messages::{MembershipHandle, MembershipMessage};
-use super::state::Silence;
+use super::state::MemberContacts;
 use crate::link::{LinkEvent, LinksHandle};
 use crate::log::{LogHandle, MemberCommand, Term};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, TimerHandle};
@@ -29,7 +29,7 @@ pub(crate) struct MembershipActor {
     log: LogHandle,
     links: LinksHandle,
     timing: DetectionTiming,
-    turn: Option<(Term, Silence)>,
+    turn: Option<(Term, MemberContacts)>,
     being_written: BTreeSet<NodeId>,
     timer: Option<TimerHandle>,
     judgements: u64,
@@ -152,8 +152,8 @@ impl MembershipActor {
         }
     }
 
-    fn begin(&self, now: Instant) -> Silence {
-        let mut silence = Silence::new(self.timing, self.node_id, now);
+    fn begin(&self, now: Instant) -> MemberContacts {
+        let mut silence = MemberContacts::new(self.timing, self.node_id, now);
         let membership = Arc::clone(&self.log.membership().borrow());
         let others = membership
             .members

@@ -16,7 +16,7 @@ const STOOD_STILL: Duration = Duration::from_millis(500);
 
 /// The record of a member.
 #[derive(Debug, Clone, Copy)]
-struct Heard {
+struct LastContact {
     /// Its start, as the log knows it.
     generation: Option<Generation>,
     last: Instant,
@@ -33,15 +33,15 @@ struct Heard {
 
 /// What the leader has heard since it leads.
 #[derive(Debug)]
-pub(super) struct Silence {
+pub(super) struct MemberContacts {
     timing: DetectionTiming,
     own: NodeId,
     since: Instant,
     last_tick: Instant,
-    heard: BTreeMap<NodeId, Heard>,
+    heard: BTreeMap<NodeId, LastContact>,
 }
 
-impl Silence {
+impl MemberContacts {
     pub fn new(timing: DetectionTiming, own: NodeId, now: Instant) -> Self {
         Self {
             timing,
@@ -52,8 +52,8 @@ impl Silence {
         }
     }
 
-    fn of(&mut self, node: NodeId) -> &mut Heard {
-        let fresh = Heard {
+    fn of(&mut self, node: NodeId) -> &mut LastContact {
+        let fresh = LastContact {
             generation: None,
             last: self.since,
             well_since: None,
@@ -196,7 +196,7 @@ mod tests {
 
     /// Node 1, the leader, and node 2 with this state.
     struct Bed {
-        silence: Silence,
+        silence: MemberContacts,
         membership: Arc<Membership>,
         start: Instant,
         now_ms: u64,
@@ -206,7 +206,7 @@ mod tests {
         fn new() -> Self {
             let start = Instant::now();
             let mut bed = Self {
-                silence: Silence::new(DetectionTiming::default(), id(1), start),
+                silence: MemberContacts::new(DetectionTiming::default(), id(1), start),
                 membership: Arc::new(Membership::default()),
                 start,
                 now_ms: 0,

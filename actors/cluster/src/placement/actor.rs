@@ -20,12 +20,12 @@ pub(crate) enum PlacementMessage {
     /// What may be acted for has changed, or a host has come.
     Changed,
     /// The hosts have settled for this epoch, after this number of lapses.
-    Settled(Settled),
+    Settled(HostsReconciled),
 }
 
 /// The hosts have carried out the instruction with this number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Settled {
+pub(crate) struct HostsReconciled {
     number: u64,
     epoch: Epoch,
     /// How often the lease had been lost.
@@ -42,7 +42,7 @@ const LEASE_LOOK: Duration = Duration::from_millis(50);
 pub(crate) struct PlacementActor {
     shared: Arc<ClusterContext>,
     lease: LeaseHandle,
-    settlings: Settlings,
+    settlings: ReconcileProgress,
 }
 
 /// The instructions to the hosts, and which of them are carried out.
@@ -50,13 +50,13 @@ pub(crate) struct PlacementActor {
 /// A host finishes a hand-over even after a newer instruction. So the hosts follow the latest instruction only when all earlier
 /// ones are finished too.
 #[derive(Default)]
-struct Settlings {
+struct ReconcileProgress {
     last_number: u64,
     under_way: BTreeMap<u64, Instant>,
-    last_done: Option<Settled>,
+    last_done: Option<HostsReconciled>,
 }
 
-impl Settlings {
+impl ReconcileProgress {
     /// Begins an instruction; returns its number.
     fn begin(&mut self) -> u64 {
         self.last_number += 1;
@@ -65,7 +65,7 @@ impl Settlings {
     }
 
     /// That is done. To what the hosts keep now, if that is known.
-    fn done(&mut self, settled: Settled) -> Option<Settled> {
+    fn done(&mut self, settled: HostsReconciled) -> Option<HostsReconciled> {
         self.under_way.remove(&settled.number);
         let last = self.last_done.filter(|last| last.number > settled.number);
         self.last_done = Some(last.unwrap_or(settled));
@@ -86,7 +86,7 @@ pub(crate) fn child(
     ChildSpec::actor(mailbox, move || PlacementActor {
         shared: Arc::clone(&shared),
         lease: lease.clone(),
-        settlings: Settlings::default(),
+        settlings: ReconcileProgress::default(),
     })
 }
 
@@ -121,7 +121,7 @@ impl Actor for PlacementActor {
         match message {
             PlacementMessage::Changed => self.settle(ctx),
             PlacementMessage::Settled(settled) => {
-                if let Some(Settled { epoch, lapses, .. }) = self.settlings.done(settled) {
+                if let Some(HostsReconciled { epoch, lapses, .. }) = self.settlings.done(settled) {
                     self.lease.settled(epoch, lapses);
                 }
             }
@@ -168,7 +168,7 @@ impl PlacementActor {
             let view = shared.view.load_full();
             let lease_held = shared.lease.is_held();
             shared.hosts.settle(&view, lease_held).await;
-            let settled = Settled {
+            let settled = HostsReconciled {
                 number,
                 epoch: view.epoch(),
                 lapses: view.lapses,
@@ -184,12 +184,12 @@ mod tests {
 
     #[test]
     fn an_instruction_is_settled_once_all_earlier_ones_are_done() {
-        let settled = |number, lapses| Settled {
+        let settled = |number, lapses| HostsReconciled {
             number,
             epoch: Epoch(number),
             lapses,
         };
-        let mut settlings = Settlings::default();
+        let mut settlings = ReconcileProgress::default();
         let first = settlings.begin();
         let second = settlings.begin();
         let third = settlings.begin();

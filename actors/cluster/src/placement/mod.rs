@@ -3,5 +3,5 @@
 mod actor;
 
 pub use crate::host::PlacedCounts;
-pub use crate::view::{ActorLocation, Nowhere};
+pub use crate::view::{ActorLocation, NoOwnerReason};
 pub(crate) use actor::child;

@@ -21,7 +21,7 @@ use host::{Account, Host, StoppedNode};
 use crate::identity::{JoinString, NodeRecord};
 use crate::link::{LinksHandle, NodePort, Peer, Service};
 use crate::timing::unhurried;
-use crate::{ClusterError, ClusterHandle, ClusterParts, start};
+use crate::{ClusterDependencies, ClusterError, ClusterHandle, start};
 use troupe_runtime::testkit::PATIENCE;
 pub use troupe_runtime::testkit::soon;
 use troupe_runtime::{Deadline, Root, SupervisorSpec, System, SystemConfig};
@@ -125,7 +125,7 @@ impl Bed {
         let any: SocketAddr = ([127, 0, 0, 1], 0).into();
         let port = NodePort::bind(any).await.unwrap();
         let join: Option<JoinString> = join.map(|join| join.parse().unwrap());
-        let parts = ClusterParts {
+        let parts = ClusterDependencies {
             isolation_max: Duration::from_secs(3_600),
             system: system.clone(),
             path: ActorPath::new("node/cluster"),

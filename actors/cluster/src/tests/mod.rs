@@ -13,7 +13,7 @@ use troupe_protocol::cluster::{ClusterWarning, Generation, MemberState};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
-use super::identity::{Applicant, EnrolDesk, JoinString, KeyFingerprint, TokenHash};
+use super::identity::{EnrolDesk, JoinString, JoiningNode, KeyFingerprint, TokenHash};
 use super::link::Peer;
 use super::timing::unhurried;
 use super::{ActorLocation, ClusterError};
@@ -210,7 +210,7 @@ async fn a_join_string_can_be_reused_only_by_its_node_and_only_until_its_removal
     bed.found("alpha").await;
     assert!(bed.node(0).cluster.ready(soon()).await);
     let join: JoinString = bed.invitation(0).await.parse().unwrap();
-    let applicant = |node: u128, name: &str| Applicant {
+    let applicant = |node: u128, name: &str| JoiningNode {
         node: NodeId::from_ulid(ulid::Ulid(node)),
         name: name.parse().unwrap(),
         generation: Generation(1),
@@ -228,7 +228,7 @@ async fn a_join_string_can_be_reused_only_by_its_node_and_only_until_its_removal
         admitted.await
     };
     let admit = async |applicant| admit_with("its key", applicant).await;
-    let outdated = Applicant {
+    let outdated = JoiningNode {
         version: "0.1.0".to_owned(),
         ..applicant(2, "beta")
     };
@@ -242,7 +242,7 @@ async fn a_join_string_can_be_reused_only_by_its_node_and_only_until_its_removal
     assert_eq!(admit(applicant(2, "beta")).await.unwrap().members.len(), 2);
     let other = admit(applicant(3, "gamma")).await.unwrap_err();
     assert!(other.detail.contains("already used"), "{}", other.detail);
-    let hasty = Applicant {
+    let hasty = JoiningNode {
         timing: Some(ClusterTiming {
             lease_ms: 1,
             ..ClusterTiming::default()
@@ -277,7 +277,7 @@ async fn an_unknown_token_learns_nothing_about_the_cluster() {
     assert!(bed.node(0).cluster.ready(soon()).await);
     let cluster = bed.node(0).cluster.clone();
     let desk = &cluster.shared.reach.get().unwrap().admission;
-    let namesake = Applicant {
+    let namesake = JoiningNode {
         node: NodeId::from_ulid(ulid::Ulid(2)),
         name: "alpha".parse().unwrap(),
         generation: Generation(1),

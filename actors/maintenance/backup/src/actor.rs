@@ -15,7 +15,7 @@ use troupe_runtime::try_blocking;
 use super::Backups;
 use super::error::BackupError;
 use super::restore::{RestoreRequest, RestoreSummary};
-use super::schedule::{ScheduleSettings, Shelf};
+use super::schedule::{BackupDirectory, ScheduleSettings};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
@@ -96,7 +96,7 @@ pub fn actor(
         mailbox: mailbox.clone(),
         last: Arc::clone(&last),
     };
-    let shelf = schedule.map(|settings| Shelf::new(settings, node.to_owned()));
+    let shelf = schedule.map(|settings| BackupDirectory::new(settings, node.to_owned()));
     let factory = move || BackupsActor {
         backups: backups.clone(),
         shelf: shelf.clone(),
@@ -107,12 +107,12 @@ pub fn actor(
 
 struct BackupsActor {
     backups: Backups,
-    shelf: Option<Shelf>,
+    shelf: Option<BackupDirectory>,
     last: Arc<ArcSwap<LastBackup>>,
 }
 
 /// Sends a message when the next backup is due.
-fn wait_for_next(shelf: &Shelf, last: &Arc<ArcSwap<LastBackup>>, ctx: &Context<BackupsActor>) {
+fn wait_for_next(shelf: &BackupDirectory, last: &Arc<ArcSwap<LastBackup>>, ctx: &Context<BackupsActor>) {
     let shelf = shelf.clone();
     let last = Arc::clone(last);
     ctx.spawn_to_self("wait for the next backup", async move {

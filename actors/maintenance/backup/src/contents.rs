@@ -14,11 +14,11 @@ use troupe_store::BlobId;
 use troupe_store::replicated::{RecordChange, records_of_chunk};
 
 use crate::error::BackupError;
-use crate::file::{BackupReader, Contents, Header, Part};
+use crate::file::{BackupPart, BackupReader, ContentCounts, FileHeader};
 
 /// Counts records, and remembers what a restore must know before it begins.
 #[derive(Default)]
-pub(super) struct Census {
+pub(super) struct RecordCounts {
     records: u64,
     pub(super) secrets: Vec<SecretName>,
     pub(super) vault: Option<vault::backup::SealedVault>,
@@ -28,7 +28,7 @@ pub(super) struct Census {
     pub(super) audit_head: Option<ChainHead>,
 }
 
-impl Census {
+impl RecordCounts {
     /// A record of a later release may not be readable here: it is counted, and is part of the backup all the same.
     pub(super) fn take(&mut self, change: &RecordChange) {
         if OWN_TREES.contains(&change.tree.as_str()) {
@@ -61,10 +61,10 @@ impl Census {
     }
 
     /// What there is when these files are there.
-    pub(super) fn contents(&self, has_file: impl Fn(&BlobId) -> bool, file_bytes: u64) -> Contents {
+    pub(super) fn contents(&self, has_file: impl Fn(&BlobId) -> bool, file_bytes: u64) -> ContentCounts {
         let is_incomplete = |files: &&Vec<BlobId>| !files.iter().all(&has_file);
         let has_archive = |home: &SavedHome| home.archive().is_some_and(&has_file);
-        Contents {
+        ContentCounts {
             homes: self.homes.iter().filter(|home| has_archive(home)).count() as u64,
             homes_incomplete: self.incomplete_homes(&has_file).len() as u64,
             records: self.records,
@@ -78,17 +78,17 @@ impl Census {
 }
 
 /// A backup that was read to its end and is whole.
-pub struct Examined {
+pub struct VerifiedBackup {
     /// Its header.
-    pub header: Header,
+    pub header: FileHeader,
     /// What is in it.
-    pub contents: Contents,
-    pub(super) census: Census,
+    pub contents: ContentCounts,
+    pub(super) census: RecordCounts,
     /// The files in it that are whole.
     pub(super) files: HashSet<BlobId>,
 }
 
-impl Examined {
+impl VerifiedBackup {
     /// The servers whose home folder is missing, or is there only as an earlier copy.
     pub fn incomplete_homes(&self) -> Vec<String> {
         self.census.incomplete_homes(|id| self.files.contains(id))
@@ -99,36 +99,36 @@ impl Examined {
 ///
 /// # Errors
 /// When the file is no backup, was written by a later release, is damaged or incomplete.
-pub fn examine(backup: &mut (impl Read + Seek)) -> Result<Examined, BackupError> {
+pub fn examine(backup: &mut (impl Read + Seek)) -> Result<VerifiedBackup, BackupError> {
     examine_with(backup, |_, _| Ok(()))
 }
 
 /// As [`examine`], with a further check of each record.
 pub(super) fn examine_with(
     backup: &mut (impl Read + Seek),
-    check: impl Fn(&Header, &RecordChange) -> Result<(), BackupError>,
-) -> Result<Examined, BackupError> {
+    check: impl Fn(&FileHeader, &RecordChange) -> Result<(), BackupError>,
+) -> Result<VerifiedBackup, BackupError> {
     backup.rewind()?;
     let mut reader = BackupReader::begin(&mut *backup)?;
     let header = reader.header().clone();
-    let mut census = Census::default();
+    let mut census = RecordCounts::default();
     let mut files = FileCheck::default();
     while let Some(part) = reader.next()? {
         match part {
-            Part::Records(chunk) => {
+            BackupPart::Records(chunk) => {
                 for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
                     check(&header, &change)?;
                     census.take(&change);
                 }
             }
-            Part::Home(home) => census.homes.push(*home),
-            Part::File(id) => files.begin(Some(id)),
-            Part::Data(bytes) => files.take(&bytes),
+            BackupPart::Home(home) => census.homes.push(*home),
+            BackupPart::File(id) => files.begin(Some(id)),
+            BackupPart::Data(bytes) => files.take(&bytes),
         }
     }
     files.begin(None);
     backup.rewind()?;
-    Ok(Examined {
+    Ok(VerifiedBackup {
         contents: census.contents(|id| files.whole.contains(id), files.whole_bytes),
         header,
         census,

@@ -23,7 +23,7 @@ use troupe_secrets::vault::BackupKey;
 use troupe_secrets::vault::backup::{BackupEncryption, SealedVault};
 
 use crate::error::BackupError;
-use crate::file::Header;
+use crate::file::FileHeader;
 
 /// Begins like an image of format 3, so that earlier releases ask for an upgrade.
 const MAGIC: &[u8; 8] = b"TROUPE\x03\x00";
@@ -37,18 +37,18 @@ const WORK_FACTOR: u8 = 10;
 
 /// What an encrypted backup shows without a key.
 #[derive(Serialize, Deserialize)]
-struct Label {
-    header: Header,
+struct EncryptionHeader {
+    header: FileHeader,
     vault: SealedVault,
 }
 
 /// The bytes of a backup. Those of an encrypted one are decrypted while they are read, in memory only.
-pub enum Opened {
+pub enum BackupInput {
     Clear(File),
     Encrypted(Box<StreamReader<Take<File>>>),
 }
 
-impl Read for Opened {
+impl Read for BackupInput {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
         match self {
             Self::Clear(file) => file.read(bytes),
@@ -57,7 +57,7 @@ impl Read for Opened {
     }
 }
 
-impl Seek for Opened {
+impl Seek for BackupInput {
     fn seek(&mut self, place: SeekFrom) -> io::Result<u64> {
         match self {
             Self::Clear(file) => file.seek(place),
@@ -67,19 +67,19 @@ impl Seek for Opened {
 }
 
 /// Passes bytes on, and computes their checksum.
-struct Summed<W> {
+struct ChecksumStream<W> {
     out: W,
     digest: Sha256,
 }
 
-impl<W> Summed<W> {
+impl<W> ChecksumStream<W> {
     fn new(out: W) -> Self {
         let digest = Sha256::new();
         Self { out, digest }
     }
 }
 
-impl<W: Write> Write for Summed<W> {
+impl<W: Write> Write for ChecksumStream<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.out.write_all(bytes)?;
         self.digest.update(bytes);
@@ -94,7 +94,7 @@ impl<W: Write> Write for Summed<W> {
 /// Encrypts what `write` writes. Blocks.
 pub(super) fn encrypt(
     out: impl Write,
-    header: Header,
+    header: FileHeader,
     encryption: BackupEncryption,
     write: impl FnOnce(&mut dyn Write) -> Result<(), BackupError>,
 ) -> Result<(), BackupError> {
@@ -102,9 +102,9 @@ pub(super) fn encrypt(
     recipient.set_work_factor(WORK_FACTOR);
     let recipients = iter::once(&recipient as &dyn age::Recipient);
     let encryptor = Encryptor::with_recipients(recipients).map_err(io::Error::other)?;
-    let mut summed = Summed::new(out);
+    let mut summed = ChecksumStream::new(out);
     summed.write_all(MAGIC)?;
-    let label = Label {
+    let label = EncryptionHeader {
         header,
         vault: encryption.vault,
     };
@@ -112,7 +112,7 @@ pub(super) fn encrypt(
     summed.write_all(b"\n")?;
     let mut encrypted = encryptor.wrap_output(summed)?;
     write(&mut encrypted)?;
-    let Summed { mut out, digest } = encrypted.finish()?;
+    let ChecksumStream { mut out, digest } = encrypted.finish()?;
     out.write_all(&digest.finalize())?;
     Ok(out.flush()?)
 }
@@ -127,14 +127,14 @@ pub fn is_encrypted(file: &File) -> bool {
 ///
 /// # Errors
 /// When the file is damaged or incomplete.
-pub fn check_encrypted(file: &File) -> Result<Header, BackupError> {
+pub fn check_encrypted(file: &File) -> Result<FileHeader, BackupError> {
     Ok(checked(file)?.0.header)
 }
 
 /// The label and the place of the age file, if the checksum is right.
-fn checked(mut file: &File) -> Result<(Label, Range<u64>), BackupError> {
+fn checked(mut file: &File) -> Result<(EncryptionHeader, Range<u64>), BackupError> {
     let end = file.metadata()?.len().saturating_sub(CHECKSUM_BYTES as u64);
-    let mut summed = Summed::new(io::sink());
+    let mut summed = ChecksumStream::new(io::sink());
     file.rewind()?;
     io::copy(&mut file.take(end), &mut summed)?;
     let found: [u8; CHECKSUM_BYTES] = summed.digest.finalize().into();
@@ -157,11 +157,11 @@ fn checked(mut file: &File) -> Result<(Label, Range<u64>), BackupError> {
 ///
 /// # Errors
 /// When an encrypted backup is damaged, or else when no key opens it.
-pub fn open(mut file: File, keys: &[BackupKey]) -> Result<Opened, BackupError> {
+pub fn open(mut file: File, keys: &[BackupKey]) -> Result<BackupInput, BackupError> {
     if !is_encrypted(&file) {
-        return Ok(Opened::Clear(file));
+        return Ok(BackupInput::Clear(file));
     }
-    let (Label { header, vault }, place) = checked(&file)?;
+    let (EncryptionHeader { header, vault }, place) = checked(&file)?;
     // age reads a header of any length.
     file.seek(SeekFrom::Start(place.start))?;
     Decryptor::new((&file).take(HEADER_BYTES_MAX)).map_err(refused)?;
@@ -171,7 +171,7 @@ pub fn open(mut file: File, keys: &[BackupKey]) -> Result<Opened, BackupError> {
     file.seek(SeekFrom::Start(place.start))?;
     let decryptor = Decryptor::new(file.take(place.end - place.start)).map_err(refused)?;
     let decrypted = decryptor.decrypt(iter::once(&identity as &dyn age::Identity));
-    Ok(Opened::Encrypted(Box::new(decrypted.map_err(refused)?)))
+    Ok(BackupInput::Encrypted(Box::new(decrypted.map_err(refused)?)))
 }
 
 fn refused(error: DecryptError) -> BackupError {
@@ -206,7 +206,7 @@ mod tests {
             "position": 1, "epoch": 1, "node": "01MADG78C3YPZ3VSZTJT5X2YSA", "authority": "a",
             "made_at": "2026-01-01T00:00:00Z", "version": "0.4.0", "vault_key": encryption.wrapped,
         });
-        let header: Header = serde_json::from_value(header).unwrap();
+        let header: FileHeader = serde_json::from_value(header).unwrap();
         let mut bytes = Vec::new();
         encrypt(&mut bytes, header, encryption, |out| Ok(out.write_all(content)?)).unwrap();
         (bytes, vault.backup_key().unwrap())
@@ -218,7 +218,7 @@ mod tests {
         file
     }
 
-    fn opened(bytes: &[u8], passphrases: &[&str]) -> Result<Opened, BackupError> {
+    fn opened(bytes: &[u8], passphrases: &[&str]) -> Result<BackupInput, BackupError> {
         let keys = passphrases
             .iter()
             .map(|text| BackupKey::Passphrase((*text).into()));

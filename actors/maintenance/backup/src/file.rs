@@ -27,13 +27,13 @@ const DATA_BYTES: usize = 192 * 1024;
 
 /// The header of a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Header {
+pub struct FileHeader {
     /// Where its records come from.
     #[serde(flatten)]
     pub origin: BackupHeader,
     /// What was to be in it when it was begun. Backups of release 0.1 do not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub contents: Option<Contents>,
+    pub contents: Option<ContentCounts>,
     /// The vault's key, if a passphrase was given for the backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vault_key: Option<WrappedKey>,
@@ -43,7 +43,7 @@ pub struct Header {
 ///
 /// # Errors
 /// When the file is no backup, or was written by a later release.
-pub fn read_header(backup: impl Read) -> Result<Header, BackupError> {
+pub fn read_header(backup: impl Read) -> Result<FileHeader, BackupError> {
     Ok(BackupReader::begin(backup)?.header)
 }
 
@@ -54,7 +54,7 @@ pub(super) struct BackupWriter<W: Write> {
 }
 
 impl<W: Write> BackupWriter<W> {
-    pub(super) fn begin(out: W, header: &Header) -> Result<Self, BackupError> {
+    pub(super) fn begin(out: W, header: &FileHeader) -> Result<Self, BackupError> {
         let header = serde_json::to_vec(header).map_err(|error| BackupError::Invalid(error.to_string()))?;
         Ok(Self {
             image: ImageWriter::begin_as(PARTS_FORMAT, BufWriter::new(out), &header)?,
@@ -101,7 +101,7 @@ impl<W: Write> BackupWriter<W> {
 }
 
 /// A part of a backup.
-pub(super) enum Part {
+pub(super) enum BackupPart {
     /// A chunk of records.
     Records(Vec<u8>),
     Home(Box<SavedHome>),
@@ -113,7 +113,7 @@ pub(super) enum Part {
 /// Reads a backup of any format.
 pub(super) struct BackupReader<R> {
     image: ImageReader<BufReader<R>>,
-    header: Header,
+    header: FileHeader,
 }
 
 impl<R: Read> BackupReader<R> {
@@ -127,30 +127,30 @@ impl<R: Read> BackupReader<R> {
         Ok(Self { image, header })
     }
 
-    pub(super) fn header(&self) -> &Header {
+    pub(super) fn header(&self) -> &FileHeader {
         &self.header
     }
 
     /// The next part; nothing after the last, once the checksum was found to be right.
-    pub(super) fn next(&mut self) -> Result<Option<Part>, BackupError> {
+    pub(super) fn next(&mut self) -> Result<Option<BackupPart>, BackupError> {
         let Some(mut chunk) = self.image.next_chunk()? else {
             return Ok(None);
         };
         if self.image.format() == RECORDS_FORMAT {
-            return Ok(Some(Part::Records(chunk)));
+            return Ok(Some(BackupPart::Records(chunk)));
         }
         let kind = chunk.remove(0); // no chunk is empty
         Ok(Some(match kind {
-            RECORDS => Part::Records(chunk),
+            RECORDS => BackupPart::Records(chunk),
             HOME => {
                 let home = serde_json::from_slice(&chunk);
-                Part::Home(home.map_err(|error| BackupError::Invalid(error.to_string()))?)
+                BackupPart::Home(home.map_err(|error| BackupError::Invalid(error.to_string()))?)
             }
             FILE => {
                 let id = String::from_utf8_lossy(&chunk).parse();
-                Part::File(id.map_err(BackupError::Invalid)?)
+                BackupPart::File(id.map_err(BackupError::Invalid)?)
             }
-            DATA => Part::Data(chunk),
+            DATA => BackupPart::Data(chunk),
             _ => {
                 return Err(BackupError::Invalid(format!(
                     "this release does not know section type {kind}; upgrade Troupe"
@@ -162,7 +162,7 @@ impl<R: Read> BackupReader<R> {
 
 /// Counts of a backup's contents.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Contents {
+pub struct ContentCounts {
     /// Records of all kinds.
     pub records: u64,
     pub secrets: u64,

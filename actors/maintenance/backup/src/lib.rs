@@ -38,10 +38,10 @@ use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 
 pub use actor::{BackupsHandle, BackupsMessage, LastBackup, actor};
-pub use contents::{Examined, examine};
-pub use encryption::{Opened, check_encrypted, is_encrypted, open};
+pub use contents::{VerifiedBackup, examine};
+pub use encryption::{BackupInput, check_encrypted, is_encrypted, open};
 pub use error::BackupError;
-pub use file::{Contents, Header, read_header};
+pub use file::{ContentCounts, FileHeader, read_header};
 pub use restore::{RestoreRequest, RestoreSummary};
 pub use schedule::ScheduleSettings;
 pub use write::{BackupOptions, PreparedBackup};

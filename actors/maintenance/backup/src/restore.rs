@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
-use troupe_cluster::log::{BackupHeader, LogError, Restored, Spared};
+use troupe_cluster::log::{BackupHeader, LogError, RestoreCounts, SparedRecords};
 use troupe_identity::access::{RenamedKey, RestoreFilter, keys_of_other_nodes, rename_duplicates};
 use troupe_policy::audit::AuditedRecords;
 use troupe_protocol::access::{Principal, SecretName};
@@ -25,10 +25,10 @@ use troupe_store::replicated::{RecordChange, RecordGuard};
 use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
 
 use crate::Backups;
-use crate::contents::{Examined, examine_with};
-use crate::encryption::{Opened, open};
+use crate::contents::{VerifiedBackup, examine_with};
+use crate::encryption::{BackupInput, open};
 use crate::error::BackupError;
-use crate::file::{BackupReader, Header, Part};
+use crate::file::{BackupPart, BackupReader, FileHeader};
 use crate::rewriting::RecordSource;
 
 /// Longest search for files that are in no backup, on other nodes.
@@ -59,7 +59,7 @@ pub struct RestoreSummary {
     /// When the backup was made.
     pub made_at: Timestamp,
     /// What happened to the records.
-    pub records: Restored,
+    pub records: RestoreCounts,
     /// Whether the secrets of the backup can be used here.
     pub with_secrets: bool,
     /// The secrets that were left out.
@@ -83,7 +83,7 @@ pub struct RestoreSummary {
 struct RestoreAttempt {
     source: RecordSource,
     image: File,
-    spared: Spared,
+    spared: SparedRecords,
     filter: RestoreFilter,
     documents_without_files: u64,
 }
@@ -226,7 +226,7 @@ impl Backups {
         by: &Principal,
         undoes_withdrawals: bool,
         deadline: Deadline,
-    ) -> Result<(Restored, RestoreFilter), BackupError> {
+    ) -> Result<(RestoreCounts, RestoreFilter), BackupError> {
         let mut attempts = 1;
         loop {
             match self.log.restore(attempt.image, attempt.spared, deadline).await {
@@ -266,11 +266,11 @@ impl Backups {
     /// Finds the key of the backup's secrets, unless they are sealed with the key of this cluster anyway.
     async fn open_secrets(
         &self,
-        examined: Examined,
+        examined: VerifiedBackup,
         is_own: bool,
         is_given: bool,
         keys: Vec<BackupKey>,
-    ) -> Result<(Examined, SecretsRestore), BackupError> {
+    ) -> Result<(VerifiedBackup, SecretsRestore), BackupError> {
         let lacks_key = self.vault.lacks_key();
         if is_own
             && !lacks_key
@@ -310,10 +310,10 @@ impl Backups {
         by: &Principal,
         mut records: HashSet<(String, String)>,
         guards: Vec<RecordGuard>,
-    ) -> Spared {
+    ) -> SparedRecords {
         records.extend(self.access.kept_by_a_restore(by));
         records.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
-        Spared {
+        SparedRecords {
             trees: trees_that(&self.store, Restore::Keep),
             growing_trees: trees_that(&self.store, Restore::Merge),
             records,
@@ -322,7 +322,11 @@ impl Backups {
     }
 
     /// Writes the files of the backup to this node, and has a majority of the nodes fetch them.
-    async fn restore_files(&self, examined: &Examined, backup: Opened) -> Result<Opened, BackupError> {
+    async fn restore_files(
+        &self,
+        examined: &VerifiedBackup,
+        backup: BackupInput,
+    ) -> Result<BackupInput, BackupError> {
         if examined.files.is_empty() {
             return Ok(backup);
         }
@@ -343,7 +347,7 @@ impl Backups {
 
     /// The archives are among this node's blobs by now.
     /// Returns the servers whose homes are replaced.
-    async fn restore_homes(&self, examined: &Examined) -> Result<Vec<String>, BackupError> {
+    async fn restore_homes(&self, examined: &VerifiedBackup) -> Result<Vec<String>, BackupError> {
         let mut servers = Vec::new();
         let blobs = self.store.blobs();
         for home in &examined.census.homes {
@@ -358,7 +362,7 @@ impl Backups {
     }
 
     /// The files that documents of the backup will find: those of the backup, and those that nodes have anyway.
-    async fn files_available(&self, examined: &Examined) -> HashSet<BlobId> {
+    async fn files_available(&self, examined: &VerifiedBackup) -> HashSet<BlobId> {
         let mut available = examined.files.clone();
         let deadline = Deadline::within(SEARCH_WITHIN);
         for id in examined.census.files_needed() {
@@ -382,7 +386,7 @@ fn trees_that(store: &Store, restore: Restore) -> Vec<&'static str> {
 fn check(
     store: &Store,
     kept_trees: &[&str],
-    header: &Header,
+    header: &FileHeader,
     change: &RecordChange,
 ) -> Result<(), BackupError> {
     let tree = change.tree.as_str();
@@ -400,17 +404,17 @@ fn check(
 
 /// Writes the files of a backup as blobs, and says so of each.
 fn write_files(
-    mut backup: Opened,
+    mut backup: BackupInput,
     blobs: &Blobs,
     wanted: &HashSet<BlobId>,
     written: &mpsc::Sender<BlobId>,
-) -> Result<Opened, BackupError> {
+) -> Result<BackupInput, BackupError> {
     backup.rewind()?;
     let mut reader = BackupReader::begin(&mut backup)?;
     let mut current: Option<(BlobId, BlobWriter)> = None;
     loop {
         let part = reader.next()?;
-        if !matches!(part, Some(Part::Data(_)))
+        if !matches!(part, Some(BackupPart::Data(_)))
             && let Some((id, blob)) = current.take()
             && blob.finish()?
             && written.blocking_send(id).is_err()
@@ -418,13 +422,15 @@ fn write_files(
             return Err(BackupError::Cancelled);
         }
         match part {
-            Some(Part::File(id)) if wanted.contains(&id) => current = Some((id.clone(), blobs.begin(&id)?)),
-            Some(Part::Data(bytes)) => {
+            Some(BackupPart::File(id)) if wanted.contains(&id) => {
+                current = Some((id.clone(), blobs.begin(&id)?))
+            }
+            Some(BackupPart::Data(bytes)) => {
                 if let Some((_, blob)) = &mut current {
                     blob.write(&bytes)?;
                 }
             }
-            Some(Part::File(_) | Part::Records(_) | Part::Home(_)) => {}
+            Some(BackupPart::File(_) | BackupPart::Records(_) | BackupPart::Home(_)) => {}
             None => break,
         }
     }

@@ -11,15 +11,15 @@ use troupe_secrets::vault::backup::SecretsRestore;
 use troupe_store::BlobId;
 use troupe_store::replicated::{RecordChange, chunk_of_records, records_of_chunk};
 
-use crate::encryption::Opened;
+use crate::encryption::BackupInput;
 use crate::error::BackupError;
-use crate::file::{BackupReader, Part};
+use crate::file::{BackupPart, BackupReader};
 
 /// A chunk of records is closed at this size.
 const CHUNK_BYTES: usize = 96 * 1024;
 
 pub(crate) struct RecordSource {
-    pub backup: Opened,
+    pub backup: BackupInput,
     pub origin: BackupHeader,
     pub audit_head: Option<ChainHead>,
     pub secrets: SecretsRestore,
@@ -30,13 +30,13 @@ impl RecordSource {
     /// Writes an image for the log. Returns it with the number of documents without files. Blocks.
     pub fn write_image(&mut self, out: File, filter: &mut RestoreFilter) -> Result<(File, u64), BackupError> {
         self.backup.rewind()?;
-        let mut rewriting = Rewriting::begin(out, &self.origin)?;
+        let mut rewriting = ImageRewriter::begin(out, &self.origin)?;
         rewriting.run(&mut self.backup, &self.secrets, &self.available_files, filter)?;
         rewriting.finish()
     }
 }
 
-struct Rewriting {
+struct ImageRewriter {
     image: ImageWriter<BufWriter<File>>,
     /// Records for the next chunk.
     gathered: Vec<RecordChange>,
@@ -44,7 +44,7 @@ struct Rewriting {
     documents_without_files: u64,
 }
 
-impl Rewriting {
+impl ImageRewriter {
     fn begin(out: File, origin: &BackupHeader) -> Result<Self, BackupError> {
         let header = serde_json::to_vec(origin).map_err(|error| BackupError::Invalid(error.to_string()))?;
         Ok(Self {
@@ -57,14 +57,16 @@ impl Rewriting {
 
     fn run(
         &mut self,
-        backup: &mut Opened,
+        backup: &mut BackupInput,
         secrets: &SecretsRestore,
         available: &HashSet<BlobId>,
         filter: &mut RestoreFilter,
     ) -> Result<(), BackupError> {
         let mut reader = BackupReader::begin(backup)?;
         while let Some(part) = reader.next()? {
-            let Part::Records(chunk) = part else { continue };
+            let BackupPart::Records(chunk) = part else {
+                continue;
+            };
             for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
                 let Some(change) = secrets.restored(change).map_err(BackupError::Invalid)? else {
                     continue;

@@ -37,12 +37,12 @@ pub struct ScheduleSettings {
 
 /// The backups of one node in a folder. Other nodes may use the same folder.
 #[derive(Clone)]
-pub(super) struct Shelf {
+pub(super) struct BackupDirectory {
     settings: ScheduleSettings,
     node: String,
 }
 
-impl Shelf {
+impl BackupDirectory {
     pub(super) fn new(settings: ScheduleSettings, node: String) -> Self {
         Self { settings, node }
     }
@@ -179,8 +179,8 @@ mod tests {
             without_documents: false,
             passphrase: None,
         };
-        let own = Shelf::new(settings.clone(), "a".to_owned());
-        let other = Shelf::new(settings, "a-b".to_owned());
+        let own = BackupDirectory::new(settings.clone(), "a".to_owned());
+        let other = BackupDirectory::new(settings, "a-b".to_owned());
         let at = |hour: i64| Timestamp::from_second(1_800_000_000 + hour * 3_600).unwrap();
         assert_eq!(own.due_in(at(0)), Duration::ZERO, "there is none yet");
         for hour in 0..4 {

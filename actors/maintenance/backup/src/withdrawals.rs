@@ -4,14 +4,14 @@
 
 use troupe_cluster::log::BackupHeader;
 use troupe_identity::access::RestoreFilter;
-use troupe_policy::audit::{Act, BY_RESTORE, ChainHead, NewAuditEvent};
+use troupe_policy::audit::{AuditedAction, BY_RESTORE, ChainHead, NewAuditEvent};
 use troupe_policy::data_owner::failed;
 use troupe_policy::erasure::Erasure;
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::KeptWithdrawals;
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
-use troupe_removal::Subject;
+use troupe_removal::ErasureSubject;
 use troupe_runtime::{Deadline, acting};
 use troupe_store::replicated::WRITE_WITHIN;
 
@@ -47,7 +47,7 @@ impl Backups {
             .await
             .map_err(failed)?;
         let erasing = async {
-            Act::begin(NewAuditEvent::new(by, "cluster.restore", "").detail(BY_RESTORE));
+            AuditedAction::begin(NewAuditEvent::new(by, "cluster.restore", "").detail(BY_RESTORE));
             let (mut kept, mut erased) = filter.finish();
             // Also those who were erased while the restore ran.
             erased.extend(
@@ -58,7 +58,7 @@ impl Backups {
             );
             for user in erased {
                 let subject = match self.removals.subject(&user.to_string()).await {
-                    Err(error) if error.code == Code::UserNotFound => Subject {
+                    Err(error) if error.code == Code::UserNotFound => ErasureSubject {
                         erasure: Erasure::of(user),
                         user: None,
                     },

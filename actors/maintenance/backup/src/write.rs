@@ -18,10 +18,10 @@ use troupe_store::replicated::records_of_chunk;
 use troupe_store::{BlobId, files};
 
 use crate::Backups;
-use crate::contents::Census;
+use crate::contents::RecordCounts;
 use crate::encryption::encrypt;
 use crate::error::BackupError;
-use crate::file::{BackupWriter, Contents, Header};
+use crate::file::{BackupWriter, ContentCounts, FileHeader};
 
 /// Longest wait for what was acknowledged at other nodes; without a majority, the backup has what this node has.
 const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
@@ -39,7 +39,7 @@ pub struct BackupOptions {
 
 /// A backup whose records are fixed. Only [`write`](Self::write) remains, which may take as long as it takes.
 pub struct PreparedBackup {
-    header: Header,
+    header: FileHeader,
     records: File,
     files: Vec<(BlobId, PathBuf)>,
     homes: SavedHomes,
@@ -89,7 +89,7 @@ impl Backups {
         })
     }
 
-    async fn files(&self, census: &Census) -> Vec<(BlobId, PathBuf)> {
+    async fn files(&self, census: &RecordCounts) -> Vec<(BlobId, PathBuf)> {
         let mut found = Vec::new();
         for id in census.files_needed() {
             match self
@@ -109,23 +109,23 @@ impl Backups {
 
 fn header(
     origin: BackupHeader,
-    census: &Census,
+    census: &RecordCounts,
     files: &[(BlobId, PathBuf)],
     vault_key: Option<troupe_secrets::vault::WrappedKey>,
-) -> Header {
+) -> FileHeader {
     let ids: HashSet<&BlobId> = files.iter().map(|(id, _)| id).collect();
     let sizes = files.iter().filter_map(|(_, path)| path.metadata().ok());
     let bytes = sizes.map(|file| file.len()).sum();
-    Header {
+    FileHeader {
         origin,
         contents: Some(census.contents(|id| ids.contains(id), bytes)),
         vault_key,
     }
 }
 
-fn count(mut records: File) -> Result<(File, Census), BackupError> {
+fn count(mut records: File) -> Result<(File, RecordCounts), BackupError> {
     records.rewind()?;
-    let mut census = Census::default();
+    let mut census = RecordCounts::default();
     let mut image = ImageReader::begin(BufReader::new(&records))?;
     while let Some(chunk) = image.next_chunk()? {
         for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
@@ -142,7 +142,7 @@ impl PreparedBackup {
     }
 
     /// What it will hold.
-    pub fn contents(&self) -> Contents {
+    pub fn contents(&self) -> ContentCounts {
         self.header.contents.unwrap_or_default()
     }
 

@@ -23,7 +23,7 @@ use troupe_protocol::{api::Warning, cluster::NodeCompaction, time::Timestamp};
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, NoMessage, System};
 
-pub use work::CompactionParts;
+pub use work::CompactionDependencies;
 use work::Compactor;
 
 /// Compacts the nodes, and reports on this one. Cheap to clone.
@@ -31,7 +31,7 @@ use work::Compactor;
 pub struct CompactionHandle(Arc<Compactor>);
 
 impl CompactionHandle {
-    pub fn new(parts: CompactionParts) -> Self {
+    pub fn new(parts: CompactionDependencies) -> Self {
         let compactor = Arc::new(Compactor::new(parts));
         rounds::serve(&compactor);
         Self(compactor)
@@ -41,7 +41,7 @@ impl CompactionHandle {
     pub fn child(&self, system: &System, path: ActorPath) -> ChildSpec {
         let compactor = Arc::clone(&self.0);
         ChildSpec::actor(Mailbox::new(system, path, 1), move || {
-            Compaction(Arc::clone(&compactor))
+            CompactionActor(Arc::clone(&compactor))
         })
     }
 
@@ -64,9 +64,9 @@ impl CompactionHandle {
     }
 }
 
-struct Compaction(Arc<Compactor>);
+struct CompactionActor(Arc<Compactor>);
 
-impl Actor for Compaction {
+impl Actor for CompactionActor {
     type Message = NoMessage;
     const KIND: &'static str = "compaction";
 

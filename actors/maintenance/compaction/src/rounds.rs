@@ -16,13 +16,13 @@ use troupe_runtime::clock;
 
 use crate::work::Compactor;
 
-const RPC: Rpc<Question, Vec<NodeCompaction>> = Rpc::new("compaction");
+const RPC: Rpc<CompactionRequest, Vec<NodeCompaction>> = Rpc::new("compaction");
 const TURN_WITHIN: Duration = Duration::from_hours(1);
 const ROUND_WITHIN: Duration = Duration::from_hours(12);
 
 /// The answer has the nodes that have compacted.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-enum Question {
+enum CompactionRequest {
     /// To the leader: all nodes compact now.
     CompactAll,
     Sweep,
@@ -30,7 +30,7 @@ enum Question {
     CompactIfDue,
 }
 
-type Answer = Result<Vec<NodeCompaction>, ServiceError>;
+type CompactionResult = Result<Vec<NodeCompaction>, ServiceError>;
 
 pub fn serve(compactor: &Arc<Compactor>) {
     compactor
@@ -40,17 +40,19 @@ pub fn serve(compactor: &Arc<Compactor>) {
         });
 }
 
-async fn answer_here(compactor: &Arc<Compactor>, question: Question) -> Answer {
+async fn answer_here(compactor: &Arc<Compactor>, question: CompactionRequest) -> CompactionResult {
     let is_due = compactor.schedule.lock().is_due(clock::now());
     match question {
-        Question::CompactAll => run_alone(&compactor.round, compact_all(Arc::clone(compactor))).await,
-        Question::Sweep => {
+        CompactionRequest::CompactAll => {
+            run_alone(&compactor.round, compact_all(Arc::clone(compactor))).await
+        }
+        CompactionRequest::Sweep => {
             compactor.catch_up().await?;
             compactor.sweep().await?;
             Ok(Vec::new())
         }
-        Question::CompactIfDue if !is_due => Ok(Vec::new()),
-        Question::Compact | Question::CompactIfDue => {
+        CompactionRequest::CompactIfDue if !is_due => Ok(Vec::new()),
+        CompactionRequest::Compact | CompactionRequest::CompactIfDue => {
             let compacted = run_alone(&compactor.turn, Arc::clone(compactor).compact()).await?;
             Ok(vec![compacted])
         }
@@ -74,12 +76,12 @@ async fn run_alone<T: Send + 'static>(
     task.await.map_err(|_| ServiceError::stopping())?
 }
 
-pub async fn ask_leader(compactor: &Compactor) -> Answer {
+pub async fn ask_leader(compactor: &Compactor) -> CompactionResult {
     compactor.catch_up().await?;
     let leader = compactor.log.status().leader;
     let leader =
         leader.ok_or_else(|| ServiceError::new(Code::NoQuorum, "the cluster has no leader; retry later"))?;
-    ask(compactor, leader, Question::CompactAll, ROUND_WITHIN).await
+    ask(compactor, leader, CompactionRequest::CompactAll, ROUND_WITHIN).await
 }
 
 /// Never returns.
@@ -92,7 +94,7 @@ pub async fn give_turns(compactor: Arc<Compactor>) {
         for &node in membership.members.keys() {
             // Each node warns of its own failure.
             if compactor.cluster.leads()
-                && let Err(error) = ask(&compactor, node, Question::CompactIfDue, TURN_WITHIN).await
+                && let Err(error) = ask(&compactor, node, CompactionRequest::CompactIfDue, TURN_WITHIN).await
             {
                 tracing::debug!(%node, %error, "a node has not taken its turn to compact");
             }
@@ -100,19 +102,19 @@ pub async fn give_turns(compactor: Arc<Compactor>) {
     }
 }
 
-async fn compact_all(compactor: Arc<Compactor>) -> Answer {
+async fn compact_all(compactor: Arc<Compactor>) -> CompactionResult {
     let membership = compactor.cluster.membership();
     // One node deletes expired records for all, so it must do so before any compacts. A failure shows again in the node's turn.
     let mut sweeps = Vec::new();
     for &node in membership.members.keys() {
-        sweeps.push(ask(&compactor, node, Question::Sweep, TURN_WITHIN));
+        sweeps.push(ask(&compactor, node, CompactionRequest::Sweep, TURN_WITHIN));
     }
     join_all(sweeps).await;
     let mut compacted = Vec::new();
     let mut failures = Vec::new();
     let mut code = None;
     for member in membership.members.values() {
-        match ask(&compactor, member.id, Question::Compact, TURN_WITHIN).await {
+        match ask(&compactor, member.id, CompactionRequest::Compact, TURN_WITHIN).await {
             Ok(answer) => compacted.extend(answer),
             Err(error) => {
                 failures.push(format!("node {} has not compacted ({error})", member.name));
@@ -134,7 +136,12 @@ async fn compact_all(compactor: Arc<Compactor>) -> Answer {
     ))
 }
 
-async fn ask(compactor: &Compactor, node: NodeId, question: Question, within: Duration) -> Answer {
+async fn ask(
+    compactor: &Compactor,
+    node: NodeId,
+    question: CompactionRequest,
+    within: Duration,
+) -> CompactionResult {
     let cluster = &compactor.cluster;
     if !cluster.membership().is_alive(node) {
         return Err(ServiceError::new(
@@ -157,7 +164,7 @@ mod tests {
     #[test]
     fn messages_keep_their_structure() {
         Pinned::new("compaction")
-            .with::<Question>("question")
+            .with::<CompactionRequest>("question")
             .with::<Vec<NodeCompaction>>("answer")
             .check();
     }

@@ -9,7 +9,7 @@ use troupe_protocol::time::Timestamp;
 const RETRY_SHARE: u32 = 24;
 const LOOK_EVERY_MAX: Duration = Duration::from_secs(60);
 
-pub struct Schedule {
+pub struct CompactionSchedule {
     erase_within: Duration,
     started_at: Timestamp,
     /// When the last successful compaction began.
@@ -18,7 +18,7 @@ pub struct Schedule {
     pub failure: Option<(Timestamp, String)>,
 }
 
-impl Schedule {
+impl CompactionSchedule {
     pub fn new(erase_within: Duration, compacted_at: Timestamp, now: Timestamp) -> Self {
         Self {
             erase_within,
@@ -78,13 +78,13 @@ mod tests {
         Timestamp::from_unix_ms(hours * 3_600_000)
     }
 
-    fn warning(schedule: &Schedule, hours: i64) -> Option<String> {
+    fn warning(schedule: &CompactionSchedule, hours: i64) -> Option<String> {
         schedule.warning(hour(hours)).map(|warning| warning.code)
     }
 
     #[test]
     fn a_node_is_due_after_half_of_the_time_and_overdue_after_all_of_it() {
-        let schedule = Schedule::new(DAY, hour(100), hour(100));
+        let schedule = CompactionSchedule::new(DAY, hour(100), hour(100));
         assert!(!schedule.is_due(hour(100)) && !schedule.is_due(hour(111)) && schedule.is_due(hour(112)));
         assert!(schedule.is_due(hour(50)), "the clock was set back");
         assert_eq!(warning(&schedule, 124), None);
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn a_node_that_returns_is_due_at_once_and_warns_only_without_a_turn() {
-        let schedule = Schedule::new(DAY, hour(0), hour(100));
+        let schedule = CompactionSchedule::new(DAY, hour(0), hour(100));
         assert!(schedule.is_due(hour(100)));
         assert_eq!(warning(&schedule, 100), None);
         assert_eq!(warning(&schedule, 102).as_deref(), Some("compaction_overdue"));
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn a_failure_is_a_warning_and_is_retried_after_a_pause() {
-        let mut schedule = Schedule::new(DAY, hour(0), hour(0));
+        let mut schedule = CompactionSchedule::new(DAY, hour(0), hour(0));
         schedule.failure = Some((hour(12), "the disk is full".to_owned()));
         assert_eq!(warning(&schedule, 12).as_deref(), Some("compaction_failed"));
         assert!(!schedule.is_due(hour(12)) && schedule.is_due(hour(13)));

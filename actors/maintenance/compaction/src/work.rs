@@ -18,9 +18,9 @@ use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_store::{Store, StoreError, files};
 
-use crate::state::Schedule;
+use crate::state::CompactionSchedule;
 
-/// The file with [`Schedule::compacted_at`].
+/// The file with [`CompactionSchedule::compacted_at`].
 const FILE: &str = "compacted";
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
 /// Longer than a new blob waits for its record.
@@ -29,7 +29,7 @@ const SWEPT_LOOK_EVERY: Duration = Duration::from_millis(500);
 const LOG_WITHIN: Duration = Duration::from_secs(20 * 60);
 
 /// The owners of everything in a data folder that can hold deleted data.
-pub struct CompactionParts {
+pub struct CompactionDependencies {
     pub store: Store,
     pub blobs: BlobService,
     pub cluster: ClusterHandle,
@@ -40,8 +40,8 @@ pub struct CompactionParts {
 }
 
 pub struct Compactor {
-    parts: CompactionParts,
-    pub schedule: Mutex<Schedule>,
+    parts: CompactionDependencies,
+    pub schedule: Mutex<CompactionSchedule>,
     /// Held while this node gives turns.
     pub round: Arc<tokio::sync::Mutex<()>>,
     /// Held while this node compacts.
@@ -49,19 +49,23 @@ pub struct Compactor {
 }
 
 impl std::ops::Deref for Compactor {
-    type Target = CompactionParts;
+    type Target = CompactionDependencies;
 
-    fn deref(&self) -> &CompactionParts {
+    fn deref(&self) -> &CompactionDependencies {
         &self.parts
     }
 }
 
 impl Compactor {
-    pub fn new(parts: CompactionParts) -> Self {
+    pub fn new(parts: CompactionDependencies) -> Self {
         // After an unreadable time, the node is due at once.
         let compacted_at = read_time(&parts.store).unwrap_or_default();
         Self {
-            schedule: Mutex::new(Schedule::new(parts.erase_within, compacted_at, clock::now())),
+            schedule: Mutex::new(CompactionSchedule::new(
+                parts.erase_within,
+                compacted_at,
+                clock::now(),
+            )),
             parts,
             round: Arc::default(),
             turn: Arc::default(),

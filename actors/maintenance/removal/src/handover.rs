@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use troupe_policy::data_owner::{ServiceError, Step, failed};
+use troupe_policy::data_owner::{MaintenanceStep, ServiceError, failed};
 use troupe_protocol::access::{AuditId, AuditPage};
 use troupe_protocol::cluster::{Member, MemberState};
 use troupe_protocol::error::Code;
@@ -24,11 +24,11 @@ const ATTEMPT_PAUSE: Duration = Duration::from_millis(500);
 const KEEPERS: usize = 2;
 
 /// The requests to other nodes. They use the API, which nodes of every release understand.
-pub trait Peers: Sync {
-    fn audit_page(&self, node: NodeId, cursor: Option<AuditId>) -> Step<'_, AuditPage>;
+pub trait HandoverPeers: Sync {
+    fn audit_page(&self, node: NodeId, cursor: Option<AuditId>) -> MaintenanceStep<'_, AuditPage>;
 
     /// Has another node run [`Removals::copy_here`].
-    fn copy_at<'a>(&'a self, other: NodeId, leaving: &'a Member, deadline: Deadline) -> Step<'a>;
+    fn copy_at<'a>(&'a self, other: NodeId, leaving: &'a Member, deadline: Deadline) -> MaintenanceStep<'a>;
 }
 
 impl Removals {
@@ -37,7 +37,11 @@ impl Removals {
     /// # Errors
     /// `NodeUnreachable` when the history is not copied in full. The detail says how to keep it.
     #[boxed_future]
-    pub async fn copy_history(&self, peers: &dyn Peers, leaving: &Member) -> Result<(), ServiceError> {
+    pub async fn copy_history(
+        &self,
+        peers: &dyn HandoverPeers,
+        leaving: &Member,
+    ) -> Result<(), ServiceError> {
         let copying = async {
             for _ in 1..ATTEMPTS_MAX {
                 if self.copy_to_keepers(peers, leaving).await.is_ok() {
@@ -61,7 +65,7 @@ impl Removals {
         Err(ServiceError::new(Code::NodeUnreachable, detail))
     }
 
-    async fn copy_to_keepers(&self, peers: &dyn Peers, leaving: &Member) -> Result<(), ServiceError> {
+    async fn copy_to_keepers(&self, peers: &dyn HandoverPeers, leaving: &Member) -> Result<(), ServiceError> {
         let mut staying = self.cluster.staying().await.map_err(failed)?;
         staying.remove(&leaving.id);
         let membership = self.cluster.membership();
@@ -98,7 +102,7 @@ impl Removals {
     /// # Errors
     /// When the member does not respond, or this node cannot store the copies.
     #[boxed_future]
-    pub async fn copy_here(&self, peers: &dyn Peers, leaving: NodeId) -> Result<(), ServiceError> {
+    pub async fn copy_here(&self, peers: &dyn HandoverPeers, leaving: NodeId) -> Result<(), ServiceError> {
         let mut staying = self.cluster.staying().await.map_err(failed)?;
         staying.remove(&leaving);
         let mut cursor = None;

@@ -16,8 +16,8 @@ use troupe_registry::RegistryHandle;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 
-pub use erasure::Subject;
-pub use handover::Peers;
+pub use erasure::ErasureSubject;
+pub use handover::HandoverPeers;
 
 /// Erases users, and hands over the data of nodes.
 pub struct Removals {

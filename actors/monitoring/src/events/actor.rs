@@ -44,7 +44,7 @@ pub struct EventSources {
 }
 
 #[derive(Debug, Clone, Copy, strum::IntoStaticStr)]
-enum Due {
+enum EventsTimer {
     MembersChanged,
     CheckMembers,
     CheckServers,
@@ -52,8 +52,8 @@ enum Due {
     Prune,
 }
 
-impl Due {
-    fn schedule(self, ctx: &Context<Events>) {
+impl EventsTimer {
+    fn schedule(self, ctx: &Context<EventsActor>) {
         let interval_s = match self {
             Self::MembersChanged => return,
             Self::CheckMembers => 1,
@@ -65,7 +65,7 @@ impl Due {
     }
 }
 
-struct Events {
+struct EventsActor {
     events: EventsHandle,
     sources: EventSources,
     vault: VaultHandle,
@@ -84,11 +84,13 @@ impl EventsHandle {
     ) -> ChildSpec {
         failover::serve(&self.cluster, sources.upstreams.downgrade());
         let events = self.clone();
-        ChildSpec::actor(Mailbox::new(system, path, MAILBOX_MESSAGES_MAX), move || Events {
-            events: events.clone(),
-            sources: sources.clone(),
-            vault: vault.clone(),
-            last_up: BTreeMap::new(),
+        ChildSpec::actor(Mailbox::new(system, path, MAILBOX_MESSAGES_MAX), move || {
+            EventsActor {
+                events: events.clone(),
+                sources: sources.clone(),
+                vault: vault.clone(),
+                last_up: BTreeMap::new(),
+            }
         })
     }
 
@@ -96,11 +98,11 @@ impl EventsHandle {
     async fn announce(
         &self,
         prefix: &str,
-        current: impl FnOnce(&States) -> States,
+        current: impl FnOnce(&ObservedStates) -> ObservedStates,
         describe: impl Fn(&str, Option<&str>, Option<&str>) -> Option<ClusterEvent>,
     ) -> Result<(), WriteError> {
         let named = |(key, state): (String, String)| (key[prefix.len()..].to_owned(), state);
-        let announced: States = self
+        let announced: ObservedStates = self
             .states
             .scan_prefix(prefix)
             .map(|record| record.map(named))
@@ -133,13 +135,13 @@ impl EventsHandle {
     }
 }
 
-type States = BTreeMap<String, String>;
+type ObservedStates = BTreeMap<String, String>;
 
 fn event(kind: ClusterEventKind, subject: &str, announcement: Announcement) -> ClusterEvent {
     sentences::event(clock::now(), kind, subject, announcement)
 }
 
-impl Events {
+impl EventsActor {
     async fn check_members(&mut self) -> Result<(), WriteError> {
         let events = &self.events;
         let membership = self.events.cluster.membership();
@@ -157,7 +159,7 @@ impl Events {
             return Ok(());
         };
         let members = || membership.members.values();
-        let states = |announced: &States| {
+        let states = |announced: &ObservedStates| {
             let state = |member: &Member| {
                 let name = member.name.to_string();
                 let state = sentences::state_of(member, &membership, announced.get(&name))?;
@@ -197,7 +199,7 @@ impl Events {
         events
             .announce(
                 "cluster/leader",
-                |_| States::from([(String::new(), name.clone())]),
+                |_| ObservedStates::from([(String::new(), name.clone())]),
                 elected,
             )
             .await
@@ -207,7 +209,7 @@ impl Events {
         let registry = self.sources.registry.view();
         let health = self.sources.health.view();
         let enabled = |server: &str| registry.enabled().find(|entry| entry.name.as_str() == server);
-        let offline = |announced: &States| {
+        let offline = |announced: &ObservedStates| {
             let offline = registry.enabled().filter(|entry| {
                 match health.get(&entry.name).map(|report| report.status) {
                     Some(HealthStatus::Offline) => true,
@@ -254,7 +256,7 @@ impl Events {
             return Ok(());
         };
         warnings.retain(|found| found.warning.severity > Severity::Info);
-        let mut states = States::new();
+        let mut states = ObservedStates::new();
         for found in &warnings {
             let server = if found.clients.is_empty() {
                 found.warning.subject.as_str()
@@ -312,12 +314,12 @@ impl Events {
 }
 
 /// States that only say that something is present.
-fn present<T>(found: &BTreeMap<String, T>) -> States {
+fn present<T>(found: &BTreeMap<String, T>) -> ObservedStates {
     found.keys().map(|name| (name.clone(), String::new())).collect()
 }
 
-impl Actor for Events {
-    type Message = Due;
+impl Actor for EventsActor {
+    type Message = EventsTimer;
     const KIND: &'static str = "events";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
@@ -339,26 +341,28 @@ impl Actor for Events {
         let mut epochs = self.events.cluster.epochs();
         let mailbox = ctx.mailbox().clone();
         ctx.spawn("follow members", async move {
-            while mailbox.tell(Due::MembersChanged).is_ok() && epochs.changed().await.is_ok() {}
+            while mailbox.tell(EventsTimer::MembersChanged).is_ok() && epochs.changed().await.is_ok() {}
         });
         for due in [
-            Due::CheckMembers,
-            Due::CheckServers,
-            Due::CheckWarnings,
-            Due::Prune,
+            EventsTimer::CheckMembers,
+            EventsTimer::CheckServers,
+            EventsTimer::CheckWarnings,
+            EventsTimer::Prune,
         ] {
             due.schedule(ctx);
         }
         Ok(())
     }
 
-    async fn handle(&mut self, due: Due, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, due: EventsTimer, ctx: &Context<Self>) -> Result<(), ActorError> {
         let checking = async {
             match due {
-                Due::MembersChanged | Due::CheckMembers => self.check_members().await,
-                Due::CheckServers if self.events.leads() => self.check_servers().await,
-                Due::CheckWarnings if self.events.cluster.holds_lease() => self.check_warnings().await,
-                Due::Prune if self.events.leads() => self.events.prune().await,
+                EventsTimer::MembersChanged | EventsTimer::CheckMembers => self.check_members().await,
+                EventsTimer::CheckServers if self.events.leads() => self.check_servers().await,
+                EventsTimer::CheckWarnings if self.events.cluster.holds_lease() => {
+                    self.check_warnings().await
+                }
+                EventsTimer::Prune if self.events.leads() => self.events.prune().await,
                 _ => Ok(()),
             }
         };

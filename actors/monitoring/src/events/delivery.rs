@@ -10,7 +10,7 @@ use troupe_secrets::vault::VaultHandle;
 use troupe_store::{RecordBatch, WriteError};
 use troupe_telemetry::TelemetryHandle;
 
-use super::webhook::{BACKOFF, Failure, Webhook, post};
+use super::webhook::{BACKOFF, DeliveryFailure, Webhook, post};
 use super::{EventsHandle, sentences};
 
 /// In `event_states`, with the name of a receiver: the ID of the last entry that it has taken.
@@ -23,22 +23,22 @@ const UNSET_KEPT_MS: i64 = 86_400_000;
 /// Where the entries of the audit chain go.
 #[derive(strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Receiver {
+pub enum AuditReceiver {
     Webhook(Webhook),
     Collector(TelemetryHandle),
     /// The webhook of the events gets only their sentences.
     Events(Webhook),
 }
 
-pub(super) struct Delivery {
-    receiver: Receiver,
+pub(super) struct AuditDelivery {
+    receiver: AuditReceiver,
     key: String,
     /// Why the last attempt failed.
     failure: Mutex<Option<String>>,
 }
 
-impl Delivery {
-    pub(super) fn new(receiver: Receiver) -> Self {
+impl AuditDelivery {
+    pub(super) fn new(receiver: AuditReceiver) -> Self {
         let name: &'static str = (&receiver).into();
         Self {
             key: format!("{POSITION}{name}"),
@@ -54,9 +54,9 @@ impl EventsHandle {
         let mut warnings = Vec::new();
         for delivery in self.deliveries.iter() {
             let setting = match delivery.receiver {
-                Receiver::Webhook(_) => "audit.webhook_url",
-                Receiver::Collector(_) => "telemetry.endpoint",
-                Receiver::Events(_) => continue,
+                AuditReceiver::Webhook(_) => "audit.webhook_url",
+                AuditReceiver::Collector(_) => "telemetry.endpoint",
+                AuditReceiver::Events(_) => continue,
             };
             if self.leads()
                 && let Some(since) = self.behind_since(&delivery.key, WARNING_AFTER_MS)
@@ -117,7 +117,7 @@ impl EventsHandle {
     }
 
     /// Returns whether the position has moved.
-    async fn deliver_batch(&self, delivery: &Delivery, vault: &VaultHandle) -> Result<bool, WriteError> {
+    async fn deliver_batch(&self, delivery: &AuditDelivery, vault: &VaultHandle) -> Result<bool, WriteError> {
         if !self.leads() {
             return Ok(false);
         }
@@ -154,12 +154,12 @@ impl EventsHandle {
     /// Returns nothing if this node stops leading first.
     async fn send_records(
         &self,
-        delivery: &Delivery,
+        delivery: &AuditDelivery,
         vault: &VaultHandle,
         records: &[Vec<AuditEvent>],
     ) -> Option<()> {
         match &delivery.receiver {
-            Receiver::Webhook(webhook) => {
+            AuditReceiver::Webhook(webhook) => {
                 for entry in records.concat() {
                     let id = entry.id.to_string();
                     let body = json!({ "type": "audit.entry", "timestamp": entry.at, "data": entry });
@@ -167,12 +167,12 @@ impl EventsHandle {
                         .await?;
                 }
             }
-            Receiver::Collector(collector) => {
+            AuditReceiver::Collector(collector) => {
                 let entries = records.concat();
                 self.until_taken(delivery, || collector.send_audit(&entries))
                     .await?;
             }
-            Receiver::Events(webhook) => {
+            AuditReceiver::Events(webhook) => {
                 for entries in records {
                     for event in sentences::of_record(entries, false) {
                         self.until_taken(delivery, || self.send_event(webhook, vault, &event))
@@ -185,9 +185,9 @@ impl EventsHandle {
     }
 
     /// Repeats one request, so that a receiver that limits its rate makes progress.
-    async fn until_taken<F>(&self, delivery: &Delivery, send: impl Fn() -> F) -> Option<()>
+    async fn until_taken<F>(&self, delivery: &AuditDelivery, send: impl Fn() -> F) -> Option<()>
     where
-        F: Future<Output = Result<(), Failure>>,
+        F: Future<Output = Result<(), DeliveryFailure>>,
     {
         let mut retries = 0;
         while self.leads() {

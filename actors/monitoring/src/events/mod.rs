@@ -37,11 +37,11 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
 pub use actor::EventSources;
-pub use delivery::Receiver;
+pub use delivery::AuditReceiver;
 pub use drill::DrillError;
 pub use webhook::Webhook;
 
-use delivery::Delivery;
+use delivery::AuditDelivery;
 
 const EVENTS_MAX: usize = 10_000;
 const WRITTEN_AT_ONCE_MAX: usize = 200;
@@ -79,7 +79,7 @@ pub struct EventsHandle {
     /// Why the webhook did not take the last event.
     webhook_failure: Arc<Mutex<Option<String>>>,
     audit: AuditHandle,
-    deliveries: Arc<[Delivery]>,
+    deliveries: Arc<[AuditDelivery]>,
     /// The position in the audit chain at the start of the node.
     started: AuditId,
 }
@@ -90,9 +90,9 @@ impl EventsHandle {
         cluster: ClusterHandle,
         webhook: Option<Webhook>,
         audit: AuditHandle,
-        mut receivers: Vec<Receiver>,
+        mut receivers: Vec<AuditReceiver>,
     ) -> Self {
-        receivers.extend(webhook.clone().map(Receiver::Events));
+        receivers.extend(webhook.clone().map(AuditReceiver::Events));
         let (events, states) = open_trees(store);
         let handle = Self {
             store: store.clone(),
@@ -102,7 +102,7 @@ impl EventsHandle {
             webhook,
             webhook_failure: Arc::default(),
             audit,
-            deliveries: receivers.into_iter().map(Delivery::new).collect(),
+            deliveries: receivers.into_iter().map(AuditDelivery::new).collect(),
             started: position_at(clock::unix_ms()),
         };
         handle.serve_crash();

@@ -25,7 +25,7 @@ const SENT_WITHIN: Duration = Duration::from_secs(10);
 const REPEATED_FOR_MS: i64 = 3_600_000;
 
 /// Why a receiver did not take a request, and the pause that it requests.
-pub(super) type Failure = (String, Option<Duration>);
+pub(super) type DeliveryFailure = (String, Option<Duration>);
 
 /// Where events or audit entries are sent. The address may be a secret, and is never shown.
 #[derive(Clone)]
@@ -93,7 +93,7 @@ impl EventsHandle {
         webhook: &Webhook,
         vault: &VaultHandle,
         event: &ClusterEvent,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), DeliveryFailure> {
         // Chat programs show `text`, and would read these characters as mentions and links.
         let text = event
             .text
@@ -113,7 +113,7 @@ pub(super) async fn post(
     vault: &VaultHandle,
     id: &str,
     body: &Value,
-) -> Result<(), Failure> {
+) -> Result<(), DeliveryFailure> {
     let url = webhook.url.clone();
     let secret = webhook.secret.as_ref();
     let deadline = Deadline::within(SENT_WITHIN);

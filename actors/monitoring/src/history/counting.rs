@@ -27,13 +27,13 @@ const NAME_BYTES_MAX: usize = 128;
 const BUCKETS_PER_DOUBLING: f64 = 8.0;
 
 /// When a call ended, in microseconds, and how many milliseconds it took.
-pub type End = (i64, u64);
+pub type EndTime = (i64, u64);
 
 /// A histogram: numbers of calls by the logarithm of their microseconds.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Durations(pub BTreeMap<u8, u64>);
+pub struct DurationHistogram(pub BTreeMap<u8, u64>);
 
-impl Durations {
+impl DurationHistogram {
     pub fn count(&mut self, duration: Duration) {
         let bucket = (duration.as_secs_f64() * 1e6).log2() * BUCKETS_PER_DOUBLING;
         *self.0.entry(bucket.round() as u8).or_default() += 1;
@@ -110,7 +110,7 @@ impl Series {
 
 /// The calls of one series in one step, through one run of one node. Pinned, because nodes exchange it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Row {
+pub struct HistoryRow {
     pub step_s: i64,
     pub at_s: i64,
     pub origin: i64,
@@ -120,13 +120,13 @@ pub struct Row {
     pub version: i64,
     pub node: NodeId,
     pub series: Series,
-    pub durations: Durations,
+    pub durations: DurationHistogram,
 }
 
 struct Count {
     series: Series,
-    durations: Durations,
-    latest: VecDeque<End>,
+    durations: DurationHistogram,
+    latest: VecDeque<EndTime>,
     row_id: Option<i64>,
 }
 
@@ -198,7 +198,7 @@ impl Counts {
     }
 
     /// The last calls of each series.
-    pub fn latest(&self) -> impl Iterator<Item = (&Series, &VecDeque<End>)> {
+    pub fn latest(&self) -> impl Iterator<Item = (&Series, &VecDeque<EndTime>)> {
         self.by_hash.values().map(|count| (&count.series, &count.latest))
     }
 
@@ -220,7 +220,7 @@ impl Counts {
             *rows += 1;
             Count {
                 series: series.map(|text| (*text).to_owned()),
-                durations: Durations::default(),
+                durations: DurationHistogram::default(),
                 latest: VecDeque::new(),
                 row_id: None,
             }
@@ -247,7 +247,7 @@ impl OwnSteps {
     }
 
     /// Adds calls that have just ended, and returns the changed rows.
-    pub fn add(&mut self, calls: &Counts, now_s: i64) -> Vec<Row> {
+    pub fn add(&mut self, calls: &Counts, now_s: i64) -> Vec<HistoryRow> {
         let mut rows = Vec::new();
         for ((step_s, _), step) in STEPS_S.into_iter().zip(&mut self.steps) {
             let at_s = now_s - now_s % step_s;
@@ -258,7 +258,7 @@ impl OwnSteps {
                 let count = step.1.entry(new.series.map(String::as_str));
                 count.durations.add(&new.durations);
                 self.version += 1;
-                rows.push(Row {
+                rows.push(HistoryRow {
                     step_s,
                     at_s,
                     origin: self.origin,

@@ -10,8 +10,8 @@ use troupe_protocol::wire;
 use troupe_store::files;
 
 use super::HistoryError;
-use super::counting::{KEPT_S, Row, STEPS_S, Series};
-use super::report::Period;
+use super::counting::{HistoryRow, KEPT_S, STEPS_S, Series};
+use super::report::ReportPeriod;
 use super::trail::{TRAIL_ROW_S, TRAIL_STEP_S};
 
 /// At most 1 GiB. A commit does not wait for the disk: a power cut may cost the last rows, but no consistency.
@@ -26,15 +26,15 @@ const PAGE_BYTES_MAX: usize = 128 * 1024;
 const PRUNE_EVERY_S: u64 = 600;
 
 /// The highest version of each origin.
-pub type Versions = BTreeMap<i64, i64>;
+pub type OriginVersions = BTreeMap<i64, i64>;
 
-pub struct Database {
+pub struct HistoryDatabase {
     folder: PathBuf,
-    open: Option<(Connection, Versions)>,
+    open: Option<(Connection, OriginVersions)>,
     pruned_at_s: i64,
 }
 
-impl Database {
+impl HistoryDatabase {
     pub fn new(data: &Path) -> Self {
         Self {
             folder: data.join("history"),
@@ -45,7 +45,7 @@ impl Database {
 
     fn with<T>(
         &mut self,
-        work: impl FnOnce(&mut Connection, &mut Versions) -> Result<T, Error>,
+        work: impl FnOnce(&mut Connection, &mut OriginVersions) -> Result<T, Error>,
     ) -> Result<T, HistoryError> {
         let path = self.folder.join("calls.sqlite");
         if self.open.is_none() && !path.exists() {
@@ -72,12 +72,12 @@ impl Database {
         })
     }
 
-    pub fn versions(&mut self) -> Result<Versions, HistoryError> {
+    pub fn versions(&mut self) -> Result<OriginVersions, HistoryError> {
         self.with(|_, versions| Ok(versions.clone()))
     }
 
     /// Stores rows, unless it has later versions of them.
-    pub fn put(&mut self, rows: &[Row]) -> Result<(), HistoryError> {
+    pub fn put(&mut self, rows: &[HistoryRow]) -> Result<(), HistoryError> {
         self.with(|connection, versions| {
             let transaction = connection.transaction()?;
             let mut insert = transaction.prepare(
@@ -85,7 +85,7 @@ impl Database {
                  ON CONFLICT DO UPDATE SET version = ?5, durations = ?12 WHERE version < ?5",
             )?;
             for row in rows {
-                let Row {
+                let HistoryRow {
                     step_s,
                     at_s,
                     origin,
@@ -118,7 +118,7 @@ impl Database {
     }
 
     /// The first rows that another node lacks, and whether there are more.
-    pub fn later_than(&mut self, known: &Versions) -> Result<(Vec<Row>, bool), HistoryError> {
+    pub fn later_than(&mut self, known: &OriginVersions) -> Result<(Vec<HistoryRow>, bool), HistoryError> {
         self.with(|connection, versions| {
             let mut rows = Vec::new();
             let mut bytes = 0;
@@ -144,11 +144,11 @@ impl Database {
     /// Visits the rows of a period that match the names in a query.
     pub fn scan(
         &mut self,
-        period: Period,
+        period: ReportPeriod,
         query: &CallHistoryQuery,
-        mut visit: impl FnMut(Row),
+        mut visit: impl FnMut(HistoryRow),
     ) -> Result<(), HistoryError> {
-        let Period {
+        let ReportPeriod {
             step_s,
             since_s,
             until_s,
@@ -205,20 +205,20 @@ impl Database {
     }
 }
 
-fn open(path: &Path) -> Result<(Connection, Versions), Error> {
+fn open(path: &Path) -> Result<(Connection, OriginVersions), Error> {
     let connection = Connection::open(path)?;
     connection.execute_batch(SCHEMA)?;
     let versions = versions_in(&connection)?;
     Ok((connection, versions))
 }
 
-fn versions_in(connection: &Connection) -> Result<Versions, Error> {
+fn versions_in(connection: &Connection) -> Result<OriginVersions, Error> {
     let mut select = connection.prepare("SELECT origin, max(version) FROM calls GROUP BY origin")?;
     select.query_map([], |row| row.try_into())?.collect()
 }
 
 /// An unreadable row costs only itself.
-fn read(row: &rusqlite::Row<'_>) -> Result<Option<Row>, Error> {
+fn read(row: &rusqlite::Row<'_>) -> Result<Option<HistoryRow>, Error> {
     let parse = || {
         let (step_s, at_s, origin, id, version) = row.try_into().ok()?;
         let [node, server, tool, client, outcome, error] =
@@ -231,7 +231,7 @@ fn read(row: &rusqlite::Row<'_>) -> Result<Option<Row>, Error> {
             error: error?,
         };
         let durations = wire::decode(row.get_ref(11).ok()?.as_blob().ok()?).ok()?;
-        Some(Row {
+        Some(HistoryRow {
             step_s,
             at_s,
             origin,

@@ -9,7 +9,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use troupe_cluster::ClusterHandle;
 use troupe_cluster::shared_status::StatusRpc;
-use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
+use troupe_cluster::shared_status::{SharedStatus, StatusPage, StatusReader, read_all};
 use troupe_identity::access::AccessHandle;
 use troupe_protocol::access::KeyId;
 use troupe_protocol::id::NodeId;
@@ -23,15 +23,15 @@ const UNKNOWN_KEYS_MAX: usize = 16_384;
 const FORMER_SECRETS_EVERY: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
-struct Published {
+struct PublishedKeyUses {
     /// The latest time that any node has published, in milliseconds.
     uses: Mutex<HashMap<KeyId, i64>>,
     /// Those that are not stored yet.
     former_secrets: Mutex<HashMap<String, String>>,
 }
 
-impl Reader for Published {
-    fn heard(&self, _: NodeId, page: &Page) {
+impl StatusReader for PublishedKeyUses {
+    fn heard(&self, _: NodeId, page: &StatusPage) {
         let mut published = self.uses.lock();
         for (key, text) in &page.entries {
             if let (Ok(key), Ok(at_ms)) = (key.parse(), text.parse::<i64>()) {
@@ -49,7 +49,7 @@ impl Reader for Published {
 /// Never ends.
 pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
     let own = Arc::new(SharedStatus::default());
-    let published = Arc::new(Published::default());
+    let published = Arc::new(PublishedKeyUses::default());
     own.serve(&cluster, RPC);
     let merging = async {
         let mut ticker = Ticker::new(EVERY);
@@ -76,7 +76,7 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
 }
 
 /// Never ends.
-async fn share_former_secrets(access: &AccessHandle, own: &SharedStatus, published: &Published) {
+async fn share_former_secrets(access: &AccessHandle, own: &SharedStatus, published: &PublishedKeyUses) {
     // Each is published once, so that nodes do not bring back to each other what they have pruned.
     let mut told = HashSet::new();
     let mut ticker = Ticker::new(FORMER_SECRETS_EVERY);

@@ -43,11 +43,11 @@ use serde_json::json;
 use serde_json::value::RawValue;
 use troupe_cluster::Rpc;
 use troupe_cluster::shared_status::StatusRpc;
-use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
+use troupe_cluster::shared_status::{SharedStatus, StatusPage, StatusReader, read_all};
 use troupe_cluster::{ClusterHandle, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
-use troupe_policy::data_owner::{self, DataOwner, Remains};
+use troupe_policy::data_owner::{self, DataOwner, ResidualData};
 use troupe_policy::{CallEnd, CallOutcome, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
 use troupe_protocol::cluster::ClusterFormat;
@@ -65,18 +65,18 @@ use troupe_runtime::{
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, WriteError};
 
-use self::counting::{Counts, KEPT_S, OwnSteps, Row};
-use self::database::{Database, Versions};
-use self::report::{Period, Report};
-use self::trail::{CallsBySubject, OwnTrails, TRAIL_STEP_S};
-use self::troubles::{Trouble, UsualDurations};
-use self::warnings::Verdict;
+use self::counting::{Counts, HistoryRow, KEPT_S, OwnSteps};
+use self::database::{HistoryDatabase, OriginVersions};
+use self::report::{Report, ReportPeriod};
+use self::trail::{CallsBySubject, OwnRecentCalls, TRAIL_STEP_S};
+use self::troubles::{Alert, UsualDurations};
+use self::warnings::HealthVerdict;
 
-pub use self::offer::{Offer, Offers, ServerKind};
+pub use self::offer::{ActiveServer, ActiveServers, ServerKind};
 pub use self::remedy::review_tool_changes;
 pub use self::wording::outage_warning;
 
-const RPC: Rpc<Versions, (Vec<Row>, bool)> = Rpc::new("history");
+const RPC: Rpc<OriginVersions, (Vec<HistoryRow>, bool)> = Rpc::new("history");
 const CHANGES_RPC: StatusRpc = StatusRpc::new("history_changes");
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 const EVERY: Duration = Duration::from_secs(1);
@@ -136,7 +136,7 @@ impl Coded for HistoryError {
 type ExpectedDurations = ReplicatedTree<BTreeMap<String, u32>>;
 
 /// Opens the trees of this family, for the list of all trees.
-pub fn open_trees(store: &Store) -> (ExpectedDurations, ReplicatedTree<Trouble>) {
+pub fn open_trees(store: &Store) -> (ExpectedDurations, ReplicatedTree<Alert>) {
     (
         store.replicated("expected_durations", 1, EXPECTED_DURATIONS_LIFE_CYCLE),
         store.replicated("call_troubles", 1, CALL_TROUBLES_LIFE_CYCLE),
@@ -145,27 +145,27 @@ pub fn open_trees(store: &Store) -> (ExpectedDurations, ReplicatedTree<Trouble>)
 
 /// Counts calls and reports on them. Cheap to clone.
 #[derive(Clone)]
-pub struct HistoryHandle(Arc<Shared>);
+pub struct HistoryHandle(Arc<HistoryContext>);
 
-struct Shared {
+struct HistoryContext {
     store: Store,
     cluster: ClusterHandle,
     /// Gets each call next.
     records: Option<CallRecordsHandle>,
     error_messages: ErrorMessages,
     expected: ExpectedDurations,
-    troubles: ReplicatedTree<Trouble>,
-    offers: OnceLock<Box<dyn Fn() -> Offers + Send + Sync>>,
+    troubles: ReplicatedTree<Alert>,
+    offers: OnceLock<Box<dyn Fn() -> ActiveServers + Send + Sync>>,
     unwritten: Mutex<Counts>,
-    stored: Mutex<Stored>,
+    stored: Mutex<HistoryStorage>,
     changes: Arc<SharedStatus>,
-    verdict: Arc<tokio::sync::Mutex<Option<Arc<Verdict>>>>,
+    verdict: Arc<tokio::sync::Mutex<Option<Arc<HealthVerdict>>>>,
 }
 
-struct Stored {
-    database: Database,
+struct HistoryStorage {
+    database: HistoryDatabase,
     own: OwnSteps,
-    own_trails: OwnTrails,
+    own_trails: OwnRecentCalls,
     /// Those of all nodes, from the first verdict on.
     trails: Option<CallsBySubject>,
     usual: UsualDurations,
@@ -220,12 +220,12 @@ impl HistoryHandle {
         error_messages: ErrorMessages,
     ) -> Self {
         let (expected, troubles) = open_trees(store);
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(HistoryContext {
             store: store.clone(),
-            stored: Mutex::new(Stored {
-                database: Database::new(store.folder()),
+            stored: Mutex::new(HistoryStorage {
+                database: HistoryDatabase::new(store.folder()),
                 own: OwnSteps::new(cluster.node_id()),
-                own_trails: OwnTrails::new(cluster.node_id()),
+                own_trails: OwnRecentCalls::new(cluster.node_id()),
                 trails: None,
                 usual: UsualDurations::default(),
             }),
@@ -280,7 +280,7 @@ impl HistoryHandle {
     pub fn child(&self, system: &System, path: ActorPath, access: AccessHandle) -> ChildSpec {
         let history = self.clone();
         ChildSpec::actor(Mailbox::new(system, path, MAILBOX_MESSAGES_MAX), move || {
-            History {
+            HistoryActor {
                 history: history.clone(),
                 access: access.clone(),
                 failure: None,
@@ -293,7 +293,7 @@ impl HistoryHandle {
     /// # Errors
     /// When the period is out of range, or the disk fails.
     pub async fn report(&self, query: CallHistoryQuery, role: Role) -> Result<CallHistory, HistoryError> {
-        let period = Period::of(&query, clock::unix_s())?;
+        let period = ReportPeriod::of(&query, clock::unix_s())?;
         let mut report = Report::new(period, self.0.error_messages.are_shown_to(role));
         self.with(move |stored| {
             stored.database.scan(period, &query, |row| {
@@ -334,7 +334,7 @@ impl HistoryHandle {
     /// Works on the database, on a thread that may wait for the disk.
     async fn with<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&mut Stored) -> Result<T, HistoryError> + Send + 'static,
+        work: impl FnOnce(&mut HistoryStorage) -> Result<T, HistoryError> + Send + 'static,
     ) -> Result<T, HistoryError> {
         let shared = Arc::clone(&self.0);
         let done = blocking(move || work(&mut shared.stored.lock()));
@@ -359,7 +359,7 @@ impl HistoryHandle {
         self.put(rows.await?).await
     }
 
-    async fn put(&self, rows: Vec<Row>) -> Result<(), HistoryError> {
+    async fn put(&self, rows: Vec<HistoryRow>) -> Result<(), HistoryError> {
         if !rows.is_empty() {
             let written = self.with(move |stored| {
                 if let Some(trails) = &mut stored.trails {
@@ -403,7 +403,7 @@ impl HistoryHandle {
             .0
             .cluster
             .ask_node(node, RPC, &known, Deadline::within(FETCHED_WITHIN));
-        let (rows, has_more): (Vec<Row>, bool) = asked.await.ok()?;
+        let (rows, has_more): (Vec<HistoryRow>, bool) = asked.await.ok()?;
         self.put(rows).await.ok()?;
         Some(has_more)
     }
@@ -413,8 +413,8 @@ impl HistoryHandle {
 #[derive(Default)]
 struct ChangedNodes(Mutex<BTreeMap<NodeId, u64>>);
 
-impl Reader for ChangedNodes {
-    fn heard(&self, node: NodeId, _: &Page) {
+impl StatusReader for ChangedNodes {
+    fn heard(&self, node: NodeId, _: &StatusPage) {
         *self.0.lock().entry(node).or_default() += 1;
     }
 
@@ -427,7 +427,7 @@ fn now_us() -> i64 {
     clock::precise().as_microsecond()
 }
 
-struct History {
+struct HistoryActor {
     history: HistoryHandle,
     access: AccessHandle,
     failure: Option<HistoryError>,
@@ -441,7 +441,7 @@ impl Message for WriteDue {
     }
 }
 
-impl Actor for History {
+impl Actor for HistoryActor {
     type Message = WriteDue;
     const KIND: &'static str = "history";
 
@@ -480,10 +480,10 @@ impl Actor for History {
 }
 
 impl DataOwner for HistoryHandle {
-    fn compact(&self) -> data_owner::Step<'_, Remains> {
+    fn compact(&self) -> data_owner::MaintenanceStep<'_, ResidualData> {
         Box::pin(async {
             self.vacuum().await.map_err(data_owner::failed)?;
-            Ok(Remains::default())
+            Ok(ResidualData::default())
         })
     }
 }

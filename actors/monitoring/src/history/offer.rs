@@ -7,7 +7,7 @@ use troupe_protocol::access::SecretName;
 
 /// A server that is in service.
 #[derive(Debug, Clone, Default)]
-pub struct Offer {
+pub struct ActiveServer {
     pub kind: ServerKind,
     /// The time of its registration. Earlier calls went to another server of this name.
     pub since_us: i64,
@@ -38,11 +38,11 @@ pub enum ServerKind {
     Url,
 }
 
-impl Offer {
+impl ActiveServer {
     pub(super) fn has_tool(&self, tool: &str) -> bool {
         !["", OTHER].contains(&tool) && (self.tools.is_empty() || self.tools.contains(tool))
     }
 }
 
 /// By the name of the server.
-pub type Offers = BTreeMap<String, Offer>;
+pub type ActiveServers = BTreeMap<String, ActiveServer>;

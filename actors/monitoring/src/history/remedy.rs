@@ -6,10 +6,15 @@ use troupe_protocol::api::{Remedy, RemedyAction};
 use troupe_protocol::call_fault::UNKNOWN_CLIENT;
 use troupe_protocol::error::Code;
 
-use super::offer::{Offer, ServerKind};
+use super::offer::{ActiveServer, ServerKind};
 
 /// For failed calls or health checks. Errors of tools and cancellations have no code.
-pub fn for_server(server: &str, offer: &Offer, code: Option<Code>, http_status: Option<u16>) -> Remedy {
+pub fn for_server(
+    server: &str,
+    offer: &ActiveServer,
+    code: Option<Code>,
+    http_status: Option<u16>,
+) -> Remedy {
     let edit = |label: &str, option: &str| {
         let advice = format!("run `troupe server set {server}` with {option}");
         Remedy::new(RemedyAction::EditServer, label, advice)

@@ -8,7 +8,7 @@ use troupe_protocol::console::{CallGroup, CallHistory, CallHistoryQuery, CallSte
 use troupe_protocol::time::Timestamp;
 
 use super::HistoryError;
-use super::counting::{Durations, HOUR_S, KEPT_S, Row, STEPS_S};
+use super::counting::{DurationHistogram, HOUR_S, HistoryRow, KEPT_S, STEPS_S};
 
 const PERIOD_S_DEFAULT: u32 = 900;
 const GROUPS_MAX: usize = 50;
@@ -17,13 +17,13 @@ const TREND_PARTS_MAX: i64 = 24;
 
 /// Whole steps of one length.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub struct Period {
+pub struct ReportPeriod {
     pub step_s: i64,
     pub since_s: i64,
     pub until_s: i64,
 }
 
-impl Period {
+impl ReportPeriod {
     pub fn of(query: &CallHistoryQuery, now_s: i64) -> Result<Self, HistoryError> {
         let period_s = query.period_s.unwrap_or(PERIOD_S_DEFAULT);
         if !(1..=KEPT_S).contains(&period_s.into()) {
@@ -51,12 +51,12 @@ impl Period {
 #[derive(Default)]
 struct Sum {
     totals: CallTotals,
-    durations: Durations,
+    durations: DurationHistogram,
     trend: Vec<u64>,
 }
 
 impl Sum {
-    fn add(&mut self, row: &Row) -> &mut Self {
+    fn add(&mut self, row: &HistoryRow) -> &mut Self {
         let calls = row.durations.calls();
         self.totals.calls += calls;
         self.totals.failed += if row.series.has_failed() { calls } else { 0 };
@@ -81,22 +81,22 @@ impl Sum {
 }
 
 /// By server and name.
-type Groups = BTreeMap<(String, String), Sum>;
+type ReportGroups = BTreeMap<(String, String), Sum>;
 
 #[derive(Default)]
 pub struct Report {
-    period: Period,
+    period: ReportPeriod,
     shows_messages: bool,
     total: Sum,
     steps: BTreeMap<i64, Sum>,
-    servers: Groups,
-    tools: Groups,
-    clients: Groups,
-    errors: Groups,
+    servers: ReportGroups,
+    tools: ReportGroups,
+    clients: ReportGroups,
+    errors: ReportGroups,
 }
 
 impl Report {
-    pub fn new(period: Period, shows_messages: bool) -> Self {
+    pub fn new(period: ReportPeriod, shows_messages: bool) -> Self {
         Self {
             period,
             shows_messages,
@@ -104,8 +104,8 @@ impl Report {
         }
     }
 
-    pub fn add(&mut self, row: &Row) {
-        let Period {
+    pub fn add(&mut self, row: &HistoryRow) {
+        let ReportPeriod {
             step_s,
             since_s,
             until_s,
@@ -119,7 +119,7 @@ impl Report {
         self.steps.entry(row.at_s).or_default().add(row);
         let part_s = step_s * ((until_s - since_s) / step_s / TREND_PARTS_MAX + 1);
         let part_of = |at_s: i64| ((at_s - since_s) / part_s) as usize;
-        let add_to = |groups: &mut Groups, server: &str, name: &str| {
+        let add_to = |groups: &mut ReportGroups, server: &str, name: &str| {
             let sum = groups
                 .entry((server.to_owned(), name.to_owned()))
                 .or_default()
@@ -157,7 +157,7 @@ impl Report {
     }
 }
 
-fn worst(groups: Groups, groups_max: usize) -> Vec<CallGroup> {
+fn worst(groups: ReportGroups, groups_max: usize) -> Vec<CallGroup> {
     let group = |((server, name), sum): (_, Sum)| CallGroup {
         server,
         name,

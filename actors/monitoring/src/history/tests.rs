@@ -37,7 +37,7 @@ fn call(tool: &str, client: &str, duration_ms: u64, error: Option<&str>) -> Fini
 }
 
 struct Node {
-    database: Database,
+    database: HistoryDatabase,
     own: OwnSteps,
     folder: TempDir,
 }
@@ -46,18 +46,18 @@ impl Node {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         Self {
-            database: Database::new(folder.path()),
+            database: HistoryDatabase::new(folder.path()),
             own: OwnSteps::new(NodeId::from_ulid(ulid::Ulid(1))),
             folder,
         }
     }
 
     fn restart(&mut self) {
-        self.database = Database::new(self.folder.path());
+        self.database = HistoryDatabase::new(self.folder.path());
         self.own = Self::new().own;
     }
 
-    fn count(&mut self, at_s: i64, calls: impl IntoIterator<Item = FinishedCall>) -> Vec<Row> {
+    fn count(&mut self, at_s: i64, calls: impl IntoIterator<Item = FinishedCall>) -> Vec<HistoryRow> {
         let mut counts = Counts::default();
         calls.into_iter().for_each(|call| counts.count(&call));
         let rows = self.own.add(&counts, at_s);
@@ -66,7 +66,7 @@ impl Node {
     }
 
     fn report(&mut self, period_s: i64, shows_messages: bool) -> CallHistory {
-        let period = Period::between(NOW_S - period_s, NOW_S + 1, NOW_S);
+        let period = ReportPeriod::between(NOW_S - period_s, NOW_S + 1, NOW_S);
         let mut report = Report::new(period, shows_messages);
         self.database
             .scan(period, &CallHistoryQuery::default(), |row| report.add(&row))
@@ -125,10 +125,10 @@ fn a_node_that_has_all_steps_still_gets_the_trails() {
     let mut counts = Counts::default();
     let steps = node.count(NOW_S, [call("order", "bot", 5, None)]);
     counts.count(&call("order", "bot", 5, None));
-    let trails = OwnTrails::new(steps[0].node).add(counts.latest(), NOW_S);
+    let trails = OwnRecentCalls::new(steps[0].node).add(counts.latest(), NOW_S);
     node.database.put(&trails).unwrap();
 
-    let known = Versions::from([(steps[0].origin, i64::MAX)]);
+    let known = OriginVersions::from([(steps[0].origin, i64::MAX)]);
     assert_eq!(node.database.later_than(&known).unwrap(), (trails, false));
 }
 
@@ -179,10 +179,13 @@ fn trails_reach_other_nodes_and_add_nothing_to_the_totals() {
     let mut nodes = [(); 2].map(|()| Node::new());
     let mut counts = Counts::default();
     counts.count(&call("order", "bot", 7, Some("disk full")));
-    let rows = OwnTrails::new(NodeId::from_ulid(ulid::Ulid(1))).add(counts.latest(), NOW_S);
+    let rows = OwnRecentCalls::new(NodeId::from_ulid(ulid::Ulid(1))).add(counts.latest(), NOW_S);
     nodes[0].database.put(&rows).unwrap();
     fetch(&mut nodes, 1, 0);
-    assert_eq!(nodes[1].database.later_than(&Versions::new()).unwrap().0, rows);
+    assert_eq!(
+        nodes[1].database.later_than(&OriginVersions::new()).unwrap().0,
+        rows
+    );
     assert_eq!((rows.len(), nodes[1].report(KEPT_S, true).total.calls), (2, 0));
     nodes[1].database.prune(NOW_S + KEPT_S + 24 * HOUR_S).unwrap();
     assert!(nodes[1].database.versions().unwrap().is_empty());
@@ -202,7 +205,7 @@ fn the_history_begins_with_its_shortest_step() {
 #[test]
 fn messages_are_pinned() {
     let pinned = Pinned::new("console")
-        .with::<Versions>("versions")
-        .with::<(Vec<Row>, bool)>("rows");
+        .with::<OriginVersions>("versions")
+        .with::<(Vec<HistoryRow>, bool)>("rows");
     pinned.with::<InterruptedCalls>("interrupted_calls").check();
 }

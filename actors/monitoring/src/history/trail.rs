@@ -14,7 +14,7 @@ use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::id::NodeId;
 
 use super::cause::{CallClass, without_message};
-use super::counting::{Durations, End, HOUR_S, Row, Series, TRAIL_CALLS_MAX};
+use super::counting::{DurationHistogram, EndTime, HOUR_S, HistoryRow, Series, TRAIL_CALLS_MAX};
 
 pub const TRAIL_STEP_S: i64 = 0;
 pub const SECOND_US: i64 = 1_000_000;
@@ -27,7 +27,7 @@ const TRAILS_MAX: usize = 32_000;
 /// Tools come first, because a server is judged by what their warnings leave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
-pub enum Kind {
+pub enum SubjectKind {
     Tool,
     Server,
     Slow,
@@ -36,16 +36,16 @@ pub enum Kind {
 
 /// What can have a warning.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Subject {
-    pub kind: Kind,
+pub struct AlertSubject {
+    pub kind: SubjectKind,
     /// The server, or the error code of refusals.
     pub scope: String,
     /// The tool, or the refused client.
     pub name: String,
 }
 
-impl Subject {
-    pub fn new(kind: Kind, scope: &str, name: &str) -> Self {
+impl AlertSubject {
+    pub fn new(kind: SubjectKind, scope: &str, name: &str) -> Self {
         Self {
             kind,
             scope: scope.to_owned(),
@@ -69,14 +69,14 @@ impl Subject {
 
 /// One call of a trail, or the calls of a row at the start of its step.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Calls {
+pub struct CallSample {
     pub at_us: i64,
     pub count: u64,
     pub duration_ms: u64,
     pub series: Arc<Series>,
 }
 
-impl Calls {
+impl CallSample {
     pub fn class(&self) -> CallClass {
         self.series.cause().class()
     }
@@ -86,21 +86,21 @@ impl Calls {
     }
 }
 
-pub fn total(calls: &[Calls]) -> u64 {
+pub fn total(calls: &[CallSample]) -> u64 {
     calls.iter().map(|calls| calls.count).sum()
 }
 
-pub fn bad(calls: &[Calls]) -> u64 {
+pub fn bad(calls: &[CallSample]) -> u64 {
     let bad = calls.iter().filter(|calls| calls.is_bad());
     bad.map(|calls| calls.count).sum()
 }
 
-pub fn has_share(calls: &[Calls], percent: u64) -> bool {
+pub fn has_share(calls: &[CallSample], percent: u64) -> bool {
     bad(calls) > 0 && bad(calls) * 100 >= total(calls) * percent
 }
 
 /// The numbers of bad calls by a name, the largest first.
-pub fn ranked(calls: &[Calls], name_of: impl Fn(&Calls) -> String) -> Vec<(String, u64)> {
+pub fn ranked(calls: &[CallSample], name_of: impl Fn(&CallSample) -> String) -> Vec<(String, u64)> {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for calls in calls.iter().filter(|calls| calls.is_bad()) {
         *counts.entry(name_of(calls)).or_default() += calls.count;
@@ -110,7 +110,7 @@ pub fn ranked(calls: &[Calls], name_of: impl Fn(&Calls) -> String) -> Vec<(Strin
     ranked
 }
 
-pub fn median_ms(calls: &[Calls]) -> u64 {
+pub fn median_ms(calls: &[CallSample]) -> u64 {
     let mut sorted = calls.to_vec();
     let half = total(calls).div_ceil(2);
     let mut seen = 0;
@@ -125,7 +125,7 @@ pub fn median_ms(calls: &[Calls]) -> u64 {
 }
 
 /// Sorts single calls, and drops those that are repeated.
-pub fn in_order(calls: &mut Vec<Calls>) {
+pub fn in_order(calls: &mut Vec<CallSample>) {
     calls.sort_by_key(|calls| calls.at_us);
     calls.dedup_by_key(|calls| calls.at_us);
 }
@@ -158,22 +158,22 @@ fn parts(series: &Series) -> Vec<Series> {
     }
 }
 
-fn owner_of(part: &Series) -> Subject {
+fn owner_of(part: &Series) -> AlertSubject {
     if part.server.is_empty() {
-        Subject::new(Kind::Refused, "", &part.client)
+        AlertSubject::new(SubjectKind::Refused, "", &part.client)
     } else {
-        Subject::new(Kind::Tool, &part.server, &part.tool)
+        AlertSubject::new(SubjectKind::Tool, &part.server, &part.tool)
     }
 }
 
 /// The calls of each tool and client: either their trails, or the rows of some steps.
 #[derive(Default)]
-pub struct CallsBySubject(pub BTreeMap<Subject, Vec<Calls>>);
+pub struct CallsBySubject(pub BTreeMap<AlertSubject, Vec<CallSample>>);
 
 impl CallsBySubject {
-    pub fn add_step(&mut self, row: &Row) {
+    pub fn add_step(&mut self, row: &HistoryRow) {
         for part in parts(&row.series) {
-            let calls = Calls {
+            let calls = CallSample {
                 at_us: row.at_s * SECOND_US,
                 count: row.durations.calls(),
                 duration_ms: row.durations.percentile_ms(50).unwrap_or_default() as u64,
@@ -184,12 +184,12 @@ impl CallsBySubject {
     }
 
     /// The result depends neither on the order of rows nor on their earlier versions.
-    pub fn add_trail(&mut self, row: &Row) {
+    pub fn add_trail(&mut self, row: &HistoryRow) {
         let series = Arc::new(row.series.clone());
         let numbers: Vec<u64> = row.durations.0.values().copied().collect();
         let trail = self.0.entry(owner_of(&series)).or_default();
         for [at_us, duration_ms] in numbers.as_chunks::<2>().0 {
-            trail.push(Calls {
+            trail.push(CallSample {
                 at_us: *at_us as i64,
                 count: 1,
                 duration_ms: *duration_ms,
@@ -200,7 +200,7 @@ impl CallsBySubject {
         keep_latest(trail);
         trail.shrink_to_fit();
         if self.0.len() > TRAILS_MAX {
-            let last_us = |trail: &[Calls]| trail.last().map(|call| call.at_us);
+            let last_us = |trail: &[CallSample]| trail.last().map(|call| call.at_us);
             let mut times: Vec<_> = self.0.values().map(|trail| last_us(trail)).collect();
             times.sort_unstable();
             self.0.retain(|_, trail| last_us(trail) > times[TRAILS_MAX / 4]);
@@ -208,15 +208,19 @@ impl CallsBySubject {
     }
 
     /// A server has the calls of all its tools, and each cause of refusals has all requests of the client.
-    pub fn of(&self, subject: &Subject) -> Vec<Calls> {
-        let own = |subject: &Subject| self.0.get(subject).cloned().unwrap_or_default();
+    pub fn of(&self, subject: &AlertSubject) -> Vec<CallSample> {
+        let own = |subject: &AlertSubject| self.0.get(subject).cloned().unwrap_or_default();
         match subject.kind {
-            Kind::Tool | Kind::Slow => own(&Subject::new(Kind::Tool, &subject.scope, &subject.name)),
-            Kind::Refused => own(&Subject::new(Kind::Refused, "", &subject.name)),
-            Kind::Server => self
+            SubjectKind::Tool | SubjectKind::Slow => own(&AlertSubject::new(
+                SubjectKind::Tool,
+                &subject.scope,
+                &subject.name,
+            )),
+            SubjectKind::Refused => own(&AlertSubject::new(SubjectKind::Refused, "", &subject.name)),
+            SubjectKind::Server => self
                 .0
-                .range(Subject::new(Kind::Tool, &subject.scope, "")..)
-                .take_while(|(tool, _)| tool.kind == Kind::Tool && tool.scope == subject.scope)
+                .range(AlertSubject::new(SubjectKind::Tool, &subject.scope, "")..)
+                .take_while(|(tool, _)| tool.kind == SubjectKind::Tool && tool.scope == subject.scope)
                 .flat_map(|(_, calls)| calls.iter().cloned())
                 .collect(),
         }
@@ -224,7 +228,7 @@ impl CallsBySubject {
 }
 
 /// The trails of the current day, with the calls of this run of this node.
-pub struct OwnTrails {
+pub struct OwnRecentCalls {
     node: NodeId,
     origin: i64,
     version: i64,
@@ -232,10 +236,10 @@ pub struct OwnTrails {
     /// The new rows of failures in this hour.
     detailed_rows: usize,
     /// With the ID of the row.
-    trails: HashMap<Series, (i64, Vec<End>)>,
+    trails: HashMap<Series, (i64, Vec<EndTime>)>,
 }
 
-impl OwnTrails {
+impl OwnRecentCalls {
     pub fn new(node: NodeId) -> Self {
         Self {
             node,
@@ -250,9 +254,9 @@ impl OwnTrails {
     /// Adds calls that have just ended, and returns the changed rows.
     pub fn add<'a>(
         &mut self,
-        calls: impl Iterator<Item = (&'a Series, &'a VecDeque<End>)>,
+        calls: impl Iterator<Item = (&'a Series, &'a VecDeque<EndTime>)>,
         now_s: i64,
-    ) -> Vec<Row> {
+    ) -> Vec<HistoryRow> {
         let day_s = now_s - now_s % TRAIL_ROW_S;
         let hour_s = now_s - now_s % HOUR_S;
         if self.hour_s - self.hour_s % TRAIL_ROW_S != day_s {
@@ -262,7 +266,7 @@ impl OwnTrails {
             self.hour_s = hour_s;
             self.detailed_rows = 0;
         }
-        let mut new: HashMap<Series, Vec<End>> = HashMap::new();
+        let mut new: HashMap<Series, Vec<EndTime>> = HashMap::new();
         for (series, endings) in calls {
             for mut part in parts(series) {
                 let is_failure = !part.server.is_empty() && part.outcome != CallRecordOutcome::Answered;
@@ -292,7 +296,7 @@ impl OwnTrails {
             let numbers = trail
                 .iter()
                 .flat_map(|(at_us, duration_ms)| [*at_us as u64, *duration_ms]);
-            rows.push(Row {
+            rows.push(HistoryRow {
                 step_s: TRAIL_STEP_S,
                 at_s: day_s,
                 origin: self.origin,
@@ -300,7 +304,7 @@ impl OwnTrails {
                 version: self.version,
                 node: self.node,
                 series,
-                durations: Durations((0..=u8::MAX).zip(numbers).collect()),
+                durations: DurationHistogram((0..=u8::MAX).zip(numbers).collect()),
             });
         }
         rows

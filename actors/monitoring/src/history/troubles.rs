@@ -1,7 +1,7 @@
 //! The one measure of health. Pure.
 //!
 //! The judge compares the stored troubles with the trails and with the steps of the last minutes, and returns the troubles as they should
-//! be stored. Every node shows that result; only the leader writes it. Whatever silence must not change is therefore in a [`Trouble`].
+//! be stored. Every node shows that result; only the leader writes it. Whatever silence must not change is therefore in a [`Alert`].
 //!
 //! # Layout
 //! - here: what is judged, and what is stored; `seen`: the calls that count for one subject
@@ -19,13 +19,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::counting::{HOUR_S, KEPT_S};
-use super::offer::{Offer, Offers};
-use super::report::Period;
-use super::trail::{Calls, CallsBySubject, Kind, SECOND_US, Subject};
+use super::offer::{ActiveServer, ActiveServers};
+use super::report::ReportPeriod;
+use super::trail::{AlertSubject, CallSample, CallsBySubject, SECOND_US, SubjectKind};
 
-pub use self::failing::Failing;
-pub use self::refused::Refused;
-pub use self::slow::{Slow, UsualDurations};
+pub use self::failing::FailureAlert;
+pub use self::refused::RefusalAlert;
+pub use self::slow::{LatencyAlert, UsualDurations};
 
 const RECENT_MINUTES: i64 = 5;
 const MINUTE_US: i64 = 60 * SECOND_US;
@@ -42,29 +42,29 @@ const STORED_MAX: usize = 1_000;
 
 /// What is remembered of a subject.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Trouble {
+pub struct Alert {
     /// Calls up to this time belong to a warning that has ended.
     pub ended_us: i64,
     /// How often in a row a quick call has ended the warning of a slow tool, and it was back within minutes.
     pub relapses: u8,
-    pub state: State,
+    pub state: AlertState,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum State {
+pub enum AlertState {
     #[default]
     Calm,
     /// Only in records of release 0.4. It counts as calm.
-    Suspect(Vec<Calls>),
-    Failing(Failing),
-    Slow(Slow),
-    Refused(Refused),
+    Suspect(Vec<CallSample>),
+    Failing(FailureAlert),
+    Slow(LatencyAlert),
+    Refused(RefusalAlert),
 }
 
-pub type Troubles = BTreeMap<Subject, Trouble>;
+pub type Alerts = BTreeMap<AlertSubject, Alert>;
 
-impl Trouble {
+impl Alert {
     pub fn ended(ended_us: i64) -> Self {
         Self {
             ended_us,
@@ -75,10 +75,10 @@ impl Trouble {
     /// The first bad call of the warning, if there is one.
     fn since_us(&self) -> Option<i64> {
         match &self.state {
-            State::Calm | State::Suspect(_) => None,
-            State::Failing(failing) => Some(failing.since_us),
-            State::Slow(slow) => Some(slow.since_us),
-            State::Refused(refused) => Some(refused.since_us),
+            AlertState::Calm | AlertState::Suspect(_) => None,
+            AlertState::Failing(failing) => Some(failing.since_us),
+            AlertState::Slow(slow) => Some(slow.since_us),
+            AlertState::Refused(refused) => Some(refused.since_us),
         }
     }
 
@@ -87,12 +87,12 @@ impl Trouble {
     }
 
     /// The calls that outlast the history.
-    fn evidence(&self) -> &[Calls] {
+    fn evidence(&self) -> &[CallSample] {
         match &self.state {
-            State::Calm | State::Suspect(_) => &[],
-            State::Failing(failing) => &failing.calls,
-            State::Slow(slow) => &slow.calls,
-            State::Refused(refused) => std::slice::from_ref(&refused.last),
+            AlertState::Calm | AlertState::Suspect(_) => &[],
+            AlertState::Failing(failing) => &failing.calls,
+            AlertState::Slow(slow) => &slow.calls,
+            AlertState::Refused(refused) => std::slice::from_ref(&refused.last),
         }
     }
 
@@ -100,7 +100,7 @@ impl Trouble {
         self.evidence().last().map_or(0, |call| call.at_us)
     }
 
-    fn with(&self, state: State) -> Self {
+    fn with(&self, state: AlertState) -> Self {
         Self {
             ended_us: self.ended_us,
             relapses: self.relapses,
@@ -110,50 +110,51 @@ impl Trouble {
 
     /// What is stored as soon as it changes.
     fn outline(&self) -> (i64, Option<i64>, bool) {
-        let is_run = matches!(&self.state, State::Failing(failing) if failing.is_run);
+        let is_run = matches!(&self.state, AlertState::Failing(failing) if failing.is_run);
         (self.ended_us, self.since_us(), is_run)
     }
 }
 
-pub struct Judge<'a> {
+pub struct HealthEvaluator<'a> {
     pub now_us: i64,
-    pub stored: &'a Troubles,
+    pub stored: &'a Alerts,
     pub trails: &'a CallsBySubject,
-    /// Those of [`Judge::period`].
+    /// Those of [`HealthEvaluator::period`].
     pub steps: &'a CallsBySubject,
-    pub offers: &'a Offers,
+    pub offers: &'a ActiveServers,
     pub usual: &'a UsualDurations,
     /// The duration that a person has set for a server's tool.
     pub expected_ms: &'a dyn Fn(&str, &str) -> Option<u32>,
 }
 
-impl Judge<'_> {
+impl HealthEvaluator<'_> {
     /// The minutes before any recent call.
-    pub fn period(now_s: i64) -> Period {
-        Period::between(now_s - 2 * RECENT_MINUTES * 60, now_s + 1, now_s)
+    pub fn period(now_s: i64) -> ReportPeriod {
+        ReportPeriod::between(now_s - 2 * RECENT_MINUTES * 60, now_s + 1, now_s)
     }
 
-    pub fn troubles(&self) -> Troubles {
-        let mut troubles = Troubles::new();
+    pub fn troubles(&self) -> Alerts {
+        let mut troubles = Alerts::new();
         for subject in self.subjects() {
             let mut before = self.stored.get(&subject).cloned().unwrap_or_default();
             let offer = self.offers.get(&subject.scope);
-            let offer = offer.filter(|offer| subject.kind == Kind::Server || offer.has_tool(&subject.name));
+            let offer =
+                offer.filter(|offer| subject.kind == SubjectKind::Server || offer.has_tool(&subject.name));
             if let (Some(offer), Some(since_us)) = (offer, before.since_us())
                 && since_us <= offer.since_us
             {
-                before = Trouble::ended(offer.since_us);
+                before = Alert::ended(offer.since_us);
             }
             let trouble = match (subject.kind, offer) {
-                (Kind::Refused, _) => self.of_client(&subject, &before),
-                (_, None) if before.is_open() => Trouble::ended(self.now_us),
-                (_, None) => Trouble::ended(before.ended_us),
-                (Kind::Tool, Some(offer)) => self.of_tool(&subject, &before, offer),
-                (Kind::Server, Some(offer)) => self.of_server(&subject, &before, offer, &troubles),
-                (Kind::Slow, Some(offer)) => self.of_durations(&subject, &before, offer),
+                (SubjectKind::Refused, _) => self.of_client(&subject, &before),
+                (_, None) if before.is_open() => Alert::ended(self.now_us),
+                (_, None) => Alert::ended(before.ended_us),
+                (SubjectKind::Tool, Some(offer)) => self.of_tool(&subject, &before, offer),
+                (SubjectKind::Server, Some(offer)) => self.of_server(&subject, &before, offer, &troubles),
+                (SubjectKind::Slow, Some(offer)) => self.of_durations(&subject, &before, offer),
             };
             // An end is remembered for as long as the history has the calls before it.
-            if trouble.state != State::Calm || self.now_us - trouble.ended_us < KEPT_US {
+            if trouble.state != AlertState::Calm || self.now_us - trouble.ended_us < KEPT_US {
                 troubles.insert(subject, trouble);
             }
         }
@@ -161,20 +162,27 @@ impl Judge<'_> {
     }
 
     /// Only those that have a trouble, or a call that could begin one.
-    fn subjects(&self) -> BTreeSet<Subject> {
-        let mut subjects: BTreeSet<Subject> = self.stored.keys().cloned().collect();
+    fn subjects(&self) -> BTreeSet<AlertSubject> {
+        let mut subjects: BTreeSet<AlertSubject> = self.stored.keys().cloned().collect();
         for (owner, trail) in &self.trails.0 {
-            if owner.kind == Kind::Refused {
+            if owner.kind == SubjectKind::Refused {
                 for code in trail.iter().filter_map(|call| call.series.code()) {
-                    subjects.insert(Subject::new(Kind::Refused, &code.to_string(), &owner.name));
+                    subjects.insert(AlertSubject::new(
+                        SubjectKind::Refused,
+                        &code.to_string(),
+                        &owner.name,
+                    ));
                 }
                 continue;
             }
-            if trail.iter().any(Calls::is_bad) {
-                subjects.extend([owner.clone(), Subject::new(Kind::Server, &owner.scope, "")]);
+            if trail.iter().any(CallSample::is_bad) {
+                subjects.extend([
+                    owner.clone(),
+                    AlertSubject::new(SubjectKind::Server, &owner.scope, ""),
+                ]);
             }
             if trail.iter().any(|call| call.duration_ms >= slow::SLOW_MS_MIN) {
-                subjects.insert(Subject::new(Kind::Slow, &owner.scope, &owner.name));
+                subjects.insert(AlertSubject::new(SubjectKind::Slow, &owner.scope, &owner.name));
             }
         }
         subjects
@@ -183,12 +191,12 @@ impl Judge<'_> {
 
 /// What the leader writes: each beginning and end at once, and new evidence now and then. `None` removes a trouble.
 pub fn changes<'a>(
-    stored: &'a Troubles,
-    troubles: &'a Troubles,
+    stored: &'a Alerts,
+    troubles: &'a Alerts,
     now_us: i64,
-) -> Vec<(&'a Subject, Option<&'a Trouble>)> {
+) -> Vec<(&'a AlertSubject, Option<&'a Alert>)> {
     let mut changes = Vec::new();
-    let mut counts = BTreeMap::<(Kind, bool), usize>::new();
+    let mut counts = BTreeMap::<(SubjectKind, bool), usize>::new();
     for (subject, before) in stored {
         *counts.entry((subject.kind, before.is_open())).or_default() += 1;
         if !troubles.contains_key(subject) {

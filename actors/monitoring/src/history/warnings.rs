@@ -14,34 +14,34 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{Change, RECORD_BYTES_MAX, RecordBatch, WriteError};
 
-use super::report::Period;
-use super::trail::{CallsBySubject, SECOND_US, Subject, TRAIL_STEP_S};
-use super::troubles::{Judge, Trouble, Troubles, changes};
-use super::wording::{self, Found};
-use super::{HistoryError, HistoryHandle, Offers, Stored, now_us};
+use super::report::ReportPeriod;
+use super::trail::{AlertSubject, CallsBySubject, SECOND_US, TRAIL_STEP_S};
+use super::troubles::{Alert, Alerts, HealthEvaluator, changes};
+use super::wording::{self, GroupWarning};
+use super::{ActiveServers, HistoryError, HistoryHandle, HistoryStorage, now_us};
 
 /// A verdict is kept for so many times as long as it took, within these bounds.
 const FRESH_FACTOR: u32 = 5;
 const FRESH_FOR_MIN: Duration = Duration::from_secs(2);
 const FRESH_FOR_MAX: Duration = Duration::from_secs(10);
 const WRITTEN_AT_ONCE_MAX: usize = 200;
-const ALL_TRAILS: Period = Period {
+const ALL_TRAILS: ReportPeriod = ReportPeriod {
     step_s: TRAIL_STEP_S,
     since_s: 0,
     until_s: i64::MAX,
 };
 
-pub(super) struct Verdict {
+pub(super) struct HealthVerdict {
     fresh_until: Instant,
     /// A second write would meet the first one's records.
     is_written: AtomicBool,
-    stored: Troubles,
-    troubles: Troubles,
-    found: Vec<Found>,
+    stored: Alerts,
+    troubles: Alerts,
+    found: Vec<GroupWarning>,
 }
 
-impl Verdict {
-    fn find(&self, id: &str) -> Result<&Found, HistoryError> {
+impl HealthVerdict {
+    fn find(&self, id: &str) -> Result<&GroupWarning, HistoryError> {
         let found = self
             .found
             .iter()
@@ -52,7 +52,7 @@ impl Verdict {
 
 impl HistoryHandle {
     /// Tells which servers and tools exist. Only those have warnings.
-    pub fn follow_offers(&self, offers: Box<dyn Fn() -> Offers + Send + Sync>) {
+    pub fn follow_offers(&self, offers: Box<dyn Fn() -> ActiveServers + Send + Sync>) {
         let _ = self.0.offers.set(offers); // a node has one registry
     }
 
@@ -96,10 +96,10 @@ impl HistoryHandle {
     pub async fn dismiss(&self, id: &str) -> Result<(), HistoryError> {
         let verdict = self.verdict().await?;
         let found = verdict.find(id)?;
-        let end = |subject: &Subject| {
+        let end = |subject: &AlertSubject| {
             // The clock of another node may be ahead.
-            let last_us = verdict.troubles.get(subject).map_or(0, Trouble::last_us);
-            Change::Put(subject.key(), Trouble::ended(last_us.max(now_us())))
+            let last_us = verdict.troubles.get(subject).map_or(0, Alert::last_us);
+            Change::Put(subject.key(), Alert::ended(last_us.max(now_us())))
         };
         for subjects in found.subjects.chunks(WRITTEN_AT_ONCE_MAX) {
             let ends: Vec<_> = subjects.iter().map(end).collect();
@@ -149,7 +149,7 @@ impl HistoryHandle {
         }
     }
 
-    async fn verdict(&self) -> Result<Arc<Verdict>, HistoryError> {
+    async fn verdict(&self) -> Result<Arc<HealthVerdict>, HistoryError> {
         let mut known = Arc::clone(&self.0.verdict).lock_owned().await;
         if let Some(verdict) = known
             .as_ref()
@@ -159,7 +159,7 @@ impl HistoryHandle {
         }
         let history = self.clone();
         // The thread keeps the verdict, because the caller may give up first.
-        let judge = move |stored: &mut Stored| {
+        let judge = move |stored: &mut HistoryStorage| {
             let verdict = Arc::new(history.judge(stored)?);
             *known = Some(Arc::clone(&verdict));
             Ok(verdict)
@@ -170,13 +170,13 @@ impl HistoryHandle {
     /// Blocks.
     fn judge(
         &self,
-        Stored {
+        HistoryStorage {
             database,
             usual,
             trails,
             ..
-        }: &mut Stored,
-    ) -> Result<Verdict, HistoryError> {
+        }: &mut HistoryStorage,
+    ) -> Result<HealthVerdict, HistoryError> {
         let began = Instant::now();
         let now_us = now_us();
         let all = CallHistoryQuery::default();
@@ -189,7 +189,7 @@ impl HistoryHandle {
                 trails.insert(read)
             }
         };
-        database.scan(Judge::period(now_us / SECOND_US), &all, |row| {
+        database.scan(HealthEvaluator::period(now_us / SECOND_US), &all, |row| {
             steps.add_step(&row)
         })?;
         if !steps.0.is_empty()
@@ -198,13 +198,13 @@ impl HistoryHandle {
             database.scan(later.period, &all, |row| later.add(row))?;
             *usual = later;
         }
-        let mut stored = Troubles::new();
+        let mut stored = Alerts::new();
         for record in self.0.troubles.scan_prefix("") {
             let (key, trouble) = record.map_err(|error| HistoryError::Storage(error.to_string()))?;
-            stored.extend(Subject::of_key(&key).map(|subject| (subject, trouble)));
+            stored.extend(AlertSubject::of_key(&key).map(|subject| (subject, trouble)));
         }
         let expected_ms = |server: &str, tool: &str| self.0.expected.get(server).ok()??.get(tool).copied();
-        let judge = Judge {
+        let judge = HealthEvaluator {
             now_us,
             stored: &stored,
             trails,
@@ -214,7 +214,7 @@ impl HistoryHandle {
             expected_ms: &expected_ms,
         };
         let troubles = judge.troubles();
-        Ok(Verdict {
+        Ok(HealthVerdict {
             fresh_until: Instant::now()
                 + (began.elapsed() * FRESH_FACTOR).clamp(FRESH_FOR_MIN, FRESH_FOR_MAX),
             is_written: AtomicBool::new(false),

@@ -15,38 +15,38 @@ use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 
 use super::cause::{CallClass, RowCause};
-use super::offer::{Offer, Offers, ServerKind};
+use super::offer::{ActiveServer, ActiveServers, ServerKind};
 use super::remedy;
-use super::trail::{Calls, Kind, Subject, median_ms, ranked, total};
-use super::troubles::{Failing, Refused, Slow, State, Troubles};
+use super::trail::{AlertSubject, CallSample, SubjectKind, median_ms, ranked, total};
+use super::troubles::{AlertState, Alerts, FailureAlert, LatencyAlert, RefusalAlert};
 
 const NAMES_MAX: usize = 5;
 const REASON_CHARS_MAX: usize = 300;
 const HEALTH_CHECK: &str = "the next health check";
 
 /// The open troubles that one warning covers.
-type Group<'a, T> = [(&'a Subject, &'a T)];
+type AlertGroup<'a, T> = [(&'a AlertSubject, &'a T)];
 
 /// A warning, and the subjects whose calls no longer count when a person ends it.
-pub struct Found {
+pub struct GroupWarning {
     pub attention: Attention,
-    pub subjects: Vec<Subject>,
+    pub subjects: Vec<AlertSubject>,
 }
 
-pub fn warnings(troubles: &Troubles, offers: &Offers, shows_messages: bool) -> Vec<Found> {
-    let mut failures: BTreeMap<_, Vec<(&Subject, &Failing)>> = BTreeMap::new();
-    let mut refusals: BTreeMap<_, Vec<(&Subject, &Refused)>> = BTreeMap::new();
+pub fn warnings(troubles: &Alerts, offers: &ActiveServers, shows_messages: bool) -> Vec<GroupWarning> {
+    let mut failures: BTreeMap<_, Vec<(&AlertSubject, &FailureAlert)>> = BTreeMap::new();
+    let mut refusals: BTreeMap<_, Vec<(&AlertSubject, &RefusalAlert)>> = BTreeMap::new();
     let mut warnings = Vec::new();
     for (subject, trouble) in troubles {
         let scope = subject.scope.as_str();
         match &trouble.state {
-            State::Calm | State::Suspect(_) => {}
-            State::Failing(failing) => {
+            AlertState::Calm | AlertState::Suspect(_) => {}
+            AlertState::Failing(failing) => {
                 let key = (scope, cause_key(failing.main_cause()));
                 failures.entry(key).or_default().push((subject, failing));
             }
-            State::Slow(slow) => warnings.push(of_slow(subject, slow)),
-            State::Refused(refused) => refusals
+            AlertState::Slow(slow) => warnings.push(of_slow(subject, slow)),
+            AlertState::Refused(refused) => refusals
                 .entry((scope, refused.is_lockout()))
                 .or_default()
                 .push((subject, refused)),
@@ -76,7 +76,12 @@ fn cause_key(cause: RowCause<'_>) -> (CallClass, &str) {
 }
 
 /// The warning about a server whose health checks show an [outage](HealthReport::has_outage).
-pub fn outage_warning(server: &str, offer: &Offer, report: &HealthReport, messages: &Messages) -> Attention {
+pub fn outage_warning(
+    server: &str,
+    offer: &ActiveServer,
+    report: &HealthReport,
+    messages: &Messages,
+) -> Attention {
     let error = report.last_error.as_deref().unwrap_or("no response");
     let code = report.last_error_code.as_ref().and_then(|code| code.parse().ok());
     let http_error = if offer.kind == ServerKind::Url {
@@ -124,12 +129,17 @@ pub fn outage_warning(server: &str, offer: &Offer, report: &HealthReport, messag
     }
 }
 
-fn of_failing(server: &str, offer: &Offer, group: &Group<'_, Failing>, shows_messages: bool) -> Found {
+fn of_failing(
+    server: &str,
+    offer: &ActiveServer,
+    group: &AlertGroup<'_, FailureAlert>,
+    shows_messages: bool,
+) -> GroupWarning {
     let cause = group[0].1.main_cause();
-    let failures: Vec<Calls> = group.iter().flat_map(|(_, failing)| failing.failures()).collect();
+    let failures: Vec<CallSample> = group.iter().flat_map(|(_, failing)| failing.failures()).collect();
     let tools = ranked(&failures, |call| call.series.tool.clone());
     let tool = match group {
-        [(subject, _)] if subject.kind == Kind::Tool => Some(subject.name.clone()),
+        [(subject, _)] if subject.kind == SubjectKind::Tool => Some(subject.name.clone()),
         _ => None,
     };
     let names = listed(tools.iter().map(|(tool, _)| tool_in_words(tool)).collect());
@@ -182,11 +192,11 @@ fn of_failing(server: &str, offer: &Offer, group: &Group<'_, Failing>, shows_mes
     subjects.extend(
         tools
             .iter()
-            .map(|(tool, _)| Subject::new(Kind::Tool, server, tool)),
+            .map(|(tool, _)| AlertSubject::new(SubjectKind::Tool, server, tool)),
     );
     subjects.sort();
     subjects.dedup();
-    Found { attention, subjects }
+    GroupWarning { attention, subjects }
 }
 
 fn tool_in_words(tool: &str) -> String {
@@ -198,7 +208,7 @@ fn tool_in_words(tool: &str) -> String {
 }
 
 /// How many calls failed, and the client that made most of them.
-fn count_in_words(group: &Group<'_, Failing>, failures: &[Calls]) -> (String, Option<String>) {
+fn count_in_words(group: &AlertGroup<'_, FailureAlert>, failures: &[CallSample]) -> (String, Option<String>) {
     let failed = total(failures);
     let all: u64 = group.iter().map(|(_, failing)| total(&failing.calls)).sum();
     let count = if failed == all {
@@ -218,7 +228,7 @@ fn count_in_words(group: &Group<'_, Failing>, failures: &[Calls]) -> (String, Op
     }
 }
 
-fn failure_in_words(cause: RowCause<'_>, failures: &[Calls], shows_messages: bool) -> String {
+fn failure_in_words(cause: RowCause<'_>, failures: &[CallSample], shows_messages: bool) -> String {
     let waited_s = median_ms(failures) as f64 / 1e3;
     let what = match (cause.http_status(), cause.code()) {
         // The message of an OpenAPI service begins with its status.
@@ -246,8 +256,8 @@ fn with_message(what: &str, message: &str) -> String {
     }
 }
 
-fn of_slow(tool: &Subject, slow: &Slow) -> Found {
-    let Subject {
+fn of_slow(tool: &AlertSubject, slow: &LatencyAlert) -> GroupWarning {
+    let AlertSubject {
         scope: server, name, ..
     } = tool;
     let duration_ms = median_ms(&slow.calls);
@@ -275,14 +285,14 @@ fn of_slow(tool: &Subject, slow: &Slow) -> Found {
         since: Some(time(slow.since_us)),
         ..with_id(&tool.key(), warning)
     };
-    Found {
+    GroupWarning {
         attention,
         subjects: vec![tool.clone()],
     }
 }
 
 /// The clients have one error code, and the most refused comes first.
-fn of_refused(group: &Group<'_, Refused>) -> Found {
+fn of_refused(group: &AlertGroup<'_, RefusalAlert>) -> GroupWarning {
     let (first, first_refusals) = group[0];
     let code = first_refusals.last.series.code();
     let clients = || group.iter().map(|(client, _)| client.name.as_str());
@@ -317,7 +327,7 @@ fn of_refused(group: &Group<'_, Refused>) -> Found {
         .with_remedy(remedy::for_client(&first.name, code))
     };
     warning.waits_for = Some("a served request, or a day without a refused one".to_owned());
-    let mut key = Subject::new(Kind::Refused, &first.scope, "").key();
+    let mut key = AlertSubject::new(SubjectKind::Refused, &first.scope, "").key();
     if !first_refusals.is_lockout() {
         warning.severity = Severity::Info;
         key.push_str("note");
@@ -328,13 +338,13 @@ fn of_refused(group: &Group<'_, Refused>) -> Found {
         since: refusals().map(|refused| refused.since_us).min().map(time),
         ..with_id(&key, warning.with_subject(&first.scope).with_title_in_text())
     };
-    Found {
+    GroupWarning {
         attention,
         subjects: subjects_of(group),
     }
 }
 
-fn subjects_of<T>(group: &Group<'_, T>) -> Vec<Subject> {
+fn subjects_of<T>(group: &AlertGroup<'_, T>) -> Vec<AlertSubject> {
     group.iter().map(|(subject, _)| (*subject).clone()).collect()
 }
 

@@ -12,32 +12,32 @@ use troupe_protocol::observe::{DeadLetterReason, ExitReason};
 use troupe_protocol::trace::Outcome;
 
 use super::context::{Context, panic_text};
-use super::mailbox::{Control, Envelope, Mailbox, Next, Wake};
-use super::record::Phase;
+use super::mailbox::{ControlMessage, Envelope, Mailbox, NextAction, WakeSignal};
+use super::record::ActorPhase;
 use super::{Actor, ActorError, ChildEnded, Message};
 use crate::acting;
-use crate::trace::Step;
+use crate::trace::TraceStep;
 
 /// Messages handled before ractor gets its turn again, so that a kill or a child's end is not kept waiting.
 const MESSAGES_PER_WAKE_MAX: usize = 32;
 
 /// What ractor runs. It is not generic, because ractor's loop is large and would be compiled again for each kind of actor.
 #[derive(Clone)]
-pub(super) struct Cell {
-    begin_life: Arc<dyn Fn(ActorRef<Wake>) -> Box<dyn AnyLife> + Send + Sync>,
+pub(super) struct ActorAdapter {
+    begin_life: Arc<dyn Fn(ActorRef<WakeSignal>) -> Box<dyn AnyLife> + Send + Sync>,
 }
 
-impl Cell {
+impl ActorAdapter {
     /// The factory creates the actor at each start.
     pub(super) fn new<A: Actor>(
         mailbox: Mailbox<A::Message>,
         factory: impl Fn() -> A + Send + Sync + 'static,
     ) -> Self {
-        let begin_life = move |myself: ActorRef<Wake>| -> Box<dyn AnyLife> {
+        let begin_life = move |myself: ActorRef<WakeSignal>| -> Box<dyn AnyLife> {
             let channel = mailbox.channel();
-            channel.record.set_phase(Phase::Starting);
+            channel.record.set_phase(ActorPhase::Starting);
             channel.attach(myself.clone());
-            Box::new(Life {
+            Box::new(Incarnation {
                 actor: factory(),
                 ctx: Context::new(mailbox.clone(), myself.get_cell()),
             })
@@ -48,29 +48,38 @@ impl Cell {
     }
 }
 
-impl ractor::Actor for Cell {
-    type Msg = Wake;
+impl ractor::Actor for ActorAdapter {
+    type Msg = WakeSignal;
     type State = Box<dyn AnyLife>;
     type Arguments = ();
 
-    async fn pre_start(&self, myself: ActorRef<Wake>, (): ()) -> Result<Self::State, ActorProcessingErr> {
+    async fn pre_start(
+        &self,
+        myself: ActorRef<WakeSignal>,
+        (): (),
+    ) -> Result<Self::State, ActorProcessingErr> {
         Ok((self.begin_life)(myself))
     }
 
-    async fn post_start(&self, _: ActorRef<Wake>, life: &mut Self::State) -> Processed {
+    async fn post_start(&self, _: ActorRef<WakeSignal>, life: &mut Self::State) -> HandlerResult {
         life.start().await
     }
 
-    async fn handle(&self, myself: ActorRef<Wake>, _: Wake, life: &mut Self::State) -> Processed {
+    async fn handle(
+        &self,
+        myself: ActorRef<WakeSignal>,
+        _: WakeSignal,
+        life: &mut Self::State,
+    ) -> HandlerResult {
         life.wake(myself).await
     }
 
     async fn handle_supervisor_evt(
         &self,
-        myself: ActorRef<Wake>,
+        myself: ActorRef<WakeSignal>,
         event: SupervisionEvent,
         life: &mut Self::State,
-    ) -> Processed {
+    ) -> HandlerResult {
         let (SupervisionEvent::ActorTerminated(child, ..) | SupervisionEvent::ActorFailed(child, _)) = event
         else {
             return Ok(());
@@ -79,31 +88,35 @@ impl ractor::Actor for Cell {
             .await
     }
 
-    async fn post_stop(&self, _: ActorRef<Wake>, life: &mut Self::State) -> Processed {
+    async fn post_stop(&self, _: ActorRef<WakeSignal>, life: &mut Self::State) -> HandlerResult {
         life.stop().await;
         Ok(())
     }
 }
 
 /// An error ends the actor's life.
-type Processed = Result<(), ActorProcessingErr>;
+type HandlerResult = Result<(), ActorProcessingErr>;
 
-/// A [`Life`] of any kind of actor.
+/// A [`Incarnation`] of any kind of actor.
 pub(super) trait AnyLife: Send {
-    fn start(&mut self) -> BoxFuture<'_, Processed>;
-    fn wake(&mut self, myself: ActorRef<Wake>) -> BoxFuture<'_, Processed>;
-    fn child_ended(&mut self, myself: ActorRef<Wake>, child: ChildEnded) -> BoxFuture<'_, Processed>;
+    fn start(&mut self) -> BoxFuture<'_, HandlerResult>;
+    fn wake(&mut self, myself: ActorRef<WakeSignal>) -> BoxFuture<'_, HandlerResult>;
+    fn child_ended(
+        &mut self,
+        myself: ActorRef<WakeSignal>,
+        child: ChildEnded,
+    ) -> BoxFuture<'_, HandlerResult>;
     fn stop(&mut self) -> BoxFuture<'_, ()>;
 }
 
 /// One life of the actor.
-struct Life<A: Actor> {
+struct Incarnation<A: Actor> {
     actor: A,
     ctx: Context<A>,
 }
 
-impl<A: Actor> AnyLife for Life<A> {
-    fn start(&mut self) -> BoxFuture<'_, Processed> {
+impl<A: Actor> AnyLife for Incarnation<A> {
+    fn start(&mut self) -> BoxFuture<'_, HandlerResult> {
         Box::pin(async move {
             let channel = self.ctx.mailbox().channel();
             let started = caught(Box::pin(self.actor.started(&self.ctx))).await;
@@ -112,44 +125,48 @@ impl<A: Actor> AnyLife for Life<A> {
                 channel.record.failed("started", error.clone());
                 return Err(self.fail(ExitReason::StartFailed { error }));
             }
-            channel.record.set_phase(Phase::Running);
+            channel.record.set_phase(ActorPhase::Running);
             channel.begin();
             Ok(())
         })
     }
 
-    fn wake(&mut self, myself: ActorRef<Wake>) -> BoxFuture<'_, Processed> {
+    fn wake(&mut self, myself: ActorRef<WakeSignal>) -> BoxFuture<'_, HandlerResult> {
         Box::pin(async move {
             let channel = self.ctx.mailbox().channel().clone();
             for _ in 0..MESSAGES_PER_WAKE_MAX {
                 match channel.next() {
-                    Next::Nothing => return Ok(()),
-                    Next::Drained => channel.record.will_exit(ExitReason::Drained),
-                    Next::Control(Control::Stop(reason)) => channel.record.will_exit(reason),
-                    Next::Control(Control::Step) => {} // the mailbox is empty
-                    Next::Control(Control::Snapshot(reply)) => {
+                    NextAction::Nothing => return Ok(()),
+                    NextAction::Drained => channel.record.will_exit(ExitReason::Drained),
+                    NextAction::Control(ControlMessage::Stop(reason)) => channel.record.will_exit(reason),
+                    NextAction::Control(ControlMessage::Step) => {} // the mailbox is empty
+                    NextAction::Control(ControlMessage::Snapshot(reply)) => {
                         let snapshot = self.actor.snapshot();
                         channel.record.keep_snapshot(snapshot.clone());
                         let _ = reply.send(snapshot);
                     }
                     #[cfg(any(test, feature = "testkit"))]
-                    Next::Control(Control::Crash(crash)) => {
+                    NextAction::Control(ControlMessage::Crash(crash)) => {
                         let crashed = caught(Box::pin(async { crash.happen() })).await;
                         self.account_for(crate::testkit::Crash::NAME, crashed)?;
                     }
-                    Next::Message(envelope) => self.handle_message(envelope).await?,
+                    NextAction::Message(envelope) => self.handle_message(envelope).await?,
                 }
                 if channel.record.pending_exit().is_some() {
                     myself.stop(None);
                     return Ok(());
                 }
             }
-            let _ = myself.send_message(Wake);
+            let _ = myself.send_message(WakeSignal);
             Ok(())
         })
     }
 
-    fn child_ended(&mut self, myself: ActorRef<Wake>, child: ChildEnded) -> BoxFuture<'_, Processed> {
+    fn child_ended(
+        &mut self,
+        myself: ActorRef<WakeSignal>,
+        child: ChildEnded,
+    ) -> BoxFuture<'_, HandlerResult> {
         Box::pin(async move {
             let heard = caught(Box::pin(self.actor.child_ended(child, &self.ctx))).await;
             self.account_for("child_ended", heard)?;
@@ -171,8 +188,8 @@ impl<A: Actor> AnyLife for Life<A> {
     }
 }
 
-impl<A: Actor> Life<A> {
-    async fn handle_message(&mut self, envelope: Envelope<A::Message>) -> Processed {
+impl<A: Actor> Incarnation<A> {
+    async fn handle_message(&mut self, envelope: Envelope<A::Message>) -> HandlerResult {
         let channel = self.ctx.mailbox().channel();
         let Envelope {
             message,
@@ -192,12 +209,12 @@ impl<A: Actor> Life<A> {
         let began = Instant::now();
         let waited = began - queued_at;
         channel.record.begin_message(name, began);
-        let handler: Handler<'_> = Box::pin(self.actor.handle(message, &self.ctx));
+        let handler: RunningHandler<'_> = Box::pin(self.actor.handle(message, &self.ctx));
         let handling = acting::within(acting, caught(handler));
         let handled = match trace {
             None => handling.await,
             Some(cause) => {
-                let step = Step {
+                let step = TraceStep {
                     actor: &channel.record.path,
                     kind: A::KIND,
                     message: &name,
@@ -217,7 +234,7 @@ impl<A: Actor> Life<A> {
     }
 
     /// Turns what went wrong in a handler into the end of this life.
-    fn account_for(&self, message: &'static str, handled: Result<(), Mishap>) -> Processed {
+    fn account_for(&self, message: &'static str, handled: Result<(), HandlerFailure>) -> HandlerResult {
         let Err(mishap) = handled else { return Ok(()) };
         let reason = mishap.into_exit();
         let record = &self.ctx.mailbox().channel().record;
@@ -238,12 +255,12 @@ impl<A: Actor> Life<A> {
 }
 
 /// What can go wrong in a handler.
-enum Mishap {
+enum HandlerFailure {
     Error(ActorError),
     Panic(String),
 }
 
-impl Mishap {
+impl HandlerFailure {
     fn into_text(self) -> String {
         match self {
             Self::Error(error) => error.to_string(),
@@ -261,22 +278,22 @@ impl Mishap {
     }
 }
 
-fn outcome_of(handled: &Result<(), Mishap>) -> Outcome {
+fn outcome_of(handled: &Result<(), HandlerFailure>) -> Outcome {
     match handled {
         Ok(()) => Outcome::Done,
-        Err(Mishap::Error(error)) => Outcome::Failed {
+        Err(HandlerFailure::Error(error)) => Outcome::Failed {
             error: error.to_string(),
         },
-        Err(Mishap::Panic(text)) => Outcome::Panicked { error: text.clone() },
+        Err(HandlerFailure::Panic(text)) => Outcome::Panicked { error: text.clone() },
     }
 }
 
 /// A running method of an actor.
-type Handler<'a> = BoxFuture<'a, Result<(), ActorError>>;
+type RunningHandler<'a> = BoxFuture<'a, Result<(), ActorError>>;
 
-async fn caught(handler: Handler<'_>) -> Result<(), Mishap> {
+async fn caught(handler: RunningHandler<'_>) -> Result<(), HandlerFailure> {
     match AssertUnwindSafe(handler).catch_unwind().await {
-        Ok(result) => result.map_err(Mishap::Error),
-        Err(panic) => Err(Mishap::Panic(panic_text(panic.as_ref()))),
+        Ok(result) => result.map_err(HandlerFailure::Error),
+        Err(panic) => Err(HandlerFailure::Panic(panic_text(panic.as_ref()))),
     }
 }

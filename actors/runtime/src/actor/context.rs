@@ -15,13 +15,13 @@ use troupe_protocol::observe::ExitReason;
 use troupe_protocol::trace::{Outcome, TraceContext};
 
 use super::Actor;
-use super::directory::Port;
+use super::directory::AnyActor;
 use super::mailbox::Mailbox;
-use super::record::Record;
+use super::record::ActorRecord;
 use super::system::System;
-use crate::acting::{self, Acting};
+use crate::acting::{self, ActingPrincipal};
 use crate::periodic::{Tick, Ticker};
-use crate::trace::{self, Step};
+use crate::trace::{self, TraceStep};
 
 /// An actor's hold on the world during one life.
 pub struct Context<A: Actor> {
@@ -122,7 +122,7 @@ impl<A: Actor> Context<A> {
 ///
 /// Their futures are boxed, because tokio's code for a task would otherwise be compiled again for each of them.
 struct OwnedTasks {
-    owner: Arc<dyn Port>,
+    owner: Arc<dyn AnyActor>,
     system: System,
     running: Mutex<JoinSet<()>>,
 }
@@ -131,7 +131,7 @@ impl OwnedTasks {
     fn spawn(
         &self,
         cause: Option<TraceContext>,
-        acting: Option<Acting>,
+        acting: Option<ActingPrincipal>,
         name: &'static str,
         future: BoxFuture<'static, ()>,
     ) -> AbortHandle {
@@ -143,7 +143,7 @@ impl OwnedTasks {
             let result = match cause {
                 None => guarded.await,
                 Some(cause) => {
-                    let step = Step {
+                    let step = TraceStep {
                         actor: &record.path,
                         kind: "task",
                         message: &name,
@@ -195,15 +195,15 @@ impl OwnedTasks {
 }
 
 /// Counts a task for as long as it exists, however it ends.
-struct CountedTask(Arc<dyn Port>);
+struct CountedTask(Arc<dyn AnyActor>);
 
 impl CountedTask {
-    fn new(owner: &Arc<dyn Port>) -> Self {
+    fn new(owner: &Arc<dyn AnyActor>) -> Self {
         owner.record().tasks.fetch_add(1, Ordering::Relaxed);
         Self(Arc::clone(owner))
     }
 
-    fn owner_record(&self) -> &Record {
+    fn owner_record(&self) -> &ActorRecord {
         self.0.record()
     }
 }

@@ -12,8 +12,8 @@ use troupe_protocol::observe::{
     ActorCommand, ActorDetail, ActorReport, ExitReason, Snapshot, WaitingMessage,
 };
 
-use super::mailbox::{Control, Gate};
-use super::record::{Phase, Record};
+use super::mailbox::{ControlMessage, MailboxState};
+use super::record::{ActorPhase, ActorRecord};
 use super::supervisor::SupervisorMessage;
 use crate::deadline::Deadline;
 use crate::metrics::KindTotals;
@@ -23,15 +23,15 @@ pub const GHOSTS_MAX: usize = 256;
 const WAITING_SHOWN_MAX: usize = 50;
 
 /// An actor as the runtime sees it, whatever its messages are.
-pub(super) trait Port: Send + Sync {
-    fn record(&self) -> &Record;
+pub(super) trait AnyActor: Send + Sync {
+    fn record(&self) -> &ActorRecord;
     /// How many messages wait, and since when the oldest does.
     fn depth(&self) -> (u32, Option<Instant>);
     /// The oldest waiting messages.
     fn waiting(&self, messages_max: usize) -> Vec<WaitingMessage>;
-    fn gate(&self) -> Gate;
+    fn gate(&self) -> MailboxState;
     /// Tells the actor something ahead of all messages.
-    fn control(&self, control: Control);
+    fn control(&self, control: ControlMessage);
     fn set_suspended(&self, suspended: bool);
     fn drain(&self);
     fn kill(&self);
@@ -41,7 +41,7 @@ pub(super) trait Port: Send + Sync {
     fn pause_for_restart(&self);
 }
 
-impl dyn Port {
+impl dyn AnyActor {
     fn report(&self) -> ActorReport {
         let (depth, oldest) = self.depth();
         self.record().report(depth, oldest, self.gate())
@@ -74,17 +74,17 @@ impl Coded for CommandError {
 }
 
 #[derive(Default)]
-struct Entries {
-    ports: BTreeMap<ActorId, Arc<dyn Port>>,
+struct DirectoryEntries {
+    ports: BTreeMap<ActorId, Arc<dyn AnyActor>>,
     by_path: HashMap<ActorPath, ActorId>,
     ghosts: VecDeque<ActorId>,
     /// What was counted of actors that are no longer here, by kind.
     gone: BTreeMap<&'static str, KindTotals>,
 }
 
-impl Entries {
+impl DirectoryEntries {
     /// The path leads to this actor from now on. A ghost makes way for it.
-    fn put(&mut self, port: Arc<dyn Port>) {
+    fn put(&mut self, port: Arc<dyn AnyActor>) {
         let id = port.record().id;
         let path = port.record().path.clone();
         let before = self.by_path.insert(path, id);
@@ -95,14 +95,14 @@ impl Entries {
         self.ports.insert(id, port);
     }
 
-    fn remove(&mut self, id: ActorId) -> Option<Arc<dyn Port>> {
+    fn remove(&mut self, id: ActorId) -> Option<Arc<dyn AnyActor>> {
         let port = self.ports.remove(&id)?;
         add_to(&mut self.gone, port.record());
         Some(port)
     }
 }
 
-fn add_to(totals: &mut BTreeMap<&'static str, KindTotals>, actor: &Record) {
+fn add_to(totals: &mut BTreeMap<&'static str, KindTotals>, actor: &ActorRecord) {
     if let Some((kind, _)) = actor.kind.get() {
         totals.entry(*kind).or_default().add(&actor.metrics);
     }
@@ -110,12 +110,12 @@ fn add_to(totals: &mut BTreeMap<&'static str, KindTotals>, actor: &Record) {
 
 /// Every actor of the node.
 #[derive(Default)]
-pub struct Directory {
-    entries: RwLock<Entries>,
+pub struct ActorDirectory {
+    entries: RwLock<DirectoryEntries>,
 }
 
-impl Directory {
-    pub(super) fn enter(&self, port: Arc<dyn Port>) {
+impl ActorDirectory {
+    pub(super) fn enter(&self, port: Arc<dyn AnyActor>) {
         self.entries.write().put(port);
     }
 
@@ -138,7 +138,7 @@ impl Directory {
     }
 
     /// The actor starts, for the first time or again.
-    pub(super) fn revive(&self, port: &Arc<dyn Port>) {
+    pub(super) fn revive(&self, port: &Arc<dyn AnyActor>) {
         let id = port.record().id;
         let mut entries = self.entries.write();
         entries.ghosts.retain(|ghost| *ghost != id);
@@ -146,14 +146,14 @@ impl Directory {
     }
 
     /// The actor was not started, because another one has its path.
-    pub(super) fn refuse(&self, refused: ActorId, holder: &Record) {
+    pub(super) fn refuse(&self, refused: ActorId, holder: &ActorRecord) {
         let mut entries = self.entries.write();
         entries.ghosts.retain(|ghost| *ghost != refused);
         entries.remove(refused);
         entries.by_path.insert(holder.path.clone(), holder.id);
     }
 
-    fn port(&self, id: ActorId) -> Result<Arc<dyn Port>, CommandError> {
+    fn port(&self, id: ActorId) -> Result<Arc<dyn AnyActor>, CommandError> {
         self.entries
             .read()
             .ports
@@ -184,7 +184,7 @@ impl Directory {
 
     /// Reports of all actors, by id.
     pub fn reports(&self) -> Vec<ActorReport> {
-        let ports: Vec<Arc<dyn Port>> = self.entries.read().ports.values().cloned().collect();
+        let ports: Vec<Arc<dyn AnyActor>> = self.entries.read().ports.values().cloned().collect();
         ports.iter().map(|port| port.report()).collect()
     }
 
@@ -204,7 +204,7 @@ impl Directory {
         entries
             .ports
             .values()
-            .all(|port| matches!(port.record().phase(), Phase::Running | Phase::Stopped))
+            .all(|port| matches!(port.record().phase(), ActorPhase::Running | ActorPhase::Stopped))
     }
 
     /// Everything about one actor. Its state is asked for, but not waited for beyond the deadline.
@@ -247,7 +247,7 @@ impl Directory {
         let port = self.port(id)?;
         let record = port.record();
         tracing::info!(actor = %record.path, %command, "command");
-        if record.phase() == Phase::Stopped {
+        if record.phase() == ActorPhase::Stopped {
             let supervisor = if command == ActorCommand::Restart {
                 record.supervisor.get()
             } else {
@@ -261,12 +261,14 @@ impl Directory {
             };
         }
         match command {
-            ActorCommand::Restart => port.control(Control::Stop(ExitReason::RestartRequested)),
+            ActorCommand::Restart => port.control(ControlMessage::Stop(ExitReason::RestartRequested)),
             ActorCommand::Suspend => port.set_suspended(true),
             ActorCommand::Resume => port.set_suspended(false),
             ActorCommand::Drain => port.drain(),
             ActorCommand::Kill => port.kill(),
-            ActorCommand::Step if record.is_suspended() && port.depth().0 > 0 => port.control(Control::Step),
+            ActorCommand::Step if record.is_suspended() && port.depth().0 > 0 => {
+                port.control(ControlMessage::Step)
+            }
             ActorCommand::Step => return Err(CommandError::NoStep(record.path.clone())),
         }
         Ok(())
@@ -275,18 +277,18 @@ impl Directory {
     /// Makes an actor crash as if its next handler had; for tests.
     #[cfg(any(test, feature = "testkit"))]
     pub(crate) fn crash(&self, id: ActorId, crash: crate::testkit::Crash) -> Result<(), CommandError> {
-        self.port(id)?.control(Control::Crash(crash));
+        self.port(id)?.control(ControlMessage::Crash(crash));
         Ok(())
     }
 }
 
-async fn snapshot(port: &dyn Port, deadline: Deadline) -> Snapshot {
+async fn snapshot(port: &dyn AnyActor, deadline: Deadline) -> Snapshot {
     let last = || port.record().last_snapshot();
-    if port.record().phase() == Phase::Stopped {
+    if port.record().phase() == ActorPhase::Stopped {
         return Snapshot::PostMortem { state: last() };
     }
     let (reply, answer) = oneshot::channel();
-    port.control(Control::Snapshot(reply));
+    port.control(ControlMessage::Snapshot(reply));
     match tokio::time::timeout_at(deadline.instant(), answer).await {
         Ok(Ok(state)) => Snapshot::Alive { state },
         Ok(Err(_)) => Snapshot::PostMortem { state: last() },

@@ -19,10 +19,10 @@ use troupe_protocol::observe::{DeadLetterReason, ExitReason, WaitingMessage};
 use troupe_protocol::trace::TraceContext;
 
 use super::Message;
-use super::directory::Port;
-use super::record::Record;
+use super::directory::AnyActor;
+use super::record::ActorRecord;
 use super::system::System;
-use crate::acting::{self, Acting};
+use crate::acting::{self, ActingPrincipal};
 use crate::deadline::Deadline;
 use crate::opaque::OpaqueArc;
 use crate::trace;
@@ -34,7 +34,7 @@ const TELL_AGAIN: Duration = Duration::from_millis(20);
 
 /// Where an actor is reached: cheap to clone, made before the actor is started, valid through all its lives.
 pub struct Mailbox<M: Message> {
-    channel: OpaqueArc<Channel<M>>,
+    channel: OpaqueArc<MailboxChannel<M>>,
 }
 
 impl<M: Message> Clone for Mailbox<M> {
@@ -140,18 +140,20 @@ impl<T> Reply<T> {
 impl<M: Message> Mailbox<M> {
     /// A mailbox for the actor at `path`, for at most `messages_max` waiting messages.
     pub fn new(system: &System, path: ActorPath, messages_max: u32) -> Self {
-        let channel = Arc::new(Channel {
-            record: Record::new(system.next_actor_id(), path, messages_max),
+        let channel = Arc::new(MailboxChannel {
+            record: ActorRecord::new(system.next_actor_id(), path, messages_max),
             system: system.clone(),
-            queue: Mutex::new(Queue {
+            queue: Mutex::new(MessageQueue {
                 messages: VecDeque::new(),
                 controls: VecDeque::new(),
-                gate: Gate::Open,
+                gate: MailboxState::Open,
             }),
             scheduled: AtomicBool::new(false),
             life: ArcSwapOption::empty(),
         });
-        system.directory().enter(Arc::clone(&channel) as Arc<dyn Port>);
+        system
+            .directory()
+            .enter(Arc::clone(&channel) as Arc<dyn AnyActor>);
         Self {
             channel: channel.into(),
         }
@@ -167,7 +169,8 @@ impl<M: Message> Mailbox<M> {
     /// # Errors
     /// At once [`SendError::Overloaded`] when it is full, [`SendError::Stopped`] when the actor takes no more.
     pub fn tell(&self, message: M) -> Result<(), SendError> {
-        self.channel.push(Envelope::new(message, None), Room::Bounded)
+        self.channel
+            .push(Envelope::new(message, None), CapacityCheck::Bounded)
     }
 
     /// As [`tell`](Self::tell), but waits while the mailbox is full: for messages that no later one replaces.
@@ -181,7 +184,9 @@ impl<M: Message> Mailbox<M> {
     /// would wait for ever for one that was refused, and there are no more of them than it has begun.
     pub(super) fn tell_own(&self, message: M) {
         // One that has stopped waits for nothing; it is on record as a dead letter.
-        let _ = self.channel.push(Envelope::new(message, None), Room::Always);
+        let _ = self
+            .channel
+            .push(Envelope::new(message, None), CapacityCheck::Always);
     }
 
     /// Puts a message with a place for the answer into the mailbox and waits for the answer.
@@ -198,7 +203,7 @@ impl<M: Message> Mailbox<M> {
         let name = message.name();
         let sent = self
             .channel
-            .push(Envelope::new(message, Some(deadline)), Room::Bounded);
+            .push(Envelope::new(message, Some(deadline)), CapacityCheck::Bounded);
         let actor = self.path().clone();
         async move {
             sent?;
@@ -219,7 +224,7 @@ impl<M: Message> Mailbox<M> {
         }
     }
 
-    pub(super) fn channel(&self) -> &OpaqueArc<Channel<M>> {
+    pub(super) fn channel(&self) -> &OpaqueArc<MailboxChannel<M>> {
         &self.channel
     }
 }
@@ -228,7 +233,7 @@ impl<M: Message> Mailbox<M> {
 pub(super) struct Envelope<M> {
     pub message: M,
     pub trace: Option<TraceContext>,
-    pub acting: Option<Acting>,
+    pub acting: Option<ActingPrincipal>,
     pub queued_at: Instant,
     pub deadline: Option<Deadline>,
 }
@@ -246,7 +251,7 @@ impl<M> Envelope<M> {
 }
 
 /// What the runtime itself tells an actor, ahead of all messages.
-pub(super) enum Control {
+pub(super) enum ControlMessage {
     Snapshot(oneshot::Sender<serde_json::Value>),
     Stop(ExitReason),
     /// Handle the oldest message, also while suspended.
@@ -257,7 +262,7 @@ pub(super) enum Control {
 
 /// Whether a mailbox takes messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Gate {
+pub(super) enum MailboxState {
     Open,
     /// No more, but what is there will be handled.
     Draining,
@@ -266,26 +271,26 @@ pub(super) enum Gate {
 
 /// Whether there is room for a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Room {
+enum CapacityCheck {
     /// Not when the mailbox is full.
     Bounded,
     Always,
 }
 
-struct Queue<M> {
+struct MessageQueue<M> {
     messages: VecDeque<Envelope<M>>,
-    controls: VecDeque<Control>,
-    gate: Gate,
+    controls: VecDeque<ControlMessage>,
+    gate: MailboxState,
 }
 
 /// What ractor carries: that there is something to do.
 #[derive(Debug)]
-pub(super) struct Wake;
-impl ractor::Message for Wake {}
+pub(super) struct WakeSignal;
+impl ractor::Message for WakeSignal {}
 
 /// What an actor is to do next.
-pub(super) enum Next<M> {
-    Control(Control),
+pub(super) enum NextAction<M> {
+    Control(ControlMessage),
     Message(Envelope<M>),
     /// Everything that was to be drained is done.
     Drained,
@@ -294,23 +299,25 @@ pub(super) enum Next<M> {
 }
 
 /// The mailbox itself, shared by its senders, the actor and the directory.
-pub(super) struct Channel<M: Message> {
-    pub record: Record,
+pub(super) struct MailboxChannel<M: Message> {
+    pub record: ActorRecord,
     pub system: System,
-    queue: Mutex<Queue<M>>,
+    queue: Mutex<MessageQueue<M>>,
     /// Whether a wake-up is on its way or the actor is at work, so that none is needed.
     scheduled: AtomicBool,
-    life: ArcSwapOption<ractor::ActorRef<Wake>>,
+    life: ArcSwapOption<ractor::ActorRef<WakeSignal>>,
 }
 
-impl<M: Message> Channel<M> {
-    fn push(&self, envelope: Envelope<M>, room: Room) -> Result<(), SendError> {
+impl<M: Message> MailboxChannel<M> {
+    fn push(&self, envelope: Envelope<M>, room: CapacityCheck) -> Result<(), SendError> {
         let name = envelope.message.name();
         let refused = {
             let mut queue = self.queue.lock();
-            if queue.gate != Gate::Open {
+            if queue.gate != MailboxState::Open {
                 Some(DeadLetterReason::Stopped)
-            } else if room == Room::Bounded && queue.messages.len() >= self.record.messages_max as usize {
+            } else if room == CapacityCheck::Bounded
+                && queue.messages.len() >= self.record.messages_max as usize
+            {
                 Some(DeadLetterReason::Overloaded)
             } else {
                 queue.messages.push_back(envelope);
@@ -338,50 +345,52 @@ impl<M: Message> Channel<M> {
             return;
         }
         if let Some(life) = self.life.load().as_ref() {
-            let _ = life.send_message(Wake);
+            let _ = life.send_message(WakeSignal);
         }
     }
 
-    /// The next thing to do. After [`Next::Nothing`] the actor may go to sleep: whatever comes later wakes it.
-    pub(super) fn next(&self) -> Next<M> {
+    /// The next thing to do. After [`NextAction::Nothing`] the actor may go to sleep: whatever comes later wakes it.
+    pub(super) fn next(&self) -> NextAction<M> {
         loop {
             let next = self.take();
-            if !matches!(next, Next::Nothing) {
+            if !matches!(next, NextAction::Nothing) {
                 return next;
             }
             // Give up the claim to be awake, then look once more: a message that came in between saw the claim.
             self.scheduled.store(false, Ordering::Release);
             if !self.has_work() || self.scheduled.swap(true, Ordering::AcqRel) {
-                return Next::Nothing;
+                return NextAction::Nothing;
             }
         }
     }
 
-    fn take(&self) -> Next<M> {
+    fn take(&self) -> NextAction<M> {
         let mut queue = self.queue.lock();
         if let Some(control) = queue.controls.pop_front() {
-            let stepped = matches!(control, Control::Step).then(|| queue.messages.pop_front());
-            return stepped.flatten().map_or(Next::Control(control), Next::Message);
+            let stepped = matches!(control, ControlMessage::Step).then(|| queue.messages.pop_front());
+            return stepped
+                .flatten()
+                .map_or(NextAction::Control(control), NextAction::Message);
         }
         if self.record.is_suspended() {
-            return Next::Nothing;
+            return NextAction::Nothing;
         }
         match queue.messages.pop_front() {
-            Some(envelope) => Next::Message(envelope),
-            None if queue.gate == Gate::Draining => Next::Drained,
-            None => Next::Nothing,
+            Some(envelope) => NextAction::Message(envelope),
+            None if queue.gate == MailboxState::Draining => NextAction::Drained,
+            None => NextAction::Nothing,
         }
     }
 
     fn has_work(&self) -> bool {
         let queue = self.queue.lock();
-        let message_due = !queue.messages.is_empty() || queue.gate == Gate::Draining;
+        let message_due = !queue.messages.is_empty() || queue.gate == MailboxState::Draining;
         !queue.controls.is_empty() || (message_due && !self.record.is_suspended())
     }
 
     /// A new life begins: wake-ups go to it from now on.
-    pub(super) fn attach(&self, life: ractor::ActorRef<Wake>) {
-        self.queue.lock().gate = Gate::Open;
+    pub(super) fn attach(&self, life: ractor::ActorRef<WakeSignal>) {
+        self.queue.lock().gate = MailboxState::Open;
         self.life.store(Some(Arc::new(life)));
     }
 
@@ -392,8 +401,8 @@ impl<M: Message> Channel<M> {
     }
 }
 
-impl<M: Message> Port for Channel<M> {
-    fn record(&self) -> &Record {
+impl<M: Message> AnyActor for MailboxChannel<M> {
+    fn record(&self) -> &ActorRecord {
         &self.record
     }
 
@@ -420,11 +429,11 @@ impl<M: Message> Port for Channel<M> {
             .collect()
     }
 
-    fn gate(&self) -> Gate {
+    fn gate(&self) -> MailboxState {
         self.queue.lock().gate
     }
 
-    fn control(&self, control: Control) {
+    fn control(&self, control: ControlMessage) {
         self.queue.lock().controls.push_back(control);
         self.wake();
     }
@@ -436,8 +445,8 @@ impl<M: Message> Port for Channel<M> {
 
     fn drain(&self) {
         let mut queue = self.queue.lock();
-        if queue.gate == Gate::Open {
-            queue.gate = Gate::Draining;
+        if queue.gate == MailboxState::Open {
+            queue.gate = MailboxState::Draining;
         }
         drop(queue);
         self.wake();
@@ -453,7 +462,7 @@ impl<M: Message> Port for Channel<M> {
         self.life.store(None);
         let unhandled = {
             let mut queue = self.queue.lock();
-            queue.gate = Gate::Closed;
+            queue.gate = MailboxState::Closed;
             queue.controls.clear();
             std::mem::take(&mut queue.messages)
         };

@@ -13,7 +13,7 @@ use troupe_protocol::observe::{
 };
 use troupe_protocol::time::Timestamp;
 
-use super::mailbox::{Gate, Mailbox};
+use super::mailbox::{Mailbox, MailboxState};
 use super::supervisor::SupervisorMessage;
 use crate::clock;
 use crate::metrics::Metrics;
@@ -27,7 +27,7 @@ const RATE_OVER: Duration = Duration::from_millis(1_500);
 
 /// Where an actor is between its first start and its last end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
+pub enum ActorPhase {
     Starting,
     Running,
     Restarting,
@@ -35,7 +35,7 @@ pub enum Phase {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Recent {
+struct RecentEntry {
     message: &'static str,
     ended: Instant,
     waited: Duration,
@@ -45,14 +45,14 @@ struct Recent {
 
 /// What changes with every message, behind one lock that only the actor and rare onlookers take.
 #[derive(Debug, Default)]
-struct Work {
+struct MessageStats {
     current: Option<(&'static str, Instant)>,
-    recent: VecDeque<Recent>,
+    recent: VecDeque<RecentEntry>,
 }
 
 #[derive(Debug)]
-struct Life {
-    phase: Phase,
+struct LifecycleStats {
+    phase: ActorPhase,
     pending_exit: Option<ExitReason>,
     exits: VecDeque<ActorExit>,
     last_error: Option<LastError>,
@@ -61,13 +61,13 @@ struct Life {
 
 /// The rate between two reports, so that it costs the actor nothing.
 #[derive(Debug)]
-struct Rate {
+struct MessageRate {
     at: Instant,
     count: u64,
     per_second: f64,
 }
 
-impl Rate {
+impl MessageRate {
     fn with(&mut self, count: u64) -> f64 {
         let elapsed = self.at.elapsed();
         if elapsed >= RATE_OVER {
@@ -82,7 +82,7 @@ impl Rate {
 
 /// What the runtime keeps of one actor.
 #[derive(Debug)]
-pub struct Record {
+pub struct ActorRecord {
     pub id: ActorId,
     pub path: ActorPath,
     pub messages_max: u32,
@@ -93,15 +93,15 @@ pub struct Record {
     pub supervisor: OnceLock<Mailbox<SupervisorMessage>>,
     suspended: AtomicBool,
     started_at: Timestamp,
-    work: Mutex<Work>,
-    life: Mutex<Life>,
-    rate: Mutex<Rate>,
+    work: Mutex<MessageStats>,
+    life: Mutex<LifecycleStats>,
+    rate: Mutex<MessageRate>,
 }
 
-impl Record {
+impl ActorRecord {
     pub fn new(id: ActorId, path: ActorPath, messages_max: u32) -> Self {
-        let life = Life {
-            phase: Phase::Starting,
+        let life = LifecycleStats {
+            phase: ActorPhase::Starting,
             pending_exit: None,
             exits: VecDeque::new(),
             last_error: None,
@@ -117,9 +117,9 @@ impl Record {
             supervisor: OnceLock::new(),
             suspended: AtomicBool::new(false),
             started_at: clock::now(),
-            work: Mutex::new(Work::default()),
+            work: Mutex::new(MessageStats::default()),
             life: Mutex::new(life),
-            rate: Mutex::new(Rate {
+            rate: Mutex::new(MessageRate {
                 at: Instant::now(),
                 count: 0,
                 per_second: 0.0,
@@ -135,13 +135,13 @@ impl Record {
         self.suspended.store(suspended, Ordering::Release);
     }
 
-    pub fn phase(&self) -> Phase {
+    pub fn phase(&self) -> ActorPhase {
         self.life.lock().phase
     }
 
-    pub fn set_phase(&self, phase: Phase) {
+    pub fn set_phase(&self, phase: ActorPhase) {
         self.life.lock().phase = phase;
-        if phase != Phase::Running {
+        if phase != ActorPhase::Running {
             self.work.lock().current = None;
         }
     }
@@ -167,7 +167,7 @@ impl Record {
         if work.recent.len() == RECENT_MAX {
             work.recent.pop_back();
         }
-        work.recent.push_front(Recent {
+        work.recent.push_front(RecentEntry {
             message,
             ended,
             waited,
@@ -224,7 +224,7 @@ impl Record {
 
     pub fn recent(&self) -> Vec<RecentMessage> {
         let now = clock::precise();
-        let to_message = |recent: &Recent| {
+        let to_message = |recent: &RecentEntry| {
             let ago = jiff::SignedDuration::try_from(recent.ended.elapsed()).unwrap_or_default();
             RecentMessage {
                 message: recent.message.to_owned(),
@@ -237,18 +237,18 @@ impl Record {
         self.work.lock().recent.iter().map(to_message).collect()
     }
 
-    pub fn report(&self, depth: u32, oldest: Option<Instant>, gate: Gate) -> ActorReport {
+    pub fn report(&self, depth: u32, oldest: Option<Instant>, gate: MailboxState) -> ActorReport {
         let current = self.work.lock().current;
         let life = self.life.lock();
         let (kind, supervisor) = self.kind.get().copied().unwrap_or(("unstarted", false));
         let status = match life.phase {
-            Phase::Starting => ActorStatus::Starting,
-            Phase::Restarting => ActorStatus::Restarting,
-            Phase::Stopped => ActorStatus::Stopped,
-            Phase::Running if self.is_suspended() => ActorStatus::Suspended,
-            Phase::Running if gate == Gate::Draining => ActorStatus::Draining,
-            Phase::Running if current.is_some() => ActorStatus::Busy,
-            Phase::Running => ActorStatus::Idle,
+            ActorPhase::Starting => ActorStatus::Starting,
+            ActorPhase::Restarting => ActorStatus::Restarting,
+            ActorPhase::Stopped => ActorStatus::Stopped,
+            ActorPhase::Running if self.is_suspended() => ActorStatus::Suspended,
+            ActorPhase::Running if gate == MailboxState::Draining => ActorStatus::Draining,
+            ActorPhase::Running if current.is_some() => ActorStatus::Busy,
+            ActorPhase::Running => ActorStatus::Idle,
         };
         let [handled, calls] =
             [&self.metrics.handled, &self.metrics.calls].map(|count| count.load(Ordering::Relaxed));

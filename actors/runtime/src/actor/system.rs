@@ -11,12 +11,12 @@ use troupe_protocol::observe::ExitReason;
 use troupe_protocol::trace::Outcome;
 
 use super::ActorError;
-use super::directory::{Directory, Port};
-use super::mailbox::{Control, Mailbox};
+use super::directory::{ActorDirectory, AnyActor};
+use super::mailbox::{ControlMessage, Mailbox};
 use super::supervisor::{SupervisorMessage, SupervisorSpec};
 use crate::dead_letters::DeadLetterBox;
 use crate::opaque::OpaqueArc;
-use crate::trace::{self, Step, TraceStore};
+use crate::trace::{self, TraceStep, TraceStore};
 
 /// How the runtime of a node behaves.
 #[derive(Debug, Clone, Default)]
@@ -29,7 +29,7 @@ pub struct System {
 }
 
 struct SystemState {
-    directory: Directory,
+    directory: ActorDirectory,
     traces: TraceStore,
     dead_letters: DeadLetterBox,
     last_actor_id: AtomicU64,
@@ -46,7 +46,7 @@ impl System {
     pub fn new(_: SystemConfig) -> Self {
         Self {
             shared: OpaqueArc::new(SystemState {
-                directory: Directory::default(),
+                directory: ActorDirectory::default(),
                 traces: TraceStore::default(),
                 dead_letters: DeadLetterBox::default(),
                 last_actor_id: AtomicU64::new(0),
@@ -55,7 +55,7 @@ impl System {
     }
 
     /// Every actor of the node.
-    pub fn directory(&self) -> &Directory {
+    pub fn directory(&self) -> &ActorDirectory {
         &self.shared.directory
     }
 
@@ -85,7 +85,7 @@ impl System {
         future: F,
         outcome_of: impl FnOnce(&F::Output) -> Outcome,
     ) -> F::Output {
-        let step = Step {
+        let step = TraceStep {
             actor,
             kind,
             message: &title,
@@ -131,7 +131,7 @@ impl Root {
     pub async fn shutdown(mut self) -> ExitReason {
         self.mailbox
             .channel()
-            .control(Control::Stop(ExitReason::Shutdown));
+            .control(ControlMessage::Stop(ExitReason::Shutdown));
         self.ended().await
     }
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use crate::testkit::{soon, start};
 use crate::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, Reply, System, SystemConfig};
 
-fn step(actor: &ActorPath) -> Step<'_> {
-    Step {
+fn step(actor: &ActorPath) -> TraceStep<'_> {
+    TraceStep {
         actor,
         kind: "test",
         message: &"Hello",
@@ -142,7 +142,7 @@ fn calls_of_mcp_clients_are_named_after_their_tools() {
     let edge = ActorPath::new("node/edge");
     let server = ActorPath::new("node/upstreams/time@none");
     let begin = |id, actor, kind, message: &'static str| {
-        let step = Step {
+        let step = TraceStep {
             actor,
             kind,
             message: &message,

@@ -19,11 +19,13 @@ use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::server::SandboxSupport;
 use troupe_runtime::blocking;
 
-use super::network::{self, Gate};
-use super::package::{Layer, Overlay};
-use super::paths::{Access, Paths};
-use super::{Doing, Plan, RESTRICTED, Refusals, enter, private_folder, receive, search_path, temporary};
-use crate::{COMMAND, HostRule, OnRefusal, Request, WriteAccess};
+use super::network::{self, NetworkFilter};
+use super::package::{Overlay, PackageLayer};
+use super::paths::{PathAccess, SandboxPaths};
+use super::{
+    ErrorContext, RESTRICTED, Refusals, SandboxPlan, enter, private_folder, receive, search_path, temporary,
+};
+use crate::{COMMAND, HostRule, LaunchRequest, OnRefusal, WriteAccess};
 
 const RESTRICTED_WITHIN: Duration = Duration::from_secs(30);
 /// Maximum number of different refusals that are reported for one process.
@@ -50,30 +52,30 @@ pub struct Launch {
     launcher: PathBuf,
     socket_name: String,
     socket: UnixListener,
-    plan: Plan,
-    gate: Gate,
+    plan: SandboxPlan,
+    gate: NetworkFilter,
     proxy: Option<TcpListener>,
-    held: Held,
+    held: ProcessResources,
 }
 
 /// What the node keeps for a process until its end.
 #[derive(Default)]
-struct Held {
-    layer: Option<Layer>,
+struct ProcessResources {
+    layer: Option<PackageLayer>,
     _link: Option<TempPath>,
 }
 
 /// The node's part of a running sandbox. Without it, the program has no network, and a process namespace ends.
-pub struct Running {
+pub struct RunningSandbox {
     support: SandboxSupport,
     refusals: Arc<Refusals>,
-    held: Held,
+    held: ProcessResources,
     _connection: UnixStream,
     _network: AbortOnDropHandle<()>,
 }
 
 /// What a process answers to its plan.
-enum Answer {
+enum LaunchResponse {
     /// With the sockets in its network, and the connection to it.
     Restricted(Vec<OwnedFd>, UnixStream),
     /// With the reason.
@@ -116,12 +118,12 @@ impl Launcher {
                     has_own_processes,
                     has_overlay: false,
                 };
-                match self.try_out(support, Paths::system(&self.data)).await? {
-                    Answer::Restricted(..) => {
+                match self.try_out(support, SandboxPaths::system(&self.data)).await? {
+                    LaunchResponse::Restricted(..) => {
                         support.has_overlay = has_namespaces && self.try_overlay(support).await?;
                         return Ok(Ok(support));
                     }
-                    Answer::NotRestricted(reason) => refused = reason,
+                    LaunchResponse::NotRestricted(reason) => refused = reason,
                 }
             }
             Ok::<_, String>(Err(refused))
@@ -139,8 +141,8 @@ impl Launcher {
             return Ok(false);
         }
         let package = private_folder(folder.path(), "package")?;
-        let mut paths = Paths::system(&self.data);
-        paths.grant(&package, Access::Read);
+        let mut paths = SandboxPaths::system(&self.data);
+        paths.grant(&package, PathAccess::Read);
         paths.overlay = Some(Overlay {
             package,
             layer: private_folder(folder.path(), "layer")?,
@@ -148,12 +150,12 @@ impl Launcher {
         });
         Ok(matches!(
             self.try_out(support, paths).await?,
-            Answer::Restricted(..)
+            LaunchResponse::Restricted(..)
         ))
     }
 
-    async fn try_out(&self, support: SandboxSupport, paths: Paths) -> Result<Answer, String> {
-        let plan = Plan {
+    async fn try_out(&self, support: SandboxSupport, paths: SandboxPaths) -> Result<LaunchResponse, String> {
+        let plan = SandboxPlan {
             program: None,
             args: Vec::new(),
             cwd: "/".into(),
@@ -163,7 +165,7 @@ impl Launcher {
             listen: Vec::new(),
             proxy_port: None,
         };
-        let launch = self.launch(plan, Gate::new(Vec::new(), Arc::new(drop)), None)?;
+        let launch = self.launch(plan, NetworkFilter::new(Vec::new(), Arc::new(drop)), None)?;
         let (program, args) = launch.command();
         let mut command = tokio::process::Command::new(program);
         command.args(args).env_clear().kill_on_drop(true);
@@ -187,7 +189,7 @@ impl Launcher {
     }
 
     /// Fails if a restriction cannot be enforced, or a permission cannot be given.
-    pub async fn prepare(&self, mut request: Request, on_refusal: OnRefusal) -> Result<Launch, String> {
+    pub async fn prepare(&self, mut request: LaunchRequest, on_refusal: OnRefusal) -> Result<Launch, String> {
         let support = self.support().await?;
         if matches!(request.write_access, WriteAccess::Copies(_)) && !support.has_namespaces {
             return Err("a copy of an allowed path needs user namespaces".to_owned());
@@ -205,18 +207,18 @@ impl Launcher {
         }
         let proxy_port = proxy.as_ref().map(TcpListener::local_addr).transpose();
         let proxy_port = proxy_port.doing("start the proxy")?.map(|address| address.port());
-        let gate = Gate::new(hosts, once_each(on_refusal));
+        let gate = NetworkFilter::new(hosts, once_each(on_refusal));
         let data = self.data.clone();
         let listen = gate.addresses();
         let on_refusal = Arc::clone(&gate.on_refusal);
-        let mut layer = Layer::lock(&request, support.has_overlay).await?;
+        let mut layer = PackageLayer::lock(&request, support.has_overlay).await?;
         let plan = move || {
             let home = private_folder(&request.private, "home")?;
-            let mut paths = Paths::of(&request, &data)?;
+            let mut paths = SandboxPaths::of(&request, &data)?;
             if let Some(layer) = &mut layer {
                 paths.overlay = layer.prepare(&mut request).doing("make the package writable")?;
                 if let Some(copy) = layer.copy() {
-                    paths.grant(copy, Access::Own);
+                    paths.grant(copy, PathAccess::Own);
                 }
             }
             if !support.has_namespaces {
@@ -237,7 +239,7 @@ impl Launcher {
             if let Some(port) = proxy_port {
                 env.extend(network::proxy_variables(port));
             }
-            let plan = Plan {
+            let plan = SandboxPlan {
                 program: Some(request.program),
                 args: request.args,
                 cwd: request.cwd.unwrap_or(home),
@@ -247,7 +249,7 @@ impl Launcher {
                 listen,
                 proxy_port,
             };
-            Ok::<_, String>((plan, Held { layer, _link: link }))
+            Ok::<_, String>((plan, ProcessResources { layer, _link: link }))
         };
         let (plan, held) = blocking(plan).await.doing("prepare the sandbox")??;
         Ok(Launch {
@@ -274,7 +276,12 @@ impl Launcher {
         ))
     }
 
-    fn launch(&self, plan: Plan, gate: Gate, proxy: Option<TcpListener>) -> Result<Launch, String> {
+    fn launch(
+        &self,
+        plan: SandboxPlan,
+        gate: NetworkFilter,
+        proxy: Option<TcpListener>,
+    ) -> Result<Launch, String> {
         let socket_name = format!("troupe-sandbox-{:032x}", fastrand::u128(..));
         Ok(Launch {
             launcher: self.program.clone(),
@@ -283,7 +290,7 @@ impl Launcher {
             plan,
             gate,
             proxy,
-            held: Held::default(),
+            held: ProcessResources::default(),
         })
     }
 }
@@ -315,15 +322,15 @@ impl Launch {
 
     /// Waits until the process with this ID is restricted and has started the program.
     #[expect(clippy::disallowed_methods, reason = "the task ends with `Running`")]
-    pub async fn complete(self, process: Option<u32>) -> Result<Running, String> {
+    pub async fn complete(self, process: Option<u32>) -> Result<RunningSandbox, String> {
         let (sockets, connection) = match self.send_plan(process).await? {
-            Answer::Restricted(sockets, connection) => (sockets, connection),
-            Answer::NotRestricted(reason) => return Err(reason),
+            LaunchResponse::Restricted(sockets, connection) => (sockets, connection),
+            LaunchResponse::NotRestricted(reason) => return Err(reason),
         };
         let gate = Arc::new(self.gate);
         let paths = self.plan.paths;
         let serving = network::serve(Arc::clone(&gate), sockets, self.proxy).doing("connect the sandbox")?;
-        Ok(Running {
+        Ok(RunningSandbox {
             support: self.plan.support,
             refusals: Arc::new(Refusals { paths, gate }),
             held: self.held,
@@ -333,7 +340,7 @@ impl Launch {
     }
 
     /// Sends the plan to the process with this ID, and waits for its answer.
-    async fn send_plan(&self, process: Option<u32>) -> Result<Answer, String> {
+    async fn send_plan(&self, process: Option<u32>) -> Result<LaunchResponse, String> {
         let exchange = async {
             // Any process can connect to an abstract socket, and the plan has secrets.
             let mut stream = loop {
@@ -349,9 +356,9 @@ impl Launch {
             stream.read_to_end(&mut answer).await?;
             io::Result::Ok(match answer.as_slice() {
                 [] => return Err(io::ErrorKind::UnexpectedEof.into()),
-                [RESTRICTED] => Answer::Restricted(sockets, stream),
+                [RESTRICTED] => LaunchResponse::Restricted(sockets, stream),
                 [RESTRICTED, reason @ ..] | reason => {
-                    Answer::NotRestricted(String::from_utf8_lossy(reason).into_owned())
+                    LaunchResponse::NotRestricted(String::from_utf8_lossy(reason).into_owned())
                 }
             })
         };
@@ -360,7 +367,7 @@ impl Launch {
     }
 }
 
-impl Running {
+impl RunningSandbox {
     /// The means of this sandbox.
     pub fn support(&self) -> SandboxSupport {
         self.support

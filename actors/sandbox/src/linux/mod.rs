@@ -24,7 +24,7 @@ use troupe_protocol::server::SandboxSupport;
 
 pub use copy::copy_missing;
 pub use enter::{restrict_to_streams, serve};
-pub use launcher::{Launch, Launcher, Running};
+pub use launcher::{Launch, Launcher, RunningSandbox};
 pub use refusals::Refusals;
 
 /// Maximum number of sockets that a new process passes to the node: the kernel's limit for one message.
@@ -34,21 +34,21 @@ const RESTRICTED: u8 = 0;
 
 /// What the node sends to the new process. Not `Debug`, because the environment has secrets.
 #[derive(Serialize, Deserialize)]
-struct Plan {
+struct SandboxPlan {
     /// `None` to try the restrictions, and end.
     program: Option<PathBuf>,
     args: Vec<String>,
     cwd: PathBuf,
     env: BTreeMap<String, String>,
     support: SandboxSupport,
-    paths: paths::Paths,
+    paths: paths::SandboxPaths,
     /// With namespaces: where the node takes connections in the program's network.
     listen: Vec<SocketAddr>,
     /// Without namespaces: the port of the node's HTTP proxy, if hosts are allowed.
     proxy_port: Option<u16>,
 }
 
-impl Plan {
+impl SandboxPlan {
     fn line(&self) -> io::Result<Vec<u8>> {
         Ok([serde_json::to_vec(self)?, vec![b'\n']].concat())
     }
@@ -91,11 +91,11 @@ fn private_folder(private: &Path, name: &str) -> Result<PathBuf, String> {
 }
 
 /// Puts what was being done before an error.
-trait Doing<T> {
+trait ErrorContext<T> {
     fn doing(self, what: &str) -> Result<T, String>;
 }
 
-impl<T, E: std::fmt::Display> Doing<T> for Result<T, E> {
+impl<T, E: std::fmt::Display> ErrorContext<T> for Result<T, E> {
     fn doing(self, what: &str) -> Result<T, String> {
         self.map_err(|error| format!("cannot {what}: {error}"))
     }

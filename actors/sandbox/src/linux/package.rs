@@ -11,8 +11,8 @@ use std::time::Duration;
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, lremovexattr, utimensat};
 use serde::{Deserialize, Serialize};
 
-use super::{Doing, private_folder};
-use crate::Request;
+use super::{ErrorContext, private_folder};
+use crate::LaunchRequest;
 use crate::layer::{self, entries, is_copy, is_written, mark};
 
 /// Time for a replaced process to answer its last calls.
@@ -32,7 +32,7 @@ pub(super) struct Overlay {
 }
 
 /// The layer of one process, which is locked as long as this lives.
-pub(super) struct Layer {
+pub(super) struct PackageLayer {
     package: PathBuf,
     folder: PathBuf,
     /// A link whose target names the installation that the layer has copies of. Archives leave out its folder.
@@ -44,9 +44,9 @@ pub(super) struct Layer {
     pub warning: Option<String>,
 }
 
-impl Layer {
+impl PackageLayer {
     /// Waits until the layer can be used. `None` for a request without a package.
-    pub async fn lock(request: &Request, has_overlay: bool) -> Result<Option<Self>, String> {
+    pub async fn lock(request: &LaunchRequest, has_overlay: bool) -> Result<Option<Self>, String> {
         let Some(package) = &request.package else {
             return Ok(None);
         };
@@ -78,7 +78,7 @@ impl Layer {
     }
 
     /// One overlay does not see what another one changes, and copies are of one version.
-    fn can_be_shared(&self, request: &Request) -> bool {
+    fn can_be_shared(&self, request: &LaunchRequest) -> bool {
         if self.has_overlay {
             fs::read_dir(&self.folder).is_ok_and(|mut entries| entries.next().is_none())
         } else {
@@ -91,7 +91,7 @@ impl Layer {
     }
 
     /// Returns the overlay to mount, or leads the request to the copy. Blocks.
-    pub fn prepare(&mut self, request: &mut Request) -> io::Result<Option<Overlay>> {
+    pub fn prepare(&mut self, request: &mut LaunchRequest) -> io::Result<Option<Overlay>> {
         // Compiled files would be taken for the server's data.
         request
             .env

@@ -10,7 +10,7 @@ use std::path::{Component, Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::package::Overlay;
-use crate::{Request, WriteAccess};
+use crate::{LaunchRequest, WriteAccess};
 
 /// Programs, libraries, and the public settings that they read. Most of `/etc` is not among them.
 const SYSTEM: &str = "/usr /bin /sbin /lib /lib32 /lib64 /nix/store /sys/devices/system/cpu /etc/alternatives \
@@ -37,7 +37,7 @@ const LINKS_MAX: usize = 40;
 const INTERPRETERS_MAX: usize = 4;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Access {
+pub(super) enum PathAccess {
     Read,
     /// Reading and writing a device, whose file stays unchanged.
     Device,
@@ -47,9 +47,9 @@ pub(super) enum Access {
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Paths {
+pub(super) struct SandboxPaths {
     /// By paths without links, so that a folder comes before its content.
-    pub granted: BTreeMap<PathBuf, Access>,
+    pub granted: BTreeMap<PathBuf, PathAccess>,
     /// The symbolic links on the way to them, with their targets.
     pub links: BTreeMap<PathBuf, PathBuf>,
     /// Folders in granted ones that are empty in a mount namespace.
@@ -65,7 +65,7 @@ pub(super) struct Paths {
     hidden: PathBuf,
 }
 
-impl Paths {
+impl SandboxPaths {
     pub fn system(data: &Path) -> Self {
         let mut paths = Self {
             hidden: data.canonicalize().unwrap_or_else(|_| data.to_owned()),
@@ -82,31 +82,31 @@ impl Paths {
             }
         }
         for device in DEVICES {
-            paths.grant(Path::new(device), Access::Device);
+            paths.grant(Path::new(device), PathAccess::Device);
         }
         paths
     }
 
     /// Fails if an allowed path overlaps the data folder.
-    pub fn of(request: &Request, data: &Path) -> Result<Self, String> {
+    pub fn of(request: &LaunchRequest, data: &Path) -> Result<Self, String> {
         let mut paths = Self::system(data);
         let search_path = request.env.get("PATH").map_or("", String::as_str);
         for program in &request.programs {
             paths.imply_program(program, search_path, INTERPRETERS_MAX);
         }
         for path in &request.provided {
-            paths.grant(path, Access::Read);
+            paths.grant(path, PathAccess::Read);
         }
         // Not the private folder itself, in which the program could replace the home or the layer by a link.
-        paths.grant(&request.private.join("home"), Access::Own);
+        paths.grant(&request.private.join("home"), PathAccess::Own);
         if let Some(folder) = &request.installs_in {
-            paths.grant(folder, Access::Own);
-            paths.grant(&request.private, Access::Own);
+            paths.grant(folder, PathAccess::Own);
+            paths.grant(&request.private, PathAccess::Own);
         }
         let allowed = &request.allowed;
         for (list, access) in [
-            (&allowed.allow_read, Access::Read),
-            (&allowed.allow_write, Access::Write),
+            (&allowed.allow_read, PathAccess::Read),
+            (&allowed.allow_write, PathAccess::Write),
         ] {
             for path in list {
                 paths.allow(Path::new(path), access, &allowed.allow_write)?;
@@ -125,16 +125,16 @@ impl Paths {
             WriteAccess::Copies(copies) => self.copies.clone_from(copies),
         }
         for (path, access) in &mut self.granted {
-            if *access == Access::Write
+            if *access == PathAccess::Write
                 && (path.is_dir() || path.is_file())
                 && !self.copies.contains_key(path)
             {
-                *access = Access::Read;
+                *access = PathAccess::Read;
             }
         }
     }
 
-    fn allow(&mut self, path: &Path, access: Access, writable: &[String]) -> Result<(), String> {
+    fn allow(&mut self, path: &Path, access: PathAccess, writable: &[String]) -> Result<(), String> {
         // The program could replace such a path by a link to anything.
         if writable
             .iter()
@@ -162,8 +162,8 @@ impl Paths {
             .is_ok_and(|file| std::os::unix::fs::FileTypeExt::is_socket(&file.file_type()));
         self.insert(
             real,
-            if is_socket && access == Access::Write {
-                Access::Own
+            if is_socket && access == PathAccess::Write {
+                PathAccess::Own
             } else {
                 access
             },
@@ -171,13 +171,13 @@ impl Paths {
         Ok(())
     }
 
-    pub fn grant(&mut self, path: &Path, access: Access) {
+    pub fn grant(&mut self, path: &Path, access: PathAccess) {
         if let Some(real) = self.resolve(path) {
             self.insert(real, access);
         }
     }
 
-    fn insert(&mut self, real: PathBuf, access: Access) {
+    fn insert(&mut self, real: PathBuf, access: PathAccess) {
         let known = self.granted.entry(real).or_insert(access);
         *known = access.max(*known);
     }
@@ -187,7 +187,7 @@ impl Paths {
         let Some(real) = self.resolve(path) else { return };
         if let Ok(inside) = real.strip_prefix(&self.hidden) {
             if inside.to_string_lossy().starts_with('.') {
-                self.insert(real, Access::Read);
+                self.insert(real, PathAccess::Read);
             }
         } else if self.hidden.starts_with(&real) {
             let entries = fs::read_dir(&real).into_iter().flatten().flatten();
@@ -195,7 +195,7 @@ impl Paths {
                 self.imply(&entry.path());
             }
         } else {
-            self.insert(real, Access::Read);
+            self.insert(real, PathAccess::Read);
         }
     }
 
@@ -245,17 +245,20 @@ impl Paths {
     }
 
     /// The paths for Landlock, as the program sees them.
-    pub fn rules(&self) -> impl Iterator<Item = (&PathBuf, Access)> {
+    pub fn rules(&self) -> impl Iterator<Item = (&PathBuf, PathAccess)> {
         let granted = self.granted.iter().map(|(path, access)| (path, *access));
         // A rule also holds for the allowed paths that are mounted in its folder.
         let temporary = self.temporary.keys().map(|folder| {
             if self.shared.iter().any(|path| path.starts_with(folder)) {
-                (folder, Access::Write)
+                (folder, PathAccess::Write)
             } else {
-                (folder, Access::Own)
+                (folder, PathAccess::Own)
             }
         });
-        let package = self.overlay.iter().map(|overlay| (&overlay.package, Access::Own));
+        let package = self
+            .overlay
+            .iter()
+            .map(|overlay| (&overlay.package, PathAccess::Own));
         granted.chain(temporary).chain(package)
     }
 
@@ -263,7 +266,7 @@ impl Paths {
         self.temporary.keys().any(|folder| path.starts_with(folder))
     }
 
-    pub fn access(&self, real: &Path) -> Option<Access> {
+    pub fn access(&self, real: &Path) -> Option<PathAccess> {
         real.ancestors()
             .filter_map(|path| self.granted.get(path))
             .max()
@@ -273,7 +276,7 @@ impl Paths {
 
 /// The folders of npm, unless the request is for npm or allows them. Programs that find npm add optional packages to their own at first
 /// use. That cannot succeed here, and npm tries for minutes; without npm, they do without these packages.
-fn unwanted_installers(request: &Request, search_path: &str) -> Vec<PathBuf> {
+fn unwanted_installers(request: &LaunchRequest, search_path: &str) -> Vec<PathBuf> {
     let folder_of = |program: PathBuf| {
         let real = program.canonicalize().ok()?;
         real.ancestors()
@@ -382,23 +385,28 @@ mod tests {
         (folder, root)
     }
 
-    pub(super) fn paths(root: &Path, program: &str, read: &[&str], write: &[&str]) -> Result<Paths, String> {
+    pub(super) fn paths(
+        root: &Path,
+        program: &str,
+        read: &[&str],
+        write: &[&str],
+    ) -> Result<SandboxPaths, String> {
         let list = |names: &[&str]| {
             names
                 .iter()
                 .map(|name| root.join(name).display().to_string())
                 .collect()
         };
-        let request = Request {
+        let request = LaunchRequest {
             programs: vec![root.join(program)],
             allowed: Sandbox {
                 allow_read: list(read),
                 allow_write: list(write),
                 ..Sandbox::default()
             },
-            ..Request::default()
+            ..LaunchRequest::default()
         };
-        Paths::of(&request, &root.join("project/data"))
+        SandboxPaths::of(&request, &root.join("project/data"))
     }
 
     #[test]

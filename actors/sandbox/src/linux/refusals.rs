@@ -4,14 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::network::Gate;
-use super::paths::Paths;
+use super::network::NetworkFilter;
+use super::paths::SandboxPaths;
 use crate::Refusal;
 
 /// The refusals of a program's sandbox, also after its end.
 pub struct Refusals {
-    pub(super) paths: Paths,
-    pub(super) gate: Arc<Gate>,
+    pub(super) paths: SandboxPaths,
+    pub(super) gate: Arc<NetworkFilter>,
 }
 
 impl Refusals {

@@ -6,12 +6,12 @@ use std::io;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use crate::Request;
+use crate::LaunchRequest;
 
 const PROGRAMS: [&str; 2] = ["npm", "npx"];
 
 /// Replaces each folder whose npm is in one of the `unwanted` folders by links to its other programs.
-pub(super) fn hide_npm(request: &mut Request, unwanted: &[PathBuf]) -> io::Result<()> {
+pub(super) fn hide_npm(request: &mut LaunchRequest, unwanted: &[PathBuf]) -> io::Result<()> {
     let Some(path) = request.env.get_mut("PATH") else {
         return Ok(());
     };

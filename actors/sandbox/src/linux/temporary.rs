@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempPath;
 
-use super::paths::{Access, Paths};
-use super::{Doing, private_folder};
-use crate::{OnRefusal, Refusal, Request};
+use super::paths::{PathAccess, SandboxPaths};
+use super::{ErrorContext, private_folder};
+use crate::{LaunchRequest, OnRefusal, Refusal};
 
 /// The usual places, and the names of the folders behind them.
 const PLACES: [(&str, &str); 2] = [("/tmp", "tmp"), ("/dev/shm", "shm")];
@@ -15,8 +15,8 @@ const VARIABLE: &str = "TMPDIR";
 
 /// Adds the folders to the paths, and sets `TMPDIR`. Returns a link that has to exist as long as the process.
 pub(super) fn provide(
-    request: &mut Request,
-    paths: &mut Paths,
+    request: &mut LaunchRequest,
+    paths: &mut SandboxPaths,
     has_namespaces: bool,
     on_refusal: &OnRefusal,
 ) -> Result<Option<TempPath>, String> {
@@ -35,7 +35,7 @@ pub(super) fn provide(
     let mut link = None;
     if !paths.temporary.contains_key(&folder) {
         folder = scratch.join("tmp");
-        paths.grant(&folder, Access::Own);
+        paths.grant(&folder, PathAccess::Own);
         let link_in = |place| {
             tempfile::Builder::new()
                 .prefix("troupe-")
@@ -51,7 +51,7 @@ pub(super) fn provide(
         && request.installs_in.is_none()
     {
         let real = Path::new(own).canonicalize().unwrap_or_else(|_| own.into());
-        if paths.temporary.contains_key(&real) || paths.access(&real) >= Some(Access::Write) {
+        if paths.temporary.contains_key(&real) || paths.access(&real) >= Some(PathAccess::Write) {
             return Ok(link);
         }
         on_refusal(Refusal::Write(own.into()));

@@ -12,8 +12,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
-use crate::reading::Refresh;
-use crate::source::Source;
+use crate::reading::CatalogRefresh;
+use crate::source::RegistryReader;
 use crate::{CatalogRecord, Catalogs};
 use troupe_runtime::NoMessage;
 
@@ -33,8 +33,8 @@ const BACKOFF: Backoff = Backoff {
 };
 
 /// The last refresh of a catalogue that this node began in the background.
-struct Attempt {
-    source: Option<Source>,
+struct RefreshAttempt {
+    source: Option<RegistryReader>,
     began: Instant,
     task: AbortHandle,
 }
@@ -94,7 +94,7 @@ impl Catalogs {
     async fn refresh_when_due(self: Arc<Self>) {
         let mut changes = self.records.follow();
         let mut tasks = JoinSet::new();
-        let mut attempts: HashMap<ServerName, Attempt> = HashMap::new();
+        let mut attempts: HashMap<ServerName, RefreshAttempt> = HashMap::new();
         loop {
             let has_steps = self.all().any(|(_, record)| record.unread.is_some());
             tokio::select! {
@@ -129,12 +129,12 @@ impl Catalogs {
                 });
                 let source = record.source;
                 let began = Instant::now();
-                attempts.insert(name, Attempt { source, began, task });
+                attempts.insert(name, RefreshAttempt { source, began, task });
             }
         }
     }
 
-    fn due(&self, record: &CatalogRecord, last: Option<&Attempt>) -> Option<Refresh> {
+    fn due(&self, record: &CatalogRecord, last: Option<&RefreshAttempt>) -> Option<CatalogRefresh> {
         let pause = match &record.unread {
             Some(_) if record.error.is_none() => STEP_PAUSE,
             Some(position) if position.cursor.is_some() => FAILED_STEP_PAUSE,
@@ -155,9 +155,9 @@ impl Catalogs {
         let is_whole_due =
             record.error.is_none() && record.read_whole_at.is_none_or(|at| is_older(at, WHOLE_EVERY));
         if is_whole_due || record.entries <= SMALL_ENTRIES_MAX {
-            Some(Refresh::Whole)
+            Some(CatalogRefresh::Whole)
         } else {
-            Some(Refresh::Changes)
+            Some(CatalogRefresh::Changes)
         }
     }
 }

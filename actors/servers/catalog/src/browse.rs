@@ -11,9 +11,9 @@ use troupe_protocol::server::{Audience, OfficialStatus, ServerName};
 use troupe_registry::{compare_versions, install};
 use troupe_runtime::clock;
 
-use crate::copies::Opened;
-use crate::copy::{Line, Version};
-use crate::names::{Found, is_named, resolve};
+use crate::copies::OpenCatalog;
+use crate::copy::{CopyLine, EntryVersion};
+use crate::names::{FoundEntry, is_named, resolve};
 use crate::{CatalogError, Catalogs};
 
 /// What the score of an entry is multiplied by if it cannot be installed, or is deprecated.
@@ -26,7 +26,7 @@ const VERSIONS_SHOWN_MAX: usize = 5;
 
 /// The groups of a search's results, in their order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
+enum SearchRank {
     /// A recipe with the words as its publisher, or in its short name.
     Recipe,
     Publisher,
@@ -35,7 +35,7 @@ enum Rank {
 
 impl Catalogs {
     /// All catalogues, or the one of this name.
-    pub(super) fn opened(&self, only: Option<&str>) -> Vec<Opened> {
+    pub(super) fn opened(&self, only: Option<&str>) -> Vec<OpenCatalog> {
         let chosen = self
             .all()
             .filter(|(name, _)| only.is_none_or(|only| name.as_str() == only));
@@ -59,7 +59,7 @@ impl Catalogs {
             } else {
                 copy.index.scores(words)
             };
-            for (found, mut score) in Found::all_of(catalog).zip(scores) {
+            for (found, mut score) in FoundEntry::all_of(catalog).zip(scores) {
                 let entry = found.entry;
                 let is_of_publisher = found.is_published_by(words);
                 if is_named(&entry.name, words) {
@@ -69,15 +69,15 @@ impl Catalogs {
                     score *= UNUSABLE;
                 }
                 let mut rank = if is_of_publisher {
-                    Rank::Publisher
+                    SearchRank::Publisher
                 } else {
-                    Rank::Other
+                    SearchRank::Other
                 };
                 if copy.is_builtin {
                     score *= RECIPE;
                     let short_name = entry.name.rsplit('/').next().unwrap_or_default();
                     if is_of_publisher || short_name.to_lowercase().contains(&lower_case) {
-                        rank = Rank::Recipe;
+                        rank = SearchRank::Recipe;
                     }
                 }
                 if (score > 0.0 || is_of_publisher) && !entry.is_deleted() {
@@ -100,7 +100,11 @@ impl Catalogs {
         })
     }
 
-    fn listed(&self, found: Found, version: &Version) -> Result<(CatalogEntry, Line), CatalogError> {
+    fn listed(
+        &self,
+        found: FoundEntry,
+        version: &EntryVersion,
+    ) -> Result<(CatalogEntry, CopyLine), CatalogError> {
         let line = found.copy.line(version);
         let line = line.map_err(|error| CatalogError::Unreadable(error.to_string()))?;
         let catalog = &found.catalog.name;

@@ -3,12 +3,12 @@
 use std::io::{self, Cursor};
 use std::sync::{Arc, LazyLock};
 
-use troupe_outbound::runner::{Runner, Tool};
+use troupe_outbound::runner::{PackageRunner, PackageTool};
 use troupe_protocol::server::recipe::InputPermission;
 use troupe_protocol::server::{Package, ServerJson, Transport};
 
-use crate::copy::Copy;
-use crate::draft::Draft;
+use crate::copy::CatalogCopy;
+use crate::draft::CatalogDraft;
 
 const RECIPES: [&str; 2] = [
     include_str!("../recipes/packages.yaml"),
@@ -16,7 +16,7 @@ const RECIPES: [&str; 2] = [
 ];
 
 /// Made at its first use, so that the start of a node does not wait for it.
-pub(super) static COPY: LazyLock<Option<Arc<Copy>>> = LazyLock::new(|| {
+pub(super) static COPY: LazyLock<Option<Arc<CatalogCopy>>> = LazyLock::new(|| {
     let copy = in_memory(&RECIPES, true);
     let copy = copy.inspect_err(|error| tracing::error!(%error, "cannot read the built-in catalogue"));
     copy.ok().map(Arc::new)
@@ -51,15 +51,15 @@ pub fn keeps_no_files(transport: &Transport) -> bool {
     let Transport::Stdio { command, args, .. } = transport else {
         return false;
     };
-    let Some(runner) = Runner::of(command, args) else {
+    let Some(runner) = PackageRunner::of(command, args) else {
         return false;
     };
     let [wanted] = runner.packages.as_slice() else {
         return false;
     };
     let registry_type = match runner.tool {
-        Tool::Npm => "npm",
-        Tool::Uv => "pypi",
+        PackageTool::Npm => "npm",
+        PackageTool::Uv => "pypi",
     };
     PACKAGES_WITHOUT_FILES.iter().any(|package| {
         let version = wanted.strip_prefix(&package.identifier);
@@ -71,8 +71,8 @@ pub fn keeps_no_files(transport: &Transport) -> bool {
     })
 }
 
-pub(super) fn in_memory(texts: &[&str], is_builtin: bool) -> io::Result<Copy> {
-    let mut draft = Draft::new(Box::new(Cursor::new(Vec::<u8>::new())));
+pub(super) fn in_memory(texts: &[&str], is_builtin: bool) -> io::Result<CatalogCopy> {
+    let mut draft = CatalogDraft::new(Box::new(Cursor::new(Vec::<u8>::new())));
     for text in texts {
         draft.add_text(text)?;
     }
@@ -81,7 +81,7 @@ pub(super) fn in_memory(texts: &[&str], is_builtin: bool) -> io::Result<Copy> {
     }
     let mut content = Vec::<u8>::new();
     draft.write_to(&mut content)?;
-    Copy::open(Box::new(Cursor::new(content)), is_builtin)
+    CatalogCopy::open(Box::new(Cursor::new(content)), is_builtin)
 }
 
 #[cfg(test)]

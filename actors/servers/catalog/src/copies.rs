@@ -7,15 +7,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use troupe_blobs::{BlobError, BlobOwner, BlobService, Pins};
+use troupe_blobs::{BlobError, BlobOwner, BlobPins, BlobService};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::OFFICIAL_REGISTRY;
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
-use crate::copy::Copy;
-use crate::draft::Draft;
+use crate::copy::CatalogCopy;
+use crate::draft::CatalogDraft;
 use crate::{CatalogRecord, Catalogs, builtin};
 
 /// Releases up to 0.4 kept the copies in this folder.
@@ -25,14 +25,14 @@ const FETCH_WITHIN: Duration = Duration::from_secs(180);
 
 /// A copy from a file.
 #[derive(Clone)]
-pub(super) struct Held {
+pub(super) struct LoadedCopy {
     id: BlobId,
-    pub copy: Arc<Copy>,
+    pub copy: Arc<CatalogCopy>,
     is_partial: bool,
 }
 
-impl Held {
-    fn new(record: &CatalogRecord, copy: Arc<Copy>) -> Self {
+impl LoadedCopy {
+    fn new(record: &CatalogRecord, copy: Arc<CatalogCopy>) -> Self {
         Self {
             id: record.copy.clone(),
             copy,
@@ -42,9 +42,9 @@ impl Held {
 }
 
 /// A catalogue as this node can read it.
-pub(super) struct Opened {
+pub(super) struct OpenCatalog {
     pub name: ServerName,
-    pub copy: Option<Arc<Copy>>,
+    pub copy: Option<Arc<CatalogCopy>>,
     /// Whether entries or versions may be missing; also without a copy.
     pub is_partial: bool,
     /// Whether it is the official registry, in which anyone can publish.
@@ -67,14 +67,14 @@ impl BlobOwner for Catalogs {
 }
 
 impl Catalogs {
-    pub(super) fn open(&self, name: ServerName, record: &CatalogRecord) -> Opened {
+    pub(super) fn open(&self, name: ServerName, record: &CatalogRecord) -> OpenCatalog {
         let (copy, is_partial) = match self.copies.load().get(&name) {
             _ if record.is_builtin => (builtin::COPY.as_ref().cloned(), false),
             Some(held) => (Some(Arc::clone(&held.copy)), held.is_partial),
             None => (None, true),
         };
         let official = format!("{OFFICIAL_REGISTRY}/");
-        Opened {
+        OpenCatalog {
             name,
             copy,
             is_partial,
@@ -85,21 +85,24 @@ impl Catalogs {
         }
     }
 
-    pub(super) fn loaded(&self, id: &BlobId) -> Option<Arc<Copy>> {
+    pub(super) fn loaded(&self, id: &BlobId) -> Option<Arc<CatalogCopy>> {
         let copies = self.copies.load();
         let held = copies.values().find(|held| held.id == *id)?;
         Some(Arc::clone(&held.copy))
     }
 
     /// Needs the lock `changing`.
-    pub(super) fn serve(&self, name: &ServerName, record: &CatalogRecord, copy: Arc<Copy>) {
+    pub(super) fn serve(&self, name: &ServerName, record: &CatalogRecord, copy: Arc<CatalogCopy>) {
         let mut copies = BTreeMap::clone(&self.copies.load());
-        copies.insert(name.clone(), Held::new(record, copy));
+        copies.insert(name.clone(), LoadedCopy::new(record, copy));
         self.copies.store(Arc::new(copies));
     }
 
     /// Writes and opens a copy. Its file stays while the pins are held.
-    pub(super) async fn keep_draft(&self, draft: Draft) -> Result<(BlobId, Arc<Copy>, Pins), String> {
+    pub(super) async fn keep_draft(
+        &self,
+        draft: CatalogDraft,
+    ) -> Result<(BlobId, Arc<CatalogCopy>, BlobPins), String> {
         let failed = |error| format!("cannot write the copy ({error})");
         let blobs = self.parts.blobs.clone();
         let write = move || {
@@ -118,15 +121,15 @@ impl Catalogs {
         Ok((id, copy, pins))
     }
 
-    async fn open_file(&self, id: &BlobId) -> Result<Arc<Copy>, String> {
+    async fn open_file(&self, id: &BlobId) -> Result<Arc<CatalogCopy>, String> {
         let path = self.parts.blobs.path(id);
-        try_blocking(move || Copy::open(Box::new(File::open(path)?), false).map(Arc::new))
+        try_blocking(move || CatalogCopy::open(Box::new(File::open(path)?), false).map(Arc::new))
             .await
             .map_err(|error| error.to_string())
     }
 
     /// Opens the copy in the data folder, or that of another node.
-    async fn obtain(&self, id: &BlobId) -> Option<Arc<Copy>> {
+    async fn obtain(&self, id: &BlobId) -> Option<Arc<CatalogCopy>> {
         let blobs = &self.parts.blobs;
         let deadline = Deadline::within(FETCH_WITHIN);
         if let Err(error) = blobs.fetch(id, &blobs.other_nodes(), deadline).await {
@@ -165,7 +168,7 @@ impl Catalogs {
                 loaded => loaded,
             };
             are_current &= current.is_some();
-            let held = current.map(|copy| Held::new(&record, copy));
+            let held = current.map(|copy| LoadedCopy::new(&record, copy));
             if let Some(held) = held.or_else(|| self.copies.load().get(&name).cloned()) {
                 copies.insert(name, held);
             }

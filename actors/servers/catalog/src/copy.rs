@@ -10,7 +10,7 @@ use troupe_protocol::server::recipe::META_RECIPE;
 use troupe_protocol::server::{OfficialStatus, ServerJson};
 use troupe_registry::install;
 
-use crate::index::{Index, IndexBuilder};
+use crate::index::{IndexBuilder, SearchIndex};
 
 /// The weights of an entry's texts in a search.
 const NAME: f32 = 3.0;
@@ -18,16 +18,16 @@ const DESCRIPTION: f32 = 1.0;
 const DETAIL: f32 = 0.3;
 
 /// A file, or memory for the built-in catalogue.
-pub(super) trait Storage: Read + Write + Seek + Send {}
+pub(super) trait CopyStorage: Read + Write + Seek + Send {}
 
-impl<T: Read + Write + Seek + Send> Storage for T {}
+impl<T: Read + Write + Seek + Send> CopyStorage for T {}
 
-pub(super) struct Copy {
-    storage: Mutex<Box<dyn Storage>>,
+pub(super) struct CatalogCopy {
+    storage: Mutex<Box<dyn CopyStorage>>,
     pub is_builtin: bool,
     /// By name.
-    pub entries: Vec<Entry>,
-    pub index: Index,
+    pub entries: Vec<CopyEntry>,
+    pub index: SearchIndex,
 }
 
 /// The short names of the recipes with which most people begin, separated by white space.
@@ -44,17 +44,17 @@ fn position_of(manifest: &ServerJson) -> u8 {
 }
 
 /// A server.
-pub(super) struct Entry {
+pub(super) struct CopyEntry {
     pub name: Box<str>,
     /// Whether the latest version has a distribution.
     pub is_installable: bool,
     /// Orders entries that fit a search equally; the smallest comes first.
     pub position: u8,
     /// The latest first, deleted ones last; never empty.
-    pub versions: Vec<Version>,
+    pub versions: Vec<EntryVersion>,
 }
 
-pub(super) struct Version {
+pub(super) struct EntryVersion {
     pub version: Box<str>,
     pub status: OfficialStatus,
     pub place: Range<u32>,
@@ -62,7 +62,7 @@ pub(super) struct Version {
 
 /// A line of the file. Nodes of other releases read and write it, too.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Line<Manifest = ServerJson> {
+pub(super) struct CopyLine<Manifest = ServerJson> {
     pub manifest: Manifest,
     pub status: OfficialStatus,
     /// Orders versions that are not semantic.
@@ -73,23 +73,23 @@ pub(super) struct Line<Manifest = ServerJson> {
 
 /// The part of a manifest by which lines are ordered.
 #[derive(Deserialize)]
-pub(super) struct Identity {
+pub(super) struct ManifestIdentity {
     pub name: Box<str>,
     pub version: Box<str>,
 }
 
-impl Copy {
-    pub fn open(mut storage: Box<dyn Storage>, is_builtin: bool) -> io::Result<Self> {
+impl CatalogCopy {
+    pub fn open(mut storage: Box<dyn CopyStorage>, is_builtin: bool) -> io::Result<Self> {
         storage.rewind()?;
-        let mut entries = Vec::<Entry>::new();
+        let mut entries = Vec::<CopyEntry>::new();
         let mut index = IndexBuilder::default();
         let mut start = 0;
         for line in BufReader::new(&mut storage).split(b'\n') {
             let line = line?;
-            let head: Line<Identity> = serde_json::from_slice(&line)?;
+            let head: CopyLine<ManifestIdentity> = serde_json::from_slice(&line)?;
             let place = start..start + line.len() as u32;
             start = place.end + 1;
-            let version = Version {
+            let version = EntryVersion {
                 version: head.manifest.version,
                 status: head.status,
                 place,
@@ -103,7 +103,7 @@ impl Copy {
             }
             let manifest = parse(&line, is_builtin)?.manifest;
             add_to_index(&manifest, &mut index);
-            entries.push(Entry {
+            entries.push(CopyEntry {
                 name: head.manifest.name,
                 is_installable: !install::distributions(&manifest).is_empty(),
                 position: position_of(&manifest),
@@ -123,20 +123,20 @@ impl Copy {
         self.entries.iter().filter(|entry| !entry.is_deleted()).count() as u32
     }
 
-    pub fn entry(&self, name: &str) -> Option<&Entry> {
+    pub fn entry(&self, name: &str) -> Option<&CopyEntry> {
         let at = self.entries.binary_search_by(|entry| (*entry.name).cmp(name));
         Some(&self.entries[at.ok()?])
     }
 
-    pub fn line(&self, version: &Version) -> io::Result<Line> {
+    pub fn line(&self, version: &EntryVersion) -> io::Result<CopyLine> {
         let line = version.read_from(&mut self.storage.lock())?;
         parse(&line, self.is_builtin)
     }
 }
 
 /// Every manifest comes from here. A recipe grants permissions, and the node that wrote the file may not have known that.
-fn parse(line: &[u8], is_builtin: bool) -> io::Result<Line> {
-    let mut line: Line = serde_json::from_slice(line)?;
+fn parse(line: &[u8], is_builtin: bool) -> io::Result<CopyLine> {
+    let mut line: CopyLine = serde_json::from_slice(line)?;
     if !is_builtin {
         line.manifest.meta.remove(META_RECIPE);
     }
@@ -168,8 +168,8 @@ fn add_to_index(manifest: &ServerJson, index: &mut IndexBuilder) {
     ]);
 }
 
-impl Entry {
-    pub fn latest(&self) -> &Version {
+impl CopyEntry {
+    pub fn latest(&self) -> &EntryVersion {
         &self.versions[0]
     }
 
@@ -177,14 +177,14 @@ impl Entry {
         self.latest().status == OfficialStatus::Deleted
     }
 
-    pub fn version(&self, version: &str) -> Option<&Version> {
+    pub fn version(&self, version: &str) -> Option<&EntryVersion> {
         self.versions.iter().find(|known| *known.version == *version)
     }
 }
 
-impl Version {
+impl EntryVersion {
     /// The line, without its end.
-    pub fn read_from(&self, storage: &mut Box<dyn Storage>) -> io::Result<Vec<u8>> {
+    pub fn read_from(&self, storage: &mut Box<dyn CopyStorage>) -> io::Result<Vec<u8>> {
         let mut line = vec![0; self.place.len()];
         storage.seek(SeekFrom::Start(self.place.start.into()))?;
         storage.read_exact(&mut line)?;

@@ -12,23 +12,23 @@ use troupe_registry::compare_versions;
 use troupe_registry::import::{ListedVersion, entries_in};
 use troupe_store::BLOB_BYTES_MAX;
 
-use crate::copy::{Identity, Line, Storage, Version};
+use crate::copy::{CopyLine, CopyStorage, EntryVersion, ManifestIdentity};
 
 /// An earlier copy and two passes over a registry can each bring every version.
 const SPOOL_BYTES_MAX: usize = 3 * BLOB_BYTES_MAX;
 const STATUS_MESSAGE_CHARS_MAX: usize = 500;
 
-pub(super) struct Draft {
-    spool: Box<dyn Storage>,
+pub(super) struct CatalogDraft {
+    spool: Box<dyn CopyStorage>,
     spool_bytes: usize,
     /// By name, in the order of their arrival, with the time of their publication.
-    versions: BTreeMap<Box<str>, Vec<(Version, Option<jiff::Timestamp>)>>,
+    versions: BTreeMap<Box<str>, Vec<(EntryVersion, Option<jiff::Timestamp>)>>,
     pub skipped: u32,
     pub skipped_reason: Option<String>,
 }
 
-impl Draft {
-    pub fn new(spool: Box<dyn Storage>) -> Self {
+impl CatalogDraft {
+    pub fn new(spool: Box<dyn CopyStorage>) -> Self {
         Self {
             spool,
             spool_bytes: 0,
@@ -59,7 +59,7 @@ impl Draft {
             let status_message = message.map(|message| shortened(message, STATUS_MESSAGE_CHARS_MAX));
             match ListedVersion::read(entry) {
                 Ok(listed) => {
-                    let line = Line {
+                    let line = CopyLine {
                         manifest: listed.manifest,
                         status: listed.status,
                         published_at: listed.published_at,
@@ -77,7 +77,7 @@ impl Draft {
     }
 
     fn insert(&mut self, line: &[u8], only: Option<OfficialStatus>) -> io::Result<()> {
-        let head: Line<Identity> = serde_json::from_slice(line)?;
+        let head: CopyLine<ManifestIdentity> = serde_json::from_slice(line)?;
         if only.is_some_and(|status| status != head.status) {
             return Ok(());
         }
@@ -87,7 +87,7 @@ impl Draft {
             return Err(too_large());
         }
         self.spool.write_all(line)?;
-        let version = Version {
+        let version = EntryVersion {
             version: head.manifest.version,
             status: head.status,
             place: start as u32..self.spool_bytes as u32,
@@ -111,7 +111,7 @@ impl Draft {
             versions.sort_by(|(a, _), (b, _)| a.version.cmp(&b.version));
             versions.dedup_by(|(a, _), (b, _)| a.version == b.version);
             versions.sort_by(|(a, a_published), (b, b_published)| {
-                let is_deleted = |version: &Version| version.status == OfficialStatus::Deleted;
+                let is_deleted = |version: &EntryVersion| version.status == OfficialStatus::Deleted;
                 is_deleted(a)
                     .cmp(&is_deleted(b))
                     .then_with(|| compare_versions(&b.version, &a.version))

@@ -20,7 +20,7 @@ pub(super) struct IndexBuilder {
     lengths: Vec<f32>,
 }
 
-pub(super) struct Index {
+pub(super) struct SearchIndex {
     ids: BTreeMap<String, usize>,
     /// For each term: the entries that have it, and how well it describes each.
     postings: Vec<Vec<(u32, f32)>>,
@@ -48,7 +48,7 @@ impl IndexBuilder {
             .for_each(|(id, count)| self.postings[id].push((entry, count)));
     }
 
-    pub fn finish(mut self) -> Index {
+    pub fn finish(mut self) -> SearchIndex {
         let entries = self.lengths.len();
         let average = self.lengths.iter().sum::<f32>() / entries as f32;
         for postings in &mut self.postings {
@@ -58,7 +58,7 @@ impl IndexBuilder {
                 *count /= *count + SATURATION * length;
             }
         }
-        Index {
+        SearchIndex {
             ids: self.ids,
             postings: self.postings,
             entries,
@@ -66,7 +66,7 @@ impl IndexBuilder {
     }
 }
 
-impl Index {
+impl SearchIndex {
     /// The score of each entry; 0 if it has none of the words. An entry with more of the words comes first.
     pub fn scores(&self, query: &str) -> Vec<f32> {
         let mut words = terms(query);

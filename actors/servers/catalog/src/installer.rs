@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_connections::upstream::PathUse;
-use troupe_outbound::{ConnectOptions, KeptFiles, TestFiles, UpstreamError};
+use troupe_outbound::{ConnectOptions, FilePersistence, TestFiles, UpstreamError};
 use troupe_protocol::access::Principal;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
@@ -12,7 +12,7 @@ use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::catalog::{CatalogEntryDetail, CatalogEntryQuery, Install, InstallRequestState};
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
-use troupe_registry::proposal::{Entered, SandboxLimits};
+use troupe_registry::proposal::{EnteredValues, SandboxLimits};
 use troupe_registry::{Installation, RegistryError, check_install_format};
 use troupe_runtime::blocking;
 
@@ -21,9 +21,9 @@ use crate::{CatalogError, Catalogs};
 const INSTALLATIONS_AT_ONCE_MAX: usize = 16;
 
 /// The right to install a server of this name. Its end removes the files of a server that was not saved.
-pub(super) struct Claim(Arc<Catalogs>, ServerName);
+pub(super) struct InstallClaim(Arc<Catalogs>, ServerName);
 
-impl Drop for Claim {
+impl Drop for InstallClaim {
     fn drop(&mut self) {
         self.0.parts.upstreams.remove_unregistered_files(&self.1);
         self.0.installing.lock().remove(&self.1);
@@ -31,7 +31,7 @@ impl Drop for Claim {
 }
 
 /// The result of a test.
-pub(super) enum Verdict {
+pub(super) enum TestVerdict {
     Passed(Arc<Vec<ToolDescriptor>>),
     /// The server started only with copies of the paths that it may write.
     ChangesPaths(Arc<Vec<ToolDescriptor>>),
@@ -54,7 +54,7 @@ pub(super) fn reason_of(error: UpstreamError) -> String {
 }
 
 impl Catalogs {
-    pub(super) fn claim(self: &Arc<Self>, name: &ServerName) -> Result<Claim, CatalogError> {
+    pub(super) fn claim(self: &Arc<Self>, name: &ServerName) -> Result<InstallClaim, CatalogError> {
         let mut installing = self.installing.lock();
         if let Some(other) = installing.first()
             && installing.len() >= INSTALLATIONS_AT_ONCE_MAX
@@ -64,7 +64,7 @@ impl Catalogs {
         if !installing.insert(name.clone()) {
             return Err(CatalogError::Busy(name.clone()));
         }
-        Ok(Claim(Arc::clone(self), name.clone()))
+        Ok(InstallClaim(Arc::clone(self), name.clone()))
     }
 
     pub(super) async fn installable(
@@ -92,14 +92,14 @@ impl Catalogs {
     }
 
     /// Finds out which permissions this node can give to the values.
-    pub(super) async fn examined(&self, entered: Entered) -> Entered {
+    pub(super) async fn examined(&self, entered: EnteredValues) -> EnteredValues {
         let limits = self.sandbox_limits().await;
         let examining = blocking(move || entered.examined(&limits));
         examining.await.unwrap_or_default()
     }
 
     /// The permissions that values propose beyond those of a server's sandbox, if it has one.
-    pub async fn proposal(&self, entered: Entered, granted: Option<&Sandbox>) -> Option<Sandbox> {
+    pub async fn proposal(&self, entered: EnteredValues, granted: Option<&Sandbox>) -> Option<Sandbox> {
         let granted = granted?;
         self.examined(entered).await.proposal(granted)
     }
@@ -125,7 +125,7 @@ impl Catalogs {
         if self.parts.registry.view().entry(name.as_str()).is_some() {
             return Err(RegistryError::Exists { name }.into());
         }
-        let entered = Entered::new(&request.values, &request.env, &request.args);
+        let entered = EnteredValues::new(&request.values, &request.env, &request.args);
         let entered = self.examined(entered).await;
         let format = self.parts.registry.cluster_format();
         check_install_format(request.sandbox.as_ref(), false, format)?;
@@ -140,10 +140,10 @@ impl Catalogs {
             installation.operation.libraries.as_of = installation.tested_at();
         }
         let mut verdict = self.test(&installation, TestFiles::Empty).await?;
-        if let Verdict::MayChangePaths(_) = verdict {
+        if let TestVerdict::MayChangePaths(_) = verdict {
             verdict = self.test(&installation, TestFiles::FirstStart).await?;
         }
-        if let Verdict::Failed(reason, refusal) = verdict {
+        if let TestVerdict::Failed(reason, refusal) = verdict {
             return Err(not_installable(format!(
                 "the server failed its test, and nothing was saved: {reason}"
             ))
@@ -168,7 +168,7 @@ impl Catalogs {
         &self,
         installation: &Installation,
         test_files: TestFiles,
-    ) -> Result<Verdict, CatalogError> {
+    ) -> Result<TestVerdict, CatalogError> {
         let Installation {
             name,
             operation,
@@ -192,7 +192,7 @@ impl Catalogs {
             )));
         };
         let options = ConnectOptions {
-            kept_files: KeptFiles::Packages,
+            kept_files: FilePersistence::Packages,
             test_files,
             ..ConnectOptions::of(operation)
         };
@@ -203,13 +203,13 @@ impl Catalogs {
             .try_out_unsaved(secrets, name, transport, options, start_timeout)
             .await;
         Ok(match (trial.outcome, trial.path_use) {
-            (Ok((_, tools)), PathUse::ChangesThem) => Verdict::ChangesPaths(tools),
-            (Ok((_, tools)), _) => Verdict::Passed(tools),
+            (Ok((_, tools)), PathUse::ChangesThem) => TestVerdict::ChangesPaths(tools),
+            (Ok((_, tools)), _) => TestVerdict::Passed(tools),
             (Err(error), _) if matches!(error.code(), Code::UpstreamNeedsLogin | Code::AccountNeeded) => {
-                Verdict::NeedsLogin
+                TestVerdict::NeedsLogin
             }
-            (Err(error), PathUse::Unknown) => Verdict::MayChangePaths(reason_of(error)),
-            (Err(error), _) => Verdict::Failed(reason_of(error), trial.refusal),
+            (Err(error), PathUse::Unknown) => TestVerdict::MayChangePaths(reason_of(error)),
+            (Err(error), _) => TestVerdict::Failed(reason_of(error), trial.refusal),
         })
     }
 }

@@ -44,11 +44,11 @@ use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 pub use builtin::keeps_no_files;
-use copies::Held;
+use copies::LoadedCopy;
 pub use error::CatalogError;
 use requests::StoredRequest;
 pub use source::download;
-use source::{Position, Source};
+use source::{PagePosition, RegistryReader};
 use troupe_blobs::{BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::UpstreamsHandle;
@@ -81,7 +81,7 @@ const CATALOG_REQUESTS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CatalogRecord {
     /// `None` for a file that was sent, and for the built-in catalogue.
-    source: Option<Source>,
+    source: Option<RegistryReader>,
     copy: BlobId,
     entries: u32,
     skipped: u32,
@@ -93,14 +93,14 @@ pub struct CatalogRecord {
     is_builtin: bool,
     /// Where the first reading goes on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    unread: Option<Position>,
+    unread: Option<PagePosition>,
     /// When the last reading of the whole list began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     read_whole_at: Option<Timestamp>,
 }
 
 impl CatalogRecord {
-    fn new(source: Option<Source>) -> Self {
+    fn new(source: Option<RegistryReader>) -> Self {
         Self {
             source,
             // No node has a file with this content.
@@ -144,7 +144,7 @@ pub fn open_trees(store: &Store) -> (ReplicatedTree<CatalogRecord>, ReplicatedTr
 }
 
 /// What catalogues need.
-pub struct CatalogParts {
+pub struct CatalogDependencies {
     pub store: Store,
     pub blobs: BlobService,
     pub cluster: ClusterHandle,
@@ -156,12 +156,12 @@ pub struct CatalogParts {
 
 /// Reads and changes catalogues, and installs their entries.
 pub struct Catalogs {
-    parts: CatalogParts,
+    parts: CatalogDependencies,
     records: ReplicatedTree<CatalogRecord>,
     recorded: RecordedBlobs<CatalogRecord, BlobId>,
     requests: ReplicatedTree<StoredRequest>,
     pending_requests: AtomicUsize,
-    copies: ArcSwap<BTreeMap<ServerName, Held>>,
+    copies: ArcSwap<BTreeMap<ServerName, LoadedCopy>>,
     /// Held while the copies that serve are changed.
     changing: tokio::sync::Mutex<()>,
     /// The servers that are being installed.
@@ -171,7 +171,7 @@ pub struct Catalogs {
 }
 
 impl Catalogs {
-    pub fn new(parts: CatalogParts) -> Arc<Self> {
+    pub fn new(parts: CatalogDependencies) -> Arc<Self> {
         let (records, requests) = open_trees(&parts.store);
         let catalogs = Arc::new(Self {
             parts,

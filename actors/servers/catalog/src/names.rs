@@ -1,27 +1,27 @@
 //! Which entry a name stands for. A short name must not lead to another publisher than the obvious one.
 
 use crate::CatalogError;
-use crate::copies::Opened;
-use crate::copy::{Copy, Entry};
+use crate::copies::OpenCatalog;
+use crate::copy::{CatalogCopy, CopyEntry};
 
 const CHOICES_SHOWN_MAX: usize = 5;
 
 /// An entry with its catalogue.
 #[derive(Clone, Copy)]
-pub(super) struct Found<'a> {
-    pub catalog: &'a Opened,
-    pub copy: &'a Copy,
-    pub entry: &'a Entry,
+pub(super) struct FoundEntry<'a> {
+    pub catalog: &'a OpenCatalog,
+    pub copy: &'a CatalogCopy,
+    pub entry: &'a CopyEntry,
 }
 
-impl<'a> Found<'a> {
+impl<'a> FoundEntry<'a> {
     /// The entries of a catalogue, in the order of its index.
-    pub fn all_of(catalog: &'a Opened) -> impl Iterator<Item = Self> {
+    pub fn all_of(catalog: &'a OpenCatalog) -> impl Iterator<Item = Self> {
         let copies = catalog.copy.as_deref().into_iter();
         copies.flat_map(move |copy| {
             copy.entries
                 .iter()
-                .map(move |entry| Found { catalog, copy, entry })
+                .map(move |entry| FoundEntry { catalog, copy, entry })
         })
     }
 
@@ -40,9 +40,9 @@ impl<'a> Found<'a> {
 }
 
 /// The entry with this name, or with this part after the slash if it has no rival.
-pub(super) fn resolve<'a>(catalogs: &'a [Opened], name: &str) -> Result<Found<'a>, CatalogError> {
+pub(super) fn resolve<'a>(catalogs: &'a [OpenCatalog], name: &str) -> Result<FoundEntry<'a>, CatalogError> {
     let mut found = Vec::new();
-    for candidate in catalogs.iter().flat_map(Found::all_of) {
+    for candidate in catalogs.iter().flat_map(FoundEntry::all_of) {
         let fits = is_named(&candidate.entry.name, name) || candidate.is_published_by(name);
         if *candidate.entry.name == *name || (fits && !candidate.entry.is_deleted()) {
             found.push(candidate);
@@ -73,7 +73,7 @@ pub(super) fn resolve<'a>(catalogs: &'a [Opened], name: &str) -> Result<Found<'a
             "no entry has the name {name:?}; {advice}"
         )));
     };
-    let ambiguous = |found: &[Found]| {
+    let ambiguous = |found: &[FoundEntry]| {
         CatalogError::Ambiguous(format!(
             "{} entries fit the name {name:?}; {}",
             found.len(),
@@ -90,7 +90,7 @@ pub(super) fn resolve<'a>(catalogs: &'a [Opened], name: &str) -> Result<Found<'a
             _ => Err(ambiguous(&found)),
         };
     }
-    let can_rival = |catalog: &Opened| !(obvious.copy.is_builtin && catalog.is_official);
+    let can_rival = |catalog: &OpenCatalog| !(obvious.copy.is_builtin && catalog.is_official);
     let mut chosen = obvious;
     for &other in &found {
         if other.entry.name == obvious.entry.name && other.catalog.name == obvious.catalog.name {
@@ -119,7 +119,7 @@ pub(super) fn resolve<'a>(catalogs: &'a [Opened], name: &str) -> Result<Found<'a
 }
 
 /// The arguments that select the first entry, and some of the others.
-fn choices(found: &[Found]) -> String {
+fn choices(found: &[FoundEntry]) -> String {
     let mut text = String::new();
     for (position, found) in found.iter().take(CHOICES_SHOWN_MAX).enumerate() {
         let choice = format!("{} --catalog {}", found.entry.name, found.catalog.name);
@@ -152,13 +152,13 @@ mod tests {
     use crate::builtin::in_memory;
 
     /// Each entry is a name, and the path of its address.
-    fn catalog(name: &str, entries: &[(&str, &str)]) -> Opened {
+    fn catalog(name: &str, entries: &[(&str, &str)]) -> OpenCatalog {
         let entry = |(name, path): &(&str, &str)| {
             let remote = json!({ "type": "streamable-http", "url": format!("https://example.com/{path}") });
             json!({ "name": name, "description": "A server", "version": "1.0.0", "remotes": [remote] })
         };
         let text = entries.iter().map(entry).collect::<Value>().to_string();
-        Opened {
+        OpenCatalog {
             name: ServerName::new(name).unwrap(),
             copy: Some(Arc::new(in_memory(&[&text], name == "builtin").unwrap())),
             is_partial: false,
@@ -166,7 +166,7 @@ mod tests {
         }
     }
 
-    fn outcome(catalogs: &[Opened], name: &str) -> String {
+    fn outcome(catalogs: &[OpenCatalog], name: &str) -> String {
         match resolve(catalogs, name) {
             Ok(found) => format!("{} of {}", found.entry.name, found.catalog.name),
             Err(error) => error.to_string(),

@@ -13,8 +13,8 @@ use troupe_store::WriteError;
 use troupe_store::files::nameless;
 use troupe_store::replicated::RecordVersion;
 
-use crate::draft::Draft;
-use crate::source::{Pass, Position, Source, Stop};
+use crate::draft::CatalogDraft;
+use crate::source::{PagePosition, ReadPass, ReadStop, RegistryReader};
 use crate::{CatalogError, CatalogRecord, Catalogs, builtin_record};
 
 /// The time of a step for which a person waits, and of one in the background. Each step makes all nodes fetch the copy.
@@ -23,7 +23,7 @@ const STEP: Duration = Duration::from_secs(60);
 const BY_HAND_WITHIN: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Refresh {
+pub(super) enum CatalogRefresh {
     /// The whole list, while a person waits.
     ByHand,
     Whole,
@@ -38,16 +38,16 @@ impl Catalogs {
     pub async fn add(&self, name: &ServerName, new: NewCatalog) -> Result<Catalog, CatalogError> {
         let read = match (new.url, new.content, new.builtin) {
             (Some(url), None, false) => {
-                let source = Source::new(&url, new.headers)?;
+                let source = RegistryReader::new(&url, new.headers)?;
                 let known = self.records.get(name.as_str()).ok().flatten();
                 // A first step must not replace the entries that are known.
                 if known
                     .and_then(|known| known.source)
                     .is_some_and(|known| known.url == source.url)
                 {
-                    return self.update(name, Some(source), Refresh::ByHand).await;
+                    return self.update(name, Some(source), CatalogRefresh::ByHand).await;
                 }
-                self.read(source, None, Refresh::ByHand).await
+                self.read(source, None, CatalogRefresh::ByHand).await
             }
             (None, Some(text), false) if new.headers.is_empty() => {
                 let mut draft = self.new_draft().map_err(CatalogError::Unreadable)?;
@@ -76,15 +76,15 @@ impl Catalogs {
     /// # Errors
     /// When the source cannot be read; no entry is removed then.
     pub async fn refresh(&self, name: &ServerName) -> Result<Catalog, CatalogError> {
-        self.update(name, None, Refresh::ByHand).await
+        self.update(name, None, CatalogRefresh::ByHand).await
     }
 
     /// `source` replaces that of the catalogue, if it can be read.
     pub(super) async fn update(
         &self,
         name: &ServerName,
-        source: Option<Source>,
-        how: Refresh,
+        source: Option<RegistryReader>,
+        how: CatalogRefresh,
     ) -> Result<Catalog, CatalogError> {
         self.follow().await;
         let not_found = || CatalogError::NotFound(name.to_string());
@@ -125,22 +125,22 @@ impl Catalogs {
         }
     }
 
-    fn new_draft(&self) -> Result<Draft, String> {
+    fn new_draft(&self) -> Result<CatalogDraft, String> {
         let spool = nameless(self.parts.store.folder());
         let spool = spool.map_err(|error| format!("cannot write to the disk ({error})"))?;
-        Ok(Draft::new(Box::new(spool)))
+        Ok(CatalogDraft::new(Box::new(spool)))
     }
 
     /// Returns the new record, which does not name its copy yet.
     async fn read(
         &self,
-        source: Source,
+        source: RegistryReader,
         earlier: Option<&CatalogRecord>,
-        how: Refresh,
-    ) -> Result<(CatalogRecord, Draft), String> {
+        how: CatalogRefresh,
+    ) -> Result<(CatalogRecord, CatalogDraft), String> {
         let mut record = CatalogRecord::new(Some(source.clone()));
         let mut draft = self.new_draft()?;
-        let mut start = Position::start_of(Pass::Latest);
+        let mut start = PagePosition::start_of(ReadPass::Latest);
         record.read_whole_at = Some(record.refreshed_at);
         let earlier = earlier.filter(|earlier| !source.is_file() && self.loaded(&earlier.copy).is_some());
         if let Some(earlier) = earlier {
@@ -151,13 +151,13 @@ impl Catalogs {
                 record.read_whole_at = earlier.read_whole_at;
                 draft.skipped = earlier.skipped;
                 draft.skipped_reason = earlier.skipped_reason.clone();
-            } else if how == Refresh::Changes {
-                start = Position::start_of(Pass::Changes(earlier.refreshed_at));
+            } else if how == CatalogRefresh::Changes {
+                start = PagePosition::start_of(ReadPass::Changes(earlier.refreshed_at));
                 record.read_whole_at = earlier.read_whole_at;
                 record.skipped = earlier.skipped;
                 record.skipped_reason = earlier.skipped_reason.clone();
             } else {
-                start = Position::start_of(Pass::Deletions(earlier.refreshed_at));
+                start = PagePosition::start_of(ReadPass::Deletions(earlier.refreshed_at));
                 only = Some(OfficialStatus::Deleted);
             }
             let path = self.parts.blobs.path(&earlier.copy);
@@ -166,7 +166,7 @@ impl Catalogs {
                 .map_err(|error| error.to_string())?;
         }
         let has_steps = earlier.is_none_or(|earlier| earlier.unread.is_some());
-        let step = if how == Refresh::ByHand {
+        let step = if how == CatalogRefresh::ByHand {
             STEP_BY_HAND
         } else {
             STEP
@@ -174,17 +174,19 @@ impl Catalogs {
         let pause_at = has_steps.then(|| Deadline::within(step));
         let reading = source.read(&self.parts.vault, draft, start.clone(), pause_at);
         let (draft, stop) = match how {
-            Refresh::ByHand => tokio::time::timeout(BY_HAND_WITHIN, reading)
-                .await
-                .map_err(|_| {
-                    format!(
-                        "the registry did not send all pages within {} s",
-                        BY_HAND_WITHIN.as_secs()
-                    )
-                })??,
-            Refresh::Whole | Refresh::Changes => reading.await?,
+            CatalogRefresh::ByHand => {
+                tokio::time::timeout(BY_HAND_WITHIN, reading)
+                    .await
+                    .map_err(|_| {
+                        format!(
+                            "the registry did not send all pages within {} s",
+                            BY_HAND_WITHIN.as_secs()
+                        )
+                    })??
+            }
+            CatalogRefresh::Whole | CatalogRefresh::Changes => reading.await?,
         };
-        if let Some(Stop { at, failure }) = stop {
+        if let Some(ReadStop { at, failure }) = stop {
             if let Some(failure) = failure {
                 let can_go_on = earlier.is_some() || (failure.is_temporary && !draft.is_empty());
                 if !has_steps || !can_go_on || at == start {
@@ -201,7 +203,7 @@ impl Catalogs {
         &self,
         name: &ServerName,
         mut record: CatalogRecord,
-        draft: Draft,
+        draft: CatalogDraft,
         replaces: Option<RecordVersion>,
     ) -> Result<Catalog, CatalogError> {
         let _changing = self.changing.lock().await;
@@ -215,7 +217,7 @@ impl Catalogs {
 }
 
 /// Refuses a source without a valid entry, except an empty one at a URL, and notes the invalid entries in the record.
-fn checked(mut record: CatalogRecord, draft: Draft) -> Result<(CatalogRecord, Draft), String> {
+fn checked(mut record: CatalogRecord, draft: CatalogDraft) -> Result<(CatalogRecord, CatalogDraft), String> {
     if draft.is_empty() && (record.source.is_none() || draft.skipped > 0) {
         let first = draft
             .skipped_reason

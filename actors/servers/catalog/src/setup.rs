@@ -6,7 +6,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::setup::CatalogSetup;
 use troupe_store::{RecordBatch, ReplicatedTree};
 
-use crate::source::Source;
+use crate::source::RegistryReader;
 use crate::{CatalogError, CatalogRecord, Catalogs, builtin_record};
 
 impl Catalogs {
@@ -32,7 +32,7 @@ impl Catalogs {
         let record = match wanted.builtin {
             None => CatalogRecord {
                 error: Some("not read yet".to_owned()),
-                ..CatalogRecord::new(Some(Source::new(&wanted.url, wanted.headers.clone())?))
+                ..CatalogRecord::new(Some(RegistryReader::new(&wanted.url, wanted.headers.clone())?))
             },
             Some(_) if !wanted.url.is_empty() || !wanted.headers.is_empty() => {
                 return Err(CatalogError::Invalid(

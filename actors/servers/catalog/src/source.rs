@@ -20,7 +20,7 @@ use troupe_store::BLOB_BYTES_MAX;
 use url::Url;
 
 use crate::CatalogError;
-use crate::draft::Draft;
+use crate::draft::CatalogDraft;
 
 /// Of 100 versions each.
 const PAGES_MAX: usize = 5_000;
@@ -29,12 +29,12 @@ const IMPORT_PAGES_MAX: usize = 100;
 const OVERLAP_MS: i64 = 600_000;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Source {
+pub struct RegistryReader {
     pub(super) url: String,
     pub(super) headers: BTreeMap<String, SecretTemplate>,
 }
 
-impl Source {
+impl RegistryReader {
     pub(super) fn new(url: &str, headers: BTreeMap<String, ClearText>) -> Result<Self, CatalogError> {
         let invalid = |text: &str| CatalogError::Invalid(text.to_owned());
         let parsed = Url::parse(url)
@@ -84,10 +84,10 @@ impl Source {
     pub(super) async fn read(
         &self,
         vault: &VaultHandle,
-        mut draft: Draft,
-        mut at: Position,
+        mut draft: CatalogDraft,
+        mut at: PagePosition,
         pause_at: Option<Deadline>,
-    ) -> Result<(Draft, Option<Stop>), String> {
+    ) -> Result<(CatalogDraft, Option<ReadStop>), String> {
         let url = Url::parse(&self.url).map_err(|error| error.to_string())?;
         let mut values = BTreeMap::new();
         for (name, template) in &self.headers {
@@ -117,7 +117,7 @@ impl Source {
         }
         let mut has_answered = false;
         loop {
-            if at == Position::start_of(Pass::All) {
+            if at == PagePosition::start_of(ReadPass::All) {
                 // This pass meets the invalid versions again.
                 draft.skipped = 0;
                 draft.skipped_reason = None;
@@ -135,19 +135,19 @@ impl Source {
                 Err(failure) => {
                     if !failure.is_temporary {
                         // The cursor may have expired.
-                        at = Position::start_of(at.pass);
+                        at = PagePosition::start_of(at.pass);
                     }
                     let failure = Some(failure);
-                    return Ok((draft, Some(Stop { at, failure })));
+                    return Ok((draft, Some(ReadStop { at, failure })));
                 }
             };
             match cursor {
                 Some(_) => (at.cursor, at.pages) = (cursor, at.pages + 1),
-                None if at.pass.precedes_all() => at = Position::start_of(Pass::All),
+                None if at.pass.precedes_all() => at = PagePosition::start_of(ReadPass::All),
                 None => return Ok((draft, None)),
             }
             if has_answered && pause_at.is_some_and(Deadline::is_over) {
-                return Ok((draft, Some(Stop { at, failure: None })));
+                return Ok((draft, Some(ReadStop { at, failure: None })));
             }
         }
     }
@@ -158,7 +158,7 @@ impl Source {
 /// # Errors
 /// When a request fails, or the text is too large for an import.
 pub async fn download(url: &Url) -> Result<String, DownloadError> {
-    let failed = |failure: Failure| DownloadError::Failed(failure.reason);
+    let failed = |failure: ReadFailure| DownloadError::Failed(failure.reason);
     let client = http_client::for_download(url).map_err(DownloadError::Failed)?;
     let headers = HeaderMap::new();
     // Another parameter would invalidate the signed URL of a file.
@@ -172,8 +172,8 @@ pub async fn download(url: &Url) -> Result<String, DownloadError> {
     let Some(ListPage { mut entries, cursor }) = page else {
         return String::from_utf8(content).map_err(|_| DownloadError::NoText);
     };
-    let mut at = Position {
-        pass: Pass::All,
+    let mut at = PagePosition {
+        pass: ReadPass::All,
         cursor,
         pages: 1,
     };
@@ -204,7 +204,7 @@ pub enum DownloadError {
 /// The versions that one walk through the pages asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Pass {
+pub(super) enum ReadPass {
     All,
     /// Before `All`, so that every server can be found early.
     Latest,
@@ -214,7 +214,7 @@ pub(super) enum Pass {
     Changes(Timestamp),
 }
 
-impl Pass {
+impl ReadPass {
     fn precedes_all(self) -> bool {
         matches!(self, Self::Latest | Self::Deletions(_))
     }
@@ -222,26 +222,26 @@ impl Pass {
 
 /// The next page to read.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct Position {
-    pub pass: Pass,
+pub(super) struct PagePosition {
+    pub pass: ReadPass,
     pub cursor: Option<String>,
     /// The number of pages before it.
     pages: usize,
 }
 
 /// Where a reading has stopped before its end.
-pub(super) struct Stop {
-    pub at: Position,
-    pub failure: Option<Failure>,
+pub(super) struct ReadStop {
+    pub at: PagePosition,
+    pub failure: Option<ReadFailure>,
 }
 
-pub(super) struct Failure {
+pub(super) struct ReadFailure {
     pub reason: String,
     pub is_temporary: bool,
 }
 
-impl Position {
-    pub fn start_of(pass: Pass) -> Self {
+impl PagePosition {
+    pub fn start_of(pass: ReadPass) -> Self {
         Self {
             pass,
             cursor: None,
@@ -255,8 +255,8 @@ impl Position {
         list: &Url,
         headers: &HeaderMap,
         has_answered: bool,
-    ) -> Result<ListPage, Failure> {
-        let lasting = |reason: &str| Failure {
+    ) -> Result<ListPage, ReadFailure> {
+        let lasting = |reason: &str| ReadFailure {
             reason: reason.to_owned(),
             is_temporary: false,
         };
@@ -265,15 +265,15 @@ impl Position {
         }
         let mut url = page_url(list, self.cursor.as_deref());
         match self.pass {
-            Pass::Latest if !list.query_pairs().any(|(name, _)| name == "version") => {
+            ReadPass::Latest if !list.query_pairs().any(|(name, _)| name == "version") => {
                 url.query_pairs_mut().append_pair("version", LATEST);
             }
-            Pass::Deletions(since) | Pass::Changes(since) => {
+            ReadPass::Deletions(since) | ReadPass::Changes(since) => {
                 let since = Timestamp::from_unix_ms(since.unix_ms() - OVERLAP_MS);
                 url.query_pairs_mut()
                     .append_pair("updated_since", &since.as_jiff().to_string());
             }
-            Pass::All | Pass::Latest => {}
+            ReadPass::All | ReadPass::Latest => {}
         }
         let content = get(client, &url, headers, has_answered).await?;
         match blocking(move || ListPage::parse(&content))
@@ -302,7 +302,7 @@ async fn get(
     url: &Url,
     headers: &HeaderMap,
     has_answered: bool,
-) -> Result<Vec<u8>, Failure> {
+) -> Result<Vec<u8>, ReadFailure> {
     let mut retries = 0;
     loop {
         let sent = client
@@ -334,7 +334,7 @@ async fn get(
             Some(pause) if is_temporary => tokio::time::sleep(pause).await,
             _ => {
                 let reason = format!("{failure} (GET {})", url.path());
-                return Err(Failure { reason, is_temporary });
+                return Err(ReadFailure { reason, is_temporary });
             }
         }
         retries += 1;

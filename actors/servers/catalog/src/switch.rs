@@ -18,7 +18,7 @@ use troupe_registry::{Installation, RegistryError};
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, acting};
 
-use crate::installer::{Claim, not_installable, reason_of};
+use crate::installer::{InstallClaim, not_installable, reason_of};
 use crate::{CatalogError, Catalogs};
 
 /// How long new calls wait for those of the former version.
@@ -27,7 +27,7 @@ const SECRET_WITHIN: Duration = Duration::from_secs(10);
 /// Only ends a hang: a start has its own timeout.
 const START_WITHIN: Duration = Duration::from_secs(720);
 
-pub(super) struct Switch {
+pub(super) struct VersionSwitch {
     pub catalogs: Arc<Catalogs>,
     pub former: Arc<ServerEntry>,
     pub is_undo: bool,
@@ -35,12 +35,12 @@ pub(super) struct Switch {
     pub restores: Option<Timestamp>,
 }
 
-impl Switch {
+impl VersionSwitch {
     /// Returns notes for the administrator. Goes on if the caller leaves.
     pub async fn run_to_end(
         self,
         installation: Installation,
-        claim: Claim,
+        claim: InstallClaim,
     ) -> Result<Vec<String>, CatalogError> {
         let catalogs = Arc::clone(&self.catalogs);
         let (sender, outcome) = tokio::sync::oneshot::channel();

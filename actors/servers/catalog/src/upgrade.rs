@@ -17,13 +17,13 @@ use troupe_protocol::server::{
 use troupe_protocol::time::Timestamp;
 use troupe_registry::install::Replacement;
 use troupe_registry::package_locks::runner_of;
-use troupe_registry::proposal::Entered;
+use troupe_registry::proposal::EnteredValues;
 use troupe_registry::{Installation, RegistryError, check_install_format};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 
-use crate::installer::{Verdict, not_installable};
-use crate::switch::Switch;
+use crate::installer::{TestVerdict, not_installable};
+use crate::switch::VersionSwitch;
 use crate::{CatalogError, Catalogs};
 
 const LIST_WITHIN: Duration = Duration::from_secs(30);
@@ -68,7 +68,7 @@ impl Catalogs {
         } = plan;
         let operation = installation.operation.clone();
         if !request.dry_run {
-            let switch = Switch {
+            let switch = VersionSwitch {
                 catalogs: Arc::clone(self),
                 former: Arc::clone(&server),
                 is_undo: request.undo,
@@ -223,7 +223,7 @@ impl Upgrader<'_> {
             return Ok(None);
         }
         let entered = catalogs
-            .examined(Entered::new(&request.values, &BTreeMap::new(), &[]))
+            .examined(EnteredValues::new(&request.values, &BTreeMap::new(), &[]))
             .await;
         let mut plan = Replacement::new((server, origin), (&server.manifest, &new), (request, &entered))?;
         let notes = &mut plan.report.notes;
@@ -330,21 +330,21 @@ impl Upgrader<'_> {
         let home = self.homes.as_ref().and_then(|homes| homes.shared_home(restores));
         let files = home.map_or(TestFiles::Empty, TestFiles::CopyOf);
         let new_tools = match self.catalogs.test(&plan.installation, files).await? {
-            Verdict::Passed(tools) => {
+            TestVerdict::Passed(tools) => {
                 report.is_tested = true;
                 Some(tools)
             }
-            Verdict::ChangesPaths(tools) => {
+            TestVerdict::ChangesPaths(tools) => {
                 let note = "not tested on its allowed paths: the new version changes them at its start, which an undo does not take back. It has started on a copy of them";
                 report.notes.push(note.to_owned());
                 Some(tools)
             }
-            Verdict::MayChangePaths(reason) => {
+            TestVerdict::MayChangePaths(reason) => {
                 report.notes.push(format!("not tested: a test cannot change the allowed paths, and the new version does not start without that: {reason}"));
                 None
             }
-            Verdict::NeedsLogin => None,
-            Verdict::Failed(reason, refusal) => {
+            TestVerdict::NeedsLogin => None,
+            TestVerdict::Failed(reason, refusal) => {
                 return Err(self.failed_test(&reason, is_unconfined).with_refusal(refusal));
             }
         };

@@ -16,14 +16,14 @@ use rmcp::transport::auth::AuthError;
 use secrecy::{ExposeSecret, SecretString};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
-use troupe_adapters::openapi::Token;
+use troupe_adapters::openapi::TokenSource;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
 use super::TokenDependencies;
-use super::login::Login;
-use super::schedule::{History, LoginId, TURNS_MAX};
+use super::login::OAuthLogin;
+use super::schedule::{LoginId, RenewalHistory, TURNS_MAX};
 use troupe_server_log::LogRing;
 
 /// Timeout of a renewal.
@@ -44,11 +44,11 @@ const REFUSED_MAX: usize = 64;
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 
 /// The token for one server. Reading it needs no message.
-pub struct Bearer {
+pub struct BearerToken {
     server: ServerName,
     dependencies: TokenDependencies,
     held: Mutex<StoredLogin>,
-    history: Arc<Mutex<History>>,
+    history: Arc<Mutex<RenewalHistory>>,
     header: ArcSwapOption<HeaderValue>,
     wanted: Arc<Notify>,
     /// Number of requests to the task, and the last one that it has handled.
@@ -65,7 +65,7 @@ pub struct Bearer {
 
 /// A login, and its version in the vault.
 struct StoredLogin {
-    login: Login,
+    login: OAuthLogin,
     /// The current login in its stored form.
     sealed: SecretString,
     /// The stored login at the last check.
@@ -92,14 +92,14 @@ enum VaultLookup {
     Nothing,
 }
 
-impl Bearer {
+impl BearerToken {
     /// Creates the token of a stored login and starts the task that renews it.
     pub(super) fn start(
         server: ServerName,
         dependencies: TokenDependencies,
-        login: Login,
+        login: OAuthLogin,
         sealed: SecretString,
-        history: Arc<Mutex<History>>,
+        history: Arc<Mutex<RenewalHistory>>,
     ) -> Arc<Self> {
         let bearer = Arc::new(Self {
             server,
@@ -240,7 +240,7 @@ impl Bearer {
         self.held.lock().is_kept()
     }
 
-    fn take(&self, login: Login, sealed: &SecretString, kept: &SecretString) {
+    fn take(&self, login: OAuthLogin, sealed: &SecretString, kept: &SecretString) {
         let token = login.access_token();
         let header = token.as_ref().and_then(|token| {
             let mut header = HeaderValue::from_str(&format!("Bearer {}", token.expose_secret())).ok()?;
@@ -262,7 +262,7 @@ impl Bearer {
         self.header.store(header);
         let mut history = self.history.lock();
         if history.login != id {
-            *history = History::of(id);
+            *history = RenewalHistory::of(id);
         }
     }
 
@@ -356,7 +356,7 @@ impl Bearer {
     }
 
     /// Replaces the current login. The new one is not stored yet.
-    fn put(&self, login: Login) {
+    fn put(&self, login: OAuthLogin) {
         let sealed = login.sealed();
         let kept = self.held.lock().kept.clone();
         self.take(login, &sealed, &kept);
@@ -429,7 +429,7 @@ impl Bearer {
         if is_same(&found, &held.kept) {
             return VaultLookup::Known;
         }
-        let Some(login) = Login::read(&found, &held.login.server_url) else {
+        let Some(login) = OAuthLogin::read(&found, &held.login.server_url) else {
             return VaultLookup::Nothing;
         };
         held.kept = found.clone();
@@ -452,7 +452,7 @@ impl Bearer {
 #[error("the token cannot be renewed, because the authorization server is unavailable; retry later")]
 pub struct RenewalUnavailable;
 
-impl Drop for Bearer {
+impl Drop for BearerToken {
     fn drop(&mut self) {
         // Wakes the task, which then ends.
         self.wanted.notify_one();
@@ -460,9 +460,9 @@ impl Drop for Bearer {
 }
 
 /// Renews the token while it is in use, and continues until the last token is stored.
-async fn keep_fresh(bearer: Weak<Bearer>, wanted: Arc<Notify>) {
+async fn keep_fresh(bearer: Weak<BearerToken>, wanted: Arc<Notify>) {
     let mut alone_since: Option<Instant> = None;
-    let mut not_kept: Option<Arc<Bearer>> = None;
+    let mut not_kept: Option<Arc<BearerToken>> = None;
     loop {
         let Some(held) = bearer.upgrade() else { return };
         let pause = held.pause().max(PAUSE_MIN);
@@ -493,7 +493,7 @@ async fn keep_fresh(bearer: Weak<Bearer>, wanted: Arc<Notify>) {
     }
 }
 
-impl Login {
+impl OAuthLogin {
     /// Identifies the login and its current token.
     pub(super) fn id(&self) -> LoginId {
         LoginId {
@@ -503,7 +503,7 @@ impl Login {
     }
 }
 
-impl Token for Bearer {
+impl TokenSource for BearerToken {
     fn header(&self) -> Option<HeaderValue> {
         Self::header(self)
     }

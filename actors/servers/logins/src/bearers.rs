@@ -11,9 +11,9 @@ use secrecy::SecretString;
 use troupe_protocol::cluster::Address;
 use troupe_protocol::server::ServerName;
 
-use super::bearer::Bearer;
-use super::login::Login;
-use super::schedule::History;
+use super::bearer::BearerToken;
+use super::login::OAuthLogin;
+use super::schedule::RenewalHistory;
 use super::target::LoginTarget;
 use troupe_cluster::ClusterHandle;
 use troupe_outbound::sources::{SecretFailure, SecretSource, ServerSource};
@@ -31,27 +31,27 @@ pub(super) struct RenewalPriority {
     pub can_keep: bool,
 }
 
-pub(super) trait Renewals: Send + Sync + 'static {
+pub(super) trait TokenRenewer: Send + Sync + 'static {
     /// The login with a new token. [`AuthError::TokenRefreshFailed`] is an outage, which no new login would mend.
     fn renewed<'a>(
         &'a self,
         server: &'a ServerName,
-        login: &'a Login,
-    ) -> BoxFuture<'a, Result<Login, AuthError>>;
+        login: &'a OAuthLogin,
+    ) -> BoxFuture<'a, Result<OAuthLogin, AuthError>>;
 }
 
 /// Renews tokens at their authorization servers.
-struct AtItsServer {
+struct OAuthRenewer {
     servers: Arc<dyn ServerSource>,
     secrets: Arc<dyn SecretSource>,
 }
 
-impl Renewals for AtItsServer {
+impl TokenRenewer for OAuthRenewer {
     fn renewed<'a>(
         &'a self,
         server: &'a ServerName,
-        login: &'a Login,
-    ) -> BoxFuture<'a, Result<Login, AuthError>> {
+        login: &'a OAuthLogin,
+    ) -> BoxFuture<'a, Result<OAuthLogin, AuthError>> {
         Box::pin(async move {
             let target =
                 LoginTarget::registered(&*self.servers, &*self.secrets, server, &login.server_url).await;
@@ -72,12 +72,12 @@ impl Renewals for AtItsServer {
 #[derive(Clone)]
 pub(super) struct TokenDependencies {
     pub secrets: Arc<dyn SecretSource>,
-    pub renewals: Arc<dyn Renewals>,
+    pub renewals: Arc<dyn TokenRenewer>,
     pub priority: Arc<dyn Fn(&ServerName) -> RenewalPriority + Send + Sync>,
 }
 
 /// The tokens of this node.
-pub struct Bearers {
+pub struct BearerTokens {
     dependencies: TokenDependencies,
     known: Mutex<HashMap<(ServerName, String), TokenEntry>>,
 }
@@ -85,11 +85,11 @@ pub struct Bearers {
 /// A token and its renewal history. The history outlives the token, so that repeated connections do not renew it each
 /// time.
 struct TokenEntry {
-    bearer: Weak<Bearer>,
-    history: Arc<Mutex<History>>,
+    bearer: Weak<BearerToken>,
+    history: Arc<Mutex<RenewalHistory>>,
 }
 
-impl Bearers {
+impl BearerTokens {
     /// The tokens of the connections of one identity. A connection's address orders the nodes that renew its token.
     pub fn new(
         servers: Arc<dyn ServerSource>,
@@ -107,7 +107,7 @@ impl Bearers {
         };
         Self::on(TokenDependencies {
             secrets: Arc::clone(&secrets),
-            renewals: Arc::new(AtItsServer { servers, secrets }),
+            renewals: Arc::new(OAuthRenewer { servers, secrets }),
             priority: Arc::new(priority),
         })
     }
@@ -125,11 +125,11 @@ impl Bearers {
         server: &ServerName,
         server_url: &str,
         deadline: Deadline,
-    ) -> Result<Option<Arc<Bearer>>, SecretFailure> {
+    ) -> Result<Option<Arc<BearerToken>>, SecretFailure> {
         let Some(sealed) = self.dependencies.secrets.login(server).await? else {
             return Ok(None);
         };
-        let Some(login) = Login::read(&sealed, server_url) else {
+        let Some(login) = OAuthLogin::read(&sealed, server_url) else {
             return Ok(None);
         };
         let (bearer, is_new) = self.get_or_start(server, login, sealed);
@@ -141,7 +141,12 @@ impl Bearers {
     }
 
     /// The token of this login, and whether it was started just now.
-    fn get_or_start(&self, server: &ServerName, login: Login, sealed: SecretString) -> (Arc<Bearer>, bool) {
+    fn get_or_start(
+        &self,
+        server: &ServerName,
+        login: OAuthLogin,
+        sealed: SecretString,
+    ) -> (Arc<BearerToken>, bool) {
         let mut known = self.known.lock();
         let key = (server.clone(), login.server_url.clone());
         if let Some(bearer) = known.get(&key).and_then(|known| known.bearer.upgrade()) {
@@ -151,9 +156,9 @@ impl Bearers {
             known.retain(|_, known| known.bearer.strong_count() > 0);
         }
         let history = known.get(&key).map(|known| Arc::clone(&known.history));
-        let history = history.unwrap_or_else(|| Arc::new(Mutex::new(History::of(login.id()))));
+        let history = history.unwrap_or_else(|| Arc::new(Mutex::new(RenewalHistory::of(login.id()))));
         let dependencies = self.dependencies.clone();
-        let bearer = Bearer::start(server.clone(), dependencies, login, sealed, Arc::clone(&history));
+        let bearer = BearerToken::start(server.clone(), dependencies, login, sealed, Arc::clone(&history));
         let entry = TokenEntry {
             bearer: Arc::downgrade(&bearer),
             history,

@@ -1,7 +1,7 @@
 //! OAuth logins at servers: discovery, start, completion and renewal.
 //!
 //! What a login gave is sealed in the vault and so replicated: every node uses it. Each node that has a connection
-//! keeps its token fresh ([`Bearer`]): nodes take turns, so one refreshes it and the others take that; `schedule`
+//! keeps its token fresh ([`BearerToken`]): nodes take turns, so one refreshes it and the others take that; `schedule`
 //! says when. A refresh token is used once: many authorization servers end a login of which they see one twice. The
 //! protocol itself is rmcp's `AuthorizationManager`: discovery (RFC 9728, RFC 8414), registration of the client,
 //! PKCE, the check of the issuer, resource indicators. It reaches private addresses only for servers that have one
@@ -45,11 +45,11 @@ mod target;
 #[cfg(test)]
 mod tests;
 
-pub use bearer::{Bearer, RenewalUnavailable};
-pub use bearers::Bearers;
+pub use bearer::{BearerToken, RenewalUnavailable};
+pub use bearers::BearerTokens;
 use bearers::TokenDependencies;
 pub use login::has_authorization_server;
-use login::{Authority, Login};
+use login::{AuthorizationServer, OAuthLogin};
 pub use target::LoginTarget;
 
 /// Time to complete a login after its start.
@@ -161,13 +161,13 @@ pub struct CompletedLogin {
 }
 
 /// A started login.
-struct Begun {
+struct PendingLogin {
     owner: LoginOwner,
     server: ServerName,
     server_url: String,
     manager: AuthorizationManager,
     store: InMemoryCredentialStore,
-    authority: Authority,
+    authority: AuthorizationServer,
     client: OAuthClientConfig,
     omit_resource: bool,
     assume_pkce: bool,
@@ -178,7 +178,7 @@ struct Begun {
 /// The logins of a node's servers.
 pub struct Logins {
     secrets: Arc<dyn SecretSource>,
-    begun: Mutex<HashMap<String, Begun>>,
+    begun: Mutex<HashMap<String, PendingLogin>>,
 }
 
 impl Logins {
@@ -201,10 +201,10 @@ impl Logins {
         parameters::check(&request)?;
         let server_url = target.url.as_str();
         let shared = self.secrets.login(server).await.ok().flatten();
-        let shared = shared.and_then(|sealed| Login::read(&sealed, server_url));
+        let shared = shared.and_then(|sealed| OAuthLogin::read(&sealed, server_url));
         // People use the client of the administrator's login: many authorization servers do not register clients.
         let borrows_client = matches!(owner, LoginOwner::Account { .. }) && request.client_id.is_none();
-        request.omit_resource |= borrows_client && shared.as_ref().is_some_and(Login::omits_resource);
+        request.omit_resource |= borrows_client && shared.as_ref().is_some_and(OAuthLogin::omits_resource);
         let refused = |error: &dyn std::fmt::Display| LoginError::Refused {
             server: server.clone(),
             reason: in_short(error),
@@ -218,7 +218,7 @@ impl Logins {
         let mut manager = found.manager;
         let store = found.store;
         let authority = found.authority;
-        let is_confirmed = |shared: &Login| shared.assume_pkce && shared.is_from(&authority);
+        let is_confirmed = |shared: &OAuthLogin| shared.assume_pkce && shared.is_from(&authority);
         let assume_pkce = request.assume_pkce || shared.as_ref().is_some_and(is_confirmed);
         if request.grant == LoginGrant::ClientCredentials {
             let (Some(client_id), Some(client_secret)) = (request.client_id, request.client_secret) else {
@@ -228,7 +228,7 @@ impl Logins {
             };
             let mut client = OAuthClientConfig::new(client_id, redirect_uri).with_scopes(request.scopes);
             client = client.with_client_secret(client_secret.expose());
-            let login = Login::by_credentials(manager, &store, server_url, authority, client).await;
+            let login = OAuthLogin::by_credentials(manager, &store, server_url, authority, client).await;
             let login = login.map_err(|error| refused(&found.refusal.unwrap_or(error.to_string())))?;
             self.keep(&owner, server, &login.omitting_resource(request.omit_resource))
                 .await?;
@@ -276,7 +276,7 @@ impl Logins {
         }
         let url = parameters::added_to(url, &request.parameters);
         let state = state_in(&url).ok_or_else(|| refused(&"the login URL has no parameter `state`"))?;
-        let begun = Begun {
+        let begun = PendingLogin {
             owner,
             server: server.clone(),
             server_url: server_url.to_owned(),
@@ -314,7 +314,7 @@ impl Logins {
         let client = OAuthClientConfig::new(id, "")
             .with_scopes(request.scopes)
             .with_client_secret(secret.expose());
-        let login = Login::at_stated_endpoint(token_url, target, client).await;
+        let login = OAuthLogin::at_stated_endpoint(token_url, target, client).await;
         self.keep(
             &LoginOwner::Everyone,
             server,
@@ -327,8 +327,8 @@ impl Logins {
     /// additional ones.
     async fn scopes_missed(&self, owner: &LoginOwner, server: &ServerName, server_url: &str) -> Vec<String> {
         let kept = self.secrets_of(owner).login(server).await.ok().flatten();
-        let login = kept.and_then(|sealed| Login::read(&sealed, server_url));
-        let login = login.filter(Login::is_missing_scopes);
+        let login = kept.and_then(|sealed| OAuthLogin::read(&sealed, server_url));
+        let login = login.filter(OAuthLogin::is_missing_scopes);
         login.map_or_else(Vec::new, |login| login.scopes_wanted().cloned().collect())
     }
 
@@ -339,7 +339,7 @@ impl Logins {
         }
     }
 
-    fn remember(&self, state: String, begun: Begun) {
+    fn remember(&self, state: String, begun: PendingLogin) {
         let mut all = self.begun.lock();
         all.retain(|_, begun| begun.at.elapsed() < LOGIN_WITHIN);
         if all.len() >= BEGUN_MAX {
@@ -380,7 +380,8 @@ impl Logins {
             self.remember(state.to_owned(), begun);
             return Err(refused);
         }
-        let login = Login::by_person(&begun.store, &begun.server_url, begun.authority, begun.client).await;
+        let login =
+            OAuthLogin::by_person(&begun.store, &begun.server_url, begun.authority, begun.client).await;
         let login = login.ok_or_else(|| LoginError::Refused {
             server: begun.server.clone(),
             reason: "the authorization server returned no token".to_owned(),
@@ -410,7 +411,12 @@ impl Logins {
             .unwrap_or_default())
     }
 
-    async fn keep(&self, owner: &LoginOwner, server: &ServerName, login: &Login) -> Result<(), LoginError> {
+    async fn keep(
+        &self,
+        owner: &LoginOwner,
+        server: &ServerName,
+        login: &OAuthLogin,
+    ) -> Result<(), LoginError> {
         let secrets = self.secrets_of(owner);
         let kept = secrets.keep_login(server, login.sealed(), None).await;
         kept.map_err(|SecretFailure { reason, .. }| LoginError::NotKept(reason))

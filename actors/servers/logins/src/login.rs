@@ -22,9 +22,9 @@ use super::challenge::has_default_endpoint;
 use super::network::{has_private_address, is_public};
 use super::own_credentials;
 use super::parameters;
-use super::requests::{Requests, discovery_failed};
+use super::requests::{OAuthClient, discovery_failed};
 use super::resource::is_entra;
-use super::schedule::Validity;
+use super::schedule::TokenValidity;
 use super::target::LoginTarget;
 
 /// The metadata field of authorization servers that support client ID metadata documents.
@@ -36,7 +36,7 @@ const SCOPES_MAX: usize = 64;
 
 /// The authorization server of a login. Its tokens are sent to no other.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Authority {
+pub(super) struct AuthorizationServer {
     issuer: Option<String>,
     token_endpoint: String,
     /// The server's challenge at the start of the login, from which the authorization server may have been
@@ -48,7 +48,7 @@ pub(super) struct Authority {
     stated_method: Option<String>,
 }
 
-impl Authority {
+impl AuthorizationServer {
     /// Whether both are the same authorization server, however each was discovered.
     fn is(&self, other: &Self) -> bool {
         (&self.issuer, &self.token_endpoint) == (&other.issuer, &other.token_endpoint)
@@ -62,13 +62,13 @@ impl Authority {
 
 /// A completed login with its tokens.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Login {
+pub(super) struct OAuthLogin {
     /// The URL of the server, for which alone the tokens are valid.
     pub server_url: String,
     /// A random number that identifies the login. Renewed tokens keep it.
     #[serde(default)]
     pub lineage: u64,
-    authority: Authority,
+    authority: AuthorizationServer,
     grant: LoginGrant,
     client_id: String,
     client_secret: Option<String>,
@@ -97,7 +97,7 @@ pub(super) struct DiscoveredAuthority {
     pub manager: AuthorizationManager,
     /// The store for the manager's tokens.
     pub store: InMemoryCredentialStore,
-    pub authority: Authority,
+    pub authority: AuthorizationServer,
     /// Whether it supports client ID metadata documents.
     pub reads_documents: bool,
     /// Whether it registers clients dynamically.
@@ -129,7 +129,7 @@ pub(super) async fn discover(
     challenge: Option<String>,
     omit_resource: bool,
 ) -> Result<DiscoveredAuthority, AuthError> {
-    let requests = Requests::new(target, challenge.as_deref(), omit_resource).await?;
+    let requests = OAuthClient::new(target, challenge.as_deref(), omit_resource).await?;
     let mut manager = requests.manager(&target.url).await?;
     let mut resolved = manager
         .resolve_metadata_from_challenge(challenge.as_deref())
@@ -155,7 +155,7 @@ pub(super) async fn discover(
     let omits_resource = omit_resource || is_entra(&resolution.metadata.token_endpoint);
     let store = InMemoryCredentialStore::new();
     manager.set_credential_store(store.clone());
-    let authority = Authority {
+    let authority = AuthorizationServer {
         issuer: resolution.metadata.issuer.clone(),
         token_endpoint: resolution.metadata.token_endpoint.clone(),
         challenge,
@@ -185,7 +185,7 @@ pub(super) async fn discover(
 
 /// The metadata of the first of these issuers that has a private IP address in its URL.
 async fn at_private_address(
-    requests: &Arc<Requests>,
+    requests: &Arc<OAuthClient>,
     issuers: &[String],
 ) -> Option<AuthorizationMetadataResolution> {
     let is_private = |issuer: &&String| Url::parse(issuer).is_ok_and(|url| has_private_address(&url));
@@ -208,7 +208,7 @@ pub async fn has_authorization_server(target: &LoginTarget) -> bool {
 
 /// The state of a stored login.
 pub(super) fn state_of(sealed: &SecretString) -> Option<ServerLoginState> {
-    let login: Login = serde_json::from_str(sealed.expose_secret()).ok()?;
+    let login: OAuthLogin = serde_json::from_str(sealed.expose_secret()).ok()?;
     let cannot_renew = !login.is_unattended() && !login.token()["refresh_token"].is_string();
     let ends_at = if cannot_renew {
         login.validity().map(|validity| {
@@ -225,12 +225,12 @@ pub(super) fn state_of(sealed: &SecretString) -> Option<ServerLoginState> {
     })
 }
 
-impl Login {
+impl OAuthLogin {
     /// The login that a user has completed; `None` without a token.
     pub async fn by_person(
         store: &InMemoryCredentialStore,
         server_url: &str,
-        authority: Authority,
+        authority: AuthorizationServer,
         client: OAuthClientConfig,
     ) -> Option<Self> {
         Self::of(
@@ -250,7 +250,7 @@ impl Login {
         client: OAuthClientConfig,
     ) -> Result<Self, AuthError> {
         let by = |method: &str| {
-            let authority = Authority {
+            let authority = AuthorizationServer {
                 issuer: None,
                 token_endpoint: token_url.to_string(),
                 challenge: None,
@@ -265,11 +265,11 @@ impl Login {
     }
 
     async fn without_discovery(
-        authority: Authority,
+        authority: AuthorizationServer,
         target: &LoginTarget,
         client: OAuthClientConfig,
     ) -> Result<Self, AuthError> {
-        let requests = Requests::new(target, None, true).await?;
+        let requests = OAuthClient::new(target, None, true).await?;
         let mut manager = requests.manager(&target.url).await?;
         let store = InMemoryCredentialStore::new();
         let mut metadata = AuthorizationMetadata::default();
@@ -291,7 +291,7 @@ impl Login {
         mut manager: AuthorizationManager,
         store: &InMemoryCredentialStore,
         server_url: &str,
-        authority: Authority,
+        authority: AuthorizationServer,
         client: OAuthClientConfig,
     ) -> Result<Self, AuthError> {
         let config = own_credentials::config_of(&client, server_url)?;
@@ -321,7 +321,7 @@ impl Login {
     async fn of(
         store: &InMemoryCredentialStore,
         server_url: &str,
-        authority: Authority,
+        authority: AuthorizationServer,
         client: OAuthClientConfig,
         grant: LoginGrant,
     ) -> Option<Self> {
@@ -344,7 +344,7 @@ impl Login {
     }
 
     /// Whether this login is from this authorization server.
-    pub fn is_from(&self, authority: &Authority) -> bool {
+    pub fn is_from(&self, authority: &AuthorizationServer) -> bool {
         self.authority.is(authority)
     }
 
@@ -404,7 +404,7 @@ impl Login {
     }
 
     /// The lifetime of the token; `None` if unknown. Some authorization servers send 0 for that.
-    pub fn validity(&self) -> Option<Validity> {
+    pub fn validity(&self) -> Option<TokenValidity> {
         let lifetime_s = self.token()["expires_in"]
             .as_u64()
             .filter(|lifetime_s| *lifetime_s > 0)?;
@@ -413,7 +413,7 @@ impl Login {
             .unwrap_or_default()
             .as_secs();
         let ends_at_s = self.received_at_s().saturating_add(lifetime_s);
-        Some(Validity {
+        Some(TokenValidity {
             lifetime: Duration::from_secs(lifetime_s),
             remaining: Duration::from_secs(ends_at_s.saturating_sub(now_s)),
         })

@@ -8,7 +8,7 @@ use url::{Host, Url};
 
 /// The network of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Network {
+pub(super) enum NetworkKind {
     /// This machine, under its usual names.
     Localhost,
     /// This machine, under a name of its own.
@@ -17,7 +17,7 @@ pub(super) enum Network {
     Public,
 }
 
-impl Network {
+impl NetworkKind {
     /// Whether the authorization server of a server in this network may have this address.
     pub fn reaches(self, address: IpAddr) -> bool {
         let address = match address {
@@ -66,12 +66,12 @@ pub(super) fn has_private_address(url: &Url) -> bool {
 /// Whether the host of a URL has a public address.
 pub(super) async fn is_public(url: &str) -> bool {
     match Url::parse(url) {
-        Ok(url) => network_of(&url).await == Network::Public,
+        Ok(url) => network_of(&url).await == NetworkKind::Public,
         Err(_) => false,
     }
 }
 
-pub(super) async fn network_of(url: &Url) -> Network {
+pub(super) async fn network_of(url: &Url) -> NetworkKind {
     match url.host() {
         Some(Host::Ipv4(address)) => network_of_addresses(&[address.into()], true),
         Some(Host::Ipv6(address)) => network_of_addresses(&[address.into()], true),
@@ -83,24 +83,24 @@ pub(super) async fn network_of(url: &Url) -> Network {
             let is_localhost = name == "localhost" || name.ends_with(".localhost");
             network_of_addresses(&addresses, is_localhost)
         }
-        None => Network::Public,
+        None => NetworkKind::Public,
     }
 }
 
 /// The network of a host. One that has public addresses too is public.
-fn network_of_addresses(addresses: &[IpAddr], is_usual_name: bool) -> Network {
+fn network_of_addresses(addresses: &[IpAddr], is_usual_name: bool) -> NetworkKind {
     if addresses.is_empty() {
-        Network::Public
+        NetworkKind::Public
     } else if addresses.iter().all(IpAddr::is_loopback) {
         if is_usual_name {
-            Network::Localhost
+            NetworkKind::Localhost
         } else {
-            Network::NamedLoopback
+            NetworkKind::NamedLoopback
         }
     } else if addresses.iter().all(is_private) {
-        Network::Private
+        NetworkKind::Private
     } else {
-        Network::Public
+        NetworkKind::Public
     }
 }
 
@@ -126,21 +126,21 @@ mod tests {
             let addresses: Vec<IpAddr> = addresses.iter().map(|address| address.parse().unwrap()).collect();
             network_of_addresses(&addresses, false)
         };
-        assert_eq!(network(&["10.0.0.5"]), Network::Private);
-        assert_eq!(network(&["172.18.0.3", "fd00::3"]), Network::Private);
-        assert_eq!(network(&["100.100.7.1"]), Network::Private);
-        assert_eq!(network(&["127.0.0.1", "::1"]), Network::NamedLoopback);
-        assert_eq!(network(&["10.0.0.5", "93.184.216.34"]), Network::Public);
-        assert_eq!(network(&["169.254.169.254"]), Network::Public);
-        assert_eq!(network(&[]), Network::Public);
+        assert_eq!(network(&["10.0.0.5"]), NetworkKind::Private);
+        assert_eq!(network(&["172.18.0.3", "fd00::3"]), NetworkKind::Private);
+        assert_eq!(network(&["100.100.7.1"]), NetworkKind::Private);
+        assert_eq!(network(&["127.0.0.1", "::1"]), NetworkKind::NamedLoopback);
+        assert_eq!(network(&["10.0.0.5", "93.184.216.34"]), NetworkKind::Public);
+        assert_eq!(network(&["169.254.169.254"]), NetworkKind::Public);
+        assert_eq!(network(&[]), NetworkKind::Public);
     }
 
     #[tokio::test]
     async fn addresses_in_urls_need_no_lookup() {
         for (url, network) in [
-            ("http://127.0.0.1:8000/mcp", Network::Localhost),
-            ("http://192.168.1.5/mcp", Network::Private),
-            ("http://[fd00::1]/mcp", Network::Private),
+            ("http://127.0.0.1:8000/mcp", NetworkKind::Localhost),
+            ("http://192.168.1.5/mcp", NetworkKind::Private),
+            ("http://[fd00::1]/mcp", NetworkKind::Private),
         ] {
             assert_eq!(network_of(&url.parse().unwrap()).await, network, "{url}");
         }
@@ -157,7 +157,7 @@ mod tests {
             ("169.254.0.1", [false, false, false]),
             ("0.0.0.0", [false, false, false]),
         ] {
-            let networks = [Network::Public, Network::Private, Network::Localhost];
+            let networks = [NetworkKind::Public, NetworkKind::Private, NetworkKind::Localhost];
             let reached = networks.map(|network| network.reaches(address.parse().unwrap()));
             assert_eq!(reached, expected, "{address}");
         }
@@ -165,7 +165,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_name_is_resolved_only_to_addresses_within_reach() {
-        assert!(Network::Public.addresses_of("localhost").await.is_empty());
-        assert!(!Network::Localhost.addresses_of("localhost").await.is_empty());
+        assert!(NetworkKind::Public.addresses_of("localhost").await.is_empty());
+        assert!(!NetworkKind::Localhost.addresses_of("localhost").await.is_empty());
     }
 }

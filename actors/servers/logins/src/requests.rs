@@ -15,7 +15,7 @@ use rmcp::transport::auth::{
 use troupe_outbound::http_client::{self, REDIRECTS_MAX};
 use url::Url;
 
-use super::network::{Network, address_in, has_private_address, network_of};
+use super::network::{NetworkKind, address_in, has_private_address, network_of};
 use super::resource::{is_entra, pairs_without_resource};
 use super::target::LoginTarget;
 
@@ -25,9 +25,9 @@ const RESOURCE_METADATA: &str = "/.well-known/oauth-protected-resource";
 const OUT_OF_REACH: &str = "the host has no address that is public or in the server's network";
 
 /// Sends the requests of one login or renewal.
-pub(super) struct Requests {
+pub(super) struct OAuthClient {
     target: LoginTarget,
-    network: Network,
+    network: NetworkKind,
     /// The metadata that the challenge names, if rmcp skips that URL.
     private_metadata: Option<Url>,
     omits_resource: bool,
@@ -35,7 +35,7 @@ pub(super) struct Requests {
     forbidden: Mutex<Vec<Url>>,
 }
 
-impl Requests {
+impl OAuthClient {
     pub async fn new(
         target: &LoginTarget,
         challenge: Option<&str>,
@@ -44,7 +44,7 @@ impl Requests {
         let url = Url::parse(&target.url)?;
         // An administrator has set this for a particular authorization server, which may be in any network.
         let network = if omits_resource {
-            Network::NamedLoopback
+            NetworkKind::NamedLoopback
         } else {
             network_of(&url).await
         };
@@ -150,7 +150,7 @@ impl Requests {
     }
 }
 
-impl OAuthHttpClient for Requests {
+impl OAuthHttpClient for OAuthClient {
     fn execute(&self, request: OAuthHttpRequest) -> OAuthHttpClientFuture<'_> {
         Box::pin(self.answer(request))
     }

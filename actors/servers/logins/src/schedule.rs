@@ -25,14 +25,14 @@ pub(super) const TURNS_MAX: u32 = 5;
 
 /// The lifetime of a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Validity {
+pub(super) struct TokenValidity {
     /// The total lifetime.
     pub lifetime: Duration,
     /// The remaining lifetime.
     pub remaining: Duration,
 }
 
-impl Validity {
+impl TokenValidity {
     /// Time until the node with this turn renews the token. The first turn is 0; later ones follow, so that they find
     /// the new token.
     pub fn until_renewal(self, turn: u32) -> Duration {
@@ -44,7 +44,7 @@ impl Validity {
 
 /// Renewal attempts for one login.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct History {
+pub(super) struct RenewalHistory {
     /// The login and token that the attempts are about.
     pub login: LoginId,
     renewed_at: Option<Instant>,
@@ -65,7 +65,7 @@ pub(super) struct LoginId {
     pub received_at_s: u64,
 }
 
-impl History {
+impl RenewalHistory {
     /// The history of a new login.
     pub fn of(login: LoginId) -> Self {
         Self {
@@ -121,7 +121,7 @@ impl History {
     }
 
     /// Time until the next action.
-    pub fn pause(&self, validity: Option<Validity>, turn: u32, now: Instant) -> Duration {
+    pub fn pause(&self, validity: Option<TokenValidity>, turn: u32, now: Instant) -> Duration {
         let Some(until_allowed) = self.until_allowed(now) else {
             return LOOK_EVERY;
         };
@@ -141,8 +141,8 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn fresh(lifetime_s: u64) -> Option<Validity> {
-        Some(Validity {
+    fn fresh(lifetime_s: u64) -> Option<TokenValidity> {
+        Some(TokenValidity {
             lifetime: s(lifetime_s),
             remaining: s(lifetime_s),
         })
@@ -151,7 +151,7 @@ mod tests {
     #[test]
     fn a_token_is_renewed_a_minute_before_it_ends_or_when_three_quarters_are_over() {
         let now = Instant::now();
-        let history = History::default();
+        let history = RenewalHistory::default();
         assert_eq!(history.pause(fresh(3_600), 0, now), s(3_540));
         assert_eq!(history.pause(fresh(40), 0, now), s(30));
         assert_eq!(history.pause(None, 0, now), FOR_LONG);
@@ -160,7 +160,7 @@ mod tests {
     #[test]
     fn nodes_renew_one_after_the_other() {
         let until = |turn| {
-            Validity {
+            TokenValidity {
                 lifetime: s(3_600),
                 remaining: s(3_600),
             }
@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn a_token_that_lives_for_seconds_is_not_renewed_all_the_time() {
         let now = Instant::now();
-        let mut history = History::default();
+        let mut history = RenewalHistory::default();
         history.renewed(LoginId::default(), now);
         assert_eq!(history.pause(fresh(1), 0, now), BETWEEN_RENEWALS_MIN);
         assert_eq!(history.until_allowed(now + s(4)), Some(s(6)));
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn failures_are_followed_by_longer_and_longer_pauses() {
         let now = Instant::now();
-        let mut history = History::default();
+        let mut history = RenewalHistory::default();
         let mut pauses = Vec::new();
         for _ in 0..40 {
             history.failed(now, 1.0);
@@ -200,7 +200,7 @@ mod tests {
     #[test]
     fn what_can_never_succeed_is_not_tried() {
         let now = Instant::now();
-        let mut history = History::default();
+        let mut history = RenewalHistory::default();
         history.failed(now, 1.0);
         history.refused();
         assert_eq!(history.until_allowed(now + s(100_000)), None);

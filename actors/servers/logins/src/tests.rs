@@ -16,9 +16,9 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::{ServerName, Transport};
 
-use super::bearer::Bearer;
-use super::bearers::{Bearers, RenewalPriority, Renewals, TokenDependencies};
-use super::login::Login;
+use super::bearer::BearerToken;
+use super::bearers::{BearerTokens, RenewalPriority, TokenDependencies, TokenRenewer};
+use super::login::OAuthLogin;
 use troupe_outbound::sources::{SecretFailure, SecretSource};
 use troupe_runtime::Deadline;
 use troupe_server_log::LogRing;
@@ -29,7 +29,7 @@ fn now_s() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
 }
 
-fn login(token: &str, lineage: u64, received_at_s: u64) -> Login {
+fn login(token: &str, lineage: u64, received_at_s: u64) -> OAuthLogin {
     serde_json::from_value(json!({
         "server_url": URL, "lineage": lineage, "authority": { "issuer": null, "token_endpoint": "https://as.example/token" },
         "grant": "authorization_code", "client_id": "us", "client_secret": null, "redirect_uri": "http://localhost/",
@@ -51,13 +51,13 @@ struct InMemoryVault {
 }
 
 impl InMemoryVault {
-    fn put(&self, login: &Login) {
+    fn put(&self, login: &OAuthLogin) {
         *self.login.lock() = Some(login.sealed());
     }
 
     fn token(&self) -> Option<String> {
         let login = self.login.lock().clone()?;
-        let token = Login::read(&login, URL)?.access_token()?;
+        let token = OAuthLogin::read(&login, URL)?.access_token()?;
         Some(token.expose_secret().to_owned())
     }
 }
@@ -134,12 +134,12 @@ impl Authority {
     }
 }
 
-impl Renewals for Authority {
+impl TokenRenewer for Authority {
     fn renewed<'a>(
         &'a self,
         _: &'a ServerName,
-        before: &'a Login,
-    ) -> BoxFuture<'a, Result<Login, AuthError>> {
+        before: &'a OAuthLogin,
+    ) -> BoxFuture<'a, Result<OAuthLogin, AuthError>> {
         let number = self.asked.fetch_add(1, Ordering::SeqCst) + 1;
         *self.scopes.lock() = before.scopes_wanted().cloned().collect();
         async move {
@@ -163,20 +163,20 @@ fn server() -> ServerName {
 }
 
 /// The tokens of a node with this turn.
-fn node(kept: &Arc<InMemoryVault>, authority: &Arc<Authority>, turn: u32) -> Bearers {
-    Bearers::on(TokenDependencies {
+fn node(kept: &Arc<InMemoryVault>, authority: &Arc<Authority>, turn: u32) -> BearerTokens {
+    BearerTokens::on(TokenDependencies {
         secrets: Arc::clone(kept) as Arc<dyn SecretSource>,
-        renewals: Arc::clone(authority) as Arc<dyn Renewals>,
+        renewals: Arc::clone(authority) as Arc<dyn TokenRenewer>,
         priority: Arc::new(move |_| RenewalPriority { turn, can_keep: true }),
     })
 }
 
-async fn bearer_of(node: &Bearers) -> Arc<Bearer> {
+async fn bearer_of(node: &BearerTokens) -> Arc<BearerToken> {
     let deadline = Deadline::within(Duration::from_secs(60));
     node.get(&server(), URL, deadline).await.unwrap().unwrap()
 }
 
-fn token_of(bearer: &Bearer) -> String {
+fn token_of(bearer: &BearerToken) -> String {
     let header = bearer.header().unwrap();
     header
         .to_str()
@@ -329,7 +329,7 @@ async fn missing_scopes_are_requested_by_the_next_login() {
     assert!(!bearer.extended(&scopes, deadline).await);
     assert_eq!((token_of(&bearer).as_str(), authority.asked()), ("first", 0));
     let sealed = kept.login.lock().clone().unwrap();
-    let login = Login::read(&sealed, URL).unwrap();
+    let login = OAuthLogin::read(&sealed, URL).unwrap();
     assert!(login.is_missing_scopes());
     assert_eq!(login.scopes_wanted().collect::<Vec<_>>(), ["mcp:write"]);
     // The token is still renewed.

@@ -5,12 +5,12 @@ use std::path::Path;
 use troupe_protocol::server::Transport;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tool {
+pub enum PackageTool {
     Npm,
     Uv,
 }
 
-impl Tool {
+impl PackageTool {
     /// The program that installs for this `npx` or `uvx`.
     pub fn beside(self, command: &str) -> String {
         let name = match self {
@@ -59,8 +59,8 @@ const UV_SWITCHES: &str = "-q -qq --quiet -v -vv -vvv --verbose -n -U --upgrade 
     --system-certs --managed-python --compile-bytecode --preview --pre --lfs --require-build-hashes";
 
 #[derive(Debug, PartialEq, Eq)]
-pub struct Runner {
-    pub tool: Tool,
+pub struct PackageRunner {
+    pub tool: PackageTool,
     /// Options for the installation.
     pub options: Vec<String>,
     /// Packages with their versions.
@@ -81,7 +81,7 @@ pub struct NamedPackage<'a> {
     pub is_pinned: bool,
 }
 
-impl Runner {
+impl PackageRunner {
     pub fn of_transport(transport: Option<&Transport>) -> Option<Self> {
         match transport? {
             Transport::Stdio { command, args, .. } => Self::of(command, args),
@@ -91,8 +91,8 @@ impl Runner {
 
     pub fn of(command: &str, args: &[String]) -> Option<Self> {
         let (tool, selectors): (_, &[&str]) = match Path::new(command).file_name()?.to_str()? {
-            "npx" => (Tool::Npm, &["--package", "-p"]),
-            "uvx" => (Tool::Uv, &["--from"]),
+            "npx" => (PackageTool::Npm, &["--package", "-p"]),
+            "uvx" => (PackageTool::Uv, &["--from"]),
             _ => return None,
         };
         let mut options = Vec::new();
@@ -153,7 +153,7 @@ impl Runner {
     /// The first package; `None` if it is named by a URL or a path.
     pub fn package(&self) -> Option<NamedPackage<'_>> {
         let wanted = self.packages.first()?;
-        let is_scoped = self.tool == Tool::Npm && wanted.starts_with('@');
+        let is_scoped = self.tool == PackageTool::Npm && wanted.starts_with('@');
         let is_location = wanted.contains(':') || wanted.starts_with('.');
         if is_location || wanted.matches('/').count() > usize::from(is_scoped) {
             return None;
@@ -163,8 +163,10 @@ impl Runner {
         let (name, rest) = wanted.split_at(end);
         let version = rest.rsplit(']').next()?.trim_start_matches(['@', '=', ' ', 'v']);
         let is_pinned = match self.tool {
-            Tool::Npm => semver::Version::parse(version).is_ok(),
-            Tool::Uv => version.starts_with(|c: char| c.is_ascii_digit()) && !version.contains(['*', ',']),
+            PackageTool::Npm => semver::Version::parse(version).is_ok(),
+            PackageTool::Uv => {
+                version.starts_with(|c: char| c.is_ascii_digit()) && !version.contains(['*', ','])
+            }
         };
         Some(NamedPackage { name, is_pinned })
     }
@@ -204,7 +206,7 @@ mod tests {
 
     fn parts(line: &str) -> Option<[String; 4]> {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let runner = Runner::of(&words[0], &words[1..])?;
+        let runner = PackageRunner::of(&words[0], &words[1..])?;
         let program = runner.program.unwrap_or_default();
         Some([
             runner.options.join(" "),
@@ -239,9 +241,9 @@ mod tests {
         assert_eq!(parts("node a.js"), None);
     }
 
-    fn runner(line: &str) -> Runner {
+    fn runner(line: &str) -> PackageRunner {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        Runner::of(&words[0], &words[1..]).unwrap()
+        PackageRunner::of(&words[0], &words[1..]).unwrap()
     }
 
     #[test]

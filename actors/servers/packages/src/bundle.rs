@@ -11,7 +11,7 @@ use troupe_protocol::server::ServerName;
 use url::Url;
 
 use super::installations::Installations;
-use manifest::{Manifest, Place};
+use manifest::{BundleEnvironment, Manifest};
 
 mod archive;
 mod manifest;
@@ -23,7 +23,7 @@ pub const COMMAND: &str = "mcpb";
 pub const SHA256_OPTION: &str = "--sha256=";
 
 /// The program that a bundle starts.
-pub struct Program {
+pub struct BundleProgram {
     pub command: String,
     pub args: Vec<String>,
     /// The folder of the unpacked bundle.
@@ -39,16 +39,16 @@ pub async fn program(
     args: &[String],
     given: &BTreeMap<String, SecretString>,
     installations: &Installations,
-) -> Result<Option<Program>, String> {
+) -> Result<Option<BundleProgram>, String> {
     if command != COMMAND {
         return Ok(None);
     }
-    let source = Source::read(args)?;
+    let source = BundleSource::read(args)?;
     let folder = archive::unpacked(&source, installations.bundles()).await?;
     let text = tokio::fs::read(folder.join(manifest::FILE)).await;
     let text = text.map_err(|error| format!("{} of the bundle cannot be read ({error})", manifest::FILE))?;
     let home = home();
-    let place = Place {
+    let place = BundleEnvironment {
         server: server.as_str(),
         folder: &folder.to_string_lossy(),
         home: &home.to_string_lossy(),
@@ -63,7 +63,7 @@ pub async fn program(
 
 /// Downloads and unpacks the bundle that these arguments name, unless this node has it.
 pub async fn fetch(args: &[String], installations: &Installations) -> Result<(), String> {
-    let source = Source::read(args)?;
+    let source = BundleSource::read(args)?;
     archive::unpacked(&source, installations.bundles()).await?;
     Ok(())
 }
@@ -75,7 +75,7 @@ fn home() -> PathBuf {
 
 /// The source of a bundle, from its command line.
 #[derive(Debug, PartialEq)]
-struct Source<'a> {
+struct BundleSource<'a> {
     /// A URL or a file.
     location: &'a str,
     /// In lower-case hexadecimal digits.
@@ -84,7 +84,7 @@ struct Source<'a> {
     args: &'a [String],
 }
 
-impl<'a> Source<'a> {
+impl<'a> BundleSource<'a> {
     fn read(args: &'a [String]) -> Result<Self, String> {
         let Some((location, args)) = args.split_first() else {
             return Err(
@@ -130,16 +130,16 @@ mod tests {
     #[test]
     fn a_command_line_names_the_bundle_its_hash_and_more_arguments() {
         let args = words(&format!("https://h/x.mcpb --sha256={} --verbose", "A".repeat(64)));
-        let source = Source::read(&args).unwrap();
+        let source = BundleSource::read(&args).unwrap();
         assert_eq!(source.url().unwrap().as_str(), "https://h/x.mcpb");
         assert_eq!(source.sha256, Some("a".repeat(64)));
         assert_eq!(source.args, ["--verbose"]);
         let args = words("/srv/x.mcpb --verbose");
-        let source = Source::read(&args).unwrap();
+        let source = BundleSource::read(&args).unwrap();
         assert_eq!((source.url(), source.sha256.as_deref()), (None, None));
         assert_eq!(source.args, ["--verbose"]);
         for wrong in ["", "x.mcpb --sha256=../../x"] {
-            assert!(Source::read(&words(wrong)).is_err(), "{wrong}");
+            assert!(BundleSource::read(&words(wrong)).is_err(), "{wrong}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The folder of one installation on this node, and what lies beside it, out of the reach of install scripts.
 //!
 //! - `NAME.lock` names the program once the folder is complete. An installation holds its lock alone; running processes share it.
-//! - `NAME.json` has the [`Record`]. Release 0.4 wrote none.
+//! - `NAME.json` has the [`InstallationRecord`]. Release 0.4 wrote none.
 //! - `NAME.scripts/home` has what install scripts wrote to their home.
 
 use std::fs::{self, File};
@@ -12,24 +12,24 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use troupe_protocol::time::Timestamp;
 
-use crate::installation::{Interpreter, Resolution};
+use crate::installation::{Interpreter, VersionResolution};
 use crate::package_locks::INSTALLATIONS_KEPT;
 use troupe_processes::server_files::remove_folder;
 
 /// How an installation was made.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Record {
+pub struct InstallationRecord {
     pub interpreter: Option<Interpreter>,
-    pub resolution: Resolution,
+    pub resolution: VersionResolution,
     /// When it was made, until the server has answered with it.
     pub unconfirmed_since: Option<Timestamp>,
 }
 
 #[derive(Clone)]
-pub struct Folder(pub PathBuf);
+pub struct InstallationFolder(pub PathBuf);
 
-impl Folder {
+impl InstallationFolder {
     pub fn named_after(packages: &Path, key: &str) -> Self {
         Self(packages.join(hex::encode(&Sha256::digest(key)[..8])))
     }
@@ -62,12 +62,12 @@ impl Folder {
         (!program.is_empty() && self.0.is_dir()).then(|| program.into())
     }
 
-    pub fn record(&self) -> Record {
+    pub fn record(&self) -> InstallationRecord {
         let json = fs::read(self.0.with_extension("json")).unwrap_or_default();
         serde_json::from_slice(&json).unwrap_or_default()
     }
 
-    pub fn write_record(&self, record: &Record) -> io::Result<()> {
+    pub fn write_record(&self, record: &InstallationRecord) -> io::Result<()> {
         let file = tempfile::NamedTempFile::new_in(self.packages())?;
         fs::write(file.path(), serde_json::to_vec(record)?)?;
         file.persist(self.0.with_extension("json"))?;

@@ -19,16 +19,16 @@ use std::sync::Arc;
 use futures::StreamExt;
 use tokio::io::AsyncRead;
 use tokio_util::codec::{FramedRead, LinesCodec};
-use troupe_outbound::runner::{Runner, Tool};
+use troupe_outbound::runner::{PackageRunner, PackageTool};
 use troupe_protocol::server::Sandbox;
 use troupe_protocol::upstream::LogSource;
-use troupe_sandbox::{HostRule, Request};
+use troupe_sandbox::{HostRule, LaunchRequest};
 
-use super::folder::Folder;
+use super::folder::InstallationFolder;
 use crate::package_locks::PackageLock;
-pub use dates::{LibraryDate, Resolution};
+pub use dates::{LibraryDate, VersionResolution};
 pub use interpreter::{Interpreter, python_folder};
-use settings::{Settings, Variables, all_of, hosts_in, link};
+use settings::{InstallerSettings, Variables, all_of, hosts_in, link};
 use troupe_processes::CommandLine;
 use troupe_processes::confined::start;
 use troupe_processes::environment::certificate_files;
@@ -41,16 +41,16 @@ const HOSTS: [&str; 4] = ["*", "registry.npmjs.org", "pypi.org", "files.pythonho
 
 /// The versions to install.
 #[derive(Clone, Copy)]
-pub enum Versions<'a> {
+pub enum WantedVersions<'a> {
     Locked(&'a PackageLock),
     AsOf(LibraryDate),
 }
 
 pub struct Installation<'a> {
-    pub runner: &'a Runner,
+    pub runner: &'a PackageRunner,
     pub log: &'a Arc<LogRing>,
     pub interpreters: Vec<PathBuf>,
-    pub folder: Folder,
+    pub folder: InstallationFolder,
     line: &'a CommandLine<'a>,
     files: &'a ServerFiles,
     tool: PathBuf,
@@ -61,7 +61,7 @@ pub struct Installation<'a> {
 impl<'a> Installation<'a> {
     /// The caller chooses the folder.
     pub fn new(
-        runner: &'a Runner,
+        runner: &'a PackageRunner,
         line: &'a CommandLine<'a>,
         allowed: &'a Sandbox,
         files: &'a ServerFiles,
@@ -73,10 +73,10 @@ impl<'a> Installation<'a> {
         Ok(Self {
             tool: find(&runner.tool.beside(line.command), line.cwd, line.env)?,
             interpreters: match runner.tool {
-                Tool::Npm => find("node", None, line.env).into_iter().collect(),
-                Tool::Uv => settings::uv::pythons(runner, line),
+                PackageTool::Npm => find("node", None, line.env).into_iter().collect(),
+                PackageTool::Uv => settings::uv::pythons(runner, line),
             },
-            folder: Folder(PathBuf::new()),
+            folder: InstallationFolder(PathBuf::new()),
             install_env: &allowed.install_env,
             runner,
             log,
@@ -103,23 +103,28 @@ impl<'a> Installation<'a> {
     }
 
     /// Fills the empty folder. Returns the program within it.
-    pub async fn install(&self, versions: Versions<'_>) -> io::Result<(PathBuf, Resolution)> {
+    pub async fn install(&self, versions: WantedVersions<'_>) -> io::Result<(PathBuf, VersionResolution)> {
         self.log
             .begin_phase(&format!("installing {}", self.runner.packages.join(" ")));
         match self.runner.tool {
-            Tool::Npm => Box::pin(npm::install(self, versions)).await,
-            Tool::Uv => Box::pin(uv::install(self, versions)).await,
+            PackageTool::Npm => Box::pin(npm::install(self, versions)).await,
+            PackageTool::Uv => Box::pin(uv::install(self, versions)).await,
         }
     }
 
     /// Runs the tool to its end, with a home of its own. Returns its standard output.
-    async fn run(&self, args: Vec<String>, settings: &Settings) -> io::Result<String> {
+    async fn run(&self, args: Vec<String>, settings: &InstallerSettings) -> io::Result<String> {
         let private = self.files.temporary()?;
         create_home(&private.0, settings)?;
         self.run_in(&private.0, args, settings).await
     }
 
-    async fn run_in(&self, private: &Path, args: Vec<String>, settings: &Settings) -> io::Result<String> {
+    async fn run_in(
+        &self,
+        private: &Path,
+        args: Vec<String>,
+        settings: &InstallerSettings,
+    ) -> io::Result<String> {
         let named = args
             .iter()
             .chain(settings.env.values())
@@ -131,7 +136,7 @@ impl<'a> Installation<'a> {
             allow_hosts: HOSTS.map(str::to_owned).into_iter().chain(registries).collect(),
             ..Sandbox::default()
         };
-        let request = Request {
+        let request = LaunchRequest {
             program: self.tool.clone(),
             args,
             cwd: Some(self.folder.0.clone()),
@@ -145,7 +150,7 @@ impl<'a> Installation<'a> {
             provided: [certificate_files(), settings.readable.clone()].concat(),
             installs_in: Some(self.folder.0.clone()),
             allowed,
-            ..Request::default()
+            ..LaunchRequest::default()
         };
         let (mut tree, pipes, _running) = start(self.files, request, self.log)
             .await
@@ -175,7 +180,7 @@ impl<'a> Installation<'a> {
     }
 }
 
-fn create_home(private: &Path, settings: &Settings) -> io::Result<()> {
+fn create_home(private: &Path, settings: &InstallerSettings) -> io::Result<()> {
     let home = private.join("home");
     fs::create_dir_all(&home)?;
     fs::write(home.join(".npmrc"), &settings.npmrc)?;

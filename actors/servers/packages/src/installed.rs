@@ -14,11 +14,11 @@ use troupe_protocol::time::Timestamp;
 use troupe_registry::package_locks;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
-use troupe_sandbox::{Request, copy_missing};
+use troupe_sandbox::{LaunchRequest, copy_missing};
 
-use super::folder::{Folder, Record};
+use super::folder::{InstallationFolder, InstallationRecord};
 use super::versions;
-use crate::installation::{Installation, Interpreter, LibraryDate, Versions, python_folder};
+use crate::installation::{Installation, Interpreter, LibraryDate, WantedVersions, python_folder};
 use crate::package_locks::{PackageLock, PackageLocks};
 use troupe_server_log::LogRing;
 
@@ -38,7 +38,7 @@ pub struct InstallAttempt {
 }
 
 /// For whom packages are installed, and where.
-pub struct Destination {
+pub struct InstallDestination {
     pub server: ServerName,
     /// The folder of the server's installations.
     pub packages: PathBuf,
@@ -51,8 +51,8 @@ pub struct Destination {
 }
 
 /// An installation, which stays as long as this lives.
-pub struct Installed {
-    pub confirmation: Arc<Confirmation>,
+pub struct InstalledFiles {
+    pub confirmation: Arc<InstallConfirmation>,
     /// The date to try if the server crashes.
     pub fallback_date: Option<Timestamp>,
     program: PathBuf,
@@ -61,15 +61,15 @@ pub struct Installed {
 }
 
 /// What is recorded when the server has answered.
-pub struct Confirmation {
-    destination: Destination,
-    folder: Folder,
+pub struct InstallConfirmation {
+    destination: InstallDestination,
+    folder: InstallationFolder,
     digest: String,
     /// `None` if the versions cannot be shared.
     lock: Option<PackageLock>,
 }
 
-impl Destination {
+impl InstallDestination {
     fn date(&self) -> LibraryDate {
         let (as_of, source) = match (self.attempt.fallback_date, self.libraries.as_of) {
             (Some(release), _) => (release, DateSource::Fallback),
@@ -80,7 +80,7 @@ impl Destination {
     }
 
     /// Whether an installation without a lock is used again.
-    fn accepts(&self, record: &Record) -> bool {
+    fn accepts(&self, record: &InstallationRecord) -> bool {
         match record.unconfirmed_since {
             Some(since) => {
                 Some(since) >= self.attempt.requested_at && since.plus(UNCONFIRMED_USED_FOR) > clock::now()
@@ -90,7 +90,7 @@ impl Destination {
         }
     }
 
-    pub async fn provide(self, mut installation: Installation<'_>) -> io::Result<Installed> {
+    pub async fn provide(self, mut installation: Installation<'_>) -> io::Result<InstalledFiles> {
         let runner = installation.runner;
         let digest = package_locks::digest(runner, self.libraries);
         let mut lock = None;
@@ -119,13 +119,13 @@ impl Destination {
             lock.package
                 .get_or_insert_with(|| versions::package_in(runner, &lock.text));
         }
-        let confirmation = Confirmation {
+        let confirmation = InstallConfirmation {
             destination: self,
             folder: installation.folder,
             digest,
             lock,
         };
-        Ok(Installed {
+        Ok(InstalledFiles {
             confirmation: Arc::new(confirmation),
             fallback_date,
             program,
@@ -139,8 +139,8 @@ impl Destination {
         installation: &Installation<'_>,
         digest: &str,
         lock: Option<&PackageLock>,
-    ) -> Folder {
-        let mut first = Folder::named_after(&self.packages, &installation.key());
+    ) -> InstallationFolder {
+        let mut first = InstallationFolder::named_after(&self.packages, &installation.key());
         if !self.libraries.is_default() {
             first = first.variant(digest);
         }
@@ -150,7 +150,7 @@ impl Destination {
                 self.attempt.fallback_date.is_some() || (of_fallback.is_confirmed() && !self.is_trial);
             return if is_fallback { of_fallback } else { first };
         };
-        let has_versions = |folder: &Folder| {
+        let has_versions = |folder: &InstallationFolder| {
             folder.program().is_some()
                 && versions::read(installation.runner.tool, &folder.0).is_ok_and(|own| own == lock.text)
         };
@@ -228,11 +228,11 @@ impl Destination {
         let folder = installation.folder.clone();
         blocking(move || folder.make_room()).await??;
         let versions = match lock {
-            Some(lock) => Versions::Locked(lock),
-            None => Versions::AsOf(self.date()),
+            Some(lock) => WantedVersions::Locked(lock),
+            None => WantedVersions::AsOf(self.date()),
         };
         let (program, resolution) = installation.install(versions).await?;
-        installation.folder.write_record(&Record {
+        installation.folder.write_record(&InstallationRecord {
             interpreter: Some(Interpreter::of(installation).await?),
             resolution,
             unconfirmed_since: Some(clock::now()),
@@ -241,10 +241,10 @@ impl Destination {
     }
 }
 
-impl Installed {
+impl InstalledFiles {
     /// Makes a request run the installed program, in a home that has the files of the install scripts.
-    pub async fn run_with(&self, request: &mut Request) -> io::Result<()> {
-        let Folder(folder) = &self.confirmation.folder;
+    pub async fn run_with(&self, request: &mut LaunchRequest) -> io::Result<()> {
+        let InstallationFolder(folder) = &self.confirmation.folder;
         request.program = folder.join(&self.program);
         request.programs.clone_from(&self.interpreters);
         request.provided.push(folder.clone());
@@ -272,7 +272,7 @@ impl Installed {
     }
 }
 
-impl Confirmation {
+impl InstallConfirmation {
     /// Whether the server has answered with this installation before.
     pub fn is_known(&self) -> bool {
         self.folder.is_confirmed()
@@ -280,7 +280,7 @@ impl Confirmation {
 
     /// Records that the server has answered. Returns false if the cluster has agreed on other versions meanwhile.
     pub async fn confirm(&self, log: &LogRing) -> bool {
-        let Destination {
+        let InstallDestination {
             server,
             locks,
             is_trial,

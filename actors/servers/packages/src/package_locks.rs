@@ -14,7 +14,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use tokio::io::AsyncReadExt;
 use troupe_cluster::ClusterHandle;
-use troupe_outbound::KeptFiles;
+use troupe_outbound::FilePersistence;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{InstalledPackage, ServerName};
 use troupe_registry::package_locks::{StoredLock, tree};
@@ -153,8 +153,8 @@ impl PackageLocks {
     fn registration(&self, server: &str) -> Option<i64> {
         let server = ServerName::new(server).ok()?;
         match self.servers.connect_options(&server).kept_files {
-            KeptFiles::All { registered_at } => Some(registered_at.unix_ms()),
-            KeptFiles::Nothing | KeptFiles::Packages => None,
+            FilePersistence::All { registered_at } => Some(registered_at.unix_ms()),
+            FilePersistence::Nothing | FilePersistence::Packages => None,
         }
     }
 

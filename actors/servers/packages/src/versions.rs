@@ -10,16 +10,16 @@ use troupe_protocol::server::InstalledPackage;
 use url::Url;
 
 use crate::package_locks::{LOCK_BYTES_MAX, LockError};
-use troupe_outbound::runner::{Runner, Tool};
+use troupe_outbound::runner::{PackageRunner, PackageTool};
 
 /// Checksums cannot be compressed: those of more packages would not fit into a record. npm then checks those of the registry.
 const PACKAGES_WITH_CHECKSUMS_MAX: usize = 500;
 const NPM_DEPENDENCIES: [&str; 3] = ["dependencies", "optionalDependencies", "peerDependencies"];
 
 /// The versions in a lock, by the names of their packages. Of several versions of an npm package, the top one comes first.
-pub fn by_name(tool: Tool, lock: &str) -> BTreeMap<String, Vec<String>> {
+pub fn by_name(tool: PackageTool, lock: &str) -> BTreeMap<String, Vec<String>> {
     let mut versions: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    if tool == Tool::Uv {
+    if tool == PackageTool::Uv {
         for (name, version) in lock.lines().filter_map(|line| line.split_once("==")) {
             versions.insert(normal_name(tool, name), vec![version.to_owned()]);
         }
@@ -43,7 +43,7 @@ pub fn by_name(tool: Tool, lock: &str) -> BTreeMap<String, Vec<String>> {
 }
 
 /// The name and version of the command's package in a lock.
-pub fn package_in(runner: &Runner, lock: &str) -> InstalledPackage {
+pub fn package_in(runner: &PackageRunner, lock: &str) -> InstalledPackage {
     let name = runner
         .package()
         .map(|package| normal_name(runner.tool, package.name));
@@ -58,16 +58,16 @@ pub fn package_in(runner: &Runner, lock: &str) -> InstalledPackage {
 }
 
 /// PyPI does not tell these spellings apart (PEP 503).
-fn normal_name(tool: Tool, name: &str) -> String {
+fn normal_name(tool: PackageTool, name: &str) -> String {
     match tool {
-        Tool::Npm => name.to_owned(),
-        Tool::Uv => name.to_ascii_lowercase().replace(['_', '.'], "-"),
+        PackageTool::Npm => name.to_owned(),
+        PackageTool::Uv => name.to_ascii_lowercase().replace(['_', '.'], "-"),
     }
 }
 
 /// The lock of the complete installation in a folder.
-pub fn read(tool: Tool, folder: &Path) -> Result<String, LockError> {
-    if tool == Tool::Uv {
+pub fn read(tool: PackageTool, folder: &Path) -> Result<String, LockError> {
+    if tool == PackageTool::Uv {
         return Ok(of_uv(folder));
     }
     let file = folder.join("package-lock.json");
@@ -204,6 +204,9 @@ mod tests {
         for name in ["b_c-2.0+cpu.dist-info", "a-1.0.dist-info", "a", "x y-1.dist-info"] {
             fs::create_dir_all(packages.join(name)).unwrap();
         }
-        assert_eq!(read(Tool::Uv, folder.path()).unwrap(), "a==1.0\nb_c==2.0+cpu\n");
+        assert_eq!(
+            read(PackageTool::Uv, folder.path()).unwrap(),
+            "a==1.0\nb_c==2.0+cpu\n"
+        );
     }
 }

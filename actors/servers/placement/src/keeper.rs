@@ -13,8 +13,8 @@ use troupe_runtime::Deadline;
 use troupe_runtime::Ticker;
 
 use crate::error::PlacementError;
-use crate::needs::Needs;
-use crate::shared::{InstalledAhead, Shared};
+use crate::needs::ServerRequirements;
+use crate::shared::{InstalledAhead, PlacementContext};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const TIDY_EVERY: Duration = Duration::from_secs(5);
@@ -23,7 +23,7 @@ const START_WITHIN: Duration = Duration::from_secs(60);
 
 /// One of each kind runs at a time for a server.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-enum Chore {
+enum ReconcileTask {
     /// Claims the files of a server that runs here, and records their copy.
     HoldFiles,
     CopyHome(String),
@@ -35,7 +35,7 @@ enum Chore {
 }
 
 /// Never returns.
-pub(crate) async fn run(shared: Arc<Shared>) {
+pub(crate) async fn run(shared: Arc<PlacementContext>) {
     let mut epochs = shared.cluster.epochs();
     let mut ticks = Ticker::immediate(LOOK_EVERY);
     let mut running = FuturesUnordered::new();
@@ -73,8 +73,8 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     }
 }
 
-impl Shared {
-    fn chores(&self, entry: &ServerEntry, placement: &Placement, tidies: bool) -> Vec<Chore> {
+impl PlacementContext {
+    fn chores(&self, entry: &ServerEntry, placement: &Placement, tidies: bool) -> Vec<ReconcileTask> {
         let operation = &entry.operation;
         let mut chores = Vec::new();
         if placement
@@ -82,20 +82,24 @@ impl Shared {
             .as_ref()
             .is_some_and(|moving| moving.to == self.own)
         {
-            chores.push(Chore::MoveHere);
+            chores.push(ReconcileTask::MoveHere);
         } else if placement.nodes.contains(&self.own) && self.is_here(&entry.name) {
-            chores.push(Chore::HoldFiles);
+            chores.push(ReconcileTask::HoldFiles);
             if operation.sandbox.is_some() {
-                chores.extend(self.homes_to_copy(&entry.name).into_iter().map(Chore::CopyHome));
+                chores.extend(
+                    self.homes_to_copy(&entry.name)
+                        .into_iter()
+                        .map(ReconcileTask::CopyHome),
+                );
             }
             if operation.stateless && operation.enabled && !self.upstreams.is_started_here(&entry.name) {
-                chores.push(Chore::StartReplica);
+                chores.push(ReconcileTask::StartReplica);
             }
         } else if placement.second == Some(self.own) && operation.enabled && self.has_turn_to_install(entry) {
-            chores.push(Chore::Install);
+            chores.push(ReconcileTask::Install);
         }
         if tidies && operation.sandbox.is_some() {
-            chores.push(Chore::Tidy);
+            chores.push(ReconcileTask::Tidy);
         }
         chores
     }
@@ -105,27 +109,27 @@ impl Shared {
         if entry.operation.stays_with_files {
             return true;
         }
-        let Some(needs) = self.needs_of(entry).filter(Needs::is_carried) else {
+        let Some(needs) = self.needs_of(entry).filter(ServerRequirements::is_carried) else {
             return true;
         };
         let copy = needs.files.and_then(|files| files.copy);
         copy.is_some_and(|copy| copy.nodes.contains(&self.own))
     }
 
-    async fn carry_out(&self, name: ServerName, chore: Chore) -> (ServerName, Chore) {
+    async fn carry_out(&self, name: ServerName, chore: ReconcileTask) -> (ServerName, ReconcileTask) {
         let done = match &chore {
-            Chore::HoldFiles => self.hold_files(&name).await,
-            Chore::CopyHome(home) => self.copy_home(&name, home).await,
-            Chore::StartReplica => {
+            ReconcileTask::HoldFiles => self.hold_files(&name).await,
+            ReconcileTask::CopyHome(home) => self.copy_home(&name, home).await,
+            ReconcileTask::StartReplica => {
                 let started = self
                     .upstreams
                     .start_here(&name, Deadline::within(START_WITHIN))
                     .await;
                 started.map_err(|error| PlacementError::Start(error.to_string()))
             }
-            Chore::MoveHere => self.move_here(&name).await,
-            Chore::Install => self.install_ahead(&name).await,
-            Chore::Tidy => self.tidy(&name).await,
+            ReconcileTask::MoveHere => self.move_here(&name).await,
+            ReconcileTask::Install => self.install_ahead(&name).await,
+            ReconcileTask::Tidy => self.tidy(&name).await,
         };
         // The next look tries again; what lasts becomes a warning.
         if let Err(error) = done {

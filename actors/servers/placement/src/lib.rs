@@ -35,8 +35,8 @@ use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
 use troupe_blobs::BlobOwner;
-use troupe_connections::upstream::Homes;
-use troupe_policy::data_owner::{DataOwner, LocalErasure, Remains, Step, failed};
+use troupe_connections::upstream::HomeManager;
+use troupe_policy::data_owner::{DataOwner, LocalErasure, MaintenanceStep, ResidualData, failed};
 use troupe_protocol::api::Warning;
 use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement};
 use troupe_runtime::blocking;
@@ -47,13 +47,13 @@ use troupe_runtime::{
 pub use error::PlacementError;
 pub use home::{HomeSnapshots, SavedHome, SavedHomes};
 pub use record::{FilesRecord, home_of, open_trees};
-pub use shared::PlacementParts;
+pub use shared::PlacementDependencies;
 
-use shared::Shared;
+use shared::PlacementContext;
 
 /// Shows and changes where servers run. Cheap to clone.
 #[derive(Clone)]
-pub struct PlacementHandle(Arc<Shared>);
+pub struct PlacementHandle(Arc<PlacementContext>);
 
 impl std::fmt::Debug for PlacementHandle {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -63,11 +63,11 @@ impl std::fmt::Debug for PlacementHandle {
 
 impl PlacementHandle {
     /// From now on, a process starts only with its files. Called before any server starts.
-    pub fn new(parts: PlacementParts) -> Self {
-        let shared = Arc::new(Shared::new(parts));
-        let homes: Weak<Shared> = Arc::downgrade(&shared);
-        shared.upstreams.keep_files_with(homes as Weak<dyn Homes>);
-        let owner: Weak<Shared> = Arc::downgrade(&shared);
+    pub fn new(parts: PlacementDependencies) -> Self {
+        let shared = Arc::new(PlacementContext::new(parts));
+        let homes: Weak<PlacementContext> = Arc::downgrade(&shared);
+        shared.upstreams.keep_files_with(homes as Weak<dyn HomeManager>);
+        let owner: Weak<PlacementContext> = Arc::downgrade(&shared);
         shared.blobs.register(owner as Weak<dyn BlobOwner>);
         Self(shared)
     }
@@ -196,7 +196,7 @@ impl PlacementHandle {
     }
 }
 
-struct PlacementActor(Arc<Shared>);
+struct PlacementActor(Arc<PlacementContext>);
 
 impl Actor for PlacementActor {
     type Message = NoMessage;
@@ -227,14 +227,14 @@ impl Actor for PlacementActor {
 }
 
 impl DataOwner for PlacementHandle {
-    fn sweep(&self) -> Step<'_> {
+    fn sweep(&self) -> MaintenanceStep<'_> {
         Box::pin(async { self.sweep().await.map_err(failed) })
     }
 
-    fn compact(&self) -> Step<'_, Remains> {
+    fn compact(&self) -> MaintenanceStep<'_, ResidualData> {
         let placement = self.clone();
         Box::pin(async move {
-            Ok(blocking(move || Remains {
+            Ok(blocking(move || ResidualData {
                 files: placement.outdated_copies().into_iter().collect(),
                 notes: Vec::new(),
             })
@@ -242,7 +242,7 @@ impl DataOwner for PlacementHandle {
         })
     }
 
-    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {
+    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         let spared_from = local.spared_from.map(|time| time.as_jiff().into());
         Box::pin(async move {
             self.erase_homes(&local.erasure.identities(), spared_from)

@@ -14,9 +14,9 @@ use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 
 use crate::error::PlacementError;
-use crate::needs::Needs;
+use crate::needs::ServerRequirements;
 use crate::plan::{give_up, nodes_after};
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 /// How long an administrator waits for a move.
 const MOVE_WITHIN: Duration = Duration::from_secs(290);
@@ -27,11 +27,11 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 const REASON_CHARS_MAX: usize = 300;
 const BY_ADMINISTRATOR: &str = "an administrator chose that node";
 
-impl Shared {
+impl PlacementContext {
     /// The event of a move.
     pub fn move_in_words(
         &self,
-        needs: &Needs,
+        needs: &ServerRequirements,
         from: &[NodeId],
         to: &[NodeId],
         reason: &str,
@@ -155,7 +155,7 @@ impl Shared {
     /// The node with this name or ID, if it can take the server.
     async fn target(
         &self,
-        needs: &Needs,
+        needs: &ServerRequirements,
         membership: &Membership,
         node: &str,
     ) -> Result<NodeId, PlacementError> {
@@ -199,7 +199,7 @@ impl Shared {
 
     fn begin_move(
         &self,
-        needs: &Needs,
+        needs: &ServerRequirements,
         placement: &mut Placement,
         to: NodeId,
         leaves_files: bool,

@@ -5,11 +5,11 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{DataPath, ServerEntry, ServerName};
 use troupe_protocol::time::Timestamp;
 
-use crate::record::{FilesRecord, Trouble, key_of};
+use crate::record::{CopyProblem, FilesRecord, key_of};
 
 /// A server that is a process.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Needs {
+pub(crate) struct ServerRequirements {
     pub name: ServerName,
     pub folder: String,
     pub former_names: Vec<String>,
@@ -51,7 +51,7 @@ pub(crate) enum HomesInUse {
     OfEachCaller,
 }
 
-impl Needs {
+impl ServerRequirements {
     /// `None` for a server that is no process. `files` reads the record with a key.
     pub fn of(entry: &ServerEntry, files: impl FnOnce(&str) -> Option<FilesRecord>) -> Option<Self> {
         let operation = &entry.operation;
@@ -141,7 +141,7 @@ impl Needs {
     /// The files that keep it on its node. A server that has never started has none.
     pub fn binding(&self) -> Option<LocalFiles> {
         let trouble = self.files.as_ref().and_then(|files| files.trouble.as_ref());
-        let is_too_large = self.is_carried() && trouble == Some(&Trouble::TooLarge);
+        let is_too_large = self.is_carried() && trouble == Some(&CopyProblem::TooLarge);
         let has_started = !self.is_sandboxed || self.files.is_some();
         let local = if self.stays_with_files && has_started {
             self.local_files()

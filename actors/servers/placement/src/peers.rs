@@ -16,16 +16,16 @@ use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
 
 use crate::error::PlacementError;
-use crate::plan::Report;
-use crate::shared::Shared;
-use crate::wire::{METHOD, Question, json};
-use checks::Checks;
+use crate::plan::NodeReport;
+use crate::shared::PlacementContext;
+use crate::wire::{METHOD, PlacementRequest, json};
+use checks::ServerChecks;
 
 const REASON_CHARS_MAX: usize = 200;
 
-pub(crate) fn serve(shared: &Arc<Shared>) {
+pub(crate) fn serve(shared: &Arc<PlacementContext>) {
     let weak = Arc::downgrade(shared);
-    let checks = Arc::new(Checks::default());
+    let checks = Arc::new(ServerChecks::default());
     let answer = move |question: Bytes, context: EntityContext| -> BoxFuture<'static, _> {
         let shared = weak.upgrade();
         let checks = Arc::clone(&checks);
@@ -39,32 +39,34 @@ pub(crate) fn serve(shared: &Arc<Shared>) {
     shared.cluster.serve_bytes(METHOD, Arc::new(answer));
 }
 
-impl Shared {
+impl PlacementContext {
     async fn answer(
         &self,
-        question: Question,
-        checks: &Checks,
+        question: PlacementRequest,
+        checks: &ServerChecks,
         deadline: Deadline,
     ) -> Result<Bytes, PlacementError> {
         match question {
-            Question::Reports(servers) => json(&self.own_reports(&servers, checks, deadline).await?),
-            Question::Release(server, epoch) => {
+            PlacementRequest::Reports(servers) => json(&self.own_reports(&servers, checks, deadline).await?),
+            PlacementRequest::Release(server, epoch) => {
                 self.cluster.wait_for_epoch(epoch, deadline).await?;
                 json(&self.release(&server).await?)
             }
-            Question::Copy(server) => json(&self.copy_for_backup(&server).await?),
-            Question::Keep(server, copy) => json(&self.fetch(&server, &copy).await?),
-            Question::Piece(server, id, offset) => Ok(self.read_piece(&server, &id, offset).await?.into()),
-            Question::Revert(server) => json(&self.revert_here(&server).await?),
+            PlacementRequest::Copy(server) => json(&self.copy_for_backup(&server).await?),
+            PlacementRequest::Keep(server, copy) => json(&self.fetch(&server, &copy).await?),
+            PlacementRequest::Piece(server, id, offset) => {
+                Ok(self.read_piece(&server, &id, offset).await?.into())
+            }
+            PlacementRequest::Revert(server) => json(&self.revert_here(&server).await?),
         }
     }
 
     async fn own_reports(
         &self,
         servers: &[(ServerName, Timestamp)],
-        checks: &Checks,
+        checks: &ServerChecks,
         deadline: Deadline,
-    ) -> Result<Vec<Option<Report>>, PlacementError> {
+    ) -> Result<Vec<Option<NodeReport>>, PlacementError> {
         // Without a lease, this node may have missed that a server was elsewhere, and still have its former process.
         if !self.cluster.holds_lease() {
             return Err(PlacementError::NotHere);
@@ -96,7 +98,7 @@ impl Shared {
         let mut reports = Vec::with_capacity(servers.len());
         for ((name, _), findings) in servers.iter().zip(found) {
             reports.push(findings.map(|findings| {
-                Report {
+                NodeReport {
                     cannot_run: findings
                         .cannot_run
                         .map(|reason| shortened(&reason, REASON_CHARS_MAX)),

@@ -17,11 +17,11 @@ use troupe_runtime::clock;
 use troupe_store::replicated::WRITE_WITHIN;
 
 use crate::error::PlacementError;
-use crate::needs::Needs;
-use crate::plan::{Loads, Plan, Report};
+use crate::needs::ServerRequirements;
+use crate::plan::{NodeLoads, NodeReport, PlanInput};
 use crate::record::{key_of, key_of_removed};
-use crate::shared::Shared;
-use resting::Resting;
+use crate::shared::PlacementContext;
+use resting::RestingServers;
 
 /// The pause between two rounds while something waits for a node.
 const UNSETTLED_PAUSE: Duration = Duration::from_millis(500);
@@ -31,26 +31,26 @@ const SILENCE_LOGGED_AFTER: Duration = Duration::from_secs(10);
 const CHANGES_AT_ONCE_MAX: usize = 32;
 
 struct Planner {
-    shared: Arc<Shared>,
+    shared: Arc<PlacementContext>,
     /// Since when this node has seen each member up, in that start of the member.
     up_since: BTreeMap<(NodeId, Generation), Instant>,
-    resting: Resting,
+    resting: RestingServers,
     /// The members that gave no reports in the last round.
-    silent: BTreeMap<NodeId, Silence>,
+    silent: BTreeMap<NodeId, SilentNodes>,
 }
 
-struct Silence {
+struct SilentNodes {
     since: Instant,
     is_logged: bool,
 }
 
 /// Never returns.
-pub(crate) async fn run(shared: Arc<Shared>) {
+pub(crate) async fn run(shared: Arc<PlacementContext>) {
     let mut epochs = shared.cluster.epochs();
     let mut servers = shared.registry.subscribe();
     let mut planner = Planner {
         up_since: BTreeMap::new(),
-        resting: Resting::new(shared.cluster.membership()),
+        resting: RestingServers::new(shared.cluster.membership()),
         silent: BTreeMap::new(),
         shared,
     };
@@ -84,7 +84,7 @@ impl Planner {
         }
         self.remove_what_has_no_server(&membership).await?;
         let registry = shared.registry.view();
-        let mut servers: Vec<Needs> = registry
+        let mut servers: Vec<ServerRequirements> = registry
             .entries()
             .filter_map(|entry| shared.needs_of(entry))
             .collect();
@@ -95,11 +95,11 @@ impl Planner {
                 || needs.former_placement(&membership).is_some();
             needs.is_enabled || may_have_files || is_placed
         });
-        let current = |needs: &Needs| {
+        let current = |needs: &ServerRequirements| {
             let placement = membership.placements.get(needs.name.as_str())?;
             (placement.registered_at == needs.registered_at).then_some(&**placement)
         };
-        let mut loads = Loads::default();
+        let mut loads = NodeLoads::default();
         for placement in servers
             .iter()
             .filter(|needs| needs.is_enabled)
@@ -107,7 +107,7 @@ impl Planner {
         {
             loads.add(placement);
         }
-        let revision_of = |needs: &Needs| {
+        let revision_of = |needs: &ServerRequirements| {
             let entry = registry.entry(needs.name.as_str());
             entry.map_or(0, |entry| entry.revision)
         };
@@ -129,7 +129,7 @@ impl Planner {
             {
                 loads.remove(before);
             }
-            let plan = Plan {
+            let plan = PlanInput {
                 needs,
                 membership: &membership,
                 reports,
@@ -183,7 +183,11 @@ impl Planner {
     }
 
     /// For each server, the reports of the nodes that answer.
-    async fn reports(&mut self, membership: &Membership, servers: &[Needs]) -> Vec<BTreeMap<NodeId, Report>> {
+    async fn reports(
+        &mut self,
+        membership: &Membership,
+        servers: &[ServerRequirements],
+    ) -> Vec<BTreeMap<NodeId, NodeReport>> {
         let shared = &self.shared;
         let nodes = membership
             .members
@@ -219,7 +223,7 @@ impl Planner {
             let Err(error) = answer else {
                 continue;
             };
-            let mut silence = earlier.remove(node).unwrap_or_else(|| Silence {
+            let mut silence = earlier.remove(node).unwrap_or_else(|| SilentNodes {
                 since: Instant::now(),
                 is_logged: false,
             });
@@ -238,7 +242,7 @@ impl Planner {
     async fn write(
         &self,
         membership: &Membership,
-        planned: &[(&Needs, Option<&Placement>, Placement)],
+        planned: &[(&ServerRequirements, Option<&Placement>, Placement)],
     ) -> Result<(), PlacementError> {
         let mut changes = Vec::new();
         for (needs, _, after) in planned {
@@ -268,7 +272,12 @@ impl Planner {
     }
 
     /// The target of a planned move announces that one.
-    fn event(&self, needs: &Needs, before: &Placement, after: &Placement) -> Option<(Severity, String)> {
+    fn event(
+        &self,
+        needs: &ServerRequirements,
+        before: &Placement,
+        after: &Placement,
+    ) -> Option<(Severity, String)> {
         let from = before.distinct_nodes();
         let to = after.distinct_nodes();
         if from != to {

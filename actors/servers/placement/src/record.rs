@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
-use troupe_registry::SetAside;
+use troupe_registry::SoftDeleted;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{BlobId, ReplicatedTree, Store};
 
@@ -22,12 +22,12 @@ pub(crate) fn key_of(folder: &str, registered_at: Timestamp) -> String {
     format!("{folder}/{}", registered_at.unix_ms())
 }
 
-pub(crate) fn key_of_removed(removed: &SetAside) -> Option<String> {
+pub(crate) fn key_of_removed(removed: &SoftDeleted) -> Option<String> {
     Some(key_of(removed.folder.as_deref()?, removed.registered_at?))
 }
 
 /// The record of a removed server that has had a private home folder.
-pub fn home_of(store: &Store, removed: &SetAside) -> Option<FilesRecord> {
+pub fn home_of(store: &Store, removed: &SoftDeleted) -> Option<FilesRecord> {
     let files = open_trees(store).get(&key_of_removed(removed)?).ok()?;
     files.filter(FilesRecord::has_home)
 }
@@ -47,9 +47,9 @@ pub struct FilesRecord {
     pub(crate) copy: Option<HomeCopy>,
     /// The IDs of the archives with which the latest holders began. A former holder deletes a folder with this content.
     pub(crate) began_from: Vec<BlobId>,
-    pub(crate) trouble: Option<Trouble>,
+    pub(crate) trouble: Option<CopyProblem>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) revertible: Option<Revertible>,
+    pub(crate) revertible: Option<RevertibleFailover>,
 }
 
 /// A copy of a server's private home folders.
@@ -86,7 +86,7 @@ impl CopyLayout {
 
 /// A failover went on from a copy that was made during a call, and the last versions between calls are still kept.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Revertible {
+pub(crate) struct RevertibleFailover {
     /// The copy of the failover. Later copies take these versions over.
     pub copy: BlobId,
     /// The time of the oldest of them.
@@ -97,7 +97,7 @@ pub(crate) struct Revertible {
 /// Why the copy is missing or outdated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Trouble {
+pub(crate) enum CopyProblem {
     TooLarge,
     Failing(String),
 }

@@ -4,11 +4,11 @@ use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningScope};
 use troupe_protocol::cluster::{ClusterFormat, Membership, Placement};
 use troupe_protocol::server::{ServerName, ServerPlacement};
 
-use crate::needs::{LocalFiles, Needs};
-use crate::record::Trouble;
-use crate::shared::Shared;
+use crate::needs::{LocalFiles, ServerRequirements};
+use crate::record::CopyProblem;
+use crate::shared::PlacementContext;
 
-impl Shared {
+impl PlacementContext {
     pub fn describe(&self, name: &ServerName) -> Option<ServerPlacement> {
         let (needs, placement) = self.placed(name).ok()?;
         let name_of = |node| self.cluster.name_of(node);
@@ -28,7 +28,7 @@ impl Shared {
         })
     }
 
-    fn on_failure(&self, needs: &Needs, placement: &Placement) -> String {
+    fn on_failure(&self, needs: &ServerRequirements, placement: &Placement) -> String {
         let node = self.cluster.name_of(placement.nodes[0]);
         if placement.distinct_nodes().len() > 1 {
             return "If one of these nodes fails, the others take its calls.".to_owned();
@@ -71,7 +71,7 @@ impl Shared {
 
     fn warning_on_nodes(
         &self,
-        needs: &Needs,
+        needs: &ServerRequirements,
         placement: Option<&Placement>,
         membership: &Membership,
     ) -> Option<Warning> {
@@ -166,7 +166,7 @@ impl Shared {
 
     fn warning_on_files(
         &self,
-        needs: &Needs,
+        needs: &ServerRequirements,
         placement: &Placement,
         membership: &Membership,
     ) -> Option<Warning> {
@@ -175,7 +175,7 @@ impl Shared {
         let trouble = needs.files.as_ref().and_then(|files| files.trouble.as_ref());
         let trouble = if needs.is_carried() { trouble } else { None };
         match trouble {
-            Some(Trouble::TooLarge) => {
+            Some(CopyProblem::TooLarge) => {
                 let reason = LocalFiles::TooLarge;
                 let text =
                     format!("the server stays on {node}, and its files are in no copy or backup: {reason}");
@@ -190,7 +190,7 @@ impl Shared {
                     .with_remedy(remedy),
                 );
             }
-            Some(Trouble::Failing(reason)) => {
+            Some(CopyProblem::Failing(reason)) => {
                 let text = format!("the copy of the server's files is outdated: {reason}");
                 let remedy = Remedy::new(
                     RemedyAction::OpenNode,
@@ -266,7 +266,7 @@ fn choose_placement(advice: String) -> Remedy {
 }
 
 /// Otherwise the operator knows that the server depends on one node.
-fn has_choice_of_nodes(needs: &Needs, membership: &Membership) -> bool {
+fn has_choice_of_nodes(needs: &ServerRequirements, membership: &Membership) -> bool {
     let members = membership.members.values();
     members.filter(|member| needs.allows(member, membership)).count() > 1
 }

@@ -23,7 +23,7 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store};
 
 use crate::copies::state::CopyState;
 use crate::error::PlacementError;
-use crate::needs::{HomesInUse, Needs};
+use crate::needs::{HomesInUse, ServerRequirements};
 use crate::record::{FilesRecord, open_trees};
 
 /// How many servers a node installs in the background at the same time.
@@ -34,7 +34,7 @@ const COPIES_MAX: usize = 16;
 const CHANGE_ATTEMPTS_MAX: usize = 5;
 
 /// What the placement of servers works with.
-pub struct PlacementParts {
+pub struct PlacementDependencies {
     pub store: Store,
     pub blobs: BlobService,
     pub cluster: ClusterHandle,
@@ -49,8 +49,8 @@ pub struct PlacementParts {
     pub keeps_no_files: fn(&Transport) -> bool,
 }
 
-pub(crate) struct Shared {
-    parts: PlacementParts,
+pub(crate) struct PlacementContext {
+    parts: PlacementDependencies,
     pub own: NodeId,
     pub files: ReplicatedTree<FilesRecord>,
     local: Mutex<HashMap<ServerName, Arc<LocalServer>>>,
@@ -58,10 +58,10 @@ pub(crate) struct Shared {
     pub installing: Semaphore,
 }
 
-impl std::ops::Deref for Shared {
-    type Target = PlacementParts;
+impl std::ops::Deref for PlacementContext {
+    type Target = PlacementDependencies;
 
-    fn deref(&self) -> &PlacementParts {
+    fn deref(&self) -> &PlacementDependencies {
         &self.parts
     }
 }
@@ -88,8 +88,8 @@ pub(crate) struct InstalledAhead {
     pub again_at: Option<Instant>,
 }
 
-impl Shared {
-    pub fn new(parts: PlacementParts) -> Self {
+impl PlacementContext {
+    pub fn new(parts: PlacementDependencies) -> Self {
         Self {
             own: parts.cluster.node_id(),
             files: open_trees(&parts.store),
@@ -130,16 +130,16 @@ impl Shared {
     }
 
     /// A record that cannot be read counts as absent here. Claims read it again, and fail.
-    pub fn needs_of(&self, entry: &ServerEntry) -> Option<Needs> {
-        Needs::of(entry, |key| self.files.get(key).ok().flatten())
+    pub fn needs_of(&self, entry: &ServerEntry) -> Option<ServerRequirements> {
+        ServerRequirements::of(entry, |key| self.files.get(key).ok().flatten())
     }
 
-    pub fn needs(&self, name: &ServerName) -> Option<Needs> {
+    pub fn needs(&self, name: &ServerName) -> Option<ServerRequirements> {
         self.needs_of(&*self.registry.view().get(name.as_str())?)
     }
 
     /// Whether a write to a disk would still tell something about the server's files.
-    pub fn watches_writes(&self, needs: &Needs) -> bool {
+    pub fn watches_writes(&self, needs: &ServerRequirements) -> bool {
         let entry = self.registry.view().get(needs.name.as_str());
         let transport = entry
             .as_ref()
@@ -147,13 +147,13 @@ impl Shared {
         needs.is_watched() && !transport.is_some_and(self.keeps_no_files)
     }
 
-    pub fn placement_of(&self, needs: &Needs) -> Option<Arc<Placement>> {
+    pub fn placement_of(&self, needs: &ServerRequirements) -> Option<Arc<Placement>> {
         let placement = self.cluster.placement_of(needs.name.as_str());
         placement.filter(|placement| placement.registered_at == needs.registered_at)
     }
 
     /// A server that has a placement.
-    pub fn placed(&self, name: &ServerName) -> Result<(Needs, Arc<Placement>), PlacementError> {
+    pub fn placed(&self, name: &ServerName) -> Result<(ServerRequirements, Arc<Placement>), PlacementError> {
         let not_placed = || PlacementError::NotPlaced(name.clone());
         let needs = self.needs(name).ok_or_else(not_placed)?;
         let placement = self.placement_of(&needs).ok_or_else(not_placed)?;
@@ -161,7 +161,7 @@ impl Shared {
     }
 
     /// Whether this node still has a process that the server started under a former name.
-    pub fn runs_under_former_name(&self, needs: &Needs) -> bool {
+    pub fn runs_under_former_name(&self, needs: &ServerRequirements) -> bool {
         let registry = self.registry.view();
         let unused = needs
             .former_names

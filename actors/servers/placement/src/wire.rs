@@ -17,10 +17,10 @@ use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
 use crate::error::PlacementError;
-use crate::needs::Needs;
-use crate::plan::Report;
+use crate::needs::ServerRequirements;
+use crate::plan::NodeReport;
 use crate::record::HomeCopy;
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 /// The response depends on the variant of the request, so each variant has a function here that names its type.
 pub(crate) const METHOD: &str = "server_placement";
@@ -33,8 +33,8 @@ const PIECE_WITHIN: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Question {
-    /// For each server and time of its registration, a [`Report`]; none for a server that the node does not know, or is still
+pub(crate) enum PlacementRequest {
+    /// For each server and time of its registration, a [`NodeReport`]; none for a server that the node does not know, or is still
     /// checking.
     Reports(Vec<(ServerName, Timestamp)>),
     /// Waits until the server, which left the node by this epoch, has no process there. Then, a last [`HomeCopy`], if it has a home.
@@ -53,14 +53,15 @@ pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {
     Ok(encode(&AsJson(value)).map_err(ClusterError::Refused)?)
 }
 
-impl Shared {
+impl PlacementContext {
     pub async fn release_at(
         &self,
         node: NodeId,
         server: &ServerName,
         epoch: Epoch,
     ) -> Result<Option<HomeCopy>, PlacementError> {
-        self.ask(node, Question::Release(server.clone(), epoch)).await
+        self.ask(node, PlacementRequest::Release(server.clone(), epoch))
+            .await
     }
 
     pub async fn copy_at(
@@ -68,7 +69,7 @@ impl Shared {
         node: NodeId,
         server: &ServerName,
     ) -> Result<Option<HomeCopy>, PlacementError> {
-        self.ask(node, Question::Copy(server.clone())).await
+        self.ask(node, PlacementRequest::Copy(server.clone())).await
     }
 
     pub async fn replicate_to(
@@ -77,15 +78,19 @@ impl Shared {
         server: &ServerName,
         copy: HomeCopy,
     ) -> Result<(), PlacementError> {
-        self.ask(node, Question::Keep(server.clone(), copy)).await
+        self.ask(node, PlacementRequest::Keep(server.clone(), copy)).await
     }
 
     pub async fn revert_at(&self, node: NodeId, server: &ServerName) -> Result<(), PlacementError> {
-        self.ask(node, Question::Revert(server.clone())).await
+        self.ask(node, PlacementRequest::Revert(server.clone())).await
     }
 
     /// Asks for work on a server's files.
-    async fn ask<A: DeserializeOwned>(&self, node: NodeId, question: Question) -> Result<A, PlacementError> {
+    async fn ask<A: DeserializeOwned>(
+        &self,
+        node: NodeId,
+        question: PlacementRequest,
+    ) -> Result<A, PlacementError> {
         let question = AsJson(question);
         let deadline = Deadline::within(WORK_WITHIN);
         let AsJson(answer) = self
@@ -98,18 +103,18 @@ impl Shared {
     pub async fn reports_of(
         &self,
         node: NodeId,
-        servers: &[Needs],
-    ) -> Result<Vec<Option<Report>>, PlacementError> {
+        servers: &[ServerRequirements],
+    ) -> Result<Vec<Option<NodeReport>>, PlacementError> {
         let mut reports = Vec::with_capacity(servers.len());
         for servers in servers.chunks(REPORTS_AT_ONCE_MAX) {
             let servers = servers
                 .iter()
                 .map(|needs| (needs.name.clone(), needs.registered_at));
-            let question = AsJson(Question::Reports(servers.collect()));
+            let question = AsJson(PlacementRequest::Reports(servers.collect()));
             let asking =
                 self.cluster
                     .ask_node(node, Rpc::new(METHOD), &question, Deadline::within(REPORT_WITHIN));
-            let answer: AsJson<Vec<Option<Report>>> = asking.await?;
+            let answer: AsJson<Vec<Option<NodeReport>>> = asking.await?;
             reports.extend(answer.0);
         }
         Ok(reports)
@@ -122,7 +127,7 @@ impl Shared {
         id: &BlobId,
         offset: u64,
     ) -> Result<Bytes, PlacementError> {
-        let question = json(&Question::Piece(server.clone(), id.clone(), offset))?;
+        let question = json(&PlacementRequest::Piece(server.clone(), id.clone(), offset))?;
         let deadline = Deadline::within(PIECE_WITHIN);
         Ok(self
             .cluster

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use troupe_sandbox::{Request, Running};
+use troupe_sandbox::{LaunchRequest, RunningSandbox};
 use troupe_server_log::LogRing;
 
 use super::process::{self, Pipes, ProcessTree};
-use super::server_files::{ServerFiles, Temporary};
+use super::server_files::{ServerFiles, TemporaryFolder};
 
 /// The third part of the result has to live as long as the process.
 pub async fn start(
     files: &ServerFiles,
-    mut request: Request,
+    mut request: LaunchRequest,
     log: &Arc<LogRing>,
-) -> Result<(ProcessTree, Pipes, (Running, Temporary)), String> {
+) -> Result<(ProcessTree, Pipes, (RunningSandbox, TemporaryFolder)), String> {
     let scratch = files.temporary();
     let scratch = scratch.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
     request.scratch.clone_from(&scratch.0);

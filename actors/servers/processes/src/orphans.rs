@@ -45,10 +45,10 @@ pub struct OrphanGuard {
 
 /// The record of one process. Dropped once the process has been ended.
 #[derive(Debug)]
-pub struct Recorded(PathBuf);
+pub struct RecordGuard(PathBuf);
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Record {
+struct ProcessRecord {
     /// See [`start_time`].
     started: String,
     /// The program alone: arguments may hold secrets.
@@ -57,7 +57,7 @@ struct Record {
 
 /// When the search for orphans takes place.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Moment {
+enum SweepTrigger {
     /// Right after the node's end: no process id has been reused.
     NodeGone,
     /// At any time later.
@@ -80,11 +80,11 @@ impl OrphanGuard {
 
     /// Records a process that has just been started. A process without a record still runs: a full disk stops no
     /// server.
-    pub fn record(&self, process: u32, command: &str) -> Option<Recorded> {
+    pub fn record(&self, process: u32, command: &str) -> Option<RecordGuard> {
         // It ended already.
         let started = start_time(process)?;
         let command = command.to_owned();
-        let recorded = match self.write(process, &Record { started, command }) {
+        let recorded = match self.write(process, &ProcessRecord { started, command }) {
             Ok(recorded) => recorded,
             Err(error) => {
                 tracing::warn!(%error, process, "cannot record a server process; the process may keep running after a crash of the node");
@@ -97,11 +97,11 @@ impl OrphanGuard {
         Some(recorded)
     }
 
-    fn write(&self, process: u32, record: &Record) -> io::Result<Recorded> {
+    fn write(&self, process: u32, record: &ProcessRecord) -> io::Result<RecordGuard> {
         std::fs::create_dir_all(&self.run)?;
         let path = self.run.join(process.to_string());
         std::fs::write(&path, serde_json::to_vec(record)?)?;
-        Ok(Recorded(path))
+        Ok(RecordGuard(path))
     }
 
     /// Starts the shell that waits for the node's end, unless it runs.
@@ -130,7 +130,7 @@ impl OrphanGuard {
     }
 }
 
-impl Drop for Recorded {
+impl Drop for RecordGuard {
     fn drop(&mut self) {
         // A record that stays names a process that is gone.
         let _ = std::fs::remove_file(&self.0);
@@ -141,12 +141,14 @@ impl Drop for Recorded {
 /// Gives their programs.
 pub fn end_orphans(data: &Path) -> Vec<String> {
     let runs = entries(&data.join(FOLDER));
-    runs.iter().flat_map(|run| end(run, Moment::Later)).collect()
+    runs.iter()
+        .flat_map(|run| end(run, SweepTrigger::Later))
+        .collect()
 }
 
 /// Runs [`COMMAND`]: ends the processes of a run whose node has ended.
 pub fn end_orphans_of_run(run: &Path) {
-    end(run, Moment::NodeGone);
+    end(run, SweepTrigger::NodeGone);
 }
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
@@ -155,7 +157,7 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[expect(clippy::disallowed_methods, reason = "on no thread of a runtime")]
-fn end(run: &Path, moment: Moment) -> Vec<String> {
+fn end(run: &Path, moment: SweepTrigger) -> Vec<String> {
     let mut left: Vec<(u32, String)> = entries(run)
         .iter()
         .filter_map(|path| orphan(path, moment))
@@ -182,13 +184,13 @@ fn end(run: &Path, moment: Moment) -> Vec<String> {
 }
 
 /// The process group of a record, and its program, if its processes still run.
-fn orphan(path: &Path, moment: Moment) -> Option<(u32, String)> {
+fn orphan(path: &Path, moment: SweepTrigger) -> Option<(u32, String)> {
     let leader = path.file_name()?.to_str()?.parse().ok()?;
-    let record: Record = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
+    let record: ProcessRecord = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
     let is_ours = match start_time(leader) {
         Some(started) => started == record.started,
         // The rest of its group keeps its id from being reused; but whose group that is, is certain only now.
-        None => moment == Moment::NodeGone,
+        None => moment == SweepTrigger::NodeGone,
     };
     (is_ours && is_running(leader)).then_some((leader, record.command))
 }
@@ -301,11 +303,11 @@ mod tests {
         let mut child = stubborn();
         let guard = guard(data.path());
         let path = guard.record(child.id(), "sh").unwrap().0.clone();
-        let record = Record {
+        let record = ProcessRecord {
             started: "1 another start".to_owned(),
             command: "sh".to_owned(),
         };
-        for moment in [Moment::Later, Moment::NodeGone] {
+        for moment in [SweepTrigger::Later, SweepTrigger::NodeGone] {
             std::fs::create_dir_all(&guard.run).unwrap();
             std::fs::write(&path, serde_json::to_vec(&record).unwrap()).unwrap();
             assert_eq!(end(&guard.run, moment), [""; 0]);

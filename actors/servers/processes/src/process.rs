@@ -13,7 +13,7 @@ use troupe_outbound::on_path;
 use troupe_outbound::programs::installs_packages;
 
 use super::environment::inherited;
-use crate::orphans::{OrphanGuard, Recorded};
+use crate::orphans::{OrphanGuard, RecordGuard};
 
 #[cfg(unix)]
 const SIGTERM: i32 = 15;
@@ -61,7 +61,7 @@ pub struct ProcessTree {
     child: Box<dyn ChildWrapper>,
     is_gone: bool,
     /// Removed after the processes have been killed.
-    record: Option<Recorded>,
+    record: Option<RecordGuard>,
 }
 
 /// Limits for a process and each process that it starts; `None` for the node's own limit.

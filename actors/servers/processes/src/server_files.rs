@@ -66,7 +66,7 @@ impl ServerFiles {
     }
 
     pub fn remove_outdated_homes(&self) {
-        self.outdated_homes().map(Temporary).for_each(drop);
+        self.outdated_homes().map(TemporaryFolder).for_each(drop);
     }
 
     /// Moves the home folder that all callers share to `.removed/NAME.TIME`, and its layer to `.removed/NAME.layer.TIME`, unless they
@@ -117,13 +117,13 @@ impl ServerFiles {
         tempfile::tempdir_in(folder)
     }
 
-    pub fn temporary(&self) -> io::Result<Temporary> {
-        Ok(Temporary(self.temporary_folder()?.keep()))
+    pub fn temporary(&self) -> io::Result<TemporaryFolder> {
+        Ok(TemporaryFolder(self.temporary_folder()?.keep()))
     }
 
     /// The same for a folder that its user creates when it needs one.
-    pub fn unused_temporary(&self) -> Temporary {
-        Temporary(
+    pub fn unused_temporary(&self) -> TemporaryFolder {
+        TemporaryFolder(
             self.root
                 .join(TEMPORARY)
                 .join(format!("{:016x}", fastrand::u64(..))),
@@ -151,9 +151,9 @@ fn now_s() -> u64 {
 }
 
 /// A folder that is removed in the background when this is dropped, or at the node's next start.
-pub struct Temporary(pub PathBuf);
+pub struct TemporaryFolder(pub PathBuf);
 
-impl Drop for Temporary {
+impl Drop for TemporaryFolder {
     fn drop(&mut self) {
         let folder = std::mem::take(&mut self.0);
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {

@@ -1,8 +1,8 @@
 //! The receiver of personal accounts: the origin of a URL, a package, or a program. Pure.
 
 use semver::Version;
-use troupe_adapters::openapi::Documents;
-use troupe_outbound::runner::Runner;
+use troupe_adapters::openapi::DescriptionStore;
+use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::Transport;
 use url::Url;
@@ -35,7 +35,7 @@ pub fn account_origin(transport: Option<&Transport>) -> String {
             | Transport::OpenApi { base_url: url, .. },
         ) => vec![origin_of(url)],
     };
-    Documents::digest(&words.join("\0"))
+    DescriptionStore::digest(&words.join("\0"))
 }
 
 /// The origin of a URL; any other text as it is.
@@ -61,7 +61,7 @@ fn origin_in(word: &str) -> Option<String> {
 
 fn program_of(command: &str, args: &[String], cwd: Option<&str>) -> Vec<String> {
     let mut words = vec![command.to_owned()];
-    match Runner::of(command, args).filter(|runner| runner.refusal().is_none()) {
+    match PackageRunner::of(command, args).filter(|runner| runner.refusal().is_none()) {
         Some(runner) => {
             // They can name another registry.
             words.extend(runner.options);

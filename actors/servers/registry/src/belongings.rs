@@ -6,15 +6,15 @@ use troupe_protocol::access::{SecretName, User};
 use troupe_protocol::server::ServerName;
 use troupe_secrets::vault::{ACCOUNT_KEYS, ACCOUNTS, SECRET_PREFIX, VAULT_TREE};
 use troupe_store::life_cycle::ServerRemoval;
-use troupe_store::replicated::LooseRecord;
+use troupe_store::replicated::RawRecord;
 use troupe_store::{RecordBatch, StoreError};
 
 use crate::account_origin::account_origin;
 use crate::draft::seal::login_secret;
 use crate::error::RegistryError;
 use crate::record::ServerRecord;
-use crate::set_aside::{Reason, SetAside, SetAsideTree};
-use crate::state::{Change, RegistryState};
+use crate::set_aside::{DeletionReason, SoftDeleted, SoftDeletedTree};
+use crate::state::{RegistryChange, RegistryState};
 
 /// The owner and the server of the account that has the secret with this name.
 pub fn account_of(secret: &str) -> Option<(&str, &str)> {
@@ -23,7 +23,7 @@ pub fn account_of(secret: &str) -> Option<(&str, &str)> {
 }
 
 /// The name of the secret in a record.
-pub(crate) fn secret_in(record: &LooseRecord) -> Option<&str> {
+pub(crate) fn secret_in(record: &RawRecord) -> Option<&str> {
     if record.tree == VAULT_TREE {
         record.key.strip_prefix(SECRET_PREFIX)
     } else {
@@ -35,7 +35,7 @@ pub(crate) fn failed(error: StoreError) -> RegistryError {
     RegistryError::store(&error)
 }
 
-pub(crate) fn account_in(record: &LooseRecord) -> Option<(&str, &str)> {
+pub(crate) fn account_in(record: &RawRecord) -> Option<(&str, &str)> {
     account_of(secret_in(record)?)
 }
 
@@ -44,19 +44,19 @@ fn origin_of(record: &ServerRecord) -> String {
 }
 
 /// The belongings as they are after the changes in `batch`.
-pub(crate) struct Belongings {
-    pub aside: SetAsideTree,
+pub(crate) struct DependentRecords {
+    pub aside: SoftDeletedTree,
     /// The secrets of accounts by server, read at the first use.
-    accounts: Option<BTreeMap<String, Vec<LooseRecord>>>,
+    accounts: Option<BTreeMap<String, Vec<RawRecord>>>,
     /// Holds while `accounts` is complete.
     all_accounts_seen: RecordBatch,
     pub added_secrets: BTreeSet<String>,
-    pub taken: Vec<SetAside>,
+    pub taken: Vec<SoftDeleted>,
     pub batch: RecordBatch,
 }
 
-impl Belongings {
-    pub fn new(aside: &SetAsideTree) -> Self {
+impl DependentRecords {
+    pub fn new(aside: &SoftDeletedTree) -> Self {
         Self {
             aside: aside.clone(),
             accounts: None,
@@ -67,10 +67,10 @@ impl Belongings {
         }
     }
 
-    fn accounts(&mut self) -> Result<&mut BTreeMap<String, Vec<LooseRecord>>, StoreError> {
+    fn accounts(&mut self) -> Result<&mut BTreeMap<String, Vec<RawRecord>>, StoreError> {
         if self.accounts.is_none() {
             self.all_accounts_seen = self.aside.unless_connected()?;
-            let mut accounts: BTreeMap<String, Vec<LooseRecord>> = BTreeMap::new();
+            let mut accounts: BTreeMap<String, Vec<RawRecord>> = BTreeMap::new();
             for record in self.aside.store.loose_records(VAULT_TREE, ACCOUNT_KEYS)? {
                 let server = account_in(&record).map(|(_, server)| server.to_owned());
                 accounts
@@ -95,7 +95,7 @@ impl Belongings {
         &mut self,
         server: &ServerName,
         kinds: &[ServerRemoval],
-    ) -> Result<Vec<LooseRecord>, StoreError> {
+    ) -> Result<Vec<RawRecord>, StoreError> {
         let mut records = self.accounts()?.remove(server.as_str()).unwrap_or_default();
         let declared = self.aside.store.life_cycles();
         for tree in declared.trees_with(|tree| tree.server_removal.is_some_and(|kind| kinds.contains(&kind)))
@@ -113,13 +113,13 @@ impl Belongings {
         self.batch.append(self.all_accounts_seen.clone());
     }
 
-    pub fn secret(&self, name: &SecretName) -> Result<Option<LooseRecord>, StoreError> {
+    pub fn secret(&self, name: &SecretName) -> Result<Option<RawRecord>, StoreError> {
         let key = format!("{SECRET_PREFIX}{name}");
         let records = self.aside.store.loose_records(VAULT_TREE, &key)?;
         Ok(records.into_iter().find(|record| record.key == key))
     }
 
-    pub fn put(&mut self, record: LooseRecord) -> Result<(), StoreError> {
+    pub fn put(&mut self, record: RawRecord) -> Result<(), StoreError> {
         record.put_into(&mut self.batch);
         if let Some((_, server)) = account_in(&record) {
             let server = server.to_owned();
@@ -134,7 +134,7 @@ impl Belongings {
     pub fn follow(
         &mut self,
         state: &RegistryState,
-        change: &Change,
+        change: &RegistryChange,
     ) -> Result<BTreeMap<ServerName, RecordBatch>, RegistryError> {
         let mut batches = BTreeMap::new();
         for record in &change.puts {
@@ -160,7 +160,7 @@ impl Belongings {
 
     /// The caller removes the `dropped` secrets.
     fn remove_server(&mut self, record: &ServerRecord, dropped: &[SecretName]) -> Result<(), StoreError> {
-        let mut summary = summary_of(Reason::ServerRemoved, record);
+        let mut summary = summary_of(DeletionReason::ServerRemoved, record);
         let mut items = self.take(
             &record.name,
             &[ServerRemoval::SetAside, ServerRemoval::SetAsideAndReset],
@@ -183,13 +183,16 @@ impl Belongings {
     fn change_origin(&mut self, before: &ServerRecord, after: &ServerRecord) -> Result<(), StoreError> {
         let accounts = self.take(&before.name, &[])?;
         self.require_all_accounts();
-        let summary = SetAside {
+        let summary = SoftDeleted {
             folder: None,
-            ..summary_of(Reason::OriginChanged, before)
+            ..summary_of(DeletionReason::OriginChanged, before)
         };
         self.set_aside(summary, accounts)?;
         let origin = origin_of(after);
-        for earlier in self.aside.under(Reason::OriginChanged, after.name.as_str())? {
+        for earlier in self
+            .aside
+            .under(DeletionReason::OriginChanged, after.name.as_str())?
+        {
             if earlier.registered_at == Some(after.created_at)
                 && earlier.origins.get(after.name.as_str()) == Some(&origin)
             {
@@ -204,12 +207,12 @@ impl Belongings {
     pub fn remove_user(&mut self, state: &RegistryState, user: &User) -> Result<(), StoreError> {
         let ids = user.linked().into_iter().chain([user.id]);
         let owners: Vec<String> = ids.map(|id| id.identity().replace(':', ".")).collect();
-        let is_theirs = |record: &mut LooseRecord| {
+        let is_theirs = |record: &mut RawRecord| {
             account_in(record).is_some_and(|(owner, _)| owners.iter().any(|own| own == owner))
         };
-        let mut summary = SetAside::new(Reason::UserRemoved, &user.name);
+        let mut summary = SoftDeleted::new(DeletionReason::UserRemoved, &user.name);
         summary.user = Some(user.clone());
-        let mut items: Vec<LooseRecord> = Vec::new();
+        let mut items: Vec<RawRecord> = Vec::new();
         for (server, accounts) in self.accounts()? {
             let count = items.len();
             items.extend(accounts.extract_if(.., is_theirs));
@@ -225,7 +228,7 @@ impl Belongings {
         self.set_aside(summary, items)
     }
 
-    pub fn set_aside(&mut self, mut summary: SetAside, items: Vec<LooseRecord>) -> Result<(), StoreError> {
+    pub fn set_aside(&mut self, mut summary: SoftDeleted, items: Vec<RawRecord>) -> Result<(), StoreError> {
         if items.is_empty() && summary.folder.is_none() && summary.user.is_none() {
             return Ok(());
         }
@@ -239,8 +242,8 @@ impl Belongings {
     pub fn bring_back(
         &mut self,
         state: &RegistryState,
-        summary: &SetAside,
-    ) -> Result<Vec<LooseRecord>, StoreError> {
+        summary: &SoftDeleted,
+    ) -> Result<Vec<RawRecord>, StoreError> {
         let mut left = Vec::new();
         for item in self.aside.take(&mut self.batch, summary)? {
             let is_set = match account_in(&item) {
@@ -264,7 +267,7 @@ impl Belongings {
         }
         for mut other in self.aside.under(summary.reason, &summary.name)? {
             if other.id != summary.id {
-                other.reason = Reason::Superseded;
+                other.reason = DeletionReason::Superseded;
                 self.aside.put(&mut self.batch, &other, Vec::new())?;
             }
         }
@@ -272,13 +275,13 @@ impl Belongings {
     }
 }
 
-pub(crate) fn summary_of(reason: Reason, record: &ServerRecord) -> SetAside {
+pub(crate) fn summary_of(reason: DeletionReason, record: &ServerRecord) -> SoftDeleted {
     let operation = &record.operation;
     let has_folder = operation.sandbox.is_some() || operation.folder.is_some();
-    SetAside {
+    SoftDeleted {
         folder: has_folder.then(|| operation.folder_of(&record.name).to_owned()),
         registered_at: Some(record.created_at),
         origins: BTreeMap::from([(record.name.to_string(), origin_of(record))]),
-        ..SetAside::new(reason, record.name.as_str())
+        ..SoftDeleted::new(reason, record.name.as_str())
     }
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use troupe_protocol::access::UserId;
 use troupe_secrets::vault::{ACCOUNT_KEYS, VAULT_TREE};
-use troupe_store::replicated::LooseRecord;
+use troupe_store::replicated::RawRecord;
 use troupe_store::{RecordBatch, StoreError};
 
 use crate::belongings::account_in;
-use crate::set_aside::SetAsideTree;
+use crate::set_aside::SoftDeletedTree;
 
-impl SetAsideTree {
+impl SoftDeletedTree {
     /// Adds the removals to a batch, and returns the number of accounts.
     ///
     /// # Errors
@@ -26,7 +26,7 @@ impl SetAsideTree {
             .map(|identity| identity.replace(':', "."))
             .collect();
         let mut accounts: BTreeSet<String> = BTreeSet::new();
-        let mut is_theirs = |record: &LooseRecord| {
+        let mut is_theirs = |record: &RawRecord| {
             let account = account_in(record).filter(|(owner, _)| owners.iter().any(|own| own == owner));
             accounts.extend(account.map(|(owner, server)| format!("{owner}/{server}")));
             account.is_some()

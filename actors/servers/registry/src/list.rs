@@ -16,15 +16,15 @@ use troupe_protocol::upstream::StartProgress;
 use troupe_runtime::clock;
 
 use super::error::RegistryError;
-use super::search::{MatchRank, Search};
-use super::view::{Listed, RegistryView};
+use super::search::{MatchRank, SearchTerms};
+use super::view::{ListedServer, RegistryView};
 
 /// How servers fare, by name.
-pub type Health = HashMap<ServerName, Arc<HealthReport>>;
+pub type HealthByServer = HashMap<ServerName, Arc<HealthReport>>;
 
 /// A server that fits a query.
-struct Hit<'a> {
-    listed: &'a Listed,
+struct SearchHit<'a> {
+    listed: &'a ListedServer,
     report: Option<&'a HealthReport>,
     fit: MatchRank,
     is_failing: bool,
@@ -38,7 +38,7 @@ impl RegistryView {
     pub fn list(
         &self,
         query: &ServerQuery,
-        health: &Health,
+        health: &HealthByServer,
         audience: Audience,
     ) -> Result<ServerPage, RegistryError> {
         self.list_shown(query, health, &BTreeSet::new(), audience, |_| true, |_| true)
@@ -52,7 +52,7 @@ impl RegistryView {
     pub fn list_shown(
         &self,
         query: &ServerQuery,
-        health: &Health,
+        health: &HealthByServer,
         failing: &BTreeSet<String>,
         audience: Audience,
         is_shown: impl Fn(&ServerName) -> bool,
@@ -94,7 +94,7 @@ impl RegistryView {
     }
 
     /// A server's line in the list.
-    pub fn summary(&self, name: &str, health: &Health, audience: Audience) -> Option<ServerSummary> {
+    pub fn summary(&self, name: &str, health: &HealthByServer, audience: Audience) -> Option<ServerSummary> {
         let listed = self.servers.get(name)?;
         Some(summary(listed, health.get(name).map(AsRef::as_ref), audience))
     }
@@ -103,7 +103,7 @@ impl RegistryView {
     pub fn detail(
         &self,
         name: &str,
-        health: &Health,
+        health: &HealthByServer,
         history: HealthHistory,
         audience: Audience,
     ) -> Option<ServerDetail> {
@@ -160,7 +160,7 @@ impl RegistryView {
     }
 
     /// How many servers there are of each status.
-    pub fn status_counts(&self, health: &Health) -> StatusCounts {
+    pub fn status_counts(&self, health: &HealthByServer) -> StatusCounts {
         let mut counts = StatusCounts::default();
         for entry in self.entries() {
             counts.add(status_of(entry, health.get(&entry.name).map(AsRef::as_ref)));
@@ -169,7 +169,7 @@ impl RegistryView {
     }
 
     /// The enabled servers that are offline, by name.
-    pub fn offline(&self, health: &Health) -> Vec<ServerName> {
+    pub fn offline(&self, health: &HealthByServer) -> Vec<ServerName> {
         let is_offline = |entry: &&Arc<ServerEntry>| {
             status_of(entry, health.get(&entry.name).map(AsRef::as_ref)) == HealthStatus::Offline
         };
@@ -179,13 +179,13 @@ impl RegistryView {
 
     fn hits<'a>(
         &'a self,
-        search: &Search,
+        search: &SearchTerms,
         query: &ServerQuery,
-        health: &'a Health,
+        health: &'a HealthByServer,
         failing: &BTreeSet<String>,
         shows_all_tools: impl Fn(&ServerName) -> bool,
-    ) -> Vec<Hit<'a>> {
-        let hit = |listed: &'a Arc<Listed>| {
+    ) -> Vec<SearchHit<'a>> {
+        let hit = |listed: &'a Arc<ListedServer>| {
             let report = health.get(&listed.entry.name).map(AsRef::as_ref);
             let status = status_of(&listed.entry, report);
             if query.status.is_some_and(|wanted| wanted != status) {
@@ -199,7 +199,7 @@ impl RegistryView {
             let searches_tools = !search.is_empty() && shows_all_tools(&listed.entry.name);
             let tools = searches_tools.then(|| report.map_or("", |report| &*report.tool_names));
             let fit = search.fit(&listed.text, tools)?;
-            Some(Hit {
+            Some(SearchHit {
                 listed,
                 report,
                 fit,
@@ -228,7 +228,7 @@ fn last_error(report: &HealthReport, transport: Option<&Transport>, audience: Au
     })
 }
 
-fn summary(listed: &Listed, report: Option<&HealthReport>, audience: Audience) -> ServerSummary {
+fn summary(listed: &ListedServer, report: Option<&HealthReport>, audience: Audience) -> ServerSummary {
     let entry = &listed.entry;
     let transport = entry.operation.transport.as_ref();
     ServerSummary {
@@ -280,7 +280,7 @@ fn checked_limit(limit: Option<u32>) -> Result<usize, RegistryError> {
     })
 }
 
-fn checked_search(text: Option<&str>) -> Result<Search, RegistryError> {
+fn checked_search(text: Option<&str>) -> Result<SearchTerms, RegistryError> {
     let text = text.unwrap_or_default();
     if text.chars().count() > SEARCH_CHARS_MAX {
         let detail = format!("has more than {SEARCH_CHARS_MAX} characters");
@@ -289,15 +289,15 @@ fn checked_search(text: Option<&str>) -> Result<Search, RegistryError> {
             detail,
         });
     }
-    Ok(Search::new(text))
+    Ok(SearchTerms::new(text))
 }
 
-fn worst_first(hit: &Hit<'_>) -> (bool, bool, HealthStatus) {
+fn worst_first(hit: &SearchHit<'_>) -> (bool, bool, HealthStatus) {
     let status = status_of(&hit.listed.entry, hit.report);
     (status != HealthStatus::Offline, !hit.is_failing, status)
 }
 
-fn in_order(sort: ServerSort, a: &Hit<'_>, b: &Hit<'_>) -> Ordering {
+fn in_order(sort: ServerSort, a: &SearchHit<'_>, b: &SearchHit<'_>) -> Ordering {
     let by_key = match sort.key {
         SortKey::Name => a.listed.entry.name.cmp(&b.listed.entry.name),
         SortKey::Title => a.listed.text.title().cmp(b.listed.text.title()),
@@ -317,8 +317,8 @@ fn in_order(sort: ServerSort, a: &Hit<'_>, b: &Hit<'_>) -> Ordering {
 /// The order by a number that not every report has; those without come last in both directions.
 fn nothing_last(
     sort: ServerSort,
-    a: &Hit<'_>,
-    b: &Hit<'_>,
+    a: &SearchHit<'_>,
+    b: &SearchHit<'_>,
     number: impl Fn(&HealthReport) -> Option<f64>,
 ) -> Ordering {
     match (a.report.and_then(&number), b.report.and_then(&number)) {
@@ -334,7 +334,7 @@ fn cursor_after(place: usize, name: &ServerName) -> String {
     URL_SAFE_NO_PAD.encode(format!("{place}:{name}"))
 }
 
-fn start_after(cursor: &str, hits: &[Hit<'_>]) -> Result<usize, RegistryError> {
+fn start_after(cursor: &str, hits: &[SearchHit<'_>]) -> Result<usize, RegistryError> {
     let wrong = || RegistryError::Query {
         parameter: "cursor",
         detail: "is invalid; use next_cursor of the previous page unchanged".to_owned(),
@@ -343,7 +343,7 @@ fn start_after(cursor: &str, hits: &[Hit<'_>]) -> Result<usize, RegistryError> {
     let decoded = String::from_utf8(decoded).map_err(|_| wrong())?;
     let (place, name) = decoded.split_once(':').ok_or_else(wrong)?;
     let place: usize = place.parse().map_err(|_| wrong())?;
-    let is_last = |hit: &Hit<'_>| hit.listed.entry.name.as_str() == name;
+    let is_last = |hit: &SearchHit<'_>| hit.listed.entry.name.as_str() == name;
     if place
         .checked_sub(1)
         .and_then(|last| hits.get(last))

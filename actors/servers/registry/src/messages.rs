@@ -21,7 +21,7 @@ use crate::import::ImportContext;
 use crate::options;
 use crate::placement::PlacementSettings;
 use crate::process::check_install_format;
-use crate::set_aside::{SetAside, SetAsideTree};
+use crate::set_aside::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
 use crate::view::RegistryView;
 
@@ -50,7 +50,7 @@ pub enum RegistryEvent {
 /// Reads the format that all members of the cluster understand.
 pub type CurrentFormat = Arc<dyn Fn() -> ClusterFormat + Send + Sync>;
 
-type Answer<T> = Reply<Result<T, RegistryError>>;
+type RegistryReply<T> = Reply<Result<T, RegistryError>>;
 
 /// Messages to the registry.
 #[derive(Debug, strum::IntoStaticStr)]
@@ -59,50 +59,50 @@ pub enum RegistryMessage {
         new: Box<NewServer>,
         owner: String,
         /// Where the entry goes.
-        reply: Answer<Arc<ServerEntry>>,
+        reply: RegistryReply<Arc<ServerEntry>>,
     },
     Update {
         name: ServerName,
         patch: Box<ServerPatch>,
         /// Where the entry goes.
-        reply: Answer<Arc<ServerEntry>>,
+        reply: RegistryReply<Arc<ServerEntry>>,
     },
     Install {
         installation: Box<Installation>,
-        reply: Answer<Arc<ServerEntry>>,
+        reply: RegistryReply<Arc<ServerEntry>>,
     },
     /// Request a restart of a server.
     Restart {
         name: ServerName,
         /// Where the entry goes.
-        reply: Answer<Arc<ServerEntry>>,
+        reply: RegistryReply<Arc<ServerEntry>>,
     },
     /// Publish a version of a server.
     Publish {
         name: ServerName,
         manifest: Box<ServerJson>,
         /// Where the entry goes.
-        reply: Answer<Arc<ServerEntry>>,
+        reply: RegistryReply<Arc<ServerEntry>>,
     },
     /// Remove a server and its own secrets.
     Remove {
         name: ServerName,
         /// Where the answer goes.
-        reply: Answer<()>,
+        reply: RegistryReply<()>,
     },
     /// Take what has changed at other nodes.
     CatchUp,
     /// As `CatchUp`, and say when it is done.
     Refresh {
         /// Where the answer goes.
-        reply: Answer<()>,
+        reply: RegistryReply<()>,
     },
     Import {
         source: ImportSource,
         context: ImportContext,
         owner: String,
         /// Where the report goes.
-        reply: Answer<ImportReport>,
+        reply: RegistryReply<ImportReport>,
     },
 }
 
@@ -114,7 +114,7 @@ pub enum RegistryMessage {
 pub struct RegistryHandle {
     mailbox: Mailbox<RegistryMessage>,
     shared: Arc<RegistryContext>,
-    aside: SetAsideTree,
+    aside: SoftDeletedTree,
     store: Store,
     format: CurrentFormat,
     node: NodeId,
@@ -149,7 +149,7 @@ impl RegistryHandle {
             Self {
                 mailbox,
                 shared: Arc::clone(&shared),
-                aside: SetAsideTree::new(&store),
+                aside: SoftDeletedTree::new(&store),
                 store,
                 format,
                 node,
@@ -174,7 +174,7 @@ impl RegistryHandle {
     }
 
     /// What removals and changes of origin have taken.
-    pub fn set_aside(&self) -> &SetAsideTree {
+    pub fn set_aside(&self) -> &SoftDeletedTree {
         &self.aside
     }
 
@@ -187,7 +187,8 @@ impl RegistryHandle {
         {
             return true;
         }
-        let keeps = |summary: &SetAside| summary.folder.as_deref() == Some(folder) && summary.keeps_folder();
+        let keeps =
+            |summary: &SoftDeleted| summary.folder.as_deref() == Some(folder) && summary.keeps_folder();
         match self.aside.all() {
             Ok(all) => all.iter().any(keeps),
             Err(_) => true,
@@ -352,7 +353,7 @@ impl RegistryHandle {
     /// Changes something, and answers once all nodes show it.
     async fn change<T: Send + 'static>(
         &self,
-        question: impl FnOnce(Answer<T>) -> RegistryMessage,
+        question: impl FnOnce(RegistryReply<T>) -> RegistryMessage,
         within: Duration,
     ) -> Result<T, RegistryError> {
         let changed = self.ask(question, within).await?;
@@ -362,7 +363,7 @@ impl RegistryHandle {
 
     async fn ask<T: Send + 'static>(
         &self,
-        question: impl FnOnce(Answer<T>) -> RegistryMessage,
+        question: impl FnOnce(RegistryReply<T>) -> RegistryMessage,
         within: Duration,
     ) -> Result<T, RegistryError> {
         self.mailbox

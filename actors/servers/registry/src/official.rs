@@ -15,7 +15,7 @@ use crate::view::RegistryView;
 
 /// A checked [`OfficialQuery`].
 #[derive(Debug, Default)]
-struct Query {
+struct CheckedQuery {
     after: Option<(String, String)>,
     limit: usize,
     search: Option<String>,
@@ -24,7 +24,7 @@ struct Query {
     include_deleted: bool,
 }
 
-impl Query {
+impl CheckedQuery {
     fn new(query: &OfficialQuery) -> Result<Self, RegistryError> {
         let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         let updated_since = given(&query.updated_since)
@@ -137,7 +137,7 @@ impl RegistryView {
         audience: Audience,
         is_shown: impl Fn(&str) -> bool,
     ) -> Result<ServerList, RegistryError> {
-        let query = Query::new(query)?;
+        let query = CheckedQuery::new(query)?;
         let start = query.after.as_ref().map_or(0, |(name, version)| {
             self.versions
                 .partition_point(|published| place(published) <= (name.as_str(), version.as_str()))

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest, Sha256};
-use troupe_outbound::runner::{Runner, Tool};
+use troupe_outbound::runner::{PackageRunner, PackageTool};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::{InstalledPackage, Libraries, Operation, ServerEntry};
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore, ServerRemoval};
@@ -40,8 +40,8 @@ pub fn tree(store: &Store) -> ReplicatedTree<StoredLock> {
 }
 
 /// Names what a command line installs, in the same way on all nodes and in all releases.
-pub fn digest(runner: &Runner, libraries: Libraries) -> String {
-    let mut line = json!([runner.tool == Tool::Npm, runner.options, runner.packages]);
+pub fn digest(runner: &PackageRunner, libraries: Libraries) -> String {
+    let mut line = json!([runner.tool == PackageTool::Npm, runner.options, runner.packages]);
     if !libraries.is_default() {
         line = json!([line, libraries.as_of, libraries.revision]);
     }
@@ -49,15 +49,16 @@ pub fn digest(runner: &Runner, libraries: Libraries) -> String {
 }
 
 /// What Troupe installs for a server; `None` unless it runs `npx` or `uvx` in the sandbox.
-pub fn runner_of(operation: &Operation) -> Option<Runner> {
+pub fn runner_of(operation: &Operation) -> Option<PackageRunner> {
     operation.sandbox.as_ref()?;
-    Runner::of_transport(operation.transport.as_ref())
+    PackageRunner::of_transport(operation.transport.as_ref())
 }
 
 /// Whether two commands install the same packages with the same options.
 pub(crate) fn installs_the_same(one: &Operation, other: &Operation) -> bool {
     let installs = |operation: &Operation| {
-        Runner::of_transport(operation.transport.as_ref()).map(|runner| digest(&runner, Libraries::default()))
+        PackageRunner::of_transport(operation.transport.as_ref())
+            .map(|runner| digest(&runner, Libraries::default()))
     };
     installs(one) == installs(other)
 }
@@ -85,7 +86,7 @@ mod tests {
     #[test]
     fn the_digest_depends_only_on_what_is_installed() {
         let runner = |command: &str, package: &str, argument: &str| {
-            Runner::of(command, &[package.to_owned(), argument.to_owned()]).unwrap()
+            PackageRunner::of(command, &[package.to_owned(), argument.to_owned()]).unwrap()
         };
         let of =
             |command, package, argument| digest(&runner(command, package, argument), Libraries::default());

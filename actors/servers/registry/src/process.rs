@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path};
 
-use troupe_outbound::runner::Runner;
+use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::validate::breaks_line;
 use troupe_protocol::server::{Audience, Operation, Sandbox, SandboxChange, Transport};
@@ -75,7 +75,7 @@ pub(crate) fn change(
 
 /// Whether each node may run another version of the server's package.
 pub(crate) fn is_unpinned(operation: &Operation) -> bool {
-    let Some(runner) = Runner::of_transport(operation.transport.as_ref()) else {
+    let Some(runner) = PackageRunner::of_transport(operation.transport.as_ref()) else {
         return false;
     };
     operation.sandbox.is_none() && runner.package().is_some_and(|package| !package.is_pinned)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use troupe_outbound::programs::{is_for_installation, script_of};
-use troupe_outbound::runner::Runner;
+use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::access::{SecretTemplate, TemplatePart};
 use troupe_protocol::server::recipe::InputPermission;
 use troupe_protocol::server::{ClearText, Sandbox};
@@ -50,7 +50,7 @@ impl SandboxLimits {
 /// A value that only looks like a path or URL must not make the installation fail, so it gets a permission only if the node can
 /// allow it.
 #[derive(Debug, Clone, Default)]
-pub struct Entered {
+pub struct EnteredValues {
     /// Inputs, variables and arguments by name.
     pub texts: BTreeMap<String, ClearText>,
     /// The names of the texts that are paths which the node can allow.
@@ -60,7 +60,7 @@ pub struct Entered {
     pub can_allow_hosts: bool,
 }
 
-impl Entered {
+impl EnteredValues {
     /// The values of a request, for a node that can allow nothing.
     pub fn new(
         values: &BTreeMap<String, ClearText>,
@@ -91,7 +91,7 @@ impl Entered {
         mut env: BTreeMap<String, ClearText>,
     ) -> Self {
         env.retain(|name, _| !is_for_installation(name) && name != "PATH" && name != "HOME");
-        let mut args = match Runner::of(command, args) {
+        let mut args = match PackageRunner::of(command, args) {
             Some(runner) => runner.args,
             None => {
                 let script = script_of(args, None);

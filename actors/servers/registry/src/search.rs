@@ -54,12 +54,12 @@ impl SearchText {
 
 /// Words to search for.
 #[derive(Debug, Default)]
-pub(crate) struct Search {
+pub(crate) struct SearchTerms {
     phrase: String,
     words: Vec<String>,
 }
 
-impl Search {
+impl SearchTerms {
     pub fn new(text: &str) -> Self {
         let phrase = text.trim().to_lowercase();
         let words = phrase.split_whitespace().map(str::to_owned).collect();

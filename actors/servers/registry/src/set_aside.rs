@@ -9,7 +9,7 @@ use troupe_protocol::access::User;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{Conflict, LooseRecord, RecordVersion};
+use troupe_store::replicated::{Conflict, RawRecord, RecordVersion};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use crate::account_origin::account_origin;
@@ -30,7 +30,7 @@ const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::Erased
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Reason {
+pub enum DeletionReason {
     ServerRemoved,
     UserRemoved,
     /// The accounts return with their origin.
@@ -41,9 +41,9 @@ pub enum Reason {
 
 /// The summary of what one change has taken from a server or a user.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct SetAside {
+pub struct SoftDeleted {
     pub(crate) id: String,
-    pub reason: Reason,
+    pub reason: DeletionReason,
     pub name: String,
     pub at: Timestamp,
     pub accounts: usize,
@@ -58,8 +58,8 @@ pub struct SetAside {
     pub user: Option<User>,
 }
 
-impl SetAside {
-    pub(crate) fn new(reason: Reason, name: &str) -> Self {
+impl SoftDeleted {
+    pub(crate) fn new(reason: DeletionReason, name: &str) -> Self {
         let at = troupe_runtime::clock::now();
         Self {
             id: format!("{}-{:016x}", at.unix_ms(), fastrand::u64(..)),
@@ -92,23 +92,23 @@ impl SetAside {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Record {
+enum DeletedRecord {
     /// Under `summary/ID`.
-    Summary(Box<SetAside>),
+    Summary(Box<SoftDeleted>),
     /// Under `item/ID/NUMBER`.
-    Item(LooseRecord),
+    Item(RawRecord),
     Connected(u64),
 }
 
 /// Cheap to clone.
 #[derive(Clone)]
-pub struct SetAsideTree {
+pub struct SoftDeletedTree {
     pub(crate) store: Store,
-    tree: ReplicatedTree<Record>,
+    tree: ReplicatedTree<DeletedRecord>,
     servers: ReplicatedTree<StoredRecord>,
 }
 
-impl SetAsideTree {
+impl SoftDeletedTree {
     pub(crate) fn new(store: &Store) -> Self {
         Self {
             store: store.clone(),
@@ -121,10 +121,10 @@ impl SetAsideTree {
     ///
     /// # Errors
     /// When the store cannot read.
-    pub fn all(&self) -> Result<Vec<SetAside>, StoreError> {
+    pub fn all(&self) -> Result<Vec<SoftDeleted>, StoreError> {
         let mut all = Vec::new();
         for record in self.tree.scan_prefix("summary/") {
-            if let (_, Record::Summary(summary)) = record? {
+            if let (_, DeletedRecord::Summary(summary)) = record? {
                 all.push(*summary);
             }
         }
@@ -136,7 +136,7 @@ impl SetAsideTree {
     }
 
     /// What can still return under a name.
-    pub(crate) fn under(&self, reason: Reason, name: &str) -> Result<Vec<SetAside>, StoreError> {
+    pub(crate) fn under(&self, reason: DeletionReason, name: &str) -> Result<Vec<SoftDeleted>, StoreError> {
         let mut found = self.all()?;
         found.retain(|summary| summary.reason == reason && summary.name == name && summary.can_return());
         Ok(found)
@@ -145,17 +145,17 @@ impl SetAsideTree {
     pub(crate) fn put(
         &self,
         batch: &mut RecordBatch,
-        summary: &SetAside,
-        items: Vec<LooseRecord>,
+        summary: &SoftDeleted,
+        items: Vec<RawRecord>,
     ) -> Result<(), StoreError> {
         for (number, item) in items.into_iter().enumerate() {
             self.tree.put_into(
                 batch,
                 &format!("item/{}/{number}", summary.id),
-                &Record::Item(item),
+                &DeletedRecord::Item(item),
             )?;
         }
-        let record = Record::Summary(Box::new(summary.clone()));
+        let record = DeletedRecord::Summary(Box::new(summary.clone()));
         self.tree
             .put_into(batch, &format!("summary/{}", summary.id), &record)
     }
@@ -164,8 +164,8 @@ impl SetAsideTree {
     pub(crate) fn take(
         &self,
         batch: &mut RecordBatch,
-        summary: &SetAside,
-    ) -> Result<Vec<LooseRecord>, StoreError> {
+        summary: &SoftDeleted,
+    ) -> Result<Vec<RawRecord>, StoreError> {
         self.tree.remove_into(batch, &format!("summary/{}", summary.id));
         self.take_items(batch, summary)
     }
@@ -173,11 +173,11 @@ impl SetAsideTree {
     fn take_items(
         &self,
         batch: &mut RecordBatch,
-        summary: &SetAside,
-    ) -> Result<Vec<LooseRecord>, StoreError> {
+        summary: &SoftDeleted,
+    ) -> Result<Vec<RawRecord>, StoreError> {
         let mut items = Vec::new();
         for record in self.tree.scan_prefix(&format!("item/{}/", summary.id)) {
-            if let (key, Record::Item(item)) = record? {
+            if let (key, DeletedRecord::Item(item)) = record? {
                 self.tree.remove_into(batch, &key);
                 items.push(item);
             }
@@ -189,10 +189,10 @@ impl SetAsideTree {
     pub(crate) fn remove_items(
         &self,
         batch: &mut RecordBatch,
-        mut is_removed: impl FnMut(&LooseRecord) -> bool,
+        mut is_removed: impl FnMut(&RawRecord) -> bool,
     ) -> Result<(), StoreError> {
         for record in self.tree.scan_prefix("item/") {
-            if let (key, Record::Item(item)) = record?
+            if let (key, DeletedRecord::Item(item)) = record?
                 && is_removed(&item)
             {
                 self.tree.remove_into(batch, &key);
@@ -252,8 +252,11 @@ impl SetAsideTree {
             return Err(Conflict { tree, key }.into());
         };
         self.servers.guard_into(&mut batch, &key, Some(version));
-        self.tree
-            .put_into(&mut batch, CONNECTED_KEY, &Record::Connected(fastrand::u64(..)))?;
+        self.tree.put_into(
+            &mut batch,
+            CONNECTED_KEY,
+            &DeletedRecord::Connected(fastrand::u64(..)),
+        )?;
         Ok(batch)
     }
 

@@ -6,7 +6,7 @@ mod library_dates;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use troupe_adapters::openapi::Documents;
+use troupe_adapters::openapi::DescriptionStore;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::ClusterFormat;
@@ -18,7 +18,7 @@ use troupe_protocol::server::{
 use troupe_runtime::clock;
 use troupe_store::{RecordBatch, Store, WriteError};
 
-use crate::belongings::Belongings;
+use crate::belongings::DependentRecords;
 use crate::data_path::DataPaths;
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
@@ -29,7 +29,7 @@ use crate::placement::{self, PlacementSettings};
 use crate::process::check_install_format;
 use crate::secrets::SecretSealer;
 use crate::shell::{digest_of, registration_of};
-use crate::state::{Change, RegistryState, unused_version};
+use crate::state::{RegistryChange, RegistryState, unused_version};
 use crate::storage::RegistryStorage;
 use library_dates::LibraryDates;
 
@@ -37,9 +37,9 @@ use library_dates::LibraryDates;
 pub struct RegistryDraft {
     kept: RegistryStorage,
     state: RegistryState,
-    belongings: Belongings,
+    belongings: DependentRecords,
     dates: LibraryDates,
-    documents: Documents,
+    documents: DescriptionStore,
     sealer: Arc<dyn SecretSealer>,
     format: ClusterFormat,
     node: NodeId,
@@ -66,11 +66,11 @@ impl RegistryDraft {
         let mut state = kept.read().await.map_err(|error| RegistryError::store(&error))?;
         state.capacity = capacity;
         Ok(Self {
-            belongings: Belongings::new(&kept.aside),
+            belongings: DependentRecords::new(&kept.aside),
             dates: LibraryDates::read(store, &state, format),
             kept,
             state,
-            documents: Documents::new(store),
+            documents: DescriptionStore::new(store),
             sealer,
             format,
             node,
@@ -197,7 +197,7 @@ impl RegistryDraft {
         let Some(record) = self.state.servers().get(name) else {
             return false;
         };
-        let is_stored = |text: &String| Some(Documents::digest(text)) == digest_of(record);
+        let is_stored = |text: &String| Some(DescriptionStore::digest(text)) == digest_of(record);
         match (&record.operation.transport, &mut new.openapi, &mut new.grpc) {
             (
                 Some(Transport::OpenApi {
@@ -371,7 +371,7 @@ impl RegistryDraft {
         self.take(name.as_str(), change)
     }
 
-    fn take(&mut self, name: &str, change: Change) -> Result<(), RegistryError> {
+    fn take(&mut self, name: &str, change: RegistryChange) -> Result<(), RegistryError> {
         let former = self
             .state
             .servers()
@@ -419,7 +419,7 @@ impl RegistryDraft {
     pub async fn forget_former_descriptions(&self) -> Result<(), WriteError> {
         for (name, text) in &self.descriptions {
             self.documents
-                .forget_others(name, text.as_deref().map(Documents::digest).as_deref())
+                .forget_others(name, text.as_deref().map(DescriptionStore::digest).as_deref())
                 .await?;
         }
         Ok(())

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use secrecy::SecretString;
 use serde_json::json;
-use troupe_adapters::openapi::Documents;
+use troupe_adapters::openapi::DescriptionStore;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
@@ -20,9 +20,9 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, 
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, WriteError};
 
-use crate::belongings::Belongings;
+use crate::belongings::DependentRecords;
 use crate::data_path::DataPaths;
-use crate::draft::{self, Draft, DraftTransport, seal};
+use crate::draft::{self, DraftTransport, ServerDraft, seal};
 use crate::error::RegistryError;
 use crate::import::{self, ImportContext};
 use crate::messages::{
@@ -31,8 +31,8 @@ use crate::messages::{
 use crate::options;
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
-use crate::state::{Change, Registration, RegistryState};
-use crate::storage::{News, Part, RegistryStorage};
+use crate::state::{Registration, RegistryChange, RegistryState};
+use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
 use crate::{Installation, install, package_locks};
 
@@ -59,7 +59,7 @@ pub fn child(
     let spec = ChildSpec::actor(mailbox, move || RegistryActor {
         state: RegistryState::default(),
         kept: RegistryStorage::new(&store),
-        documents: Documents::new(&store),
+        documents: DescriptionStore::new(&store),
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
         capacity,
@@ -73,7 +73,7 @@ pub fn child(
 pub struct RegistryActor {
     state: RegistryState,
     kept: RegistryStorage,
-    documents: Documents,
+    documents: DescriptionStore,
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
     capacity: Capacity,
@@ -157,8 +157,8 @@ pub(super) fn digest_of(record: &ServerRecord) -> Option<String> {
 }
 
 /// A change, and the secrets that are to be sealed for it.
-struct Decision {
-    change: Change,
+struct PlannedChange {
+    change: RegistryChange,
     secrets: Secrets,
 }
 
@@ -172,7 +172,7 @@ impl RegistryActor {
             .change(document.map(|text| (name.clone(), text)), |state| {
                 let change = state.register(registration.clone(), clock::now())?;
                 let secrets = secrets.clone();
-                Ok(Decision { change, secrets })
+                Ok(PlannedChange { change, secrets })
             })
             .await;
         if is_of_document {
@@ -199,7 +199,7 @@ impl RegistryActor {
                 let (transport, secrets) = split(name, draft, Some(record.revision + 1))?;
                 seal::check_references(transport.as_ref(), &*sealer)?;
                 let change = state.update(name, &patch, transport, clock::now())?;
-                Ok(Decision { change, secrets })
+                Ok(PlannedChange { change, secrets })
             })
             .await;
         // Others are not touched: another node may be writing the document of a change of its own.
@@ -220,7 +220,7 @@ impl RegistryActor {
         self.change(None, |state| {
             let change = state.install(installation, clock::now())?;
             let secrets = installation.secrets.clone();
-            Ok(Decision { change, secrets })
+            Ok(PlannedChange { change, secrets })
         })
         .await?;
         self.entry(&installation.name)
@@ -230,7 +230,7 @@ impl RegistryActor {
         self.change(None, |state| {
             let change = state.restart(name, clock::now())?;
             let secrets = Vec::new();
-            Ok(Decision { change, secrets })
+            Ok(PlannedChange { change, secrets })
         })
         .await?;
         self.entry(name)
@@ -242,7 +242,7 @@ impl RegistryActor {
                 let mut change = state.remove(name, clock::now())?;
                 change.dropped_secrets.push(seal::login_secret(name)?);
                 let secrets = Vec::new();
-                Ok(Decision { change, secrets })
+                Ok(PlannedChange { change, secrets })
             })
             .await;
         // Its last list of tools is among them.
@@ -276,13 +276,13 @@ impl RegistryActor {
     async fn change(
         &mut self,
         document: Option<(ServerName, String)>,
-        mut decide: impl FnMut(&RegistryState) -> Result<Decision, RegistryError>,
+        mut decide: impl FnMut(&RegistryState) -> Result<PlannedChange, RegistryError>,
     ) -> Result<(), RegistryError> {
         // A refusal must hold for all acknowledged changes, and not only for those that this node has applied.
         let mut is_up_to_date = false;
         for _ in 0..DECISIONS_MAX {
             self.refresh().await?;
-            let Decision { mut change, secrets } = match decide(&self.state) {
+            let PlannedChange { mut change, secrets } = match decide(&self.state) {
                 Err(refusal) if refusal.is_of_the_state() && !is_up_to_date => {
                     let linearized = self.kept.linearize().await;
                     linearized.map_err(|error| RegistryError::store(&error))?;
@@ -361,7 +361,7 @@ impl RegistryActor {
         Err(contended())
     }
 
-    fn record_data_paths(&self, change: &mut Change, new_secrets: &[(SecretName, ClearText)]) {
+    fn record_data_paths(&self, change: &mut RegistryChange, new_secrets: &[(SecretName, ClearText)]) {
         let paths = DataPaths {
             node: self.node,
             format: (self.format)(),
@@ -374,11 +374,11 @@ impl RegistryActor {
     /// The parts of a change, with the secrets sealed for it and without those that nothing refers to any more.
     async fn sealed_parts(
         &self,
-        change: &Change,
+        change: &RegistryChange,
         secrets: Secrets,
         guards: Option<(ServerName, RecordBatch)>,
-    ) -> Result<Vec<Part>, RegistryError> {
-        let mut of_servers = Belongings::new(&self.kept.aside).follow(&self.state, change)?;
+    ) -> Result<Vec<ChangePart>, RegistryError> {
+        let mut of_servers = DependentRecords::new(&self.kept.aside).follow(&self.state, change)?;
         if let Some((server, guards)) = guards {
             of_servers.entry(server).or_default().append(guards);
         }
@@ -403,7 +403,7 @@ impl RegistryActor {
             .map_err(|error| RegistryError::store(&error))
     }
 
-    async fn write(&self, parts: Vec<Part>) -> Result<(), WriteError> {
+    async fn write(&self, parts: Vec<ChangePart>) -> Result<(), WriteError> {
         for part in parts {
             self.kept.write(part).await?;
         }
@@ -412,7 +412,7 @@ impl RegistryActor {
 
     /// Takes what has changed, here or at other nodes, and publishes it. Gives what there is to tell.
     async fn catch_up(&mut self) -> Result<Vec<RegistryEvent>, StoreError> {
-        let Some(News { change, events }) = self.kept.catch_up(&self.state).await? else {
+        let Some(StoredChanges { change, events }) = self.kept.catch_up(&self.state).await? else {
             return Ok(Vec::new());
         };
         if !change.is_empty() {
@@ -503,7 +503,7 @@ pub(super) fn registration_of(
     let patch = options::of_new(&new);
     let origin = new.origin.clone();
     let libraries_as_of = new.libraries_as_of;
-    let mut draft = Draft::from_new(new)?;
+    let mut draft = ServerDraft::from_new(new)?;
     if let Some(origin) = &origin {
         install::check_origin(origin, &draft.manifest)?;
     }

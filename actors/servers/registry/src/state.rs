@@ -1,6 +1,6 @@
 //! The registry's decisions, without a store, a vault or a clock.
 //!
-//! Each decision looks at what is registered and answers with a [`Change`]: what is to be stored, and which secrets
+//! Each decision looks at what is registered and answers with a [`RegistryChange`]: what is to be stored, and which secrets
 //! go. Nothing has happened until the change was stored and is given to [`RegistryState::apply`].
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ use crate::draft::{LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
 use crate::options;
 use crate::placement::{self};
-use crate::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord, version};
+use crate::record::{DeletedServer, PublishedVersion, RecordAssembler, ServerRecord, version};
 use crate::{package_locks, passed_headers};
 
 /// Removed servers that are remembered for clients that follow the registry.
@@ -38,7 +38,7 @@ pub(crate) struct Registration {
 
 /// A change of the registry.
 #[derive(Debug, Default)]
-pub(crate) struct Change {
+pub(crate) struct RegistryChange {
     /// Servers that are new or changed.
     pub puts: Vec<Arc<ServerRecord>>,
     pub removes: Vec<ServerName>,
@@ -50,7 +50,7 @@ pub(crate) struct Change {
     pub dropped_secrets: Vec<SecretName>,
 }
 
-impl Change {
+impl RegistryChange {
     /// Whether it changes nothing.
     pub fn is_empty(&self) -> bool {
         self.puts.is_empty()
@@ -62,7 +62,7 @@ impl Change {
 
 /// What publishing a manifest would do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Publishing {
+pub(crate) enum PublishOutcome {
     /// The version is there with the same content.
     Known,
     /// The version is new.
@@ -83,13 +83,13 @@ pub(crate) struct RegistryState {
 
 impl RegistryState {
     /// The state that stored records make up.
-    pub fn from_records(assembly: Assembly) -> Self {
+    pub fn from_records(assembly: RecordAssembler) -> Self {
         let (servers, deleted) = assembly.finish();
         let mut state = Self::default();
-        state.apply(Change {
+        state.apply(RegistryChange {
             puts: servers.into_iter().map(Arc::new).collect(),
             remembers: deleted.into_iter().map(Arc::new).collect(),
-            ..Change::default()
+            ..RegistryChange::default()
         });
         state
     }
@@ -142,7 +142,7 @@ impl RegistryState {
         Ok(())
     }
 
-    pub fn register(&self, mut new: Registration, now: Timestamp) -> Result<Change, RegistryError> {
+    pub fn register(&self, mut new: Registration, now: Timestamp) -> Result<RegistryChange, RegistryError> {
         new.operation.sharing_chosen = new.operation.sharing_chosen.or(Some(false));
         check_accounts(&mut new.operation, None)?;
         passed_headers::check(&mut new.operation)?;
@@ -153,7 +153,7 @@ impl RegistryState {
             // A node that has missed the former server's end still has its process.
             request_restart(&mut new.operation, now);
         }
-        let mut change = Change::default();
+        let mut change = RegistryChange::default();
         if self.deleted.contains_key(&new.manifest.name) {
             change.forgets.push(new.manifest.name.clone());
         }
@@ -166,7 +166,7 @@ impl RegistryState {
         &self,
         record: &ServerRecord,
         manifest: &ServerJson,
-    ) -> Result<Publishing, RegistryError> {
+    ) -> Result<PublishOutcome, RegistryError> {
         if record.manifest_name() != manifest.name {
             let expected = record.manifest_name().to_owned();
             return Err(RegistryError::OtherManifest {
@@ -179,12 +179,12 @@ impl RegistryState {
             .iter()
             .find(|published| published.manifest.version == manifest.version)
         {
-            Some(published) if *published.manifest == *manifest => Ok(Publishing::Known),
+            Some(published) if *published.manifest == *manifest => Ok(PublishOutcome::Known),
             Some(_) => Err(RegistryError::VersionExists {
                 manifest_name: manifest.name.clone(),
                 version: manifest.version.clone(),
             }),
-            None => Ok(Publishing::New),
+            None => Ok(PublishOutcome::New),
         }
     }
 
@@ -194,10 +194,10 @@ impl RegistryState {
         name: &ServerName,
         manifest: ServerJson,
         now: Timestamp,
-    ) -> Result<Change, RegistryError> {
+    ) -> Result<RegistryChange, RegistryError> {
         let mut record = ServerRecord::clone(self.get(name)?);
-        if self.check_version(&record, &manifest)? == Publishing::Known {
-            return Ok(Change::default());
+        if self.check_version(&record, &manifest)? == PublishOutcome::Known {
+            return Ok(RegistryChange::default());
         }
         push_version(&mut record, manifest, now);
         Ok(updated(record, now))
@@ -210,12 +210,12 @@ impl RegistryState {
         patch: &ServerPatch,
         transport: Option<Transport>,
         now: Timestamp,
-    ) -> Result<Change, RegistryError> {
+    ) -> Result<RegistryChange, RegistryError> {
         let before = self.get(name)?;
         let mut record = ServerRecord::clone(before);
         if let Some(manifest) = patched_manifest(&record, patch)? {
             manifest.validate()?;
-            if self.check_version(&record, &manifest)? == Publishing::New {
+            if self.check_version(&record, &manifest)? == PublishOutcome::New {
                 push_version(&mut record, manifest, now);
             }
         }
@@ -247,20 +247,24 @@ impl RegistryState {
     }
 
     /// Drops the secrets that a changed server no longer needs.
-    fn updated_with_secrets(&self, mut record: ServerRecord, now: Timestamp) -> Change {
+    fn updated_with_secrets(&self, mut record: ServerRecord, now: Timestamp) -> RegistryChange {
         let mut dropped = std::mem::replace(
             &mut record.own_secrets,
             seal::own_secrets(&record.name, &record.operation),
         );
         dropped.retain(|secret| !record.own_secrets.contains(secret));
-        Change {
+        RegistryChange {
             dropped_secrets: self.unshared(&record.name, dropped),
             ..updated(record, now)
         }
     }
 
     /// Registers a server from a catalogue, or changes its version.
-    pub fn install(&self, installation: &Installation, now: Timestamp) -> Result<Change, RegistryError> {
+    pub fn install(
+        &self,
+        installation: &Installation,
+        now: Timestamp,
+    ) -> Result<RegistryChange, RegistryError> {
         let name = installation.name.clone();
         let mut operation = installation.operation.clone();
         let mut manifest = installation.manifest.clone();
@@ -300,7 +304,7 @@ impl RegistryState {
     }
 
     /// Gives a server this manifest and these settings, or registers it. An empty change if it has them.
-    pub fn replace(&self, mut new: Registration, now: Timestamp) -> Result<Change, RegistryError> {
+    pub fn replace(&self, mut new: Registration, now: Timestamp) -> Result<RegistryChange, RegistryError> {
         let Some(known) = self.servers.get(&new.name) else {
             return self.register(new, now);
         };
@@ -320,7 +324,7 @@ impl RegistryState {
             });
             push_version(&mut record, new.manifest, now);
         } else if new.operation == record.operation {
-            return Ok(Change::default());
+            return Ok(RegistryChange::default());
         }
         if ConnectOptions::of(&new.operation) != ConnectOptions::of(&record.operation) {
             request_restart(&mut new.operation, now);
@@ -330,7 +334,7 @@ impl RegistryState {
     }
 
     /// Requests a restart of an enabled server.
-    pub fn restart(&self, name: &ServerName, now: Timestamp) -> Result<Change, RegistryError> {
+    pub fn restart(&self, name: &ServerName, now: Timestamp) -> Result<RegistryChange, RegistryError> {
         let mut record = ServerRecord::clone(self.get(name)?);
         if !record.operation.enabled {
             return Err(RegistryError::Disabled { name: name.clone() });
@@ -340,9 +344,9 @@ impl RegistryState {
     }
 
     /// Removes a server; its versions stay listed as deleted.
-    pub fn remove(&self, name: &ServerName, now: Timestamp) -> Result<Change, RegistryError> {
+    pub fn remove(&self, name: &ServerName, now: Timestamp) -> Result<RegistryChange, RegistryError> {
         let record = self.get(name)?;
-        Ok(Change {
+        Ok(RegistryChange {
             puts: Vec::new(),
             removes: vec![name.clone()],
             remembers: vec![Arc::new(DeletedServer::of(record, now))],
@@ -373,10 +377,10 @@ impl RegistryState {
     }
 
     /// What makes this state the other.
-    pub fn difference(&self, now: &Self) -> Change {
+    pub fn difference(&self, now: &Self) -> RegistryChange {
         let is_new = |record: &&Arc<ServerRecord>| self.servers.get(&record.name) != Some(*record);
         let is_gone = |name: &&ServerName| !now.servers.contains_key(*name);
-        Change {
+        RegistryChange {
             puts: now.servers.values().filter(is_new).cloned().collect(),
             removes: self.servers.keys().filter(is_gone).cloned().collect(),
             ..self.difference_of_deleted(now)
@@ -384,19 +388,19 @@ impl RegistryState {
     }
 
     /// What makes what is remembered of removed servers the other's.
-    pub fn difference_of_deleted(&self, now: &Self) -> Change {
+    pub fn difference_of_deleted(&self, now: &Self) -> RegistryChange {
         let is_new =
             |deleted: &&Arc<DeletedServer>| self.deleted.get(deleted.manifest_name()) != Some(*deleted);
         let is_gone = |name: &&String| !now.deleted.contains_key(*name);
-        Change {
+        RegistryChange {
             remembers: now.deleted.values().filter(is_new).cloned().collect(),
             forgets: self.deleted.keys().filter(is_gone).cloned().collect(),
-            ..Change::default()
+            ..RegistryChange::default()
         }
     }
 
     /// Takes a stored change into account.
-    pub fn apply(&mut self, change: Change) {
+    pub fn apply(&mut self, change: RegistryChange) {
         for manifest_name in &change.forgets {
             self.deleted.remove(manifest_name);
         }
@@ -449,12 +453,12 @@ pub(crate) fn request_restart(operation: &mut Operation, now: Timestamp) {
     operation.restarted_at = after_last.max(Some(now));
 }
 
-pub(crate) fn updated(mut record: ServerRecord, now: Timestamp) -> Change {
+pub(crate) fn updated(mut record: ServerRecord, now: Timestamp) -> RegistryChange {
     record.revision += 1;
     record.updated_at = now;
-    Change {
+    RegistryChange {
         puts: vec![Arc::new(record)],
-        ..Change::default()
+        ..RegistryChange::default()
     }
 }
 

@@ -9,10 +9,10 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::blocking;
 
 use crate::messages::RegistryEvent;
-use crate::record::{Assembly, LIFE_CYCLE, SCHEMA_VERSION, StoredRecord, TREE, server_key};
-use crate::set_aside::SetAsideTree;
-use crate::state::{Change, RegistryState};
-pub(super) use change::Part;
+use crate::record::{LIFE_CYCLE, RecordAssembler, SCHEMA_VERSION, StoredRecord, TREE, server_key};
+use crate::set_aside::SoftDeletedTree;
+use crate::state::{RegistryChange, RegistryState};
+pub(super) use change::ChangePart;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, WriteError};
@@ -27,8 +27,8 @@ const TOLD_ONE_BY_ONE_MAX: usize = 8;
 
 /// What has changed since the state was as it was given.
 #[derive(Default)]
-pub(super) struct News {
-    pub change: Change,
+pub(super) struct StoredChanges {
+    pub change: RegistryChange,
     pub events: Vec<RegistryEvent>,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct News {
 pub(super) struct RegistryStorage {
     store: Store,
     tree: ReplicatedTree<StoredRecord>,
-    pub aside: SetAsideTree,
+    pub aside: SoftDeletedTree,
     feed: TreeFeed,
     /// Of each server's record, as it was read: what a change was decided on.
     heads: Heads,
@@ -47,7 +47,7 @@ impl RegistryStorage {
         Self {
             store: store.clone(),
             tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
-            aside: SetAsideTree::new(store),
+            aside: SoftDeletedTree::new(store),
             feed: store.follow(TREES),
             heads: BTreeMap::new(),
         }
@@ -73,19 +73,19 @@ impl RegistryStorage {
     }
 
     /// What has changed, here or at other nodes, since `state` was read; nothing when nothing has.
-    pub async fn catch_up(&mut self, state: &RegistryState) -> Result<Option<News>, StoreError> {
+    pub async fn catch_up(&mut self, state: &RegistryState) -> Result<Option<StoredChanges>, StoreError> {
         let keys = match self.feed.drain() {
             None => return Ok(None),
             Some(TreeChange::Everything) => {
                 let now = self.read().await?;
-                return Ok(Some(News {
+                return Ok(Some(StoredChanges {
                     change: state.difference(&now),
                     events: vec![imported(now.servers().len())],
                 }));
             }
             Some(TreeChange::Keys(keys)) => keys,
         };
-        let mut news = News::default();
+        let mut news = StoredChanges::default();
         let names: BTreeSet<ServerName> = keys
             .iter()
             .filter_map(|changed| server_of(&changed.key))
@@ -106,11 +106,11 @@ impl RegistryStorage {
         &mut self,
         state: &RegistryState,
         name: ServerName,
-        news: &mut News,
+        news: &mut StoredChanges,
     ) -> Result<(), StoreError> {
         // The head first: when it is older than the versions that are read then, a guard on it does not hold.
         let key = server_key(&name);
-        let mut assembly = Assembly::default();
+        let mut assembly = RecordAssembler::default();
         match self.tree.get_versioned(&key)? {
             Some(head) => {
                 self.heads.insert(name.clone(), head.version);
@@ -144,8 +144,8 @@ impl RegistryStorage {
         Ok(())
     }
 
-    fn read_deleted(&self, state: &RegistryState, change: &mut Change) -> Result<(), StoreError> {
-        let mut assembly = Assembly::default();
+    fn read_deleted(&self, state: &RegistryState, change: &mut RegistryChange) -> Result<(), StoreError> {
+        let mut assembly = RecordAssembler::default();
         for record in self.tree.scan_prefix(DELETED_PREFIX) {
             let (key, record) = record?;
             assembly.take(&key, record);
@@ -172,7 +172,7 @@ type Heads = BTreeMap<ServerName, RecordVersion>;
 
 fn read_all(tree: &ReplicatedTree<StoredRecord>) -> Result<(RegistryState, Heads), StoreError> {
     let mut heads = Heads::new();
-    let mut assembly = Assembly::default();
+    let mut assembly = RecordAssembler::default();
     for record in tree.scan_versioned("") {
         let (key, record) = record?;
         if let StoredRecord::Server(head) = &record.value {

@@ -18,14 +18,14 @@ use crate::state::RegistryState;
 
 /// A server as it stands in the view.
 #[derive(Debug)]
-pub(crate) struct Listed {
+pub(crate) struct ListedServer {
     pub entry: Arc<ServerEntry>,
     pub record: Arc<ServerRecord>,
     pub text: SearchText,
     pub advertised_tools_count: Option<u32>,
 }
 
-impl Listed {
+impl ListedServer {
     fn new(record: &Arc<ServerRecord>) -> Option<Self> {
         let entry = record.entry()?;
         let advertises = entry.manifest.meta.contains_key(META_ADVERTISED_TOOLS);
@@ -44,7 +44,7 @@ impl Listed {
 /// A snapshot of the registry.
 #[derive(Debug, Default)]
 pub struct RegistryView {
-    pub(crate) servers: BTreeMap<ServerName, Arc<Listed>>,
+    pub(crate) servers: BTreeMap<ServerName, Arc<ListedServer>>,
     /// All versions of all servers and of what is left of removed ones, by name in the manifest and then by version.
     pub(crate) versions: Vec<PublishedVersion>,
     /// The names of the headers of clients that any server gets. Never credentials, whatever is stored.
@@ -58,9 +58,9 @@ impl RegistryView {
     pub(crate) fn new(state: &RegistryState, before: &Self) -> Self {
         let listed = |record: &Arc<ServerRecord>| match before.servers.get(&record.name) {
             Some(listed) if Arc::ptr_eq(&listed.record, record) => Some(Arc::clone(listed)),
-            _ => Listed::new(record).map(Arc::new),
+            _ => ListedServer::new(record).map(Arc::new),
         };
-        let servers: BTreeMap<ServerName, Arc<Listed>> = state
+        let servers: BTreeMap<ServerName, Arc<ListedServer>> = state
             .servers()
             .iter()
             .filter_map(|(name, record)| Some((name.clone(), listed(record)?)))

@@ -9,12 +9,12 @@ use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{CatalogSetup, Setup};
 use troupe_store::{RecordBatch, ReplicatedTree};
 
-use super::{Context, Kind, ObjectError};
-use crate::SetupParts;
+use super::{ChangeContext, ObjectError, ObjectKind};
+use crate::SetupDependencies;
 
-pub struct Catalogs;
+pub struct CatalogKind;
 
-impl Kind for Catalogs {
+impl ObjectKind for CatalogKind {
     type Definition = CatalogSetup;
     type Record = CatalogRecord;
 
@@ -26,7 +26,7 @@ impl Kind for Catalogs {
     const NOT_FOUND: Code = Code::CatalogNotFound;
     const FULL: Code = Code::InvalidField;
 
-    fn tree(parts: &SetupParts) -> ReplicatedTree<CatalogRecord> {
+    fn tree(parts: &SetupDependencies) -> ReplicatedTree<CatalogRecord> {
         parts.catalogs.tree()
     }
 
@@ -43,7 +43,7 @@ impl Kind for Catalogs {
     }
 
     fn record(
-        context: &Context<'_>,
+        context: &ChangeContext<'_>,
         name: &str,
         wanted: &CatalogSetup,
         known: Option<CatalogRecord>,
@@ -53,11 +53,11 @@ impl Kind for Catalogs {
         record.map_err(ObjectError::of)
     }
 
-    fn remove_into(parts: &SetupParts, batch: &mut RecordBatch, name: &str) {
+    fn remove_into(parts: &SetupDependencies, batch: &mut RecordBatch, name: &str) {
         parts.catalogs.remove_into(batch, name);
     }
 
-    async fn refresh(parts: &SetupParts) {
+    async fn refresh(parts: &SetupDependencies) {
         parts.catalogs.follow().await;
     }
 }

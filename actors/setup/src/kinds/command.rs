@@ -4,11 +4,11 @@ use troupe_runtime::Deadline;
 use troupe_store::RecordBatch;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::{Context, Kind, ObjectError, check_room, put};
+use super::{ChangeContext, ObjectError, ObjectKind, check_room, put};
 use crate::Setups;
 
 /// An object that is checked, and not stored yet.
-pub struct Prepared<K: Kind> {
+pub struct PreparedObject<K: ObjectKind> {
     pub record: K::Record,
     batch: RecordBatch,
 }
@@ -18,7 +18,7 @@ impl Setups {
     ///
     /// # Errors
     /// When the definition is invalid, there are too many objects, or the write fails.
-    pub async fn set<K: Kind>(
+    pub async fn set<K: ObjectKind>(
         &self,
         name: &str,
         wanted: &K::Definition,
@@ -29,12 +29,12 @@ impl Setups {
     }
 
     /// The first half of [`Self::set`], for callers that ask servers before the write.
-    pub async fn prepare<K: Kind>(
+    pub async fn prepare<K: ObjectKind>(
         &self,
         name: &str,
         wanted: &K::Definition,
         by: &str,
-    ) -> Result<Prepared<K>, ObjectError> {
+    ) -> Result<PreparedObject<K>, ObjectError> {
         let parts = &*self.parts;
         // On a node that lags behind, a new user or group could seem to be missing.
         parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
@@ -42,7 +42,7 @@ impl Setups {
         let is_only_virtual = |server: &str| {
             parts.virtual_servers.get(server).is_some() && parts.registry.view().get(server).is_none()
         };
-        let context = Context {
+        let context = ChangeContext {
             parts,
             by,
             rewrites: true,
@@ -51,17 +51,17 @@ impl Setups {
         let mut batch = RecordBatch::default();
         let record = put::<K>(&context, &mut batch, name, wanted)?.ok_or_else(|| not_found::<K>(name))?;
         self.check_room::<K>(name)?;
-        Ok(Prepared { record, batch })
+        Ok(PreparedObject { record, batch })
     }
 
     /// The second half of [`Self::set`].
-    pub async fn store<K: Kind>(&self, prepared: Prepared<K>) -> Result<K::Record, ObjectError> {
+    pub async fn store<K: ObjectKind>(&self, prepared: PreparedObject<K>) -> Result<K::Record, ObjectError> {
         self.write_object::<K>(prepared.batch).await?;
         Ok(prepared.record)
     }
 
     /// Refuses a new name if the kind has its maximum of objects.
-    pub fn check_room<K: Kind>(&self, name: &str) -> Result<(), ObjectError> {
+    pub fn check_room<K: ObjectKind>(&self, name: &str) -> Result<(), ObjectError> {
         check_room::<K>(&self.parts, &[name], &[])
     }
 
@@ -69,7 +69,7 @@ impl Setups {
     ///
     /// # Errors
     /// When there is no such object, or the write fails.
-    pub async fn remove<K: Kind>(&self, name: &str) -> Result<(), ObjectError> {
+    pub async fn remove<K: ObjectKind>(&self, name: &str) -> Result<(), ObjectError> {
         // Another node may have written it a moment ago.
         self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
         if !K::tree(&self.parts).contains(name)? {
@@ -80,7 +80,7 @@ impl Setups {
         self.write_object::<K>(batch).await
     }
 
-    async fn write_object<K: Kind>(&self, batch: RecordBatch) -> Result<(), ObjectError> {
+    async fn write_object<K: ObjectKind>(&self, batch: RecordBatch) -> Result<(), ObjectError> {
         if !batch.is_empty() {
             self.parts.store.write_whole(batch).await?;
         }
@@ -90,7 +90,7 @@ impl Setups {
     }
 }
 
-fn not_found<K: Kind>(name: &str) -> ObjectError {
+fn not_found<K: ObjectKind>(name: &str) -> ObjectError {
     let noun = K::NOUN;
     let command = K::COMMAND;
     ObjectError::Refused {

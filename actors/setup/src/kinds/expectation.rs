@@ -8,8 +8,8 @@ use troupe_protocol::setup::{Expectation, Setup};
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store};
 
-use super::{Context, Kind, ObjectError};
-use crate::SetupParts;
+use super::{ChangeContext, ObjectError, ObjectKind};
+use crate::SetupDependencies;
 
 const NAME_BYTES_MAX: usize = 400;
 
@@ -23,15 +23,15 @@ const LIFE_CYCLE: LifeCycle = LifeCycle::new(
     }]),
 );
 
-pub(crate) struct Expectations;
+pub(crate) struct ExpectationKind;
 
-impl Expectations {
+impl ExpectationKind {
     pub fn open(store: &Store) -> ReplicatedTree<Expectation> {
         store.replicated("setup_expectations", 1, LIFE_CYCLE)
     }
 }
 
-impl Kind for Expectations {
+impl ObjectKind for ExpectationKind {
     type Definition = Expectation;
     type Record = Expectation;
 
@@ -42,7 +42,7 @@ impl Kind for Expectations {
     const NOT_FOUND: Code = Code::InvalidSetup;
     const FULL: Code = Code::InvalidSetup;
 
-    fn tree(parts: &SetupParts) -> ReplicatedTree<Expectation> {
+    fn tree(parts: &SetupDependencies) -> ReplicatedTree<Expectation> {
         Self::open(&parts.store)
     }
 
@@ -59,7 +59,7 @@ impl Kind for Expectations {
     }
 
     fn record(
-        _: &Context<'_>,
+        _: &ChangeContext<'_>,
         name: &str,
         wanted: &Expectation,
         _: Option<Expectation>,
@@ -81,5 +81,5 @@ impl Kind for Expectations {
         "remove expectations from the files, and apply with --prune".to_owned()
     }
 
-    async fn refresh(_: &SetupParts) {}
+    async fn refresh(_: &SetupDependencies) {}
 }

@@ -10,12 +10,12 @@ use troupe_protocol::setup::Setup;
 use troupe_runtime::clock;
 use troupe_store::ReplicatedTree;
 
-use super::{Context, Kind, ObjectError};
-use crate::SetupParts;
+use super::{ChangeContext, ObjectError, ObjectKind};
+use crate::SetupDependencies;
 
-pub struct Guards;
+pub struct GuardKind;
 
-impl Kind for Guards {
+impl ObjectKind for GuardKind {
     type Definition = GuardDefinition;
     type Record = Guard;
 
@@ -26,7 +26,7 @@ impl Kind for Guards {
     const NOT_FOUND: Code = Code::GuardNotFound;
     const FULL: Code = Code::TooManyGuards;
 
-    fn tree(parts: &SetupParts) -> ReplicatedTree<Guard> {
+    fn tree(parts: &SetupDependencies) -> ReplicatedTree<Guard> {
         parts.guards.tree()
     }
 
@@ -43,7 +43,7 @@ impl Kind for Guards {
     }
 
     fn record(
-        context: &Context<'_>,
+        context: &ChangeContext<'_>,
         name: &str,
         wanted: &GuardDefinition,
         known: Option<Guard>,
@@ -79,7 +79,7 @@ impl Kind for Guards {
         }))
     }
 
-    async fn refresh(parts: &SetupParts) {
+    async fn refresh(parts: &SetupDependencies) {
         parts.guards.refresh().await;
     }
 }

@@ -10,13 +10,13 @@ use troupe_protocol::setup::Setup;
 use troupe_runtime::clock;
 use troupe_store::ReplicatedTree;
 
-use super::{Context, Kind, ObjectError};
-use crate::SetupParts;
-use crate::references::{Refers, Target};
+use super::{ChangeContext, ObjectError, ObjectKind};
+use crate::SetupDependencies;
+use crate::references::{HasReferences, ReferenceTarget};
 
-pub struct Limits;
+pub struct LimitKind;
 
-impl Kind for Limits {
+impl ObjectKind for LimitKind {
     type Definition = LimitDefinition;
     type Record = Limit;
 
@@ -27,7 +27,7 @@ impl Kind for Limits {
     const NOT_FOUND: Code = Code::LimitNotFound;
     const FULL: Code = Code::TooManyLimits;
 
-    fn tree(parts: &SetupParts) -> ReplicatedTree<Limit> {
+    fn tree(parts: &SetupDependencies) -> ReplicatedTree<Limit> {
         parts.limits.tree()
     }
 
@@ -44,7 +44,7 @@ impl Kind for Limits {
     }
 
     fn record(
-        context: &Context<'_>,
+        context: &ChangeContext<'_>,
         name: &str,
         wanted: &LimitDefinition,
         known: Option<Limit>,
@@ -62,14 +62,14 @@ impl Kind for Limits {
     }
 
     /// A limit with a misspelt name would never apply.
-    fn check_callers(parts: &SetupParts, wanted: &LimitDefinition) -> Result<(), ObjectError> {
+    fn check_callers(parts: &SetupDependencies, wanted: &LimitDefinition) -> Result<(), ObjectError> {
         let policy = parts.access.policy().load();
         for reference in wanted.references() {
             let name = reference.name;
             let exists = match reference.target {
-                Target::User => policy.users().any(|user| user.name == name),
-                Target::Group => policy.groups().any(|group| group.name == name),
-                Target::Key => parts.access.list().iter().any(|key| key.name == name),
+                ReferenceTarget::User => policy.users().any(|user| user.name == name),
+                ReferenceTarget::Group => policy.groups().any(|group| group.name == name),
+                ReferenceTarget::Key => parts.access.list().iter().any(|key| key.name == name),
                 _ => true,
             };
             if !exists {
@@ -85,7 +85,7 @@ impl Kind for Limits {
         Ok(())
     }
 
-    async fn refresh(parts: &SetupParts) {
+    async fn refresh(parts: &SetupDependencies) {
         parts.limits.refresh().await;
     }
 }

@@ -20,26 +20,26 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::setup::Setup;
 use troupe_store::{RecordBatch, ReplicatedTree, StoreError, WriteError};
 
-use crate::SetupParts;
-pub use catalog::Catalogs;
-pub use command::Prepared;
-pub(crate) use expectation::Expectations;
-pub use guard::Guards;
-pub use limit::Limits;
-use table::Table;
+use crate::SetupDependencies;
+pub use catalog::CatalogKind;
+pub use command::PreparedObject;
+pub(crate) use expectation::ExpectationKind;
+pub use guard::GuardKind;
+pub use limit::LimitKind;
+use table::AnyKind;
 pub use virtual_server::VirtualServers;
 
 /// Each kind comes after those that its check depends on.
-pub(crate) const KINDS: [Table; 5] = [
-    Table::of::<VirtualServers>(),
-    Table::of::<Catalogs>(),
-    Table::of::<Limits>(),
-    Table::of::<Guards>(),
-    Table::of::<Expectations>(),
+pub(crate) const KINDS: [AnyKind; 5] = [
+    AnyKind::of::<VirtualServers>(),
+    AnyKind::of::<CatalogKind>(),
+    AnyKind::of::<LimitKind>(),
+    AnyKind::of::<GuardKind>(),
+    AnyKind::of::<ExpectationKind>(),
 ];
 
 /// A kind of object.
-pub trait Kind: 'static {
+pub trait ObjectKind: 'static {
     /// An object as a file or request has it.
     type Definition: Send + Sync;
     type Record: Clone + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static;
@@ -55,7 +55,7 @@ pub trait Kind: 'static {
     const NOT_FOUND: Code;
     const FULL: Code;
 
-    fn tree(parts: &SetupParts) -> ReplicatedTree<Self::Record>;
+    fn tree(parts: &SetupDependencies) -> ReplicatedTree<Self::Record>;
 
     fn objects(setup: &Setup) -> &BTreeMap<String, Self::Definition>;
 
@@ -66,18 +66,18 @@ pub trait Kind: 'static {
 
     /// Checks a definition, and returns its record: `known` if nothing changes, `None` if the definition asks for no object.
     fn record(
-        context: &Context<'_>,
+        context: &ChangeContext<'_>,
         name: &str,
         wanted: &Self::Definition,
         known: Option<Self::Record>,
     ) -> Result<Option<Self::Record>, ObjectError>;
 
     /// Refuses a command that names callers who do not exist. A file is checked as a whole, by `names`.
-    fn check_callers(_: &SetupParts, _: &Self::Definition) -> Result<(), ObjectError> {
+    fn check_callers(_: &SetupDependencies, _: &Self::Definition) -> Result<(), ObjectError> {
         Ok(())
     }
 
-    fn remove_into(parts: &SetupParts, batch: &mut RecordBatch, name: &str) {
+    fn remove_into(parts: &SetupDependencies, batch: &mut RecordBatch, name: &str) {
         Self::tree(parts).remove_into(batch, name);
     }
 
@@ -90,12 +90,12 @@ pub trait Kind: 'static {
     }
 
     /// Waits until this node uses the records that it has received.
-    fn refresh(parts: &SetupParts) -> impl Future<Output = ()> + Send;
+    fn refresh(parts: &SetupDependencies) -> impl Future<Output = ()> + Send;
 }
 
 /// Who makes a change, and the state around it.
-pub struct Context<'a> {
-    pub(crate) parts: &'a SetupParts,
+pub struct ChangeContext<'a> {
+    pub(crate) parts: &'a SetupDependencies,
     pub(crate) by: &'a str,
     /// A command writes an unchanged object again, which makes a virtual server forget the links that it has handed out.
     pub(crate) rewrites: bool,
@@ -135,8 +135,8 @@ impl Coded for ObjectError {
 }
 
 /// Checks an object and adds it to a batch, unless it is unchanged. Returns its record after the batch.
-fn put<K: Kind>(
-    context: &Context<'_>,
+fn put<K: ObjectKind>(
+    context: &ChangeContext<'_>,
     batch: &mut RecordBatch,
     name: &str,
     wanted: &K::Definition,
@@ -159,7 +159,11 @@ fn put<K: Kind>(
 }
 
 /// Refuses a change after which there would be too many objects.
-fn check_room<K: Kind>(parts: &SetupParts, set: &[&str], removed: &[&str]) -> Result<(), ObjectError> {
+fn check_room<K: ObjectKind>(
+    parts: &SetupDependencies,
+    set: &[&str],
+    removed: &[&str],
+) -> Result<(), ObjectError> {
     let mut names: BTreeSet<String> = K::tree(parts).keys().collect::<Result<_, _>>()?;
     let stored = names.len();
     names.extend(set.iter().map(|name| (*name).to_owned()));

@@ -3,21 +3,21 @@
 use troupe_protocol::setup::Setup;
 use troupe_store::{RecordBatch, StoreError};
 
-use super::{Context, Kind, check_room, put};
-use crate::SetupParts;
-use crate::files::Fault;
+use super::{ChangeContext, ObjectKind, check_room, put};
+use crate::SetupDependencies;
+use crate::files::FileFault;
 
-type Apply = fn(&Context<'_>, &Setup, &[&str], &mut Setup, &mut RecordBatch) -> Vec<Fault>;
+type ApplyContext = fn(&ChangeContext<'_>, &Setup, &[&str], &mut Setup, &mut RecordBatch) -> Vec<FileFault>;
 
 /// A kind without its types, for the list of all kinds.
-pub(crate) struct Table {
+pub(crate) struct AnyKind {
     pub name: &'static str,
-    pub export: fn(&SetupParts, &mut Setup) -> Result<(), StoreError>,
-    pub apply: Apply,
+    pub export: fn(&SetupDependencies, &mut Setup) -> Result<(), StoreError>,
+    pub apply: ApplyContext,
 }
 
-impl Table {
-    pub(super) const fn of<K: Kind>() -> Self {
+impl AnyKind {
+    pub(super) const fn of<K: ObjectKind>() -> Self {
         Self {
             name: K::TABLE,
             export: export::<K>,
@@ -26,7 +26,7 @@ impl Table {
     }
 }
 
-fn export<K: Kind>(parts: &SetupParts, setup: &mut Setup) -> Result<(), StoreError> {
+fn export<K: ObjectKind>(parts: &SetupDependencies, setup: &mut Setup) -> Result<(), StoreError> {
     for stored in K::tree(parts).scan_prefix("") {
         let (name, record) = stored?;
         if let Some(definition) = K::definition(record) {
@@ -37,13 +37,13 @@ fn export<K: Kind>(parts: &SetupParts, setup: &mut Setup) -> Result<(), StoreErr
 }
 
 /// Makes the changes in `state`, and adds them to the batch.
-fn apply<K: Kind>(
-    context: &Context<'_>,
+fn apply<K: ObjectKind>(
+    context: &ChangeContext<'_>,
     wanted: &Setup,
     pruned: &[&str],
     state: &mut Setup,
     batch: &mut RecordBatch,
-) -> Vec<Fault> {
+) -> Vec<FileFault> {
     let objects = K::objects_mut(state);
     let mut set = Vec::new();
     let mut faults = Vec::new();
@@ -58,11 +58,11 @@ fn apply<K: Kind>(
                 set.push(name.as_str());
             }
             Ok(None) => drop(objects.remove(name)),
-            Err(error) => faults.push(Fault::at(&[K::TABLE, name], error)),
+            Err(error) => faults.push(FileFault::at(&[K::TABLE, name], error)),
         }
     }
     if let Err(error) = check_room::<K>(context.parts, &set, pruned) {
-        faults.push(Fault::at(&[K::TABLE, ""], error));
+        faults.push(FileFault::at(&[K::TABLE, ""], error));
     }
     faults
 }

@@ -10,12 +10,12 @@ use troupe_registry::VirtualServer;
 use troupe_registry::virtual_servers::VIRTUAL_SERVERS_MAX;
 use troupe_store::ReplicatedTree;
 
-use super::{Context, Kind, ObjectError};
-use crate::SetupParts;
+use super::{ChangeContext, ObjectError, ObjectKind};
+use crate::SetupDependencies;
 
 pub struct VirtualServers;
 
-impl Kind for VirtualServers {
+impl ObjectKind for VirtualServers {
     type Definition = VirtualDefinition;
     type Record = VirtualServer;
 
@@ -26,7 +26,7 @@ impl Kind for VirtualServers {
     const NOT_FOUND: Code = Code::VirtualServerNotFound;
     const FULL: Code = Code::TooManyVirtualServers;
 
-    fn tree(parts: &SetupParts) -> ReplicatedTree<VirtualServer> {
+    fn tree(parts: &SetupDependencies) -> ReplicatedTree<VirtualServer> {
         parts.virtual_servers.tree()
     }
 
@@ -46,7 +46,7 @@ impl Kind for VirtualServers {
     }
 
     fn record(
-        context: &Context<'_>,
+        context: &ChangeContext<'_>,
         name: &str,
         wanted: &VirtualDefinition,
         known: Option<VirtualServer>,
@@ -62,7 +62,7 @@ impl Kind for VirtualServers {
         Ok(Some(server))
     }
 
-    async fn refresh(parts: &SetupParts) {
+    async fn refresh(parts: &SetupDependencies) {
         parts.virtual_servers.refresh().await;
     }
 }

@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use troupe_protocol::setup::{RiskKind, SetupReport, SetupRisk};
 
-use crate::files::Fault;
+use crate::files::FileFault;
 
 /// An entry in a file stays, so it cannot accept a whole kind.
-pub fn check(in_files: &BTreeMap<String, String>) -> Result<(), Fault> {
+pub fn check(in_files: &BTreeMap<String, String>) -> Result<(), FileFault> {
     for (accepted, reason) in in_files {
         let (kind, name) = accepted.split_once(':').unwrap_or_default();
         if kind.parse::<RiskKind>().is_err() || name.is_empty() || reason.trim().is_empty() {
             let text = "write \"KIND:NAME\" = \"REASON\", where KIND is opens, unprotects, stops or destroys";
-            return Err(Fault::at(&["accept", accepted], text));
+            return Err(FileFault::at(&["accept", accepted], text));
         }
     }
     Ok(())

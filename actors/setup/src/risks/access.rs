@@ -8,10 +8,10 @@ use troupe_protocol::setup::RiskKind::{Opens, Stops, Unprotects};
 use troupe_protocol::setup::{Expectation, Setup, SetupRisk};
 
 use super::{flows, risk};
-use crate::expectations::{State, Transition};
+use crate::expectations::{SetupState, SetupTransition};
 use crate::rights::{allows_all, gained, openness};
 
-pub(super) fn risks(transition: &Transition<'_>, impact: &AccessImpact) -> Vec<SetupRisk> {
+pub(super) fn risks(transition: &SetupTransition<'_>, impact: &AccessImpact) -> Vec<SetupRisk> {
     let before = transition.before.setup;
     let after = transition.after.setup;
     let mut risks = opened(before, after, impact);
@@ -76,7 +76,7 @@ fn opened(before: &Setup, after: &Setup, impact: &AccessImpact) -> Vec<SetupRisk
 }
 
 /// The servers that their rules take from all who had them. A person who leaves or changes groups stops nothing.
-fn shut(transition: &Transition<'_>, impact: &AccessImpact) -> Vec<SetupRisk> {
+fn shut(transition: &SetupTransition<'_>, impact: &AccessImpact) -> Vec<SetupRisk> {
     let before = transition.before.setup;
     let after = transition.after.setup;
     let mut lost: BTreeSet<_> = impact
@@ -122,7 +122,7 @@ fn uses_of(setup: &Setup, server: &str) -> Vec<Expectation> {
 }
 
 /// The servers of the statements that a caller contradicts.
-fn usable<'a>(state: &State<'_>, statements: &'a [Expectation]) -> BTreeSet<&'a str> {
+fn usable<'a>(state: &SetupState<'_>, statements: &'a [Expectation]) -> BTreeSet<&'a str> {
     let found = state
         .policy
         .contradictions(&Vec::from_iter(statements), state.known);

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::{Component, Path};
 
 use serde_json::json;
-use troupe_outbound::runner::Runner;
+use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::guard::GuardPlace;
 use troupe_protocol::server::{ClearText, NewServer, names_credential};
@@ -20,7 +20,7 @@ use crate::files::printable;
 use crate::rights::selects_all;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) enum Receiver {
+pub(super) enum DataReceiver {
     Address {
         origin: String,
         ca_certificate: Option<String>,
@@ -60,20 +60,20 @@ enum ServerData<'a> {
     InstallVariable(&'a str),
 }
 
-struct Flow<'a> {
+struct DataFlow<'a> {
     table: &'static str,
     name: &'a str,
-    receiver: Receiver,
+    receiver: DataReceiver,
     data: FlowData<'a>,
 }
 
 pub(super) fn risks(before: &Setup, after: &Setup) -> Vec<SetupRisk> {
-    let mut former: HashMap<Receiver, Vec<FlowData<'_>>> = HashMap::new();
+    let mut former: HashMap<DataReceiver, Vec<FlowData<'_>>> = HashMap::new();
     for flow in flows_of(before) {
         former.entry(flow.receiver).or_default().push(flow.data);
     }
     let mut risks = Vec::new();
-    for Flow {
+    for DataFlow {
         table,
         name,
         receiver,
@@ -105,10 +105,10 @@ pub(super) fn risks(before: &Setup, after: &Setup) -> Vec<SetupRisk> {
     risks
 }
 
-fn flows_of(setup: &Setup) -> Vec<Flow<'_>> {
+fn flows_of(setup: &Setup) -> Vec<DataFlow<'_>> {
     let mut flows = Vec::new();
     let mut add = |table, name, receiver, data| {
-        flows.push(Flow {
+        flows.push(DataFlow {
             table,
             name,
             receiver,
@@ -164,7 +164,7 @@ fn flows_of(setup: &Setup) -> Vec<Flow<'_>> {
     flows
 }
 
-fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, FlowData<'a>)> {
+fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(DataReceiver, FlowData<'a>)> {
     let Some(receiver) = receiver_of(server) else {
         return Vec::new();
     };
@@ -194,7 +194,7 @@ fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, FlowDat
     if has_own_credentials(server) {
         rows.push((receiver.clone(), FlowData::Own(name, ServerData::Credentials)));
     }
-    if matches!(receiver, Receiver::Address { .. }) {
+    if matches!(receiver, DataReceiver::Address { .. }) {
         rows.push((receiver, FlowData::Own(name, ServerData::Calls)));
         return rows;
     }
@@ -206,7 +206,10 @@ fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, FlowDat
         .chain(launcher)
         .map(|word| without_version(word))
         .collect();
-    rows.push((Receiver::Program(program), FlowData::Own(name, ServerData::Calls)));
+    rows.push((
+        DataReceiver::Program(program),
+        FlowData::Own(name, ServerData::Calls),
+    ));
     let mut reached = Vec::new();
     if let Some(sandbox) = &server.sandbox {
         reached.extend(sandbox.allow_read.iter().map(|path| ServerData::Read(path)));
@@ -224,12 +227,12 @@ fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, FlowDat
     rows.extend(
         reached
             .into_iter()
-            .map(|data| (Receiver::Process, FlowData::Own(name, data))),
+            .map(|data| (DataReceiver::Process, FlowData::Own(name, data))),
     );
     rows
 }
 
-pub(super) fn receiver_of(server: &NewServer) -> Option<Receiver> {
+pub(super) fn receiver_of(server: &NewServer) -> Option<DataReceiver> {
     let of_openapi = server
         .openapi
         .as_ref()
@@ -249,7 +252,7 @@ pub(super) fn receiver_of(server: &NewServer) -> Option<Receiver> {
             words.push(format!("{name}={text}"));
         }
     }
-    Some(Receiver::Program(words))
+    Some(DataReceiver::Program(words))
 }
 
 /// The arguments without the program's own long options whose values are plain words. Those of its launcher can choose other code.
@@ -270,7 +273,7 @@ fn without_settings(command: &str, args: &[String]) -> Vec<String> {
 
 /// How many of the first arguments can choose the program.
 fn launcher_words(command: &str, args: &[String]) -> usize {
-    match Runner::of(command, args) {
+    match PackageRunner::of(command, args) {
         Some(runner) if runner.refusal().is_none() => args.len().saturating_sub(runner.args.len()),
         None if args.iter().all(|arg| is_long_option(arg) || is_plain(arg))
             && args.first().is_some_and(|arg| is_long_option(arg)) =>
@@ -301,8 +304,8 @@ fn is_plain(word: &str) -> bool {
         && !word.parse::<u64>().is_ok_and(|number| number >= 1 << 24)
 }
 
-fn address(url: &str, ca_certificate: Option<&String>) -> Receiver {
-    Receiver::Address {
+fn address(url: &str, ca_certificate: Option<&String>) -> DataReceiver {
+    DataReceiver::Address {
         origin: origin_of(url),
         ca_certificate: ca_certificate.cloned(),
     }
@@ -400,7 +403,7 @@ impl ServerData<'_> {
     }
 }
 
-impl fmt::Display for Receiver {
+impl fmt::Display for DataReceiver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Address { origin, .. } => f.write_str(origin),

@@ -20,16 +20,16 @@ use troupe_protocol::access::{AccessImpact, RuleEffect};
 use troupe_protocol::setup::RiskKind::{self, Destroys, Stops, Unprotects};
 use troupe_protocol::setup::{Setup, SetupRisk};
 
-use crate::Id;
-use crate::expectations::Transition;
-use crate::files::Fault;
+use crate::ObjectId;
+use crate::expectations::SetupTransition;
+use crate::files::FileFault;
 
 /// `doubts` are names of tools that match nothing; `lost` has the belongings that objects lose, in words.
 pub(super) fn risks_of(
-    transition: &Transition<'_>,
+    transition: &SetupTransition<'_>,
     impact: &AccessImpact,
-    doubts: &[Fault],
-    lost: &BTreeMap<Id, Vec<String>>,
+    doubts: &[FileFault],
+    lost: &BTreeMap<ObjectId, Vec<String>>,
 ) -> Vec<SetupRisk> {
     let before = transition.before.setup;
     let after = transition.after.setup;

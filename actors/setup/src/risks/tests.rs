@@ -4,14 +4,14 @@
 use troupe_protocol::setup::{Setup, SetupFile};
 
 use super::{coverage, flows};
-use crate::files::Files;
+use crate::files::ParsedFiles;
 
 fn setup(text: &str) -> Setup {
     let file = SetupFile {
         name: "test.toml".to_owned(),
         text: format!("users.ida.groups = ['interns']\n{text}"),
     };
-    Files::read(vec![file]).unwrap().1
+    ParsedFiles::read(vec![file]).unwrap().1
 }
 
 fn is_risky(before: &str, after: &str) -> bool {

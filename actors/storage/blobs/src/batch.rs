@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use troupe_store::BlobId;
 
 use crate::unfinished::UnfinishedFile;
-use crate::{BlobError, BlobService, Pins};
+use crate::{BlobError, BlobPins, BlobService};
 
 /// Blobs that become durable together. Dropping it leaves nothing behind. All methods block.
 pub struct BlobBatch {
     service: BlobService,
     written: HashMap<BlobId, UnfinishedFile>,
-    pins: Pins,
+    pins: BlobPins,
 }
 
 impl BlobService {
@@ -19,7 +19,7 @@ impl BlobService {
         BlobBatch {
             service: self.clone(),
             written: HashMap::new(),
-            pins: Pins::default(),
+            pins: BlobPins::default(),
         }
     }
 }
@@ -56,7 +56,7 @@ impl BlobBatch {
     ///
     /// # Errors
     /// When the disk fails.
-    pub fn finish(self) -> Result<Pins, BlobError> {
+    pub fn finish(self) -> Result<BlobPins, BlobError> {
         let written = Vec::from_iter(self.written);
         match self.service.commit(&written) {
             Ok(()) => Ok(self.pins),

@@ -4,7 +4,7 @@
 //! and removes those that nobody needs. It keeps a blob in three cases:
 //!
 //! - an owner needs it;
-//! - it is pinned ([`Pins`]), by work on this node that uses it or is about to record it;
+//! - it is pinned ([`BlobPins`]), by work on this node that uses it or is about to record it;
 //! - it is expected: it was stored for a replicated record that has not arrived yet, at most [`EXPECTED_WITHIN`] ago.
 //!
 //! # Layout
@@ -44,12 +44,12 @@ use troupe_store::{BlobId, Blobs, Store, StoreError};
 
 pub use batch::BlobBatch;
 pub use error::BlobError;
-pub use peers::{Offer, Served};
-pub use pins::{EXPECTED_WITHIN, Pins};
+pub use peers::{BlobOffer, ServedBlob};
+pub use pins::{BlobPins, EXPECTED_WITHIN};
 pub use recorded::RecordedBlobs;
 pub use transfer::{BlobStream, BlobTransport};
 
-use pins::Usage;
+use pins::BlobUsage;
 use unfinished::UnfinishedFile;
 
 /// A feature that keeps blobs.
@@ -63,13 +63,13 @@ pub trait BlobOwner: Send + Sync + 'static {
 
 /// See the crate. Cheap to clone.
 #[derive(Clone)]
-pub struct BlobService(Arc<Shared>);
+pub struct BlobService(Arc<BlobContext>);
 
-struct Shared {
+struct BlobContext {
     store: Store,
     cluster: ClusterHandle,
     transport: Arc<dyn BlobTransport>,
-    usage: Arc<Usage>,
+    usage: Arc<BlobUsage>,
     owners: Mutex<Vec<Weak<dyn BlobOwner>>>,
     /// Set by the actor, which starts after all owners.
     has_all_owners: AtomicBool,
@@ -84,7 +84,7 @@ struct Shared {
 impl BlobService {
     /// The service for the blobs of this store. It removes nothing before its [actor](Self::child) has started.
     pub fn new(store: &Store, cluster: ClusterHandle, transport: Arc<dyn BlobTransport>) -> Self {
-        let service = Self(Arc::new(Shared {
+        let service = Self(Arc::new(BlobContext {
             store: store.clone(),
             cluster,
             transport,
@@ -109,8 +109,8 @@ impl BlobService {
     }
 
     /// Keeps these blobs while the result is held, whether they are here yet or not.
-    pub fn pin(&self, ids: &[BlobId]) -> Pins {
-        let mut pins = Pins::default();
+    pub fn pin(&self, ids: &[BlobId]) -> BlobPins {
+        let mut pins = BlobPins::default();
         for id in ids {
             pins.add(&self.0.usage, id);
         }
@@ -158,7 +158,7 @@ impl BlobService {
     pub fn put_with(
         &self,
         write: impl FnOnce(&mut File) -> io::Result<()>,
-    ) -> Result<(BlobId, Pins), BlobError> {
+    ) -> Result<(BlobId, BlobPins), BlobError> {
         let (unfinished, mut file) = UnfinishedFile::create(self.files())?;
         write(&mut file)?;
         let id = unfinished.id()?;

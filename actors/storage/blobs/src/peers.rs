@@ -21,19 +21,19 @@ const IN_MEMORY_BYTES_MAX: u64 = 1024 * 1024;
 
 /// An intact blob for another node.
 #[derive(Debug)]
-pub enum Served {
+pub enum ServedBlob {
     Content(Bytes),
     File { file: File, bytes: u64 },
 }
 
 /// While this is held, other nodes can fetch a content from the memory of this node.
 #[must_use = "the content is offered only while this is held"]
-pub struct Offer {
+pub struct BlobOffer {
     service: BlobService,
     id: BlobId,
 }
 
-impl Drop for Offer {
+impl Drop for BlobOffer {
     fn drop(&mut self) {
         self.service.0.offered.lock().remove(&self.id);
     }
@@ -41,9 +41,9 @@ impl Drop for Offer {
 
 impl BlobService {
     /// Offers other nodes a content that the disk of this node has refused.
-    pub fn offer(&self, id: &BlobId, content: Bytes) -> Offer {
+    pub fn offer(&self, id: &BlobId, content: Bytes) -> BlobOffer {
         self.0.offered.lock().insert(id.clone(), content);
-        Offer {
+        BlobOffer {
             service: self.clone(),
             id: id.clone(),
         }
@@ -54,9 +54,9 @@ impl BlobService {
     ///
     /// # Errors
     /// When the disk fails.
-    pub async fn serve(&self, id: &BlobId) -> Result<Option<Served>, BlobError> {
+    pub async fn serve(&self, id: &BlobId) -> Result<Option<ServedBlob>, BlobError> {
         if let Some(content) = self.0.offered.lock().get(id) {
-            return Ok(Some(Served::Content(content.clone())));
+            return Ok(Some(ServedBlob::Content(content.clone())));
         }
         let id = id.clone();
         let open = move |service: &Self| {
@@ -66,11 +66,11 @@ impl BlobService {
             let failed = |error| StoreError::file("read", &service.path(&id), &error);
             let bytes = file.metadata().map_err(failed)?.len();
             if bytes > IN_MEMORY_BYTES_MAX {
-                return Ok(Some(Served::File { file, bytes }));
+                return Ok(Some(ServedBlob::File { file, bytes }));
             }
             let mut content = Vec::new();
             std::io::Read::read_to_end(&mut file, &mut content).map_err(failed)?;
-            Ok(Some(Served::Content(content.into())))
+            Ok(Some(ServedBlob::Content(content.into())))
         };
         self.in_background(open).await
     }

@@ -17,13 +17,13 @@ use troupe_store::BlobId;
 pub const EXPECTED_WITHIN: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
-pub(crate) struct Usage {
+pub(crate) struct BlobUsage {
     state: Mutex<UsageState>,
     /// Notified when there may be garbage.
     pub sweep_due: Notify,
 }
 
-impl Usage {
+impl BlobUsage {
     pub fn lock(&self) -> MutexGuard<'_, UsageState> {
         self.state.lock()
     }
@@ -76,13 +76,13 @@ impl UsageState {
 /// Blobs that stay while this is held. Dropping it asks for a sweep.
 #[derive(Default)]
 #[must_use = "the blobs are kept only while their pins are held"]
-pub struct Pins {
-    usage: Option<Arc<Usage>>,
+pub struct BlobPins {
+    usage: Option<Arc<BlobUsage>>,
     ids: Vec<BlobId>,
 }
 
-impl Pins {
-    pub(crate) fn add(&mut self, usage: &Arc<Usage>, id: &BlobId) {
+impl BlobPins {
+    pub(crate) fn add(&mut self, usage: &Arc<BlobUsage>, id: &BlobId) {
         let mut state = usage.lock();
         *state.pinned.entry(id.clone()).or_default() += 1;
         state.spare(id);
@@ -91,7 +91,7 @@ impl Pins {
     }
 
     /// Takes over other pins of the same service.
-    pub fn merge(&mut self, mut other: Pins) {
+    pub fn merge(&mut self, mut other: BlobPins) {
         self.ids.append(&mut other.ids);
         if let Some(usage) = other.usage.take() {
             self.usage = Some(usage);
@@ -99,7 +99,7 @@ impl Pins {
     }
 }
 
-impl Drop for Pins {
+impl Drop for BlobPins {
     fn drop(&mut self) {
         let Some(usage) = &self.usage else { return };
         let mut state = usage.lock();
@@ -115,7 +115,7 @@ impl Drop for Pins {
     }
 }
 
-impl fmt::Debug for Pins {
+impl fmt::Debug for BlobPins {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Pins({} blobs)", self.ids.len())
     }

@@ -14,10 +14,10 @@ use crate::BlobError;
 pub struct RecordedBlobs<V, S> {
     tree: ReplicatedTree<V>,
     summarize: fn(V) -> S,
-    known: Mutex<Known<S>>,
+    known: Mutex<KnownReferences<S>>,
 }
 
-struct Known<S> {
+struct KnownReferences<S> {
     feed: TreeFeed,
     /// `None` before the first reading, and after one that has failed.
     by_key: Option<HashMap<String, S>>,
@@ -25,7 +25,7 @@ struct Known<S> {
 
 impl<V: Serialize + DeserializeOwned + Send + 'static, S> RecordedBlobs<V, S> {
     pub fn new(tree: ReplicatedTree<V>, summarize: fn(V) -> S) -> Self {
-        let known = Known {
+        let known = KnownReferences {
             feed: tree.follow(),
             by_key: None,
         };

@@ -16,16 +16,16 @@ pub(crate) fn reserve_bytes(disk_bytes: u64) -> u64 {
     bounded.min(disk_bytes / 4)
 }
 
-struct Disk {
+struct DiskSpace {
     free_bytes: u64,
     reserve_bytes: u64,
 }
 
 impl BlobService {
     /// `None` for a file system that does not report its size.
-    fn disk(&self) -> Option<Disk> {
+    fn disk(&self) -> Option<DiskSpace> {
         let found = rustix::fs::statvfs(self.0.store.folder()).ok()?;
-        (found.f_blocks > 0).then(|| Disk {
+        (found.f_blocks > 0).then(|| DiskSpace {
             free_bytes: found.f_bavail.saturating_mul(found.f_frsize),
             reserve_bytes: reserve_bytes(found.f_blocks.saturating_mul(found.f_frsize)),
         })

@@ -109,7 +109,9 @@ impl BlobService {
     /// The actor that sweeps. It must start after all owners have registered.
     pub fn child(&self, system: &System, path: ActorPath) -> ChildSpec {
         let service = self.clone();
-        ChildSpec::actor(Mailbox::new(system, path, 1), move || Sweeper(service.clone()))
+        ChildSpec::actor(Mailbox::new(system, path, 1), move || {
+            BlobSweeper(service.clone())
+        })
     }
 
     async fn keep_sweeping(self) {
@@ -146,9 +148,9 @@ impl BlobService {
     }
 }
 
-struct Sweeper(BlobService);
+struct BlobSweeper(BlobService);
 
-impl Actor for Sweeper {
+impl Actor for BlobSweeper {
     type Message = NoMessage;
     const KIND: &'static str = "blobs";
 

@@ -139,7 +139,7 @@ async fn pins_are_counted_and_merged() {
     let node = Node::alone();
     let ids = [node.add(b"chunk")];
     let first = node.blobs.pin(&ids);
-    let mut merged = Pins::default();
+    let mut merged = BlobPins::default();
     merged.merge(node.blobs.pin(&ids));
     for pins in [first, merged] {
         assert_eq!(node.blobs.sweep().await.unwrap().len(), 1);

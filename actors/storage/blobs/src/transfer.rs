@@ -15,7 +15,7 @@ use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::{BLOB_BYTES_MAX, BlobId};
 
 use crate::unfinished::UnfinishedFile;
-use crate::{BlobError, BlobService, Pins, id_of};
+use crate::{BlobError, BlobPins, BlobService, id_of};
 
 /// Timeout for one blob from one node.
 const REQUEST_WITHIN: Duration = Duration::from_secs(60);
@@ -40,14 +40,14 @@ pub trait BlobTransport: Send + Sync + 'static {
 }
 
 /// Where the content of a blob goes.
-trait Destination: Send + Sync {
+trait BlobDestination: Send + Sync {
     type Received: Send;
 
     /// Reads a response to its end; `None` if the content does not match the digest.
     fn receive<'a>(
         &'a self,
         id: &'a BlobId,
-        response: Response,
+        response: BoundedResponse,
     ) -> BoxFuture<'a, Result<Option<Self::Received>, TransferError>>;
 }
 
@@ -65,13 +65,13 @@ impl From<BlobError> for TransferError {
 }
 
 /// A response within the limits of time and size.
-struct Response {
+struct BoundedResponse {
     pieces: BlobStream,
     deadline: Deadline,
     received_bytes: usize,
 }
 
-impl Response {
+impl BoundedResponse {
     /// Fills the buffer up to at least this size. Returns whether the content has ended before.
     async fn fill(&mut self, buffer: &mut Vec<u8>, bytes: usize) -> Result<bool, TransferError> {
         while buffer.len() < bytes {
@@ -92,13 +92,13 @@ impl Response {
 
 struct ToMemory;
 
-impl Destination for ToMemory {
+impl BlobDestination for ToMemory {
     type Received = Bytes;
 
     fn receive<'a>(
         &'a self,
         id: &'a BlobId,
-        mut response: Response,
+        mut response: BoundedResponse,
     ) -> BoxFuture<'a, Result<Option<Bytes>, TransferError>> {
         Box::pin(async move {
             let mut content = Vec::new();
@@ -115,13 +115,13 @@ struct ToDisk {
     leaves_reserve: bool,
 }
 
-impl Destination for ToDisk {
+impl BlobDestination for ToDisk {
     type Received = UnfinishedFile;
 
     fn receive<'a>(
         &'a self,
         id: &'a BlobId,
-        mut response: Response,
+        mut response: BoundedResponse,
     ) -> BoxFuture<'a, Result<Option<UnfinishedFile>, TransferError>> {
         let leaves_reserve = self.leaves_reserve;
         Box::pin(async move {
@@ -152,13 +152,13 @@ impl Destination for ToDisk {
 }
 
 /// The nodes to ask. One that has failed goes to the end, so that only a few requests wait for a node that is down.
-struct Sources {
+struct SourceNodes {
     nodes: Mutex<Vec<NodeId>>,
     /// For all requests together.
     deadline: Option<Deadline>,
 }
 
-impl Sources {
+impl SourceNodes {
     fn new(nodes: &[NodeId], deadline: Option<Deadline>) -> Self {
         Self {
             nodes: Mutex::new(nodes.to_vec()),
@@ -185,7 +185,7 @@ impl BlobService {
             service: self.clone(),
             leaves_reserve: false,
         };
-        let sources = Sources::new(nodes, Some(deadline));
+        let sources = SourceNodes::new(nodes, Some(deadline));
         let file = self.receive(id, &sources, &destination).await?;
         self.commit_fetched(vec![(id.clone(), file)], pins).await
     }
@@ -196,7 +196,7 @@ impl BlobService {
     /// # Errors
     /// [`BlobError::Missing`], or when the blobs would use the disk's reserve, or the disk fails.
     #[boxed_future]
-    pub async fn fetch_all(&self, ids: &[BlobId], nodes: &[NodeId]) -> Result<Pins, BlobError> {
+    pub async fn fetch_all(&self, ids: &[BlobId], nodes: &[NodeId]) -> Result<BlobPins, BlobError> {
         let pins = self.pin(ids);
         let fetched = self.fetch_missing(ids, nodes).await;
         fetched.map_err(|error| self.as_lack_of_space(error))?;
@@ -213,7 +213,7 @@ impl BlobService {
         let missing = self.in_background(find_missing).await?;
         let mut others = nodes.to_vec();
         others.retain(|node| *node != self.0.cluster.node_id());
-        let sources = &Sources::new(&others, None);
+        let sources = &SourceNodes::new(&others, None);
         let destination = &ToDisk {
             service: self.clone(),
             leaves_reserve: true,
@@ -237,7 +237,7 @@ impl BlobService {
     async fn commit_fetched(
         &self,
         written: Vec<(BlobId, UnfinishedFile)>,
-        pins: Pins,
+        pins: BlobPins,
     ) -> Result<(), BlobError> {
         let commit = move |service: &Self| {
             let _pinned = pins;
@@ -257,7 +257,7 @@ impl BlobService {
         nodes: &[NodeId],
         deadline: Deadline,
     ) -> Result<Bytes, BlobError> {
-        let sources = Sources::new(nodes, Some(deadline));
+        let sources = SourceNodes::new(nodes, Some(deadline));
         self.receive(id, &sources, &ToMemory).await
     }
 
@@ -268,10 +268,10 @@ impl BlobService {
         nodes.filter(|node| *node != self.0.cluster.node_id()).collect()
     }
 
-    async fn receive<D: Destination>(
+    async fn receive<D: BlobDestination>(
         &self,
         id: &BlobId,
-        sources: &Sources,
+        sources: &SourceNodes,
         destination: &D,
     ) -> Result<D::Received, BlobError> {
         let nodes = sources.nodes.lock().clone();
@@ -282,7 +282,7 @@ impl BlobService {
             }
             let received = match self.0.transport.request(node, id, deadline).await {
                 Ok(Some(pieces)) => {
-                    let response = Response {
+                    let response = BoundedResponse {
                         pieces,
                         deadline,
                         received_bytes: 0,

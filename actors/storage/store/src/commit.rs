@@ -44,10 +44,10 @@ pub struct StoreStatus {
 }
 
 /// What a write does to the database, on the commit thread.
-type Work = Box<dyn FnOnce() -> Result<(), EngineError> + Send>;
+type CommitWork = Box<dyn FnOnce() -> Result<(), EngineError> + Send>;
 
-struct Write {
-    work: Work,
+struct QueuedWrite {
+    work: CommitWork,
     /// What it writes, if that is known before.
     bytes: usize,
     reply: oneshot::Sender<Result<(), StoreError>>,
@@ -55,17 +55,17 @@ struct Write {
 
 /// The way to the commit thread; ends it when dropped, after all that is queued.
 pub(super) struct Committer {
-    queue: Option<mpsc::Sender<Write>>,
+    queue: Option<mpsc::Sender<QueuedWrite>>,
     thread: Option<JoinHandle<()>>,
     status: Arc<Mutex<StoreStatus>>,
-    failure: Failure,
+    failure: WriteFailure,
     folder: PathBuf,
 }
 
 /// The first failed write or sync, if there was one.
-type Failure = watch::Sender<Option<StoreError>>;
+type WriteFailure = watch::Sender<Option<StoreError>>;
 
-fn fail(failure: &Failure, error: &StoreError) {
+fn fail(failure: &WriteFailure, error: &StoreError) {
     failure.send_if_modified(|first| {
         let is_first = first.is_none();
         if is_first {
@@ -88,8 +88,8 @@ impl Committer {
             bytes_on_disk: engine.bytes_on_disk(),
             ..StoreStatus::default()
         }));
-        let failure = Failure::new(None);
-        let worker = Worker {
+        let failure = WriteFailure::new(None);
+        let worker = CommitWorker {
             engine,
             counter,
             folder: folder.to_owned(),
@@ -145,7 +145,7 @@ impl Committer {
         let Some(queue) = &self.queue else {
             return Err(self.ended());
         };
-        let write = Write {
+        let write = QueuedWrite {
             work: Box::new(work),
             bytes,
             reply,
@@ -198,7 +198,7 @@ impl Drop for Committer {
 }
 
 /// How many of the first writes share a sync: at least one, and no more than a step of a bulk write takes.
-fn sharing_a_sync(group: &[Write]) -> usize {
+fn sharing_a_sync(group: &[QueuedWrite]) -> usize {
     let mut bytes = 0;
     let sharing = group.iter().take_while(|write| {
         bytes += write.bytes;
@@ -207,16 +207,16 @@ fn sharing_a_sync(group: &[Write]) -> usize {
     sharing.count().max(1)
 }
 
-struct Worker {
+struct CommitWorker {
     engine: Arc<dyn Engine>,
     counter: CommitCounter,
     folder: PathBuf,
     status: Arc<Mutex<StoreStatus>>,
-    failure: Failure,
+    failure: WriteFailure,
 }
 
-impl Worker {
-    fn run(mut self, mut writes: mpsc::Receiver<Write>) {
+impl CommitWorker {
+    fn run(mut self, mut writes: mpsc::Receiver<QueuedWrite>) {
         let mut group = Vec::new();
         while writes.blocking_recv_many(&mut group, GROUP_WRITES_MAX) > 0 {
             while !group.is_empty() {
@@ -226,7 +226,7 @@ impl Worker {
         }
     }
 
-    fn commit(&mut self, group: Vec<Write>) {
+    fn commit(&mut self, group: Vec<QueuedWrite>) {
         let started = Instant::now();
         let writes = group.len() as u64;
         let (works, replies): (Vec<_>, Vec<_>) =
@@ -243,7 +243,7 @@ impl Worker {
     }
 
     /// Any failure fails the whole group and the store: what reached the disk is then unknown.
-    fn apply_and_sync(&mut self, works: Vec<Work>) -> Result<(), StoreError> {
+    fn apply_and_sync(&mut self, works: Vec<CommitWork>) -> Result<(), StoreError> {
         let folder = self.folder.clone();
         let attempt = catch_unwind(AssertUnwindSafe(|| {
             let failed = |error| StoreError::engine(&folder, &error);

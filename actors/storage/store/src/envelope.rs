@@ -39,7 +39,7 @@ pub(super) struct RecordAddress<'a> {
 
 /// A record whose checksum is right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Opened<'a> {
+pub(super) struct VerifiedRecord<'a> {
     pub(super) schema: u16,
     pub(super) payload: &'a [u8],
 }
@@ -55,7 +55,10 @@ pub(super) fn seal(place: RecordAddress<'_>, schema: u16, payload: &[u8]) -> Vec
 }
 
 /// Checks a record and unwraps it.
-pub(super) fn open<'a>(place: RecordAddress<'_>, record: &'a [u8]) -> Result<Opened<'a>, EnvelopeError> {
+pub(super) fn open<'a>(
+    place: RecordAddress<'_>,
+    record: &'a [u8],
+) -> Result<VerifiedRecord<'a>, EnvelopeError> {
     let Some((&[m0, m1, version, s0, s1, c0, c1, c2, c3], payload)) =
         record.split_first_chunk::<HEADER_BYTES>()
     else {
@@ -73,7 +76,7 @@ pub(super) fn open<'a>(place: RecordAddress<'_>, record: &'a [u8]) -> Result<Ope
     if written != found {
         return Err(EnvelopeError::Checksum { written, found });
     }
-    Ok(Opened { schema, payload })
+    Ok(VerifiedRecord { schema, payload })
 }
 
 fn checksum(place: RecordAddress<'_>, schema: u16, payload: &[u8]) -> u32 {
@@ -104,7 +107,7 @@ mod tests {
         let record = seal(PLACE, 3, br#"{"a":1}"#);
         assert_eq!(
             open(PLACE, &record).unwrap(),
-            Opened {
+            VerifiedRecord {
                 schema: 3,
                 payload: br#"{"a":1}"#
             }
@@ -174,7 +177,7 @@ mod tests {
         fn sealed_records_open(tree in "[a-z]{1,20}", key in proptest::collection::vec(any::<u8>(), 1..64), schema in any::<u16>(), payload in proptest::collection::vec(any::<u8>(), 0..512)) {
             let place = RecordAddress { tree: &tree, key: &key };
             let record = seal(place, schema, &payload);
-            prop_assert_eq!(open(place, &record).unwrap(), Opened { schema, payload: &payload });
+            prop_assert_eq!(open(place, &record).unwrap(), VerifiedRecord { schema, payload: &payload });
         }
     }
 }

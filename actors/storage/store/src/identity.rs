@@ -28,7 +28,7 @@ const LAYOUT_VERSION: u32 = 1;
 
 /// `store.json`, and the record `identity`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Identity {
+struct StoreIdentity {
     /// Made at first start.
     store_id: String,
     /// Of the data folder as a whole.
@@ -66,14 +66,14 @@ pub(super) fn adopt(folder: &Path, engine: &dyn Engine) -> Result<CommitCounter,
     let tree = engine
         .tree(META_TREE)
         .map_err(|error| StoreError::engine(folder, &error))?;
-    let meta = Meta {
+    let meta = MetaRecords {
         folder,
         tree: tree.as_ref(),
     };
-    let in_database: Option<Identity> = meta.read(IDENTITY_KEY)?;
+    let in_database: Option<StoreIdentity> = meta.read(IDENTITY_KEY)?;
     match (read_identity_file(folder)?, in_database) {
         (None, None) => {
-            let identity = Identity {
+            let identity = StoreIdentity {
                 store_id: Ulid::generate().to_string(),
                 layout_version: LAYOUT_VERSION,
             };
@@ -106,14 +106,14 @@ fn lost(folder: &Path, reason: String) -> StoreError {
     }
 }
 
-fn read_identity_file(folder: &Path) -> Result<Option<Identity>, StoreError> {
+fn read_identity_file(folder: &Path) -> Result<Option<StoreIdentity>, StoreError> {
     let path = folder.join(IDENTITY_FILE);
     let text = match std::fs::read_to_string(&path) {
         Ok(text) => text,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(StoreError::file("read", &path, &error)),
     };
-    let identity: Identity = serde_json::from_str(&text)
+    let identity: StoreIdentity = serde_json::from_str(&text)
         .map_err(|error| lost(folder, format!("{} is damaged ({error})", path.display())))?;
     if identity.layout_version > LAYOUT_VERSION {
         let reason = format!(
@@ -128,7 +128,7 @@ fn read_identity_file(folder: &Path) -> Result<Option<Identity>, StoreError> {
     Ok(Some(identity))
 }
 
-fn write_identity_file(folder: &Path, identity: &Identity) -> Result<(), StoreError> {
+fn write_identity_file(folder: &Path, identity: &StoreIdentity) -> Result<(), StoreError> {
     let path = folder.join(IDENTITY_FILE);
     let text = serde_json::to_string(identity).map_err(|error| StoreError::File {
         doing: "write",
@@ -139,12 +139,12 @@ fn write_identity_file(folder: &Path, identity: &Identity) -> Result<(), StoreEr
 }
 
 /// The store's own few records.
-struct Meta<'a> {
+struct MetaRecords<'a> {
     folder: &'a Path,
     tree: &'a dyn Tree,
 }
 
-impl Meta<'_> {
+impl MetaRecords<'_> {
     fn read<T: for<'de> Deserialize<'de>>(&self, key: &[u8]) -> Result<Option<T>, StoreError> {
         let record = self
             .tree
@@ -218,7 +218,7 @@ impl CommitCounter {
     /// Numbers the commit under way: into the database, to be synced with it.
     pub(super) fn advance(&mut self, folder: &Path) -> Result<(), StoreError> {
         let next = self.commits + 1;
-        Meta {
+        MetaRecords {
             folder,
             tree: self.tree.as_ref(),
         }
@@ -255,7 +255,7 @@ mod tests {
 
     #[test]
     fn the_files_keep_their_format() {
-        assert_json::<Identity>("data/store.json");
+        assert_json::<StoreIdentity>("data/store.json");
         let folder = tempfile::tempdir().unwrap();
         drop(Store::open(folder.path()).unwrap());
         std::fs::write(folder.path().join(COMMITS_FILE), "00000000000000000000\n").unwrap();

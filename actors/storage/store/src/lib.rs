@@ -61,10 +61,10 @@ pub use blobs::{BLOB_BYTES_MAX, BlobId, BlobWriter, Blobs};
 pub use bounds::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, KEY_BYTES_MAX, RECORD_BYTES_MAX};
 pub use codec::Migration;
 pub use commit::StoreStatus;
-pub use compaction::Compacted;
+pub use compaction::CompactionReport;
 pub use engine::{Engine, EngineError, RawChange, RawRange, Tree};
 pub use error::StoreError;
-pub use raw_log::{Durable, LOG_ENTRY_BYTES_MAX, RawLog};
+pub use raw_log::{LOG_ENTRY_BYTES_MAX, PendingSync, RawLog};
 pub use record_check::UNREADABLE_RECORDS_MAX;
 pub use replicated::{
     RecordBatch, RecordChange, ReplicatedState, ReplicatedTree, ReplicatedWrites, TreeChange, TreeFeed,

@@ -25,19 +25,19 @@ const NUMBER_BYTES: usize = 2;
 const HEAD_BYTES: usize = HEAD_MAGIC.len() + VERSION_BYTES + NUMBER_BYTES;
 
 /// Tells the writes of a record from each other; random.
-pub(super) type Version = [u8; VERSION_BYTES];
+pub(super) type WriteId = [u8; VERSION_BYTES];
 
 /// The head of a record in pieces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Head<'a> {
-    version: Version,
+pub(super) struct PiecesHead<'a> {
+    version: WriteId,
     /// How many pieces there are besides.
     pub(super) pieces: u16,
     /// The first bytes of the record.
     pub(super) beginning: &'a [u8],
 }
 
-impl<'a> Head<'a> {
+impl<'a> PiecesHead<'a> {
     /// The head that this is; nothing when it is a record in one piece.
     pub(super) fn read(kept: &'a [u8]) -> Option<Self> {
         let rest = kept.strip_prefix(&HEAD_MAGIC)?;
@@ -80,7 +80,7 @@ impl StoredValue {
     ///
     /// # Errors
     /// When there would be more pieces than can be counted.
-    pub(super) fn of(record: Vec<u8>, bytes_max: usize, version: Version) -> Result<Self, EngineError> {
+    pub(super) fn of(record: Vec<u8>, bytes_max: usize, version: WriteId) -> Result<Self, EngineError> {
         if record.len() <= bytes_max && !record.starts_with(&HEAD_MAGIC) {
             return Ok(Self::Whole(record));
         }
@@ -107,13 +107,13 @@ mod tests {
 
     use super::*;
 
-    const VERSION: Version = *b"version!";
+    const VERSION: WriteId = *b"version!";
 
     fn joined(kept: &StoredValue) -> Vec<u8> {
         let StoredValue::Split { head, pieces } = kept else {
             panic!("{kept:?} is not in pieces");
         };
-        let head = Head::read(head).unwrap();
+        let head = PiecesHead::read(head).unwrap();
         assert_eq!(usize::from(head.pieces), pieces.len());
         let parts = pieces.iter().map(|piece| head.part(piece).unwrap());
         [head.beginning]
@@ -132,7 +132,7 @@ mod tests {
             match StoredValue::of(record.clone(), bytes_max, VERSION).unwrap() {
                 StoredValue::Whole(whole) => {
                     prop_assert!(whole.len() <= bytes_max);
-                    prop_assert_eq!(Head::read(&whole), None);
+                    prop_assert_eq!(PiecesHead::read(&whole), None);
                     prop_assert_eq!(whole, record);
                 }
                 kept @ StoredValue::Split { .. } => {
@@ -145,8 +145,8 @@ mod tests {
 
         #[test]
         fn any_bytes_are_read_without_a_panic(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
-            let _ = Head::read(&bytes);
-            let _ = Head::read(&[&HEAD_MAGIC, bytes.as_slice()].concat());
+            let _ = PiecesHead::read(&bytes);
+            let _ = PiecesHead::read(&[&HEAD_MAGIC, bytes.as_slice()].concat());
         }
     }
 
@@ -168,7 +168,7 @@ mod tests {
         let StoredValue::Split { pieces, .. } = kept(*b"another!") else {
             panic!("100 bytes were kept as 50");
         };
-        assert_eq!(Head::read(&head).unwrap().part(&pieces[0]), None);
+        assert_eq!(PiecesHead::read(&head).unwrap().part(&pieces[0]), None);
     }
 
     #[test]

@@ -27,7 +27,7 @@ const REMOVED_AT_ONCE: usize = 4_096;
 type RawRecord = Result<(Vec<u8>, Vec<u8>), EngineError>;
 
 /// A log. Cheap to clone. What its methods write is visible when they return, and survives a power cut once the
-/// [`Durable`] that they give says so; durability is shared with whatever else is written at the time (group commit).
+/// [`PendingSync`] that they give says so; durability is shared with whatever else is written at the time (group commit).
 #[derive(Clone)]
 pub struct RawLog {
     store: Store,
@@ -37,11 +37,11 @@ pub struct RawLog {
 
 /// A write that is visible but perhaps not yet on the disk.
 #[must_use = "what was written is lost in a power cut unless this is waited for"]
-pub struct Durable {
+pub struct PendingSync {
     store: Store,
 }
 
-impl Durable {
+impl PendingSync {
     /// Returns once the write is on the disk.
     ///
     /// # Errors
@@ -65,7 +65,7 @@ impl RawLog {
     pub fn append<'a>(
         &self,
         entries: impl IntoIterator<Item = (u64, &'a [u8])>,
-    ) -> Result<Durable, StoreError> {
+    ) -> Result<PendingSync, StoreError> {
         let mut changes = Vec::new();
         let mut bytes = 0;
         for (number, entry) in entries {
@@ -83,7 +83,7 @@ impl RawLog {
     ///
     /// # Errors
     /// When the engine fails.
-    pub fn put_values(&self, values: &[(&str, &[u8])]) -> Result<Durable, StoreError> {
+    pub fn put_values(&self, values: &[(&str, &[u8])]) -> Result<PendingSync, StoreError> {
         let put = |(name, value): &(&str, &[u8])| self.sealed(value_key(name), value);
         self.apply(values.iter().map(put).collect())
     }
@@ -137,7 +137,7 @@ impl RawLog {
         numbers: impl RangeBounds<u64>,
         from_end: bool,
         values: &[(&str, &[u8])],
-    ) -> Result<Durable, StoreError> {
+    ) -> Result<PendingSync, StoreError> {
         let _shared_with_what_follows = self.put_values(values)?;
         let (from, to) = bounds(&numbers);
         let mut is_first = true;
@@ -218,7 +218,7 @@ impl RawLog {
     }
 
     /// On the caller's thread, so that it is visible at once.
-    fn apply(&self, changes: Vec<RawChange>) -> Result<Durable, StoreError> {
+    fn apply(&self, changes: Vec<RawChange>) -> Result<PendingSync, StoreError> {
         if changes.is_empty() {
             return Ok(self.durable());
         }
@@ -229,8 +229,8 @@ impl RawLog {
         Ok(self.durable())
     }
 
-    fn durable(&self) -> Durable {
-        Durable {
+    fn durable(&self) -> PendingSync {
+        PendingSync {
             store: self.store.clone(),
         }
     }

@@ -41,7 +41,7 @@ use rustix::io::Errno;
 
 use crate::engine::{Engine, EngineError, RawChange, RawRange, Tree};
 use crate::identity::{DATABASE_FOLDER, database_file};
-use crate::pieces::{self, Head, PIECE_KEY, StoredValue};
+use crate::pieces::{self, PIECE_KEY, PiecesHead, StoredValue};
 use crate::sled_disk::Disk;
 use crate::{StoreError, files, identity};
 
@@ -347,7 +347,7 @@ impl SledTree {
         let former = self.records.get(&key)?;
         let former_pieces = former
             .as_deref()
-            .and_then(Head::read)
+            .and_then(PiecesHead::read)
             .map_or(0, |head| head.pieces);
         let former_head_bytes = former.as_ref().map_or(0, |head| head.len());
         let former_bytes = former_head_bytes + usize::from(former_pieces) * self.piece_bytes_max;
@@ -380,7 +380,7 @@ fn last_of_each_key(changes: Vec<RawChange>) -> HashMap<Vec<u8>, Option<Vec<u8>>
 /// The record whose head is stored under its key. Nothing when the record has been removed meanwhile.
 fn whole(records: &sled::Tree, key: &[u8], mut kept: sled::IVec) -> Result<Option<Vec<u8>>, EngineError> {
     loop {
-        let Some(head) = Head::read(&kept) else {
+        let Some(head) = PiecesHead::read(&kept) else {
             return Ok(Some(kept.to_vec()));
         };
         let mut record = head.beginning.to_vec();

@@ -12,7 +12,7 @@ fn choice(endpoint: &str) -> TelemetryChoice {
     }
 }
 
-fn resolved(choice: &TelemetryChoice, variables: &[(&str, &str)]) -> Resolved {
+fn resolved(choice: &TelemetryChoice, variables: &[(&str, &str)]) -> ResolvedSettings {
     resolve(choice, |name| {
         let found = variables.iter().find(|(known, _)| *known == name);
         found.map(|(_, value)| (*value).to_owned())

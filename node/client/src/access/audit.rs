@@ -18,14 +18,14 @@ pub struct AuditArgs {
     #[command(subcommand)]
     command: Option<AuditCommand>,
     #[command(flatten)]
-    filters: Filters,
+    filters: AuditFilters,
     /// Maximum number of events, newest first.
     #[arg(long, default_value_t = 50)]
     limit: u32,
 }
 
 #[derive(Debug, Args)]
-struct Filters {
+struct AuditFilters {
     /// Show only actions of this user or key.
     #[arg(long)]
     principal: Option<String>,
@@ -46,7 +46,7 @@ struct Filters {
     until: Option<Timestamp>,
 }
 
-impl Filters {
+impl AuditFilters {
     fn parameters(self, limit: u32) -> Vec<(&'static str, String)> {
         let mut query = vec![("limit", limit.to_string())];
         query.extend(self.principal.map(|principal| ("principal", principal)));
@@ -64,7 +64,7 @@ enum AuditCommand {
     /// Print all matching entries as JSON lines, newest first. The exit code is 1 if a node did not respond.
     Export {
         #[command(flatten)]
-        filters: Filters,
+        filters: AuditFilters,
     },
     /// Check that no replicated entry was altered or removed. The exit code is 1 if one was.
     Verify {

@@ -20,7 +20,7 @@ use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, or_dash};
 use crate::tool_name;
-use crate::unknown_names::{self, Names};
+use crate::unknown_names::{self, ReferencedNames};
 
 #[derive(Debug, Subcommand)]
 pub enum GuardCommand {
@@ -173,7 +173,7 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
                 definition.tools =
                     tool_name::patterns(client, &definition.tools, &definition.servers).await?;
             }
-            let names = Names {
+            let names = ReferencedNames {
                 servers: definition.servers.clone(),
                 tools: definition.tools.clone(),
             };

@@ -12,7 +12,7 @@ use crate::output::Output;
 use crate::prompt::{ask_yes, has_terminal};
 
 /// The node's answer to a change that is not made yet.
-pub struct Preview {
+pub struct ChangePreview {
     /// `None` if the node has refused the preview.
     impact: Option<AccessImpact>,
     /// Whether the change is about a rule that requires approval, which neither opens nor closes anything.
@@ -20,7 +20,7 @@ pub struct Preview {
     is_dry_run: bool,
 }
 
-impl Preview {
+impl ChangePreview {
     /// Asks the node, and prints its warnings.
     pub async fn of(
         client: &Client,

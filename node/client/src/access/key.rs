@@ -18,7 +18,7 @@ use url::{Host, Url};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, duration, or_dash};
-use crate::unknown_names::{self, Names};
+use crate::unknown_names::{self, ReferencedNames};
 use crate::{Target, tool_details, tool_name};
 
 /// Maximum lifetime of a key with an expiry, in hours: a century.
@@ -193,7 +193,7 @@ pub async fn run(
                 expires_at: expires,
                 ..NewKey::new(name.clone(), role)
             };
-            let names = Names {
+            let names = ReferencedNames {
                 servers: new.scope.servers.clone(),
                 tools: new.scope.tools.clone(),
             };

@@ -17,7 +17,7 @@ use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, duration, or_dash};
 use crate::tool_name;
-use crate::unknown_names::{self, Names};
+use crate::unknown_names::{self, ReferencedNames};
 
 #[derive(Debug, Subcommand)]
 pub enum LimitCommand {
@@ -55,7 +55,7 @@ pub struct SetArgs {
     /// The searches for one chat message count as one call, unless the limit names a server or tool; `--server '*'` counts
     /// each search.
     #[arg(long, value_name = "CALLS/PERIOD", value_parser = per::<u64>, group = "what", help_heading = "What to limit")]
-    calls: Option<Per<u64>>,
+    calls: Option<RatePerPeriod<u64>>,
     /// Maximum number of concurrent calls.
     ///
     /// A call that becomes an MCP task counts until the server has accepted the task.
@@ -64,16 +64,16 @@ pub struct SetArgs {
     /// Budget: maximum total price of the calls per second, minute, hour, day or month, in any currency, such as
     /// 20/month. Requires --price.
     #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what", help_heading = "What to limit")]
-    cost: Option<Per<f64>>,
+    cost: Option<RatePerPeriod<f64>>,
     /// Maximum number of input and output tokens of language models per second, minute, hour, day or month, such as
     /// 1000000/day.
     ///
     /// Cached input tokens count, and a cancelled request counts with an estimate.
     #[arg(long, value_name = "TOKENS/PERIOD", value_parser = per::<u64>, group = "what", help_heading = "What to limit")]
-    tokens: Option<Per<u64>>,
+    tokens: Option<RatePerPeriod<u64>>,
     /// Budget for language models, at the prices of `troupe llm add`, such as 20/month.
     #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what", help_heading = "What to limit")]
-    model_cost: Option<Per<f64>>,
+    model_cost: Option<RatePerPeriod<f64>>,
     /// Price of one call for the budget in --cost, such as shop__order=0.5 or 'shop__*=0.01'; can be repeated. Tools
     /// without a price are free; 0 makes a tool free again.
     ///
@@ -123,15 +123,15 @@ pub struct SetArgs {
 
 /// A number within a period.
 #[derive(Debug, Clone, Copy)]
-struct Per<T> {
+struct RatePerPeriod<T> {
     number: T,
     period: LimitPeriod,
 }
 
-fn per<T: std::str::FromStr>(text: &str) -> Result<Per<T>, String> {
+fn per<T: std::str::FromStr>(text: &str) -> Result<RatePerPeriod<T>, String> {
     let parts = text.split_once('/');
     let parsed = parts.and_then(|(number, period)| {
-        Some(Per {
+        Some(RatePerPeriod {
             number: number.trim().parse().ok()?,
             period: period.trim().parse().ok()?,
         })
@@ -261,12 +261,15 @@ fn definition(args: SetArgs, known: Option<LimitDefinition>) -> Result<LimitDefi
 }
 
 /// The servers and tools that a limit names.
-fn names(definition: &LimitDefinition) -> Vec<Names> {
-    let of_conditions = Names {
+fn names(definition: &LimitDefinition) -> Vec<ReferencedNames> {
+    let of_conditions = ReferencedNames {
         servers: definition.server.iter().cloned().collect(),
         tools: definition.tool.iter().cloned().collect(),
     };
-    let of_prices = definition.prices.keys().map(|tool| Names::of_tool(tool));
+    let of_prices = definition
+        .prices
+        .keys()
+        .map(|tool| ReferencedNames::of_tool(tool));
     std::iter::once(of_conditions).chain(of_prices).collect()
 }
 
@@ -383,7 +386,7 @@ mod tests {
 
     #[test]
     fn numbers_come_with_their_period() {
-        let calls: Per<u64> = per("1000/minute").unwrap();
+        let calls: RatePerPeriod<u64> = per("1000/minute").unwrap();
         assert_eq!((calls.number, calls.period), (1_000, LimitPeriod::Minute));
         for wrong in ["1000", "many/minute", "1000/fortnight", ""] {
             assert!(per::<u64>(wrong).is_err(), "{wrong}");

@@ -19,7 +19,7 @@ use super::{
     error::CliError,
     output::{Output, Table, or_dash},
     tool_details, tool_name,
-    unknown_names::{self, Names},
+    unknown_names::{self, ReferencedNames},
 };
 
 pub mod approval;
@@ -34,7 +34,7 @@ pub mod user;
 mod user_show;
 
 use crate::Readers;
-use impact::Preview;
+use impact::ChangePreview;
 pub use impact::note_closed;
 pub use troupe_protocol::access::listed;
 
@@ -278,7 +278,8 @@ pub async fn run(
                     detail,
                 ))));
             };
-            let preview = Preview::of(client, &AccessChange::Remove(rule), opening.dry_run, output).await?;
+            let preview =
+                ChangePreview::of(client, &AccessChange::Remove(rule), opening.dry_run, output).await?;
             if !opening.dry_run {
                 preview.confirm("Remove the last allow rule?", opening.yes)?;
                 let answer = client.delete(&["access", "rules", &id]).await?;
@@ -296,7 +297,8 @@ pub async fn run(
             let new = NewAccessDefault {
                 closed: access == DefaultAccess::Closed,
             };
-            let preview = Preview::of(client, &AccessChange::Default(new), opening.dry_run, output).await?;
+            let preview =
+                ChangePreview::of(client, &AccessChange::Default(new), opening.dry_run, output).await?;
             if !opening.dry_run {
                 preview.confirm("Open these servers?", opening.yes)?;
                 output.show(client.put(&["access", "default"], &new).await?, default_in_words)?;
@@ -361,21 +363,21 @@ async fn add(
         approvers,
         in_person,
     };
-    let names = Names {
+    let names = ReferencedNames {
         servers: rule.servers.clone(),
         tools: rule.tools.clone(),
     };
     unknown_names::warn_of_access(client, names, output).await;
     // The node itself warns of them once the rule is stored.
     if args.dry_run && !rule.after.is_empty() {
-        let names = Names {
+        let names = ReferencedNames {
             servers: rule.after.clone(),
             tools: Vec::new(),
         };
         unknown_names::warn_of_access(client, names, output).await;
     }
     tool_details::warn_of_condition(client, readers, &rule, output).await;
-    let preview = Preview::of(client, &AccessChange::Add(rule.clone()), args.dry_run, output).await?;
+    let preview = ChangePreview::of(client, &AccessChange::Add(rule.clone()), args.dry_run, output).await?;
     if !args.dry_run {
         let added = client.post(&["access", "rules"], &rule).await?;
         let done = match (preview.has_existing_rule(), &rule.name) {

@@ -24,7 +24,7 @@ const LATEST_CALLS: u32 = 10;
 
 /// The parts that the caller may read.
 #[derive(Serialize, Deserialize)]
-struct Shown {
+struct UserDetails {
     #[serde(flatten)]
     summary: ClientSummary,
     warnings: Vec<Attention>,
@@ -65,7 +65,7 @@ pub async fn run(client: &Client, name: &str, output: Output) -> Result<ExitCode
     let has_calls = !items.is_empty() || calls.as_ref().is_some_and(|calls| calls.total.calls > 0);
     let is_found =
         summary.caller.is_some() || !summary.revoked_keys.is_empty() || has_calls || !warnings.is_empty();
-    let shown = Shown {
+    let shown = UserDetails {
         summary,
         warnings,
         limits,
@@ -94,7 +94,7 @@ async fn part<T: DeserializeOwned>(
     }
 }
 
-fn in_words(shown: Shown) -> String {
+fn in_words(shown: UserDetails) -> String {
     let summary = shown.summary;
     let mut head = vec![format!("{}: {}", summary.name, summary.description)];
     for other in &summary.namesakes {

@@ -24,7 +24,7 @@ use troupe_protocol::{
 };
 
 use super::document;
-use super::offer::{self, Work};
+use super::offer::{self, ModelWork};
 use crate::Target;
 use crate::client::Client;
 use crate::error::CliError;
@@ -123,8 +123,8 @@ pub async fn run(
     conversation += &node_flags;
     let offers = offers(&answer);
     let work = has_unread_images
-        .then_some(Work::Images)
-        .or(Work::of_answer(&answer));
+        .then_some(ModelWork::Images)
+        .or(ModelWork::of_answer(&answer));
     output.show(answer, |answer: AskAnswer| in_words(&answer))?;
     for file in &files {
         // A server chooses the name, which must not lead to another folder.

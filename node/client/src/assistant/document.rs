@@ -26,7 +26,7 @@ use troupe_protocol::document::{Document, DocumentId, DocumentList};
 
 pub use self::upload::{add, has_unread_images, print_notes, read};
 use self::words::{found_in_words, label, one_in_words, similar_in_words, table};
-use super::offer::{self, Work};
+use super::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -137,7 +137,7 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
                 client.get(&["documents", "search"], &query).await?,
                 found_in_words,
             )?;
-            offer::note(client, Work::DocumentSearch, output).await;
+            offer::note(client, ModelWork::DocumentSearch, output).await;
         }
         DocumentCommand::Show { document } => {
             let id = id_of(client, &document).await?.to_string();

@@ -16,13 +16,13 @@ pub const FETCH: &str = "troupe model fetch";
 
 /// Work that needs a model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Work {
+pub enum ModelWork {
     ToolSearch,
     DocumentSearch,
     Images,
 }
 
-impl Work {
+impl ModelWork {
     /// The work on which the answer to a question depends.
     pub fn of_answer(turn: &Value) -> Option<Self> {
         let list = |name: &str| turn[name].as_array().into_iter().flatten();
@@ -50,7 +50,7 @@ pub fn commands_in(detail: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Prints the note if the node lacks a model for this work. The role `user` may not read the status, and gets no note.
-pub async fn note(client: &Client, work: Work, output: Output) {
+pub async fn note(client: &Client, work: ModelWork, output: Output) {
     if !output.json
         && let Some(text) = in_words(client, work).await
     {
@@ -58,7 +58,7 @@ pub async fn note(client: &Client, work: Work, output: Output) {
     }
 }
 
-async fn in_words(client: &Client, work: Work) -> Option<String> {
+async fn in_words(client: &Client, work: ModelWork) -> Option<String> {
     let status: NodeStatus = serde_json::from_value(client.get(&["status"], &[]).await.ok()?).ok()?;
     let install = |model: &ModelStatus| {
         let commands: Vec<String> = commands_in(&model.detail)
@@ -66,7 +66,7 @@ async fn in_words(client: &Client, work: Work) -> Option<String> {
             .collect();
         (model.state == ModelState::Missing).then(|| commands.join(" and "))
     };
-    if work == Work::Images {
+    if work == ModelWork::Images {
         return Some(format!(
             "to read images, run {} on the node's machine, then repeat this command",
             install(&status.reading)?
@@ -78,7 +78,7 @@ async fn in_words(client: &Client, work: Work) -> Option<String> {
              node's machine, then restart the node"
         ));
     }
-    if work == Work::ToolSearch {
+    if work == ModelWork::ToolSearch {
         return None;
     }
     let shelf: ModelShelf = serde_json::from_value(client.get(&["models"], &[]).await.ok()?).ok()?;

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
 
-use super::offer::{self, Work};
+use super::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, ago};
@@ -55,7 +55,7 @@ pub async fn run(client: &Client, args: ScreenArgs, output: Output) -> Result<Ex
             let query = if args.known { &age[..0] } else { &age[..] };
             let context = client.get(&["screen"], query).await;
             if offer::blames_image_model(&format!("{context:?}")) {
-                offer::note(client, Work::Images, output).await;
+                offer::note(client, ModelWork::Images, output).await;
             }
             output.show(context?, |context: ScreenContext| in_words(&context))?;
         }

@@ -20,11 +20,11 @@ use crate::output::{Output, Table, ago, counted, duration, or_dash, shortened};
 #[derive(Debug, Subcommand)]
 pub enum ActorCommand {
     /// Show the supervision tree: each supervisor with the actors that it restarts after a failure.
-    Tree(Where),
+    Tree(NodeFilter),
     /// List all actors with their metrics.
-    List(Where),
+    List(NodeFilter),
     /// Show metrics, state, recent messages and exits of an actor.
-    Show(Which),
+    Show(ActorSelector),
     /// List recent traces, or show the steps of one trace. A trace is the path of a request through the actors.
     ///
     /// Each node keeps its latest traces in memory, and the last 500 failed or slow ones. Beyond 1,000 requests a
@@ -35,32 +35,32 @@ pub enum ActorCommand {
         correlation_id: Option<String>,
     },
     /// Restart an actor after it has handled its current message.
-    Restart(Which),
+    Restart(ActorSelector),
     /// Suspend an actor. Messages to the actor wait until you resume it.
     ///
     /// Tool calls pass no mailbox, so they continue. To stop them, disable the server.
-    Suspend(Which),
+    Suspend(ActorSelector),
     /// Resume a suspended actor.
-    Resume(Which),
+    Resume(ActorSelector),
     /// Let a suspended actor handle its oldest waiting message.
-    Step(Which),
+    Step(ActorSelector),
     /// Stop an actor after it has handled its queued messages. The actor refuses new messages.
-    Drain(Which),
+    Drain(ActorSelector),
     /// Stop an actor immediately; its current message is lost.
-    Kill(Which),
+    Kill(ActorSelector),
     /// List dead letters: messages that could not be delivered.
-    DeadLetters(Where),
+    DeadLetters(NodeFilter),
 }
 
 /// Restricts the output to one node.
 #[derive(Debug, Args)]
-pub struct Where {
+pub struct NodeFilter {
     /// Show only this node (name or ID) [default: all nodes].
     #[arg(long, value_name = "NODE")]
     on: Option<String>,
 }
 
-impl Where {
+impl NodeFilter {
     fn query(&self) -> Vec<(&'static str, String)> {
         self.on.iter().map(|node| ("node", node.clone())).collect()
     }
@@ -68,7 +68,7 @@ impl Where {
 
 /// The actor that a command shows or controls.
 #[derive(Debug, Args)]
-pub struct Which {
+pub struct ActorSelector {
     /// Path or ID of the actor, such as node/registry; see `troupe actor list`.
     actor: String,
     /// Node on which the actor runs (name or ID) [default: the node that receives the command].
@@ -76,7 +76,7 @@ pub struct Which {
     on: Option<String>,
 }
 
-impl Which {
+impl ActorSelector {
     fn query(&self) -> Vec<(&'static str, String)> {
         self.on.iter().map(|node| ("node", node.clone())).collect()
     }
@@ -134,7 +134,7 @@ pub async fn run(client: &Client, command: ActorCommand, output: Output) -> Resu
 }
 
 /// The API requires a confirmation; the command itself is one.
-async fn control(client: &Client, which: &Which, verb: &str, output: Output) -> Result<(), CliError> {
+async fn control(client: &Client, which: &ActorSelector, verb: &str, output: Output) -> Result<(), CliError> {
     let query = which.query();
     let detail = client.get(&["actors", &which.actor], &query).await?;
     let confirm = detail["report"]["path"].as_str().unwrap_or(&which.actor);

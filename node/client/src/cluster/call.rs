@@ -31,7 +31,7 @@ pub enum CallCommand {
     /// records may then be missing. A duration includes the time in which the server started.
     List {
         #[command(flatten)]
-        wanted: Wanted,
+        wanted: CallFilters,
         /// Maximum number of calls.
         #[arg(long, default_value_t = 50)]
         limit: u32,
@@ -66,13 +66,13 @@ pub enum CallCommand {
     /// Print recorded calls as JSON lines, newest first.
     Export {
         #[command(flatten)]
-        wanted: Wanted,
+        wanted: CallFilters,
     },
 }
 
 /// Filters for recorded calls.
 #[derive(Debug, Default, PartialEq, Args)]
-pub struct Wanted {
+pub struct CallFilters {
     /// Show only calls by this user, key or account; * stands for any characters.
     #[arg(long, value_name = "NAME")]
     caller: Option<String>,
@@ -94,7 +94,7 @@ pub struct Wanted {
     until: Option<Timestamp>,
 }
 
-impl Wanted {
+impl CallFilters {
     /// The names that the search looks for.
     fn names(&self) -> SearchedNames {
         SearchedNames {
@@ -150,7 +150,7 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
         }
         CallCommand::List { wanted, limit, .. } => {
             let names = wanted.names();
-            let shows_running = wanted == Wanted::default() && !output.json;
+            let shows_running = wanted == CallFilters::default() && !output.json;
             let answer = client.get(&["call-records"], &parameters(wanted, limit)).await;
             if answer
                 .as_ref()
@@ -292,7 +292,7 @@ pub(crate) async fn export<T: Serialize + DeserializeOwned>(
     }
 }
 
-fn parameters(wanted: Wanted, limit: u32) -> Vec<(&'static str, String)> {
+fn parameters(wanted: CallFilters, limit: u32) -> Vec<(&'static str, String)> {
     let given = [
         ("caller", wanted.caller),
         ("server", wanted.server),
@@ -385,7 +385,7 @@ mod tests {
 
     #[test]
     fn every_filter_is_a_parameter_of_the_api() {
-        let wanted = Wanted {
+        let wanted = CallFilters {
             caller: Some("ana".to_owned()),
             server: Some("shop".to_owned()),
             tool: Some("order".to_owned()),

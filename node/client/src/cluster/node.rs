@@ -53,9 +53,9 @@ pub enum NodeCommand {
     /// The audit log and the call records of the node are copied to other nodes. The node accepts no new work until
     /// `troupe node undrain` or a restart. If servers cannot leave the node, the command fails and names them.
     /// Large home folders have up to 15 minutes to move.
-    Drain(Which),
+    Drain(NodeSelector),
     /// End the drain of a node, so that it accepts new work again.
-    Undrain(Which),
+    Undrain(NodeSelector),
     /// End a node as a crash would, and report the failover.
     ///
     /// The process of the node is killed, so its running calls may be lost. The drill is refused unless a majority of the
@@ -63,7 +63,7 @@ pub enum NodeCommand {
     /// its last second.
     Drill {
         #[command(flatten)]
-        which: Which,
+        which: NodeSelector,
         /// The name of the node again, to confirm the drill.
         #[arg(long, value_name = "NAME")]
         confirm: String,
@@ -77,9 +77,9 @@ pub enum NodeCommand {
     /// Make a node a voter, which takes part in leader elections and confirms writes.
     ///
     /// The cluster chooses its voters itself, and refuses a change that it would undo for a better spread over zones.
-    Promote(Which),
+    Promote(NodeSelector),
     /// Make a node a learner, which replicates data but does not vote.
-    Demote(Which),
+    Demote(NodeSelector),
     /// Remove a node from the cluster permanently.
     ///
     /// A node that is up is drained first, and running calls have 10 s to end. If its records cannot be copied, the
@@ -104,7 +104,7 @@ pub enum NodeCommand {
 #[derive(Debug, Args)]
 pub struct RemoveArgs {
     #[command(flatten)]
-    which: Which,
+    which: NodeSelector,
     /// Skip the confirmation prompt.
     #[arg(long, short = 'y')]
     yes: bool,
@@ -112,7 +112,7 @@ pub struct RemoveArgs {
 
 /// The node that a command changes.
 #[derive(Debug, Args)]
-pub struct Which {
+pub struct NodeSelector {
     /// Name or ID of the node; see `troupe node list`.
     #[arg(id = "member", value_name = "NODE")] // not the id of the flag --node, which every command has
     node: String,
@@ -145,7 +145,7 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
         NodeCommand::Promote(which) => command_member(client, &which, "promote", output).await?,
         NodeCommand::Demote(which) => command_member(client, &which, "demote", output).await?,
         NodeCommand::Remove(RemoveArgs {
-            which: Which { node },
+            which: NodeSelector { node },
             yes,
         }) => {
             let member = Member::find(client, &node).await?;
@@ -296,7 +296,12 @@ fn join_instructions(status: &Value) -> &'static str {
 }
 
 /// The API requires a confirmation; the command itself is one.
-async fn command_member(client: &Client, which: &Which, verb: &str, output: Output) -> Result<(), CliError> {
+async fn command_member(
+    client: &Client,
+    which: &NodeSelector,
+    verb: &str,
+    output: Output,
+) -> Result<(), CliError> {
     let Member { name, is_down, .. } = Member::find(client, &which.node).await?;
     let path = ["cluster", "members", &which.node, verb];
     let status = match verb {

@@ -13,7 +13,7 @@ use crate::Target;
 use crate::client::{Client, data_folder};
 use crate::error::CliError;
 use crate::output::Output;
-use crate::text_file::{Access, TextFile};
+use crate::text_file::{FileAccess, TextFile};
 
 /// The flag of `troupe connect` that takes the ID.
 pub const FLAG: &str = "--client-key";
@@ -67,7 +67,7 @@ pub async fn create(target: &Target, name: &str, entry: &str) -> Result<KeyId, C
     };
     let made: CreatedKey = serde_json::from_value(made).map_err(|error| CliError::unknown_format(&error))?;
     let file = TextFile::read(&path(target, made.info.id)?);
-    let saved = file.and_then(|file| file.replace(&made.key, Access::Owner));
+    let saved = file.and_then(|file| file.replace(&made.key, FileAccess::Owner));
     if saved.is_err() {
         client.delete(&["keys", &made.info.id.to_string()]).await?;
     }

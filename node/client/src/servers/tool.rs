@@ -11,7 +11,7 @@ use troupe_protocol::{
 };
 
 use super::held_tools;
-use crate::assistant::offer::{self, Work};
+use crate::assistant::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, in_one_line, shortened};
@@ -105,7 +105,7 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             let query = [("q", query), ("limit", limit.to_string())];
             let found = client.get(&["tools", "search"], &query).await?;
             output.show(found, |found: Page<ToolMatch>| found_in_words(&found.items))?;
-            offer::note(client, Work::ToolSearch, output).await;
+            offer::note(client, ModelWork::ToolSearch, output).await;
         }
         ToolCommand::Outcomes { server } => {
             let query: Vec<_> = server.map(|server| ("server", server)).into_iter().collect();
@@ -117,7 +117,7 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             if let Some(server) = server {
                 let (server, tool) =
                     tool_name::server_or_one(client, &tool_name::joined(server, tool)).await?;
-                let names = unknown_names::Names {
+                let names = unknown_names::ReferencedNames {
                     servers: vec![server.clone()],
                     tools: tool.iter().cloned().collect(),
                 };

@@ -8,7 +8,7 @@ use crate::state::ApiState;
 const WARNING_PERCENT: usize = 80;
 
 /// A limit and its use.
-pub struct Usage {
+pub struct CapacityUsage {
     /// For a limit of `[capacity]`, the name of the setting without `_max`.
     pub resource: &'static str,
     pub used: usize,
@@ -18,7 +18,7 @@ pub struct Usage {
 }
 
 /// The use of each limit that applies to the whole cluster or to this node.
-pub fn usage(state: &ApiState) -> Vec<Usage> {
+pub fn usage(state: &ApiState) -> Vec<CapacityUsage> {
     let config = &state.config;
     let limits = config.capacity.limits();
     let access = state.access.counts();
@@ -28,7 +28,7 @@ pub fn usage(state: &ApiState) -> Vec<Usage> {
     let connections = state
         .upstreams
         .connection_usage()
-        .map(|(server, used, limit)| Usage {
+        .map(|(server, used, limit)| CapacityUsage {
             resource: "server_connections",
             used,
             limit,
@@ -52,7 +52,7 @@ pub fn usage(state: &ApiState) -> Vec<Usage> {
         ("mcp_sessions", sessions, config.mcp.sessions_max.count()),
     ]
     .into_iter()
-    .map(|(resource, used, limit)| Usage {
+    .map(|(resource, used, limit)| CapacityUsage {
         resource,
         used,
         limit,
@@ -62,7 +62,7 @@ pub fn usage(state: &ApiState) -> Vec<Usage> {
     .collect()
 }
 
-impl Usage {
+impl CapacityUsage {
     pub fn warning(self) -> Option<Warning> {
         let Self {
             resource,

@@ -7,16 +7,16 @@ use troupe_protocol::live::{LiveEvent, LiveTopic};
 use troupe_protocol::server::Audience;
 
 /// An event as it goes over the wire.
-pub type Text = Arc<str>;
+pub type EventText = Arc<str>;
 
 /// An event for several clients, with its text.
 #[derive(Debug)]
-pub(crate) struct Published {
+pub(crate) struct PublishedEvent {
     pub(crate) event: LiveEvent,
-    pub(crate) text: Text,
+    pub(crate) text: EventText,
 }
 
-pub(crate) type Channel = broadcast::Sender<Arc<Published>>;
+pub(crate) type Channel = broadcast::Sender<Arc<PublishedEvent>>;
 
 /// Queues of events. A queue holds as many events as the slowest client may lag behind.
 #[derive(Debug, Clone)]
@@ -28,7 +28,7 @@ pub struct LiveChannels {
     pub(crate) events: Channel,
     pub(crate) status: Channel,
     /// Events of other nodes on some of these topics.
-    pub(crate) elsewhere: Elsewhere,
+    pub(crate) elsewhere: RemoteEvents,
 }
 
 impl LiveChannels {
@@ -41,7 +41,7 @@ impl LiveChannels {
             actors: channel(),
             events: channel(),
             status: channel(),
-            elsewhere: Elsewhere::new(queue_events_max),
+            elsewhere: RemoteEvents::new(queue_events_max),
         }
     }
 
@@ -66,12 +66,12 @@ impl LiveChannels {
 
 /// Events of other nodes, by topic.
 #[derive(Debug, Clone)]
-pub struct Elsewhere {
+pub struct RemoteEvents {
     actors: Channel,
     events: Channel,
 }
 
-impl Elsewhere {
+impl RemoteEvents {
     /// Creates queues of this length.
     pub fn new(queue_events_max: usize) -> Self {
         Self {
@@ -105,7 +105,7 @@ impl Elsewhere {
             return;
         };
         let text = line.into();
-        let published = Arc::new(Published { event, text });
+        let published = Arc::new(PublishedEvent { event, text });
         // A `lagged` event can be about either topic. The last subscriber may have left in the meantime.
         if !matches!(published.event, LiveEvent::Flow { .. }) {
             let _ = self.actors.send(Arc::clone(&published));

@@ -9,7 +9,7 @@ use std::{
 };
 
 use axum::extract::{MatchedPath, Request};
-use troupe_policy::audit::{Act, AuditHandle, NewAuditEvent};
+use troupe_policy::audit::{AuditHandle, AuditedAction, NewAuditEvent};
 use troupe_protocol::access::Principal;
 
 /// How long further pages of a list belong to the entry of its first page.
@@ -20,13 +20,13 @@ const READS_MAX: usize = 256;
 /// An action in progress. Create it before the action, and report the result with [`ended`](Self::ended). If it is dropped
 /// earlier, because the client disconnected or the request timed out, the log records an unknown outcome.
 #[must_use = "dropped at once, it records an unknown outcome"]
-pub struct Audited {
+pub struct AuditScope {
     log: AuditHandle,
     event: Option<NewAuditEvent>,
-    act: Arc<Act>,
+    act: Arc<AuditedAction>,
 }
 
-impl Audited {
+impl AuditScope {
     /// Starts an action of the principal. The request's further writes are the principal's.
     pub fn begin(
         log: &AuditHandle,
@@ -37,7 +37,7 @@ impl Audited {
         let event = NewAuditEvent::new(principal, action, subject);
         Self {
             log: log.clone(),
-            act: Act::begin(event.clone()),
+            act: AuditedAction::begin(event.clone()),
             event: Some(event),
         }
     }
@@ -60,7 +60,7 @@ impl Audited {
     }
 }
 
-impl Drop for Audited {
+impl Drop for AuditScope {
     fn drop(&mut self) {
         self.act.end();
         if let Some(event) = self.event.take() {

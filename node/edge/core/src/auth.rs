@@ -24,8 +24,8 @@ use crate::caller::{Caller, Proof, unauthenticated};
 use crate::headers::API_KEY;
 use crate::peer::{FromNode, asserted_principal};
 use crate::problem::{ApiError, ApiResult};
-use crate::resource::Presented;
-use crate::rules::{Access, MEMBERS_PATH, Restricted, restricted_at};
+use crate::resource::CredentialKind;
+use crate::rules::{MEMBERS_PATH, RestrictedKeyAccess, RouteAccess, restricted_at};
 use crate::state::EdgeState;
 use crate::{cors, endings, resource, withdrawals};
 
@@ -42,12 +42,12 @@ const KEY_PROTOCOL: &str = "openai-insecure-api-key.";
 const KEY_PREFIX: &str = "trp_";
 
 /// The principal of an access token, or why the token is rejected; `None` without a token.
-type Vouched = Option<ApiResult<Arc<Principal>>>;
+type TokenVerdict = Option<ApiResult<Arc<Principal>>>;
 
 /// Admits a request with its [`Caller`] if the caller has the `access` that the route requires.
 pub async fn authorize<A: Future<Output = Response>>(
     state: &EdgeState,
-    access: Access,
+    access: RouteAccess,
     request: Request,
     handler: impl FnOnce(Option<Caller>, Request) -> A,
 ) -> Response {
@@ -57,7 +57,7 @@ pub async fn authorize<A: Future<Output = Response>>(
     let path = request.uri().path();
     let token = token_in(access, &request);
     // The futures are boxed: few requests need them, and the others should not reserve memory for them.
-    let vouched: Vouched = match token {
+    let vouched: TokenVerdict = match token {
         Some(token) if is_access_token(token) => match state.authenticate_grant(token, path) {
             Some(principal) => Some(Ok(principal)),
             None => Some(boxed(|| state.recheck_grant(token, path)).await),
@@ -96,9 +96,9 @@ pub async fn authorize<A: Future<Output = Response>>(
     count_refusal(state, path, request.headers(), of_token.as_deref(), cause);
     audit_refusal(state, access, &request, of_token, &refusal);
     let credentials = match presented(request.headers()) {
-        Some(_) if has_token => Presented::Token,
-        Some(_) => Presented::Key,
-        None => Presented::Nothing,
+        Some(_) if has_token => CredentialKind::Token,
+        Some(_) => CredentialKind::Key,
+        None => CredentialKind::Nothing,
     };
     let challenge = resource::challenge(state, request.headers(), path, access, code, credentials);
     match challenge {
@@ -144,7 +144,7 @@ pub(crate) fn count_refusal(
 /// Records a request that lacks a permission or has wrong credentials.
 fn audit_refusal(
     state: &EdgeState,
-    access: Access,
+    access: RouteAccess,
     request: &Request,
     of_token: Option<Arc<Principal>>,
     refusal: &ApiError,
@@ -191,19 +191,19 @@ async fn check_token(state: &EdgeState, token: &str, path: &str) -> ApiResult<Pr
 
 fn admit(
     state: &EdgeState,
-    access: Access,
+    access: RouteAccess,
     request: &Request,
-    vouched: Vouched,
+    vouched: TokenVerdict,
 ) -> ApiResult<Option<Caller>> {
     let headers = request.headers();
     if request.extensions().get::<FromNode>().is_some() {
         return admit_from_node(state, access, request).map(Some);
     }
     match access {
-        Access::Registry => drop(state.neighbourhood.check_host(headers, request.uri())?),
+        RouteAccess::Registry => drop(state.neighbourhood.check_host(headers, request.uri())?),
         _ => state.neighbourhood.check(headers, request.uri())?,
     }
-    if access == Access::Public {
+    if access == RouteAccess::Public {
         return Ok(None);
     }
     check_node(state, request, vouched.is_some())?;
@@ -253,7 +253,7 @@ fn check_address(state: &EdgeState, path: &str, principal: &Principal) -> ApiRes
 }
 
 /// Another node has authenticated the caller; this node still checks the permissions.
-fn admit_from_node(state: &EdgeState, access: Access, request: &Request) -> ApiResult<Caller> {
+fn admit_from_node(state: &EdgeState, access: RouteAccess, request: &Request) -> ApiResult<Caller> {
     let principal = asserted_principal(request.headers()).ok_or_else(unauthenticated)?;
     let caller = Caller {
         principal: principal.into(),
@@ -262,11 +262,16 @@ fn admit_from_node(state: &EdgeState, access: Access, request: &Request) -> ApiR
     check_role(state, access, request, caller)
 }
 
-fn check_role(state: &EdgeState, access: Access, request: &Request, caller: Caller) -> ApiResult<Caller> {
+fn check_role(
+    state: &EdgeState,
+    access: RouteAccess,
+    request: &Request,
+    caller: Caller,
+) -> ApiResult<Caller> {
     let principal = &caller.principal;
     match access {
-        Access::Role(required) if !principal.may(required) => Err(forbidden(principal, required)),
-        Access::Delegated(required, delegates)
+        RouteAccess::Role(required) if !principal.may(required) => Err(forbidden(principal, required)),
+        RouteAccess::Delegated(required, delegates)
             if !principal.may(required) && !state.is_delegate(principal, delegates, request.uri().path()) =>
         {
             Err(forbidden(principal, required))
@@ -284,9 +289,9 @@ fn check_restrictions(state: &EdgeState, request: &Request, principal: &Principa
         return Ok(()); // an unknown path, or a call to an MCP address, which the gate decides
     };
     let is_admitted = match restricted_at(request.method(), route.as_str()) {
-        Restricted::Refused => false,
-        Restricted::Admitted => true,
-        Restricted::WithWholeServer => {
+        RestrictedKeyAccess::Refused => false,
+        RestrictedKeyAccess::Admitted => true,
+        RestrictedKeyAccess::WithWholeServer => {
             let mut segments = route.as_str().split('/').zip(request.uri().path().split('/'));
             let server = segments.find(|(pattern, _)| pattern.starts_with('{'));
             let policy = state.access.policy().load();
@@ -306,7 +311,7 @@ fn check_restrictions(state: &EdgeState, request: &Request, principal: &Principa
 }
 
 /// The caller: by key, else by session, else anonymous if the route is open.
-fn identify(state: &EdgeState, headers: &HeaderMap, access: Access) -> ApiResult<Caller> {
+fn identify(state: &EdgeState, headers: &HeaderMap, access: RouteAccess) -> ApiResult<Caller> {
     if let Some(key) = presented(headers) {
         let principal = key
             .and_then(|key| state.authenticate_key(key))
@@ -323,9 +328,9 @@ fn identify(state: &EdgeState, headers: &HeaderMap, access: Access) -> ApiResult
         });
     }
     let is_open = match access {
-        Access::Open => state.config.edge.open,
-        Access::Registry => state.config.edge.open || state.config.edge.registry_public,
-        Access::Public | Access::Role(_) | Access::Delegated(..) => false,
+        RouteAccess::Open => state.config.edge.open,
+        RouteAccess::Registry => state.config.edge.open || state.config.edge.registry_public,
+        RouteAccess::Public | RouteAccess::Role(_) | RouteAccess::Delegated(..) => false,
     };
     if is_open {
         return Ok(Caller {
@@ -350,8 +355,8 @@ fn key_in_own_header(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// The key or token of a request that requires one.
-fn token_in(access: Access, request: &Request) -> Option<&str> {
-    if access == Access::Public || request.extensions().get::<FromNode>().is_some() {
+fn token_in(access: RouteAccess, request: &Request) -> Option<&str> {
+    if access == RouteAccess::Public || request.extensions().get::<FromNode>().is_some() {
         return None;
     }
     presented(request.headers()).flatten()

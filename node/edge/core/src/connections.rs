@@ -16,8 +16,8 @@ impl ConnectionCounts {
     }
 
     /// Counts a connection until the returned guard is dropped.
-    pub fn enter(&self) -> Counted {
-        Counted::new(&self.open)
+    pub fn enter(&self) -> ConnectionGuard {
+        ConnectionGuard::new(&self.open)
     }
 
     /// Number of refused connections since the start.
@@ -27,16 +27,16 @@ impl ConnectionCounts {
 }
 
 /// Counts a connection while it exists.
-pub struct Counted(Arc<AtomicUsize>);
+pub struct ConnectionGuard(Arc<AtomicUsize>);
 
-impl Counted {
+impl ConnectionGuard {
     fn new(counter: &Arc<AtomicUsize>) -> Self {
         counter.fetch_add(1, Ordering::Relaxed);
         Self(counter.clone())
     }
 }
 
-impl Drop for Counted {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }

@@ -6,7 +6,7 @@
 use axum::{body::Body, extract::Request, response::Response};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 
-use super::{origin::Neighbourhood, rules::Access};
+use super::{origin::OriginPolicy, rules::RouteAccess};
 
 /// Answer headers that a page may read besides the basic ones.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
@@ -23,17 +23,17 @@ const PRIVATE_NETWORK_ALLOWED: HeaderName = HeaderName::from_static("access-cont
 
 /// The pages that may read an answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Readers {
+pub enum AllowedOrigins {
     /// Pages of every origin.
     All,
     /// Pages of this origin, which the settings list.
     Origin(HeaderValue),
 }
 
-impl Readers {
+impl AllowedOrigins {
     /// The pages that may read the answer to a request with these headers; `None` for programs and foreign origins.
-    pub fn of(neighbourhood: &Neighbourhood, access: Access, headers: &HeaderMap) -> Option<Self> {
-        if access == Access::Registry {
+    pub fn of(neighbourhood: &OriginPolicy, access: RouteAccess, headers: &HeaderMap) -> Option<Self> {
+        if access == RouteAccess::Registry {
             return Some(Self::All);
         }
         let origin = headers.get(header::ORIGIN)?;
@@ -58,25 +58,25 @@ impl Readers {
 }
 
 /// The answer to a preflight request, with which a browser asks whether a page may send the real request. It carries no key.
-pub fn preflight(neighbourhood: &Neighbourhood, access: Access, request: &Request) -> Option<Response> {
+pub fn preflight(neighbourhood: &OriginPolicy, access: RouteAccess, request: &Request) -> Option<Response> {
     if request.method() != Method::OPTIONS {
         return None;
     }
     let asked = request.headers();
-    let readers = Readers::of(neighbourhood, access, asked)?;
+    let readers = AllowedOrigins::of(neighbourhood, access, asked)?;
     neighbourhood.check_host(asked, request.uri()).ok()?;
-    if readers != Readers::All && !asked.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD) {
+    if readers != AllowedOrigins::All && !asked.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD) {
         return None;
     }
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NO_CONTENT;
     let answer = response.headers_mut();
     match readers {
-        Readers::All => {
+        AllowedOrigins::All => {
             answer.insert(header::ACCESS_CONTROL_ALLOW_METHODS, REGISTRY_METHODS);
             answer.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, REGISTRY_HEADERS);
         }
-        Readers::Origin(_) => {
+        AllowedOrigins::Origin(_) => {
             answer.insert(header::ACCESS_CONTROL_ALLOW_METHODS, METHODS);
             // Headers such as Mcp-Param-… have names that only the page knows.
             if let Some(headers) = asked.get(header::ACCESS_CONTROL_REQUEST_HEADERS) {

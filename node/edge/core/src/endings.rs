@@ -22,13 +22,13 @@ const OF_OPENAI_REQUESTS: [Code; 6] = [
 
 /// Why a request has failed. A response that is no problem document has it among its extensions.
 #[derive(Debug, Clone)]
-pub struct Failure {
+pub struct RequestFailure {
     pub cause: Code,
     /// The method of a call, and its tool, prompt or resource.
     call: Option<(&'static str, Option<String>)>,
 }
 
-impl Failure {
+impl RequestFailure {
     pub fn new(cause: Code) -> Self {
         Self { cause, call: None }
     }
@@ -51,7 +51,7 @@ pub(crate) struct Address<'a> {
     source: CallSource,
     /// As the caller wrote it; may be empty.
     server: &'a str,
-    /// As in [`Failure`].
+    /// As in [`RequestFailure`].
     call: Option<(&'static str, Option<&'a str>)>,
 }
 
@@ -98,18 +98,18 @@ pub(crate) fn count_response(state: &EdgeState, principal: &Principal, path: &st
     if early::is_counted() {
         return;
     }
-    if let Some(failure) = extensions.get::<Failure>() {
+    if let Some(failure) = extensions.get::<RequestFailure>() {
         count(state, principal, path, failure);
     } else if let Some(Ok(cause)) = extensions.get::<Box<Problem>>().map(|problem| problem.code.parse::<Code>())
         // This code passes on a reply, which is counted.
         && cause != Code::UpstreamError
     {
-        count(state, principal, path, &Failure::new(cause));
+        count(state, principal, path, &RequestFailure::new(cause));
     }
 }
 
 /// Counts the failure of an admitted caller's request, and records it if the request is a call.
-pub fn count(state: &EdgeState, principal: &Principal, path: &str, failure: &Failure) {
+pub fn count(state: &EdgeState, principal: &Principal, path: &str, failure: &RequestFailure) {
     let Some(Address { source, server, call }) = Address::of(path) else {
         return;
     };

@@ -16,7 +16,7 @@ use crate::problem::{ApiError, ApiResult};
 
 /// The names this node answers to and the origins that may call it.
 #[derive(Debug, Clone)]
-pub struct Neighbourhood {
+pub struct OriginPolicy {
     listen: SocketAddr,
     /// As clients write it in `Host`.
     listen_in_words: String,
@@ -26,7 +26,7 @@ pub struct Neighbourhood {
     certificates: Option<CertificateStore>,
 }
 
-impl Neighbourhood {
+impl OriginPolicy {
     /// The hosts and origins of the settings, and those of the public address.
     pub fn new(
         listen: SocketAddr,
@@ -165,7 +165,7 @@ mod tests {
     fn check(listen: &str, headers: &[(&'static str, &str)]) -> bool {
         let listen = listen.parse().unwrap();
         let public_url = "https://Example.org:8443/troupe/".parse().unwrap();
-        let neighbourhood = Neighbourhood::new(
+        let neighbourhood = OriginPolicy::new(
             listen,
             &NodeAddress::new(Some(&public_url), listen),
             &["Troupe.example.org".to_owned()],

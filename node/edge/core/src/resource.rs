@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use troupe_protocol::{access::Role, error::Code};
 
 use super::address::resources::{PARTS, mcp_address, part_of};
-use super::{ApiError, ApiResult, EdgeState, rules::Access};
+use super::{ApiError, ApiResult, EdgeState, rules::RouteAccess};
 use troupe_config::OauthConfig;
 
 /// The path of the metadata for the whole cluster; the metadata of endpoints is below it.
@@ -62,7 +62,7 @@ fn description(resource: &str, issuers: &[String]) -> Value {
 
 /// The kind of credentials in the headers of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Presented {
+pub enum CredentialKind {
     Nothing,
     Key,
     Token,
@@ -74,9 +74,9 @@ pub fn challenge(
     state: &EdgeState,
     headers: &HeaderMap,
     path: &str,
-    access: Access,
+    access: RouteAccess,
     refusal: Code,
-    presented: Presented,
+    presented: CredentialKind,
 ) -> Option<HeaderValue> {
     let oauth = &state.config.oauth;
     let address = &state.address;
@@ -86,12 +86,12 @@ pub fn challenge(
         None
     };
     let Some(resource) = protected else {
-        let has_token = presented == Presented::Token;
+        let has_token = presented == CredentialKind::Token;
         return challenge_at(address.public_url()?, oauth, path, access, refusal, has_token);
     };
     let error = match (refusal, presented) {
-        (Code::Unauthenticated, Presented::Nothing) => "",
-        (Code::Unauthenticated, Presented::Token) => ", error=\"invalid_token\"",
+        (Code::Unauthenticated, CredentialKind::Nothing) => "",
+        (Code::Unauthenticated, CredentialKind::Token) => ", error=\"invalid_token\"",
         // A client with a wrong key would keep sending that key after a sign-in.
         _ => return None,
     };
@@ -104,7 +104,7 @@ fn challenge_at(
     public_url: &str,
     oauth: &OauthConfig,
     path: &str,
-    access: Access,
+    access: RouteAccess,
     refusal: Code,
     has_token: bool,
 ) -> Option<HeaderValue> {
@@ -116,8 +116,8 @@ fn challenge_at(
         (Code::Unauthenticated, _) => (has_token.then_some("invalid_token"), oauth.client_scopes()),
         (Code::Forbidden, Some(server)) if has_token => {
             let role = match access {
-                Access::Role(role) | Access::Delegated(role, _) => role,
-                Access::Open | Access::Registry | Access::Public => Role::User,
+                RouteAccess::Role(role) | RouteAccess::Delegated(role, _) => role,
+                RouteAccess::Open | RouteAccess::Registry | RouteAccess::Public => Role::User,
             };
             // One of the scopes is enough.
             (Some("insufficient_scope"), server.wanted_for(role).get(..1)?)
@@ -172,16 +172,26 @@ mod tests {
         let none = Code::Unauthenticated;
         let too_little = Code::Forbidden;
         assert_eq!(
-            of("/mcp/servers/x", Access::Open, none, false),
+            of("/mcp/servers/x", RouteAccess::Open, none, false),
             Some(format!("{WHERE}/mcp/servers/x\", scope=\"mcp\""))
         );
         assert_eq!(
-            of("/api/v1/status", Access::Role(Role::Operator), too_little, true),
+            of(
+                "/api/v1/status",
+                RouteAccess::Role(Role::Operator),
+                too_little,
+                true
+            ),
             Some(format!(
                 "{WHERE}\", error=\"insufficient_scope\", scope=\"operate\""
             ))
         );
-        let by_key = of("/api/v1/status", Access::Role(Role::Operator), too_little, false);
+        let by_key = of(
+            "/api/v1/status",
+            RouteAccess::Role(Role::Operator),
+            too_little,
+            false,
+        );
         assert_eq!(by_key, None, "a key has no scopes");
     }
 
@@ -199,7 +209,14 @@ mod tests {
         }
         let public_url = "https://troupe.example";
         let refusal = Code::Unauthenticated;
-        let challenge = challenge_at(public_url, &oauth, "/mcp/servers/x", Access::Open, refusal, false);
+        let challenge = challenge_at(
+            public_url,
+            &oauth,
+            "/mcp/servers/x",
+            RouteAccess::Open,
+            refusal,
+            false,
+        );
         let metadata = "https://troupe.example/.well-known/oauth-protected-resource/mcp";
         assert_eq!(
             challenge.unwrap().to_str().unwrap(),

@@ -5,7 +5,7 @@ use troupe_protocol::access::Role;
 
 /// The access that a route requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Access {
+pub enum RouteAccess {
     Public,
     /// A key or browser session with at least this role.
     Role(Role),
@@ -44,7 +44,7 @@ impl Delegates {
 
 /// Whether a key with restrictions, or a browser session of such a key, may use a route that its role permits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Restricted {
+pub enum RestrictedKeyAccess {
     Refused,
     /// The route has nothing of the key's user, or its handler applies the restrictions.
     Admitted,
@@ -54,74 +54,78 @@ pub enum Restricted {
 
 /// A route with the access that it requires.
 #[derive(Debug, Clone, Copy)]
-pub struct Rule {
+pub struct RouteRule {
     pub method: &'static str,
     /// The path as in the router.
     pub path: &'static str,
-    pub access: Access,
-    pub restricted: Restricted,
+    pub access: RouteAccess,
+    pub restricted: RestrictedKeyAccess,
 }
 
 /// A route that refuses restricted keys.
-const fn rule(method: &'static str, path: &'static str, access: Access) -> Rule {
-    Rule {
+const fn rule(method: &'static str, path: &'static str, access: RouteAccess) -> RouteRule {
+    RouteRule {
         method,
         path,
         access,
-        restricted: Restricted::Refused,
+        restricted: RestrictedKeyAccess::Refused,
     }
 }
 
-/// A route with [`Restricted::Admitted`].
-const fn scoped(method: &'static str, path: &'static str, access: Access) -> Rule {
-    Rule {
+/// A route with [`RestrictedKeyAccess::Admitted`].
+const fn scoped(method: &'static str, path: &'static str, access: RouteAccess) -> RouteRule {
+    RouteRule {
         method,
         path,
         access,
-        restricted: Restricted::Admitted,
+        restricted: RestrictedKeyAccess::Admitted,
     }
 }
 
-/// A route with [`Restricted::WithWholeServer`].
-const fn of_server(method: &'static str, path: &'static str, access: Access) -> Rule {
-    Rule {
+/// A route with [`RestrictedKeyAccess::WithWholeServer`].
+const fn of_server(method: &'static str, path: &'static str, access: RouteAccess) -> RouteRule {
+    RouteRule {
         method,
         path,
         access,
-        restricted: Restricted::WithWholeServer,
+        restricted: RestrictedKeyAccess::WithWholeServer,
     }
 }
 
-const USER: Access = Access::Role(Role::User);
-const OPERATOR: Access = Access::Role(Role::Operator);
-const ADMIN: Access = Access::Role(Role::Admin);
-const OPERATOR_OR_OWNER: Access = Access::Delegated(Role::Operator, Delegates::Owners);
-const OPERATOR_OR_AUDITOR: Access = Access::Delegated(Role::Operator, Delegates::Auditors);
-const ADMIN_OR_OWNER: Access = Access::Delegated(Role::Admin, Delegates::Owners);
-const ADMIN_OR_AUDITOR: Access = Access::Delegated(Role::Admin, Delegates::Auditors);
-const ADMIN_OR_PLANNER: Access = Access::Delegated(Role::Admin, Delegates::Planners);
-const ADMIN_OR_SCIM_KEY: Access = Access::Delegated(Role::Admin, Delegates::ScimKeys);
-const READER_OF_RULES: Access = Access::Delegated(Role::Admin, Delegates::OwnersAndAuditors);
+const USER: RouteAccess = RouteAccess::Role(Role::User);
+const OPERATOR: RouteAccess = RouteAccess::Role(Role::Operator);
+const ADMIN: RouteAccess = RouteAccess::Role(Role::Admin);
+const OPERATOR_OR_OWNER: RouteAccess = RouteAccess::Delegated(Role::Operator, Delegates::Owners);
+const OPERATOR_OR_AUDITOR: RouteAccess = RouteAccess::Delegated(Role::Operator, Delegates::Auditors);
+const ADMIN_OR_OWNER: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::Owners);
+const ADMIN_OR_AUDITOR: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::Auditors);
+const ADMIN_OR_PLANNER: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::Planners);
+const ADMIN_OR_SCIM_KEY: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::ScimKeys);
+const READER_OF_RULES: RouteAccess = RouteAccess::Delegated(Role::Admin, Delegates::OwnersAndAuditors);
 
-pub const RULES: &[Rule] = &[
-    rule("GET", "/healthz", Access::Public),
-    rule("GET", "/readyz", Access::Public),
-    rule("GET", "/errors", Access::Public),
-    rule("GET", "/errors/{code}", Access::Public),
-    rule("GET", "/.well-known/oauth-protected-resource", Access::Public), // for clients that have no token yet
+pub const RULES: &[RouteRule] = &[
+    rule("GET", "/healthz", RouteAccess::Public),
+    rule("GET", "/readyz", RouteAccess::Public),
+    rule("GET", "/errors", RouteAccess::Public),
+    rule("GET", "/errors/{code}", RouteAccess::Public),
+    rule(
+        "GET",
+        "/.well-known/oauth-protected-resource",
+        RouteAccess::Public,
+    ), // for clients that have no token yet
     rule(
         "GET",
         "/.well-known/oauth-protected-resource/{*part}",
-        Access::Public,
+        RouteAccess::Public,
     ),
     scoped("GET", "/metrics", OPERATOR),
     scoped("GET", "/api/openapi.json", USER),
     // signing in
-    rule("GET", "/api/v1/login", Access::Public),
-    rule("POST", "/api/v1/login", Access::Public),
-    rule("GET", "/api/v1/login/account", Access::Public),
-    rule("GET", "/api/v1/login/account/callback", Access::Public),
-    rule("POST", "/api/v1/logout", Access::Public),
+    rule("GET", "/api/v1/login", RouteAccess::Public),
+    rule("POST", "/api/v1/login", RouteAccess::Public),
+    rule("GET", "/api/v1/login/account", RouteAccess::Public),
+    rule("GET", "/api/v1/login/account/callback", RouteAccess::Public),
+    rule("POST", "/api/v1/logout", RouteAccess::Public),
     scoped("GET", "/api/v1/me", USER),
     rule("GET", "/api/v1/me/audit", USER),
     rule("GET", "/api/v1/me/data", USER),
@@ -129,11 +133,15 @@ pub const RULES: &[Rule] = &[
     scoped("GET", "/api/v1/me/calls/{id}", USER),
     scoped("DELETE", "/api/v1/me/calls/{id}", USER),
     // the authorization server; its handlers authenticate the clients
-    rule("GET", "/.well-known/oauth-authorization-server", Access::Public),
-    rule("GET", "/oauth/authorize", Access::Public),
-    rule("POST", "/oauth/token", Access::Public),
-    rule("POST", "/oauth/register", Access::Public),
-    rule("POST", "/oauth/revoke", Access::Public),
+    rule(
+        "GET",
+        "/.well-known/oauth-authorization-server",
+        RouteAccess::Public,
+    ),
+    rule("GET", "/oauth/authorize", RouteAccess::Public),
+    rule("POST", "/oauth/token", RouteAccess::Public),
+    rule("POST", "/oauth/register", RouteAccess::Public),
+    rule("POST", "/oauth/revoke", RouteAccess::Public),
     rule("POST", "/api/v1/consent/check", USER),
     rule("POST", "/api/v1/consent", USER),
     // the node
@@ -177,8 +185,8 @@ pub const RULES: &[Rule] = &[
     of_server("POST", "/api/v1/servers/{name}/restart", OPERATOR_OR_OWNER),
     of_server("GET", "/api/v1/servers/{name}/oauth", OPERATOR),
     rule("POST", "/api/v1/servers/{name}/oauth/start", ADMIN),
-    rule("GET", "/api/v1/oauth/callback", Access::Public), // the state and code of a login are secret
-    rule("GET", "/api/v1/oauth/client", Access::Public),   // authorization servers have no key
+    rule("GET", "/api/v1/oauth/callback", RouteAccess::Public), // the state and code of a login are secret
+    rule("GET", "/api/v1/oauth/client", RouteAccess::Public),   // authorization servers have no key
     scoped("GET", "/api/v1/servers/{name}/tools", USER),
     scoped("GET", "/api/v1/servers/{name}/resources", USER),
     scoped("GET", "/api/v1/servers/{name}/prompts", USER),
@@ -347,9 +355,13 @@ pub const RULES: &[Rule] = &[
     scoped("PATCH", "/scim/v2/{resources}/{id}", ADMIN_OR_SCIM_KEY),
     scoped("DELETE", "/scim/v2/{resources}/{id}", ADMIN_OR_SCIM_KEY),
     // the official registry API
-    scoped("GET", "/v0.1/servers", Access::Registry),
-    scoped("GET", "/v0.1/servers/{name}/versions", Access::Registry),
-    scoped("GET", "/v0.1/servers/{name}/versions/{version}", Access::Registry),
+    scoped("GET", "/v0.1/servers", RouteAccess::Registry),
+    scoped("GET", "/v0.1/servers/{name}/versions", RouteAccess::Registry),
+    scoped(
+        "GET",
+        "/v0.1/servers/{name}/versions/{version}",
+        RouteAccess::Registry,
+    ),
     rule("POST", "/v0.1/publish", ADMIN),
     // the OpenAI API
     scoped("GET", "/v1/models", USER),
@@ -365,27 +377,27 @@ pub const RULES: &[Rule] = &[
     scoped("POST", "/v1/audio/speech", USER),
     scoped("GET", "/v1/realtime", USER),
     // MCP
-    scoped("*", "/mcp", Access::Open),
-    scoped("*", "/mcp/servers/{name}", Access::Open),
-    scoped("GET", "/mcp/sse", Access::Open),
-    scoped("POST", "/mcp/messages", Access::Open),
-    scoped("GET", "/mcp/servers/{name}/sse", Access::Open),
-    scoped("POST", "/mcp/servers/{name}/messages", Access::Open),
-    scoped("*", "/mcp/virtual/{name}", Access::Open),
+    scoped("*", "/mcp", RouteAccess::Open),
+    scoped("*", "/mcp/servers/{name}", RouteAccess::Open),
+    scoped("GET", "/mcp/sse", RouteAccess::Open),
+    scoped("POST", "/mcp/messages", RouteAccess::Open),
+    scoped("GET", "/mcp/servers/{name}/sse", RouteAccess::Open),
+    scoped("POST", "/mcp/servers/{name}/messages", RouteAccess::Open),
+    scoped("*", "/mcp/virtual/{name}", RouteAccess::Open),
 ];
 
 /// The access that a route requires. For a method that the path does not support, the first entry of the path applies. A path
 /// without an entry requires an administrator.
-pub fn access_of(method: &Method, path: &str) -> Access {
+pub fn access_of(method: &Method, path: &str) -> RouteAccess {
     rule_of(method, path).map_or(ADMIN, |rule| rule.access)
 }
 
 /// Whether restricted keys may use a route.
-pub fn restricted_at(method: &Method, path: &str) -> Restricted {
-    rule_of(method, path).map_or(Restricted::Refused, |rule| rule.restricted)
+pub fn restricted_at(method: &Method, path: &str) -> RestrictedKeyAccess {
+    rule_of(method, path).map_or(RestrictedKeyAccess::Refused, |rule| rule.restricted)
 }
 
-fn rule_of(method: &Method, path: &str) -> Option<&'static Rule> {
+fn rule_of(method: &Method, path: &str) -> Option<&'static RouteRule> {
     let method = if method == Method::HEAD {
         "GET"
     } else {
@@ -398,14 +410,14 @@ fn rule_of(method: &Method, path: &str) -> Option<&'static Rule> {
 }
 
 /// The access for a path without a route: only the paths of the web UI are public, so that callers without a key learn nothing.
-pub fn access_of_unrouted(path: &str) -> Access {
+pub fn access_of_unrouted(path: &str) -> RouteAccess {
     if path.starts_with(SCIM_PATH) {
         return ADMIN_OR_SCIM_KEY;
     }
     let is_interface = ["/api/", "/v0.1/", "/mcp", "/v1/"]
         .iter()
         .any(|prefix| path.starts_with(prefix));
-    if is_interface { USER } else { Access::Public }
+    if is_interface { USER } else { RouteAccess::Public }
 }
 
 /// How the paths of SCIM begin.

@@ -20,9 +20,9 @@ use troupe_runtime::trace::{self, new_correlation_id};
 
 use crate::audited::route_of;
 use crate::caller::Caller;
-use crate::cors::Readers;
+use crate::cors::AllowedOrigins;
 use crate::problem::{self, ApiError, CORRELATION};
-use crate::rules::{Access, access_of, access_of_unrouted};
+use crate::rules::{RouteAccess, access_of, access_of_unrouted};
 use crate::state::EdgeState;
 use crate::{auth, headers, jsonrpc_problem, scim_problem};
 
@@ -36,7 +36,7 @@ pub struct OnRoute {
     /// The title of its trace; `None` if no trace is stored.
     pub title: Option<Cow<'static, str>>,
     /// The access that the route requires.
-    pub access: Access,
+    pub access: RouteAccess,
     /// Whether the request carries a message of an MCP client.
     pub has_message: bool,
 }
@@ -107,7 +107,7 @@ pub async fn answer<A: Future<Output = Response>>(
         access,
         has_message,
     } = on_route;
-    let readers = Readers::of(&state.neighbourhood, access, request.headers());
+    let readers = AllowedOrigins::of(&state.neighbourhood, access, request.headers());
     let traces = state.system.traces();
     let scheme = traces
         .is_exported()

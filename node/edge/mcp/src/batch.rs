@@ -10,9 +10,9 @@ use troupe_calls::Session;
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError};
 use troupe_protocol::mcp::{Era, ProtocolVersion, method};
 
-use crate::fault::Fault;
+use crate::fault::RequestFault;
 use crate::reply::{accepted, json};
-use crate::{Context, event_stream, forward, legacy};
+use crate::{MessageContext, event_stream, forward, legacy};
 
 /// Largest number of messages in a batch.
 const MESSAGES_MAX: usize = 100;
@@ -21,24 +21,24 @@ const MESSAGES_MAX: usize = 100;
 ///
 /// The answer has no room for notifications, so no server can ask the client anything during these calls.
 pub(super) async fn receive(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     body: &[u8],
     headers: &HeaderMap,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     if context.headers.session_id.is_none() {
-        return Err(Fault::not_a_message(&ParseError::Batch));
+        return Err(RequestFault::not_a_message(&ParseError::Batch));
     }
     if let Some(answer) = forward::hand_on(context, Method::POST, headers, None).await? {
         return Ok(answer);
     }
     let session = legacy::session_of(context).await?;
     if session.settled.protocol_version != ProtocolVersion::V2025_03_26 {
-        return Err(Fault::not_a_message(&ParseError::Batch));
+        return Err(RequestFault::not_a_message(&ParseError::Batch));
     }
     let messages: Vec<&RawValue> = serde_json::from_slice(body).unwrap_or_default();
     if messages.is_empty() || messages.len() > MESSAGES_MAX {
         let reason = format!("a batch must have 1 to {MESSAGES_MAX} messages");
-        return Err(Fault::invalid_request(reason));
+        return Err(RequestFault::invalid_request(reason));
     }
     let answering = messages
         .iter()
@@ -56,19 +56,19 @@ pub(super) async fn receive(
 }
 
 /// The response to one message; `None` if the message is not a request.
-async fn answer(context: &Context<'_>, session: &Arc<Session>, text: &str) -> Option<String> {
-    let refuse = |fault: Fault| {
+async fn answer(context: &MessageContext<'_>, session: &Arc<Session>, text: &str) -> Option<String> {
+    let refuse = |fault: RequestFault| {
         let response = fault.to_json();
         context.count(fault);
         Some(response)
     };
     let message = match Message::parse_str(text) {
         Ok(message) => message,
-        Err(error) => return refuse(Fault::not_a_message(&error)),
+        Err(error) => return refuse(RequestFault::not_a_message(&error)),
     };
     match message.kind {
         Kind::Request if message.method() == method::INITIALIZE => {
-            let fault = Fault::invalid_request("`initialize` must not be part of a batch");
+            let fault = RequestFault::invalid_request("`initialize` must not be part of a batch");
             refuse(fault.of(&message))
         }
         Kind::Request => {

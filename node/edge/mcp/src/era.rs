@@ -12,7 +12,7 @@ use troupe_connections::upstream::ParamHeaders;
 use troupe_protocol::jsonrpc::{Message, edit, string_of};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, meta, method};
 
-use crate::fault::Fault;
+use crate::fault::RequestFault;
 
 const PROTOCOL_VERSION: HeaderName = HeaderName::from_static(header::PROTOCOL_VERSION);
 const SESSION_ID: HeaderName = HeaderName::from_static(header::SESSION_ID);
@@ -36,8 +36,8 @@ impl<'a> McpHeaders<'a> {
     /// Reads the headers.
     ///
     /// # Errors
-    /// [`Fault::header_mismatch`] for a header that is given twice or has characters that no header value has.
-    pub fn read(headers: &'a HeaderMap) -> Result<Self, Fault> {
+    /// [`RequestFault::header_mismatch`] for a header that is given twice or has characters that no header value has.
+    pub fn read(headers: &'a HeaderMap) -> Result<Self, RequestFault> {
         Ok(Self {
             protocol_version: only(headers, PROTOCOL_VERSION)?,
             session_id: only(headers, SESSION_ID)?,
@@ -57,16 +57,16 @@ impl<'a> McpHeaders<'a> {
     }
 }
 
-fn only(headers: &HeaderMap, name: HeaderName) -> Result<Option<&str>, Fault> {
+fn only(headers: &HeaderMap, name: HeaderName) -> Result<Option<&str>, RequestFault> {
     let mut values = headers.get_all(&name).iter();
     let Some(value) = values.next() else {
         return Ok(None);
     };
     if values.next().is_some() {
-        return Err(Fault::header_mismatch(format!("duplicate header {name}")));
+        return Err(RequestFault::header_mismatch(format!("duplicate header {name}")));
     }
     let text = value.to_str().map_err(|_| {
-        Fault::header_mismatch(format!(
+        RequestFault::header_mismatch(format!(
             "header {name} contains characters other than visible ASCII"
         ))
     })?;
@@ -75,7 +75,7 @@ fn only(headers: &HeaderMap, name: HeaderName) -> Result<Option<&str>, Fault> {
 
 /// The members of a request's `params._meta` that the node uses, and the member of `params` that `Mcp-Name` repeats; read once.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Meta<'a> {
+pub struct RequestMeta<'a> {
     name: Option<&'a RawValue>,
     version: Option<&'a RawValue>,
     capabilities: Option<&'a RawValue>,
@@ -86,9 +86,9 @@ pub struct Meta<'a> {
 }
 
 /// The `_meta` of a message, empty if it has none.
-pub fn meta_of<'a>(message: &Message<'a>) -> Meta<'a> {
+pub fn meta_of<'a>(message: &Message<'a>) -> RequestMeta<'a> {
     let Some(params) = message.params else {
-        return Meta::default();
+        return RequestMeta::default();
     };
     let keys = [
         meta::PROTOCOL_VERSION,
@@ -100,7 +100,7 @@ pub fn meta_of<'a>(message: &Message<'a>) -> Meta<'a> {
     let [members, name] = edit::find(params, ["_meta", name_member]);
     let [version, capabilities, progress_token, log_level] =
         members.map_or([None; 4], |members| edit::find(members, keys));
-    Meta {
+    RequestMeta {
         name,
         version,
         capabilities,
@@ -110,7 +110,7 @@ pub fn meta_of<'a>(message: &Message<'a>) -> Meta<'a> {
 }
 
 /// The era of a message.
-pub fn era_of(headers: &McpHeaders<'_>, message: &Message<'_>, meta: &Meta<'_>) -> Era {
+pub fn era_of(headers: &McpHeaders<'_>, message: &Message<'_>, meta: &RequestMeta<'_>) -> Era {
     if meta.version.is_some() {
         return Era::Modern;
     }
@@ -132,14 +132,14 @@ pub fn era_of(headers: &McpHeaders<'_>, message: &Message<'_>, meta: &Meta<'_>) 
 pub fn check_modern(
     headers: &McpHeaders<'_>,
     message: &Message<'_>,
-    meta: &Meta<'_>,
-) -> Result<ClientCapabilities, Fault> {
+    meta: &RequestMeta<'_>,
+) -> Result<ClientCapabilities, RequestFault> {
     check_version(headers, meta)?;
     let capabilities = meta
         .capabilities
         .filter(|capabilities| capabilities.get().starts_with('{'));
     let capabilities = capabilities.ok_or_else(|| {
-        Fault::malformed_meta(format!(
+        RequestFault::malformed_meta(format!(
             "params._meta[{:?}] is required and must be an object",
             meta::CLIENT_CAPABILITIES
         ))
@@ -149,32 +149,32 @@ pub fn check_modern(
     Ok(ClientCapabilities::new(capabilities))
 }
 
-fn check_version(headers: &McpHeaders<'_>, meta: &Meta<'_>) -> Result<(), Fault> {
+fn check_version(headers: &McpHeaders<'_>, meta: &RequestMeta<'_>) -> Result<(), RequestFault> {
     let Some(in_meta) = meta.version else {
         if let Some(unknown) = headers.protocol_version
             && headers.known_version().is_none()
         {
-            return Err(Fault::unsupported_version(unknown));
+            return Err(RequestFault::unsupported_version(unknown));
         }
-        return Err(Fault::malformed_meta(format!(
+        return Err(RequestFault::malformed_meta(format!(
             "params._meta[{:?}] is required",
             meta::PROTOCOL_VERSION
         )));
     };
     let in_meta = string_of(in_meta).ok_or_else(|| {
-        Fault::malformed_meta(format!(
+        RequestFault::malformed_meta(format!(
             "params._meta[{:?}] must be a string",
             meta::PROTOCOL_VERSION
         ))
     })?;
     match headers.protocol_version {
         None => {
-            return Err(Fault::header_mismatch(
+            return Err(RequestFault::header_mismatch(
                 "header MCP-Protocol-Version is required".to_owned(),
             ));
         }
         Some(in_header) if in_header != in_meta => {
-            return Err(Fault::header_mismatch(format!(
+            return Err(RequestFault::header_mismatch(format!(
                 "header MCP-Protocol-Version is {in_header:?}, but the body has {in_meta:?}"
             )));
         }
@@ -182,40 +182,47 @@ fn check_version(headers: &McpHeaders<'_>, meta: &Meta<'_>) -> Result<(), Fault>
     }
     match in_meta.parse::<ProtocolVersion>() {
         Ok(version) if version.era() == Era::Modern => Ok(()),
-        _ => Err(Fault::unsupported_version(&in_meta)),
+        _ => Err(RequestFault::unsupported_version(&in_meta)),
     }
 }
 
-fn check_method(headers: &McpHeaders<'_>, message: &Message<'_>) -> Result<(), Fault> {
+fn check_method(headers: &McpHeaders<'_>, message: &Message<'_>) -> Result<(), RequestFault> {
     let in_body = message.method();
     match headers.method {
-        None => Err(Fault::header_mismatch("header Mcp-Method is required".to_owned())),
-        Some(in_header) if in_header != in_body => Err(Fault::header_mismatch(format!(
+        None => Err(RequestFault::header_mismatch(
+            "header Mcp-Method is required".to_owned(),
+        )),
+        Some(in_header) if in_header != in_body => Err(RequestFault::header_mismatch(format!(
             "header Mcp-Method is {in_header:?}, but the body has {in_body:?}"
         ))),
         Some(_) => Ok(()),
     }
 }
 
-fn check_name(headers: &McpHeaders<'_>, message: &Message<'_>, meta: &Meta<'_>) -> Result<(), Fault> {
+fn check_name(
+    headers: &McpHeaders<'_>,
+    message: &Message<'_>,
+    meta: &RequestMeta<'_>,
+) -> Result<(), RequestFault> {
     let Some(key) = header::name_member(message.method()) else {
         return Ok(());
     };
     let Some(in_header) = headers.name else {
-        return Err(Fault::header_mismatch(format!(
+        return Err(RequestFault::header_mismatch(format!(
             "header Mcp-Name is required for {}",
             message.method()
         )));
     };
-    let in_header = header::decode_value(in_header)
-        .ok_or_else(|| Fault::header_mismatch("header Mcp-Name is not valid Base64 of UTF-8".to_owned()))?;
+    let in_header = header::decode_value(in_header).ok_or_else(|| {
+        RequestFault::header_mismatch("header Mcp-Name is not valid Base64 of UTF-8".to_owned())
+    })?;
     let Some(in_body) = meta.name.and_then(string_of) else {
-        return Err(Fault::header_mismatch(format!(
+        return Err(RequestFault::header_mismatch(format!(
             "header Mcp-Name is {in_header:?}, but the body has no params.{key}"
         )));
     };
     if in_header != in_body {
-        return Err(Fault::header_mismatch(format!(
+        return Err(RequestFault::header_mismatch(format!(
             "header Mcp-Name is {in_header:?}, but the body has {in_body:?}"
         )));
     }
@@ -244,9 +251,9 @@ pub fn param_headers(headers: &HeaderMap) -> ParamHeaders {
 ///
 /// # Errors
 /// For an unsupported revision. The header may be missing, because the session knows its revision.
-pub fn check_legacy_version(headers: &McpHeaders<'_>) -> Result<(), Fault> {
+pub fn check_legacy_version(headers: &McpHeaders<'_>) -> Result<(), RequestFault> {
     match headers.protocol_version {
-        Some(version) if headers.known_version().is_none() => Err(Fault::unsupported_version(version)),
+        Some(version) if headers.known_version().is_none() => Err(RequestFault::unsupported_version(version)),
         _ => Ok(()),
     }
 }

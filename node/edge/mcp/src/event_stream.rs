@@ -14,12 +14,12 @@ use bytes::{Bytes, BytesMut};
 use futures::stream;
 use tokio::sync::mpsc;
 use tokio_util::sync::DropGuard;
-use troupe_calls::{Answer, Notice, NoticeFeed, StreamInSession};
+use troupe_calls::{GatewayResponse, Notice, NoticeFeed, StreamInSession};
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive, response};
 use troupe_protocol::jsonrpc::RawMessage;
 use troupe_runtime::Ticker;
 
-use crate::resumption::{Numbered, PendingCall, receive};
+use crate::resumption::{NumberedStream, PendingCall, receive};
 
 /// A whole stream that is a single event.
 pub fn single_event(message: &str) -> Response {
@@ -37,7 +37,7 @@ struct CallStream {
     notifications: Option<mpsc::Receiver<RawMessage>>,
     keep_alive: Ticker,
     /// The IDs of the events, if the client can resume the stream. Otherwise, dropping the stream drops the call.
-    numbered: Option<Numbered>,
+    numbered: Option<NumberedStream>,
     _connected: Option<DropGuard>,
 }
 
@@ -60,7 +60,7 @@ impl CallStream {
         }
     }
 
-    fn last_event(&self, answer: &Answer) -> Bytes {
+    fn last_event(&self, answer: &GatewayResponse) -> Bytes {
         match &self.numbered {
             Some(numbered) => numbered.last_event(answer, &self.id),
             None => frame(&answer.to_response(&self.id)).into(),
@@ -76,13 +76,13 @@ pub fn of_call(
     id: Box<str>,
     first: Option<RawMessage>,
     notifications: Option<mpsc::Receiver<RawMessage>>,
-    numbered: Option<Numbered>,
+    numbered: Option<NumberedStream>,
     connected: Option<DropGuard>,
 ) -> Response {
     let state = CallStream {
         call: Some(call),
         id,
-        opening: numbered.as_ref().and_then(Numbered::opening),
+        opening: numbered.as_ref().and_then(NumberedStream::opening),
         first,
         notifications,
         keep_alive: keep_alive(),
@@ -128,7 +128,7 @@ async fn next_of_call(mut state: CallStream) -> Option<(Result<Bytes, Infallible
 }
 
 /// Formats a notice as an event for one client, a complete frame; `None` if the client has not subscribed to it.
-pub type Render = Box<dyn Fn(&Notice) -> Option<Bytes> + Send>;
+pub type EventRenderer = Box<dyn Fn(&Notice) -> Option<Bytes> + Send>;
 
 /// The parts of a stream of notices.
 pub struct NoticeStream {
@@ -136,7 +136,7 @@ pub struct NoticeStream {
     pub opening: Bytes,
     pub notices: NoticeFeed,
     /// Formats a notice for this client.
-    pub render: Render,
+    pub render: EventRenderer,
     /// Resolves when the stream must end.
     pub end: Pin<Box<dyn Future<Output = ()> + Send>>,
     /// Complete frames to send last, if any.

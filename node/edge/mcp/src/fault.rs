@@ -5,8 +5,8 @@ use axum::response::{IntoResponse, Response};
 use http::header::{CONNECTION, CONTENT_TYPE};
 use http::{HeaderValue, StatusCode};
 use serde_json::value::RawValue;
-use troupe_calls::Refusal;
-use troupe_edge::endings::Failure;
+use troupe_calls::GatewayRefusal;
+use troupe_edge::endings::RequestFailure;
 use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::{ProtocolVersion, code as mcp_code};
@@ -15,7 +15,7 @@ const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 /// Why the edge rejects a request before any server receives it.
 #[derive(Debug)]
-pub struct Fault {
+pub struct RequestFault {
     pub status: StatusCode,
     /// The JSON-RPC error code.
     pub code: i64,
@@ -30,10 +30,10 @@ pub struct Fault {
     /// Whether the rest of the body was not read, so that the connection must be closed.
     closes: bool,
     /// What the history of calls gets. The stable code, if there is one, replaces its cause.
-    failure: Box<Failure>,
+    failure: Box<RequestFailure>,
 }
 
-impl Fault {
+impl RequestFault {
     fn new(status: StatusCode, code: i64, message: impl Into<String>) -> Self {
         Self {
             status,
@@ -43,7 +43,7 @@ impl Fault {
             data: None,
             id: None,
             closes: false,
-            failure: Box::new(Failure::new(Code::InvalidField)),
+            failure: Box::new(RequestFailure::new(Code::InvalidField)),
         }
     }
 
@@ -54,7 +54,7 @@ impl Fault {
     }
 
     /// The error as it is counted.
-    pub fn into_failure(mut self) -> Failure {
+    pub fn into_failure(mut self) -> RequestFailure {
         self.failure.cause = self.stable.unwrap_or(self.failure.cause);
         *self.failure
     }
@@ -180,7 +180,7 @@ impl Fault {
     }
 
     /// An error of the gateway, with the status of its code.
-    pub fn refused(refusal: &Refusal) -> Self {
+    pub fn refused(refusal: &GatewayRefusal) -> Self {
         Self::coded(refusal.code(), refusal.to_string())
     }
 
@@ -311,7 +311,7 @@ impl Fault {
     }
 }
 
-impl IntoResponse for Fault {
+impl IntoResponse for RequestFault {
     fn into_response(self) -> Response {
         let mut response = Response::new(Body::from(self.body()));
         *response.status_mut() = self.status;
@@ -346,7 +346,7 @@ mod tests {
     #[tokio::test]
     async fn an_error_has_the_id_of_the_request_or_null() {
         let body_of = |body: &'static str| {
-            let fault = Fault::unknown_server("shop").of_body(body.as_bytes());
+            let fault = RequestFault::unknown_server("shop").of_body(body.as_bytes());
             json_of(fault.into_response())
         };
         let request = body_of(r#"{"jsonrpc":"2.0","id":7,"method":"ping"}"#).await;

@@ -15,7 +15,7 @@ use futures::StreamExt;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use tokio::time::Instant;
 use troupe_calls::SessionPlace;
-use troupe_cluster::{ClusterHandle, Nowhere};
+use troupe_cluster::{ClusterHandle, NoOwnerReason};
 use troupe_edge::peer::{self, PeerError};
 use troupe_protocol::cluster::{Epoch, MemberState};
 use troupe_protocol::id::NodeId;
@@ -24,8 +24,8 @@ use troupe_protocol::mcp::method::TOOLS_CALL;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
-use crate::Context;
-use crate::fault::Fault;
+use crate::MessageContext;
+use crate::fault::RequestFault;
 
 /// The epoch of the node that sends or returns a request.
 const EPOCH: HeaderName = HeaderName::from_static("x-troupe-epoch");
@@ -51,11 +51,11 @@ const NOT_HANDED_BACK: [HeaderName; 4] = [
 ///
 /// A `message` that can be repeated safely outlasts the loss of one node during the request.
 pub(super) async fn hand_on(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     method: Method,
     headers: &HeaderMap,
     message: Option<&Message<'_>>,
-) -> Result<Option<Response>, Fault> {
+) -> Result<Option<Response>, RequestFault> {
     let Some(id) = context.headers.session_id else {
         return Ok(None);
     };
@@ -112,7 +112,7 @@ pub(super) async fn hand_on(
                 if let Some(epoch) = epoch_of(response.headers()) {
                     sessions.reaches(epoch).await;
                 }
-                Fault::no_node("the session is moving between nodes")
+                RequestFault::no_node("the session is moving between nodes")
             }
             Ok(response) => {
                 return Ok(Some(handed_back(
@@ -123,7 +123,7 @@ pub(super) async fn hand_on(
                 )));
             }
             // The connections to a dead node end one after the other: this is still the first loss.
-            Err(PeerError::Lost(detail)) if lost_node == Some(node) => Fault::node_lost(&detail, true),
+            Err(PeerError::Lost(detail)) if lost_node == Some(node) => RequestFault::node_lost(&detail, true),
             Err(PeerError::Lost(detail)) if method == Method::POST => {
                 // A node that is up may still count the first request as waiting, and would run the call twice.
                 let may_repeat = request.is_some_and(|request| is_repeatable(context, request))
@@ -132,13 +132,13 @@ pub(super) async fn hand_on(
                     if let Some(record_loss) = loss_recorder() {
                         record_loss(node);
                     }
-                    return Err(Fault::node_lost(&detail, lost_node.is_some()));
+                    return Err(RequestFault::node_lost(&detail, lost_node.is_some()));
                 }
                 lost_node = Some(node);
                 until = Instant::now() + patience;
-                Fault::node_lost(&detail, true)
+                RequestFault::node_lost(&detail, true)
             }
-            Err(error) => Fault::no_node(&error.to_string()),
+            Err(error) => RequestFault::no_node(&error.to_string()),
         };
         if Instant::now() >= until {
             if let Some(record_loss) = loss_recorder() {
@@ -151,7 +151,7 @@ pub(super) async fn hand_on(
 }
 
 /// Whether a request can be repeated safely. Every node knows the annotations of all tools.
-fn is_repeatable(context: &Context<'_>, message: &Message<'_>) -> bool {
+fn is_repeatable(context: &MessageContext<'_>, message: &Message<'_>) -> bool {
     let state = context.state;
     let says_so = |server: &ServerName, tool: &str| {
         let tool = state.router.tool(server.as_str(), tool, &context.principal);
@@ -167,10 +167,10 @@ fn is_repeatable(context: &Context<'_>, message: &Message<'_>) -> bool {
 /// # Errors
 /// When the node is up but did not respond. The call is still suspended, and the client can retry.
 pub(super) async fn hand_to(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     node: NodeId,
     headers: &HeaderMap,
-) -> Result<Option<Response>, Fault> {
+) -> Result<Option<Response>, RequestFault> {
     let cluster = &context.state.cluster;
     let until = Instant::now() + cluster.with_failover(PATIENCE);
     while is_alive(cluster, node) {
@@ -183,11 +183,11 @@ pub(super) async fn hand_to(
             return if goes_down(cluster, node).await {
                 Ok(None)
             } else {
-                Err(Fault::node_lost(&detail, false))
+                Err(RequestFault::node_lost(&detail, false))
             };
         }
         if Instant::now() >= until {
-            return Err(Fault::no_node(&error.to_string()));
+            return Err(RequestFault::no_node(&error.to_string()));
         }
         tokio::time::sleep(LOOK_AGAIN_AFTER).await;
     }
@@ -195,7 +195,7 @@ pub(super) async fn hand_to(
 }
 
 async fn ask(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     node: NodeId,
     method: &Method,
     headers: &HeaderMap,
@@ -297,10 +297,12 @@ fn misdirected(epoch: Epoch) -> Response {
     response
 }
 
-fn no_node(reason: Nowhere) -> Fault {
+fn no_node(reason: NoOwnerReason) -> RequestFault {
     match reason {
-        Nowhere::NoLease => Fault::no_quorum(),
-        Nowhere::Moving | Nowhere::NobodyUp => Fault::no_node("the session is moving between nodes"),
+        NoOwnerReason::NoLease => RequestFault::no_quorum(),
+        NoOwnerReason::Moving | NoOwnerReason::NobodyUp => {
+            RequestFault::no_node("the session is moving between nodes")
+        }
     }
 }
 

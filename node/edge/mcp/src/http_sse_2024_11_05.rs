@@ -22,7 +22,7 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep};
 use tokio_util::sync::CancellationToken;
-use troupe_calls::{Answer, CallInSession, Notice, Notices, Session, SessionId, StreamInSession};
+use troupe_calls::{CallInSession, GatewayResponse, Notice, Notices, Session, SessionId, StreamInSession};
 use troupe_edge::port::FinalSlash;
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 use troupe_edge::{Caller, sse};
@@ -31,13 +31,13 @@ use troupe_protocol::mcp::{Era, method};
 use troupe_runtime::Ticker;
 use troupe_runtime::trace;
 
-use crate::fault::Fault;
+use crate::fault::RequestFault;
 use crate::legacy::{self, NOTIFICATIONS_MAX};
-use crate::negotiation::{self, Accepts};
+use crate::negotiation::{self, AcceptedFormats};
 use crate::reply::accepted;
 use crate::state::McpState;
 use crate::streams::{StreamItem, ToClient};
-use crate::{At, Context, McpHeaders, forward, read_message, resumption, with_request_id};
+use crate::{McpHeaders, MessageContext, PathEndpoint, forward, read_message, resumption, with_request_id};
 
 /// Queue length for a slow client; senders wait when the queue is full.
 const WAITING_MAX: usize = 64;
@@ -57,16 +57,16 @@ pub(super) fn routes() -> Router<McpState> {
 async fn open(
     State(state): State<McpState>,
     caller: Caller,
-    At(endpoint): At,
+    PathEndpoint(endpoint): PathEndpoint,
     final_slash: Option<Extension<FinalSlash>>,
     all_headers: HeaderMap,
-) -> Result<Response, Fault> {
-    let context = Context::of_stream(&state, endpoint, caller, &all_headers)?;
+) -> Result<Response, RequestFault> {
+    let context = MessageContext::of_stream(&state, endpoint, caller, &all_headers)?;
     // An ID that belongs to this node, so that every node forwards the messages here.
     let id = state.sessions.draw_id();
-    let id = id.map_err(|error| Fault::unavailable(error.to_string()))?;
+    let id = id.map_err(|error| RequestFault::unavailable(error.to_string()))?;
     if state.sessions.is_elsewhere(id.as_str()) {
-        return Err(Fault::unavailable(
+        return Err(RequestFault::unavailable(
             "this node cannot open a stream at the moment; retry".to_owned(),
         ));
     }
@@ -101,7 +101,7 @@ async fn open(
         must_end: Box::pin(std::future::pending()),
         too_late: Box::pin(sleep(INITIALIZE_WITHIN)),
         keep_alive: keep_alive(),
-        registered: Registered {
+        registered: StreamRegistration {
             state: state.clone(),
             id,
             to_client,
@@ -125,19 +125,19 @@ fn resolves_against_stream(headers: &HeaderMap) -> bool {
 }
 
 /// The registration of an open stream. Dropping it ends the session.
-struct Registered {
+struct StreamRegistration {
     state: McpState,
     id: SessionId,
     to_client: Arc<ToClient>,
 }
 
-impl Registered {
+impl StreamRegistration {
     fn is_elsewhere(&self) -> bool {
         self.state.sessions.is_elsewhere(self.id.as_str())
     }
 }
 
-impl Drop for Registered {
+impl Drop for StreamRegistration {
     fn drop(&mut self) {
         self.state.http_sse_2024_11_05.remove(&self.id);
         if let Some(session) = self.to_client.session.get().cloned() {
@@ -150,23 +150,23 @@ impl Drop for Registered {
     }
 }
 
-type Ending = Pin<Box<dyn Future<Output = ()> + Send>>;
+type StreamEnding = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 struct OpenStream {
     opening: Option<Bytes>,
     said: mpsc::Receiver<StreamItem>,
-    session: Option<Initialized>,
-    end: Ending,
+    session: Option<InitializedStream>,
+    end: StreamEnding,
     /// Whether the client may still read the resource of a notice.
     may_hear: Box<dyn Fn(&Notice) -> bool + Send + Sync>,
-    must_end: Ending,
+    must_end: StreamEnding,
     too_late: Pin<Box<Sleep>>,
     keep_alive: Ticker,
-    registered: Registered,
+    registered: StreamRegistration,
 }
 
 /// The state of a stream after `initialize`.
-struct Initialized {
+struct InitializedStream {
     session: Arc<Session>,
     notices: Notices,
     _in_session: StreamInSession,
@@ -207,7 +207,7 @@ async fn next_event(mut stream: OpenStream) -> Option<(Result<Bytes, Infallible>
     Some((Ok(event), stream))
 }
 
-async fn notices_of(initialized: &mut Option<Initialized>) -> Vec<Notice> {
+async fn notices_of(initialized: &mut Option<InitializedStream>) -> Vec<Notice> {
     match initialized {
         Some(initialized) => initialized.notices.next().await,
         None => std::future::pending().await,
@@ -219,7 +219,7 @@ impl OpenStream {
         let in_session = session.open_stream();
         self.must_end = Box::pin(in_session.must_end());
         let gateway = &self.registered.state.gateway;
-        self.session = Some(Initialized {
+        self.session = Some(InitializedStream {
             notices: gateway.notices(&session.settled.endpoint),
             session,
             _in_session: in_session,
@@ -242,30 +242,30 @@ impl OpenStream {
 async fn receive(
     State(state): State<McpState>,
     caller: Caller,
-    at: Result<At, Fault>,
+    at: Result<PathEndpoint, RequestFault>,
     request: Request,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     let checked = at.and_then(|at| {
         if negotiation::is_json(request.headers()) {
             Ok(at)
         } else {
-            Err(Fault::not_json())
+            Err(RequestFault::not_json())
         }
     });
-    let At(endpoint) = match checked {
+    let PathEndpoint(endpoint) = match checked {
         Ok(at) => at,
         Err(fault) => return Err(with_request_id(&state, request, fault).await),
     };
     let (parts, body) = request.into_parts();
     let body = read_message(&state, &parts, body).await?;
-    let message = Message::parse(&body).map_err(|error| Fault::not_a_message(&error))?;
+    let message = Message::parse(&body).map_err(|error| RequestFault::not_a_message(&error))?;
     let mut headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of(&message))?;
     headers.session_id = parts.uri.query().and_then(session_in);
-    let accepts = Accepts {
+    let accepts = AcceptedFormats {
         json: true,
         event_stream: true,
     };
-    let context = Context::new(&state, endpoint, caller, headers, accepts);
+    let context = MessageContext::new(&state, endpoint, caller, headers, accepts);
     let mut context = context.map_err(|fault| fault.of(&message))?;
     context.body = Some(body.clone());
     context.keep_client_headers(&parts.headers);
@@ -279,9 +279,13 @@ fn session_in(query: &str) -> Option<&str> {
     query.split('&').find_map(|part| part.strip_prefix("sessionId="))
 }
 
-async fn take(context: &Context<'_>, message: &Message<'_>, headers: &HeaderMap) -> Result<Response, Fault> {
+async fn take(
+    context: &MessageContext<'_>,
+    message: &Message<'_>,
+    headers: &HeaderMap,
+) -> Result<Response, RequestFault> {
     let id = context.headers.session_id.ok_or_else(|| {
-        Fault::invalid_request("the URL must contain the sessionId from the event `endpoint`")
+        RequestFault::invalid_request("the URL must contain the sessionId from the event `endpoint`")
     })?;
     let owner = legacy::owner_of(&context.principal);
     let Some(to_client) = context
@@ -291,7 +295,7 @@ async fn take(context: &Context<'_>, message: &Message<'_>, headers: &HeaderMap)
     else {
         // The stream may be open on another node.
         let answer = forward::hand_on(context, Method::POST, headers, None).await?;
-        return answer.ok_or_else(Fault::unknown_stream);
+        return answer.ok_or_else(RequestFault::unknown_stream);
     };
     let session = to_client.session.get();
     let refused = match (message.kind, session) {
@@ -324,19 +328,19 @@ async fn take(context: &Context<'_>, message: &Message<'_>, headers: &HeaderMap)
 }
 
 /// Current SDKs first try `server/discover`, and send `initialize` after an error.
-fn before_initialize(message: &Message<'_>) -> Fault {
+fn before_initialize(message: &Message<'_>) -> RequestFault {
     match message.method() {
-        method::DISCOVER => Fault::method_not_found(method::DISCOVER),
-        _ => Fault::invalid_request("the session is not initialized; first send `initialize`"),
+        method::DISCOVER => RequestFault::method_not_found(method::DISCOVER),
+        _ => RequestFault::invalid_request("the session is not initialized; first send `initialize`"),
     }
 }
 
 async fn initialize(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     name: &str,
     to_client: &Arc<ToClient>,
-) -> Result<(), Fault> {
+) -> Result<(), RequestFault> {
     let settled = legacy::settle(context, message)?;
     let version = settled.protocol_version;
     let id = message.id.map_or("null", RawValue::get);
@@ -350,9 +354,11 @@ async fn initialize(
             let sessions = &context.state.sessions;
             // Stream and session have the same ID, so they are on one node and end together.
             let session = sessions.open_bound(name, settled).await;
-            let session = session.map_err(|error| Fault::unavailable(error.to_string()))?;
+            let session = session.map_err(|error| RequestFault::unavailable(error.to_string()))?;
             if to_client.session.set(Arc::clone(&session)).is_err() {
-                return Err(Fault::invalid_request("the session is already initialized"));
+                return Err(RequestFault::invalid_request(
+                    "the session is already initialized",
+                ));
             }
             let initialized = to_client
                 .sender
@@ -362,9 +368,9 @@ async fn initialize(
                 // The stream has ended in the meantime, or must end.
                 to_client.ended.cancel();
                 let _ = sessions.close(name, &session.settled.owner).await;
-                return Err(Fault::unknown_stream());
+                return Err(RequestFault::unknown_stream());
             }
-            Answer::Result(legacy::initialize_result(version, &introduction).into())
+            GatewayResponse::Result(legacy::initialize_result(version, &introduction).into())
         }
     };
     to_client.send(&answer.to_response(id)).await;
@@ -373,7 +379,7 @@ async fn initialize(
 
 /// Starts a call. Its notifications and its response are sent on the stream.
 async fn call(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     session: &Arc<Session>,
     to_client: &Arc<ToClient>,
@@ -408,7 +414,7 @@ async fn deliver(
     to_client: Arc<ToClient>,
     request_id: Box<str>,
     in_session: CallInSession,
-    answering: impl Future<Output = Answer> + Send,
+    answering: impl Future<Output = GatewayResponse> + Send,
     notifications: mpsc::Receiver<RawMessage>,
 ) {
     let mut answering = Box::pin(legacy::answer_unless_cancelled(in_session, answering));

@@ -14,7 +14,8 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use troupe_calls::sessions::replay::NOTICES;
 use troupe_calls::{
-    Answer, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice, Refusal, Session,
+    CallInSession, ClientRequest, GatewayRefusal, GatewayResponse, McpClient, NewSession, Notice,
+    ServerIntroduction, Session,
 };
 use troupe_protocol::access::{Identity, Principal};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
@@ -22,10 +23,10 @@ use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, met
 use troupe_runtime::{boxed, trace};
 
 use crate::event_stream::{self, NoticeStream};
-use crate::fault::Fault;
+use crate::fault::RequestFault;
 use crate::reply::{ReplyTo, accepted};
-use crate::resumption::{self, LastSeen, PendingCall, Resumable};
-use crate::{Context, era, forward};
+use crate::resumption::{self, LastSeen, PendingCall, ResumableSession};
+use crate::{MessageContext, era, forward};
 
 /// Maximum size of the client's description of itself, in bytes: the session stores it.
 const CAPABILITIES_BYTES_MAX: usize = 16 * 1024;
@@ -34,10 +35,10 @@ pub(super) const NOTIFICATIONS_MAX: usize = 1_024;
 
 /// A message of a legacy client.
 pub(super) async fn receive(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     headers: &HeaderMap,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     if message.kind == Kind::Request && message.method() == method::INITIALIZE {
         return boxed(|| initialize(context, message)).await;
     }
@@ -64,12 +65,12 @@ pub(super) fn owner_of(principal: &Principal) -> String {
 }
 
 /// The session that the request belongs to.
-pub(super) async fn session_of(context: &Context<'_>) -> Result<Arc<Session>, Fault> {
+pub(super) async fn session_of(context: &MessageContext<'_>) -> Result<Arc<Session>, RequestFault> {
     let id = match (context.headers.session_id, &context.body) {
         (Some(id), _) => id,
-        (None, Some(_)) => return Err(Fault::no_session()),
+        (None, Some(_)) => return Err(RequestFault::no_session()),
         // Clients try GET to find out which transport an address has.
-        (None, None) => return Err(Fault::no_session().normal_step()),
+        (None, None) => return Err(RequestFault::no_session().normal_step()),
     };
     let session = context
         .state
@@ -79,16 +80,16 @@ pub(super) async fn session_of(context: &Context<'_>) -> Result<Arc<Session>, Fa
     let session = session.filter(|session| session.settled.endpoint == context.endpoint);
     let session = session.ok_or_else(|| {
         if context.state.sessions.is_elsewhere(id) {
-            Fault::no_node("the session is moving between nodes")
+            RequestFault::no_node("the session is moving between nodes")
         } else {
-            Fault::unknown_session()
+            RequestFault::unknown_session()
         }
     })?;
     era::check_legacy_version(&context.headers)?;
     Ok(session)
 }
 
-async fn initialize(context: &Context<'_>, message: &Message<'_>) -> Result<Response, Fault> {
+async fn initialize(context: &MessageContext<'_>, message: &Message<'_>) -> Result<Response, RequestFault> {
     let settled = settle(context, message)?;
     let version = settled.protocol_version;
     let reply_to = reply_to(context, message);
@@ -106,10 +107,12 @@ async fn initialize(context: &Context<'_>, message: &Message<'_>) -> Result<Resp
         .sessions
         .open(settled)
         .await
-        .map_err(|error| Fault::unavailable(error.to_string()))?;
-    let mut response = reply_to.answer(Answer::Result(initialize_result(version, &introduction).into()));
-    let id =
-        HeaderValue::from_str(session.id.as_str()).map_err(|error| Fault::unavailable(error.to_string()))?;
+        .map_err(|error| RequestFault::unavailable(error.to_string()))?;
+    let mut response = reply_to.answer(GatewayResponse::Result(
+        initialize_result(version, &introduction).into(),
+    ));
+    let id = HeaderValue::from_str(session.id.as_str())
+        .map_err(|error| RequestFault::unavailable(error.to_string()))?;
     response
         .headers_mut()
         .insert(HeaderName::from_static(header::SESSION_ID), id);
@@ -117,17 +120,21 @@ async fn initialize(context: &Context<'_>, message: &Message<'_>) -> Result<Resp
 }
 
 /// The parameters on which client and node agree.
-pub(super) fn settle(context: &Context<'_>, message: &Message<'_>) -> Result<NewSession, Fault> {
+pub(super) fn settle(
+    context: &MessageContext<'_>,
+    message: &Message<'_>,
+) -> Result<NewSession, RequestFault> {
     let param = |key: &str| message.params.and_then(|params| edit::member(params, key));
     let wanted = message
         .params
         .and_then(|params| edit::string_member(params, "protocolVersion"));
-    let wanted = wanted
-        .ok_or_else(|| Fault::invalid_params("params.protocolVersion is required and must be a string"))?;
+    let wanted = wanted.ok_or_else(|| {
+        RequestFault::invalid_params("params.protocolVersion is required and must be a string")
+    })?;
     let capabilities = param("capabilities").filter(|capabilities| capabilities.get().starts_with('{'));
     if capabilities.is_some_and(|capabilities| capabilities.get().len() > CAPABILITIES_BYTES_MAX) {
         let message = format!("params.capabilities exceeds {CAPABILITIES_BYTES_MAX} bytes");
-        return Err(Fault::invalid_params(message));
+        return Err(RequestFault::invalid_params(message));
     }
     let capabilities = capabilities.map(ClientCapabilities::new);
     Ok(NewSession {
@@ -160,7 +167,7 @@ fn client_name(info: Option<&RawValue>) -> String {
         .collect()
 }
 
-pub(super) fn initialize_result(version: ProtocolVersion, introduction: &Introduction) -> String {
+pub(super) fn initialize_result(version: ProtocolVersion, introduction: &ServerIntroduction) -> String {
     let mut result = format!(
         r#"{{"protocolVersion":"{version}","capabilities":{},"serverInfo":{}"#,
         introduction.capabilities, introduction.server_info
@@ -173,7 +180,7 @@ pub(super) fn initialize_result(version: ProtocolVersion, introduction: &Introdu
     result
 }
 
-pub(super) fn reply_to(context: &Context<'_>, message: &Message<'_>) -> ReplyTo {
+pub(super) fn reply_to(context: &MessageContext<'_>, message: &Message<'_>) -> ReplyTo {
     let id = message.id.map_or("null", RawValue::get);
     ReplyTo {
         id: id.into(),
@@ -185,15 +192,15 @@ pub(super) fn reply_to(context: &Context<'_>, message: &Message<'_>) -> ReplyTo 
 }
 
 async fn call(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     session: Arc<Session>,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     let may_be_long = context.state.gateway.may_have_long_calls(&context.endpoint);
     let disconnected = may_be_long.then(CancellationToken::new);
     let reply_to = ReplyTo {
         connected: disconnected.clone().map(CancellationToken::drop_guard),
-        resumable: Resumable::new(&session, &context.state.sessions),
+        resumable: ResumableSession::new(&session, &context.state.sessions),
         ..reply_to(context, message)
     };
     let Some(in_session) = session.begin_call(&reply_to.id) else {
@@ -225,14 +232,14 @@ async fn call(
 
 /// The request of the session's client, for the gateway.
 pub(super) fn client_request(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     session: &Arc<Session>,
     notifications: Option<mpsc::Sender<RawMessage>>,
 ) -> ClientRequest {
     ClientRequest {
         endpoint: context.endpoint.clone(),
-        client: Client {
+        client: McpClient {
             era: Era::Legacy,
             url_era: Era::Legacy,
             principal: context.principal.clone(),
@@ -250,16 +257,16 @@ pub(super) fn client_request(
 
 pub(super) async fn answer_unless_cancelled(
     in_session: CallInSession,
-    answer: impl Future<Output = Answer>,
-) -> Answer {
+    answer: impl Future<Output = GatewayResponse>,
+) -> GatewayResponse {
     tokio::select! {
         answer = answer => answer,
-        () = in_session.cancelled() => Refusal::Cancelled.into_answer(Era::Legacy),
+        () = in_session.cancelled() => GatewayRefusal::Cancelled.into_answer(Era::Legacy),
     }
 }
 
 /// Notifications have no response, so invalid ones are ignored. Those that do not concern the node go to the server.
-pub(super) fn take_notification(context: &Context<'_>, session: &Arc<Session>, message: &Message<'_>) {
+pub(super) fn take_notification(context: &MessageContext<'_>, session: &Arc<Session>, message: &Message<'_>) {
     match message.method() {
         // The node itself has initialised the server.
         method::INITIALIZED | method::NOTIFICATION_PROGRESS => {}
@@ -288,7 +295,10 @@ pub(super) fn take_response(session: &Session, message: &Message<'_>) {
 }
 
 /// Opens the session's stream of notices, or resumes this stream or that of a call after a disconnection.
-pub(super) async fn open_stream(context: &Context<'_>, headers: &HeaderMap) -> Result<Response, Fault> {
+pub(super) async fn open_stream(
+    context: &MessageContext<'_>,
+    headers: &HeaderMap,
+) -> Result<Response, RequestFault> {
     let session = session_of(context).await?;
     let last_seen = if session.can_resume() {
         LastSeen::read(headers)
@@ -364,10 +374,10 @@ pub(super) fn render(session: &Session, notice: &Notice) -> Option<String> {
 }
 
 /// Ends the session at the client's request.
-pub(super) async fn end_session(context: &Context<'_>) -> Result<Response, Fault> {
+pub(super) async fn end_session(context: &MessageContext<'_>) -> Result<Response, RequestFault> {
     let session = session_of(context).await?;
     let ended = context.state.gateway.end_session(&session).await;
-    ended.map_err(|error| Fault::unavailable(error.to_string()))?;
+    ended.map_err(|error| RequestFault::unavailable(error.to_string()))?;
     let mut response = Response::default();
     *response.status_mut() = StatusCode::NO_CONTENT;
     Ok(response)

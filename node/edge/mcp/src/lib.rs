@@ -49,13 +49,13 @@ use axum::routing::post;
 use futures::future::BoxFuture;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method};
-use troupe_calls::{Endpoint, Notice, Refusal};
+use troupe_calls::{GatewayRefusal, McpEndpoint, Notice};
 use troupe_edge::body::{BodyLimits, WholeBody, read_body_of};
 use troupe_edge::caller::unauthenticated;
-use troupe_edge::port::{Answered, McpEndpoints};
+use troupe_edge::port::{McpEndpoints, ResponseFuture};
 use troupe_edge::problem::ApiError;
-use troupe_edge::rules::{Access, access_of};
-use troupe_edge::state::Missing;
+use troupe_edge::rules::{RouteAccess, access_of};
+use troupe_edge::state::MissingReason;
 use troupe_edge::trace::{self, OnRoute};
 use troupe_edge::{Caller, Proof, endings};
 use troupe_protocol::access::Principal;
@@ -65,8 +65,8 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::boxed;
 
 use self::era::McpHeaders;
-use self::fault::Fault;
-use self::negotiation::Accepts;
+use self::fault::RequestFault;
+use self::negotiation::AcceptedFormats;
 
 pub use state::McpState;
 
@@ -92,8 +92,8 @@ pub fn routes(state: McpState) -> Router {
 }
 
 impl McpEndpoints for McpState {
-    fn answer_message(&self, request: Request) -> ControlFlow<Answered, Request> {
-        match Post::of(&request) {
+    fn answer_message(&self, request: Request) -> ControlFlow<ResponseFuture, Request> {
+        match McpPost::of(&request) {
             Some(post) => ControlFlow::Break(boxed(|| post.answer(self.clone(), request))),
             None => ControlFlow::Continue(request),
         }
@@ -122,17 +122,17 @@ async fn end_sessions(state: McpState) {
 ///
 /// Its route is known without the router: the title of its trace, and the required access.
 #[derive(Clone, Copy)]
-enum Post {
+enum McpPost {
     Aggregate,
     Server,
     Virtual,
 }
 
 /// The access that the routes require, from the rules.
-static ASKED_OF_SENDERS: LazyLock<[Access; 3]> =
+static ASKED_OF_SENDERS: LazyLock<[RouteAccess; 3]> =
     LazyLock::new(|| [AGGREGATE_PATH, SERVER_PATH, VIRTUAL_PATH].map(|path| access_of(&Method::POST, path)));
 
-impl Post {
+impl McpPost {
     /// Recognises such a message. All other requests go to the router.
     pub fn of(request: &Request) -> Option<Self> {
         if request.method() != Method::POST {
@@ -172,7 +172,12 @@ impl Post {
         }
     }
 
-    async fn endpoint(self, state: &McpState, caller: &Caller, path: &str) -> Result<Endpoint, Fault> {
+    async fn endpoint(
+        self,
+        state: &McpState,
+        caller: &Caller,
+        path: &str,
+    ) -> Result<McpEndpoint, RequestFault> {
         match self {
             Self::Aggregate => Ok(aggregate(state).await),
             Self::Server | Self::Virtual => {
@@ -190,19 +195,19 @@ impl Post {
             };
             let endpoint = self.endpoint(&state, &caller, request.uri().path()).await;
             let received = take(&state, caller, endpoint, request).await;
-            received.unwrap_or_else(Fault::into_response)
+            received.unwrap_or_else(RequestFault::into_response)
         };
         trace::answer(&state, self.on_route(), request, handler).await
     }
 }
 
 /// The context of a message for its handlers.
-struct Context<'a> {
+struct MessageContext<'a> {
     state: &'a McpState,
-    endpoint: Endpoint,
+    endpoint: McpEndpoint,
     principal: Arc<Principal>,
     headers: McpHeaders<'a>,
-    accepts: Accepts,
+    accepts: AcceptedFormats,
     /// Whether another node forwarded the request.
     is_handed_on: bool,
     /// The body, if there is one. Tasks that handle the message share it, so that it uses the memory budget until they are done,
@@ -212,16 +217,16 @@ struct Context<'a> {
     path: Option<http::uri::PathAndQuery>,
 }
 
-impl<'a> Context<'a> {
+impl<'a> MessageContext<'a> {
     fn new(
         state: &'a McpState,
-        endpoint: Endpoint,
+        endpoint: McpEndpoint,
         caller: Caller,
         headers: McpHeaders<'a>,
-        accepts: Accepts,
-    ) -> Result<Self, Fault> {
+        accepts: AcceptedFormats,
+    ) -> Result<Self, RequestFault> {
         let admitted = state.gateway.admit(&caller.principal, &endpoint);
-        admitted.map_err(|refusal| Fault::refused(&refusal))?;
+        admitted.map_err(|refusal| RequestFault::refused(&refusal))?;
         Ok(Self {
             state,
             endpoint,
@@ -246,13 +251,13 @@ impl<'a> Context<'a> {
     }
 
     /// Counts an error that is not the HTTP response: it is sent on a stream, or in the response to a batch.
-    fn count(&self, fault: Fault) {
+    fn count(&self, fault: RequestFault) {
         let path = self.endpoint.to_string();
         endings::count(self.state, &self.principal, &path, &fault.into_failure());
     }
 
     /// The refusal of a request for which its session has no room.
-    fn too_many_calls(&self) -> Refusal {
+    fn too_many_calls(&self) -> GatewayRefusal {
         self.state.gateway.too_many_calls(&self.endpoint, &self.principal)
     }
 
@@ -269,35 +274,41 @@ impl<'a> Context<'a> {
     /// The context of a request without a body, which only a legacy session has.
     fn of_session(
         state: &'a McpState,
-        endpoint: Endpoint,
+        endpoint: McpEndpoint,
         caller: Caller,
         all_headers: &'a HeaderMap,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, RequestFault> {
         let headers = McpHeaders::read(all_headers)?;
         if headers.is_modern() {
-            return Err(Fault::modern_is_post_only());
+            return Err(RequestFault::modern_is_post_only());
         }
-        Self::new(state, endpoint, caller, headers, Accepts::read(all_headers))
+        Self::new(
+            state,
+            endpoint,
+            caller,
+            headers,
+            AcceptedFormats::read(all_headers),
+        )
     }
 
     /// The context of a request for the stream of a legacy session.
     fn of_stream(
         state: &'a McpState,
-        endpoint: Endpoint,
+        endpoint: McpEndpoint,
         caller: Caller,
         all_headers: &'a HeaderMap,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, RequestFault> {
         let context = Self::of_session(state, endpoint, caller, all_headers)?;
         context.check_takes_events()?;
         Ok(context)
     }
 
     /// The client must accept an event stream.
-    fn check_takes_events(&self) -> Result<(), Fault> {
+    fn check_takes_events(&self) -> Result<(), RequestFault> {
         if self.accepts.event_stream {
             Ok(())
         } else {
-            Err(Fault::not_acceptable("text/event-stream"))
+            Err(RequestFault::not_acceptable("text/event-stream"))
         }
     }
 
@@ -324,12 +335,12 @@ impl<'a> Context<'a> {
 }
 
 /// The endpoint of a path: all servers combined, one server, or a virtual server.
-struct At(Endpoint);
+struct PathEndpoint(McpEndpoint);
 
-impl FromRequestParts<McpState> for At {
-    type Rejection = Fault;
+impl FromRequestParts<McpState> for PathEndpoint {
+    type Rejection = RequestFault;
 
-    async fn from_request_parts(parts: &mut Parts, state: &McpState) -> Result<Self, Fault> {
+    async fn from_request_parts(parts: &mut Parts, state: &McpState) -> Result<Self, RequestFault> {
         match Option::<Path<String>>::from_request_parts(parts, state).await {
             Ok(None) => Ok(Self(aggregate(state).await)),
             Ok(Some(Path(name))) => {
@@ -340,15 +351,15 @@ impl FromRequestParts<McpState> for At {
                     .await
                     .map(Self)
             }
-            Err(_not_text) => Err(Fault::unknown_server(parts.uri.path())),
+            Err(_not_text) => Err(RequestFault::unknown_server(parts.uri.path())),
         }
     }
 }
 
 /// All servers combined, once this node has read them.
-async fn aggregate(state: &McpState) -> Endpoint {
+async fn aggregate(state: &McpState) -> McpEndpoint {
     state.started().await;
-    Endpoint::Aggregate
+    McpEndpoint::Aggregate
 }
 
 async fn endpoint_of(
@@ -356,25 +367,27 @@ async fn endpoint_of(
     caller: Option<&Caller>,
     name: &str,
     is_virtual: bool,
-) -> Result<Endpoint, Fault> {
+) -> Result<McpEndpoint, RequestFault> {
     let find = || {
         if is_virtual {
             if state.gateway.knows_virtual(name) {
-                ServerName::new(name).ok().map(Endpoint::Virtual)
+                ServerName::new(name).ok().map(McpEndpoint::Virtual)
             } else {
                 None
             }
         } else {
-            state.gateway.known_name(name).map(Endpoint::Server)
+            state.gateway.known_name(name).map(McpEndpoint::Server)
         }
     };
     let is_shown = || caller.is_some_and(|caller| state.shows_server(&caller.principal, name));
     let is_disabled = || state.registry.view().get(name).is_some();
     state.find(find).await.map_err(|missing| match missing {
-        Missing::Unknown if is_virtual => Fault::unknown_virtual_server(name),
-        Missing::Unknown if is_disabled() && is_shown() => Fault::disabled_server(name),
-        Missing::Unknown => Fault::unknown_server(name),
-        Missing::NotReadYet => Fault::no_node("this node has just started and has not read all servers yet"),
+        MissingReason::Unknown if is_virtual => RequestFault::unknown_virtual_server(name),
+        MissingReason::Unknown if is_disabled() && is_shown() => RequestFault::disabled_server(name),
+        MissingReason::Unknown => RequestFault::unknown_server(name),
+        MissingReason::NotReadYet => {
+            RequestFault::no_node("this node has just started and has not read all servers yet")
+        }
     })
 }
 
@@ -382,19 +395,19 @@ async fn endpoint_of(
 async fn receive(
     State(state): State<McpState>,
     caller: Caller,
-    at: Result<At, Fault>,
+    at: Result<PathEndpoint, RequestFault>,
     request: Request,
-) -> Result<Response, Fault> {
-    take(&state, caller, at.map(|At(endpoint)| endpoint), request).await
+) -> Result<Response, RequestFault> {
+    take(&state, caller, at.map(|PathEndpoint(endpoint)| endpoint), request).await
 }
 
 /// Receives and handles a message.
 async fn take(
     state: &McpState,
     caller: Caller,
-    endpoint: Result<Endpoint, Fault>,
+    endpoint: Result<McpEndpoint, RequestFault>,
     request: Request,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     let checked = endpoint.and_then(|endpoint| Ok((endpoint, accepted_forms(state, request.headers())?)));
     let (endpoint, accepts) = match checked {
         Ok(checked) => checked,
@@ -404,7 +417,7 @@ async fn take(
     let (parts, body) = request.into_parts();
     let body = read_message(state, &parts, body).await?;
     let headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of_body(&body))?;
-    let context = Context::new(state, endpoint, caller, headers, accepts);
+    let context = MessageContext::new(state, endpoint, caller, headers, accepts);
     let mut context = context.map_err(|fault| fault.of_body(&body))?;
     context.body = Some(body.clone());
     context.keep_client_headers(&parts.headers);
@@ -412,7 +425,7 @@ async fn take(
         Ok(message) => message,
         // Boxed, because it is rare.
         Err(ParseError::Batch) => return boxed(|| batch::receive(&context, &body, &parts.headers)).await,
-        Err(error) => return Err(Fault::not_a_message(&error)),
+        Err(error) => return Err(RequestFault::not_a_message(&error)),
     };
     let received = match client_trace::parent_of(state, &message) {
         None => answer(&context, &message, &parts.headers).await,
@@ -426,7 +439,7 @@ async fn take(
 }
 
 /// Adds the ID of the request to an error that was found before the body was read: SDKs find the waiting caller by the ID.
-async fn with_request_id(state: &McpState, request: Request, fault: Fault) -> Fault {
+async fn with_request_id(state: &McpState, request: Request, fault: RequestFault) -> RequestFault {
     let (parts, body) = request.into_parts();
     match read_message(state, &parts, body).await {
         Ok(body) => fault.of_body(&body),
@@ -435,10 +448,10 @@ async fn with_request_id(state: &McpState, request: Request, fault: Fault) -> Fa
 }
 
 async fn answer(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     headers: &HeaderMap,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     let meta = era::meta_of(message);
     match era::era_of(&context.headers, message, &meta) {
         Era::Legacy => legacy::receive(context, message, headers).await,
@@ -447,7 +460,11 @@ async fn answer(
 }
 
 /// The complete body, within the limits.
-async fn read_message(state: &McpState, parts: &Parts, body: axum::body::Body) -> Result<WholeBody, Fault> {
+async fn read_message(
+    state: &McpState,
+    parts: &Parts,
+    body: axum::body::Body,
+) -> Result<WholeBody, RequestFault> {
     let limits = BodyLimits {
         bytes_max: state.config.mcp.body_bytes_max.count(),
         timeout: state.config.edge.body_timeout_ms.millis(),
@@ -457,24 +474,26 @@ async fn read_message(state: &McpState, parts: &Parts, body: axum::body::Body) -
     };
     read_body_of(&parts.headers, body, &limits)
         .await
-        .map_err(|error: ApiError| Fault::of_problem(error.problem()))
+        .map_err(|error: ApiError| RequestFault::of_problem(error.problem()))
 }
 
 /// The formats that the client accepts. Its message must be JSON.
-fn accepted_forms(state: &McpState, headers: &HeaderMap) -> Result<Accepts, Fault> {
-    let accepts = Accepts::read(headers);
+fn accepted_forms(state: &McpState, headers: &HeaderMap) -> Result<AcceptedFormats, RequestFault> {
+    let accepts = AcceptedFormats::read(headers);
     let suffices = match (accepts.json, accepts.event_stream) {
         (true, true) | (false, true) => true,
         (true, false) => state.config.mcp.accept_json_only,
         (false, false) => false,
     };
     if !suffices {
-        return Err(Fault::not_acceptable("application/json and text/event-stream"));
+        return Err(RequestFault::not_acceptable(
+            "application/json and text/event-stream",
+        ));
     }
     if negotiation::is_json(headers) {
         Ok(accepts)
     } else {
-        Err(Fault::not_json())
+        Err(RequestFault::not_json())
     }
 }
 
@@ -482,10 +501,10 @@ fn accepted_forms(state: &McpState, headers: &HeaderMap) -> Result<Accepts, Faul
 async fn open(
     State(state): State<McpState>,
     caller: Caller,
-    At(endpoint): At,
+    PathEndpoint(endpoint): PathEndpoint,
     all_headers: HeaderMap,
-) -> Result<Response, Fault> {
-    let context = Context::of_stream(&state, endpoint, caller, &all_headers)?;
+) -> Result<Response, RequestFault> {
+    let context = MessageContext::of_stream(&state, endpoint, caller, &all_headers)?;
     match forward::hand_on(&context, Method::GET, &all_headers, None).await? {
         Some(answer) => Ok(answer),
         None => legacy::open_stream(&context, &all_headers).await,
@@ -496,10 +515,10 @@ async fn open(
 async fn end(
     State(state): State<McpState>,
     caller: Caller,
-    At(endpoint): At,
+    PathEndpoint(endpoint): PathEndpoint,
     all_headers: HeaderMap,
-) -> Result<Response, Fault> {
-    let context = Context::of_session(&state, endpoint, caller, &all_headers)?;
+) -> Result<Response, RequestFault> {
+    let context = MessageContext::of_session(&state, endpoint, caller, &all_headers)?;
     match forward::hand_on(&context, Method::DELETE, &all_headers, None).await? {
         Some(answer) => Ok(answer),
         None => legacy::end_session(&context).await,

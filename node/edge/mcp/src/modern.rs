@@ -6,7 +6,8 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use troupe_calls::translation::bridge;
 use troupe_calls::{
-    Answer, Client, ClientRequest, Introduction, Notice, NoticeFeed, SUBSCRIPTIONS_MAX, Subscribed,
+    ClientRequest, ClientSubscription, GatewayResponse, McpClient, Notice, NoticeFeed, SUBSCRIPTIONS_MAX,
+    ServerIntroduction,
 };
 use troupe_connections::upstream::Params;
 use troupe_edge::sse::frame;
@@ -14,26 +15,26 @@ use troupe_protocol::jsonrpc::{Kind, Message, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, meta, method};
 use troupe_runtime::{boxed, trace};
 
-use crate::era::{self, Meta};
+use crate::era::{self, RequestMeta};
 use crate::event_stream::{self, NoticeStream};
-use crate::fault::Fault;
+use crate::fault::RequestFault;
 use crate::legacy::NOTIFICATIONS_MAX;
 use crate::reply::{ReplyTo, accepted};
 use crate::resumption::PendingCall;
-use crate::{Context, forward};
+use crate::{MessageContext, forward};
 
 /// A message of a modern client.
 pub(super) async fn receive(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
-    meta: &Meta<'_>,
+    meta: &RequestMeta<'_>,
     headers: &HeaderMap,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     match message.kind {
         // The revision defines none for this transport, so unknown ones are ignored.
         Kind::Notification => return Ok(accepted()),
         Kind::Response => {
-            return Err(Fault::invalid_request(
+            return Err(RequestFault::invalid_request(
                 "clients with protocol version 2026-07-28 must not send responses",
             ));
         }
@@ -68,7 +69,7 @@ fn url_era(headers: &HeaderMap) -> Era {
     }
 }
 
-fn reply_to(context: &Context<'_>, message: &Message<'_>) -> ReplyTo {
+fn reply_to(context: &MessageContext<'_>, message: &Message<'_>) -> ReplyTo {
     let id = message.id.map_or("null", RawValue::get);
     ReplyTo {
         id: id.into(),
@@ -79,20 +80,20 @@ fn reply_to(context: &Context<'_>, message: &Message<'_>) -> ReplyTo {
     }
 }
 
-async fn discover(context: &Context<'_>, message: &Message<'_>) -> Result<Response, Fault> {
+async fn discover(context: &MessageContext<'_>, message: &Message<'_>) -> Result<Response, RequestFault> {
     let answer = match context
         .state
         .gateway
         .introduce(&context.endpoint, Era::Modern, &context.principal)
         .await
     {
-        Ok(introduction) => Answer::Result(discover_result(&introduction).into()),
+        Ok(introduction) => GatewayResponse::Result(discover_result(&introduction).into()),
         Err(refusal) => refusal.into_answer(Era::Modern),
     };
     Ok(reply_to(context, message).answer(answer))
 }
 
-fn discover_result(introduction: &Introduction) -> String {
+fn discover_result(introduction: &ServerIntroduction) -> String {
     let versions = ProtocolVersion::ALL
         .map(|version| format!("\"{version}\""))
         .into_iter()
@@ -114,10 +115,10 @@ fn discover_result(introduction: &Introduction) -> String {
 
 /// A call lasts as long as its connection: when the client disconnects, the call is dropped and thereby cancelled.
 async fn call(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     params: Option<Params>,
-    meta: &Meta<'_>,
+    meta: &RequestMeta<'_>,
     headers: &HeaderMap,
     capabilities: ClientCapabilities,
 ) -> Response {
@@ -127,7 +128,7 @@ async fn call(
         .map_or((None, None), |(sender, receiver)| (Some(sender), Some(receiver)));
     let request = ClientRequest {
         endpoint: context.endpoint.clone(),
-        client: Client {
+        client: McpClient {
             era: Era::Modern,
             url_era: url_era(headers),
             principal: context.principal.clone(),
@@ -164,13 +165,14 @@ struct SubscriptionFilter {
 }
 
 impl SubscriptionFilter {
-    fn read(message: &Message<'_>) -> Result<Self, Fault> {
+    fn read(message: &Message<'_>) -> Result<Self, RequestFault> {
         let filter = message
             .params
             .and_then(|params| edit::member(params, "notifications"));
         let filter = filter.filter(|filter| filter.get().starts_with('{'));
-        let filter = filter
-            .ok_or_else(|| Fault::invalid_params("params.notifications is required and must be an object"))?;
+        let filter = filter.ok_or_else(|| {
+            RequestFault::invalid_params("params.notifications is required and must be an object")
+        })?;
         let is_true = |key: &str| edit::member(filter, key).is_some_and(|value| value.get() == "true");
         Ok(Self {
             tools: is_true("toolsListChanged"),
@@ -180,7 +182,7 @@ impl SubscriptionFilter {
         })
     }
 
-    fn includes(&self, notice: &Notice, subscribed: &Subscribed) -> bool {
+    fn includes(&self, notice: &Notice, subscribed: &ClientSubscription) -> bool {
         match notice {
             Notice::ToolsChanged => self.tools,
             Notice::PromptsChanged => self.prompts,
@@ -222,15 +224,15 @@ impl SubscriptionFilter {
 }
 
 /// The resources whose changes a subscriber requests.
-fn resources_in(filter: &RawValue) -> Result<Vec<String>, Fault> {
+fn resources_in(filter: &RawValue) -> Result<Vec<String>, RequestFault> {
     let Some(uris) = edit::member(filter, "resourceSubscriptions") else {
         return Ok(Vec::new());
     };
     let uris: Vec<String> = serde_json::from_str(uris.get()).map_err(|_| {
-        Fault::invalid_params("params.notifications.resourceSubscriptions must be an array of strings")
+        RequestFault::invalid_params("params.notifications.resourceSubscriptions must be an array of strings")
     })?;
     if uris.len() > SUBSCRIPTIONS_MAX {
-        return Err(Fault::invalid_params(format!(
+        return Err(RequestFault::invalid_params(format!(
             "params.notifications.resourceSubscriptions has more than {SUBSCRIPTIONS_MAX} items"
         )));
     }
@@ -238,15 +240,15 @@ fn resources_in(filter: &RawValue) -> Result<Vec<String>, Fault> {
 }
 
 async fn listen(
-    context: &Context<'_>,
+    context: &MessageContext<'_>,
     message: &Message<'_>,
     capabilities: ClientCapabilities,
     url_era: Era,
-) -> Result<Response, Fault> {
+) -> Result<Response, RequestFault> {
     context.check_takes_events()?;
     let wanted = SubscriptionFilter::read(message)?;
     let id: Box<str> = message.id.map_or("null", RawValue::get).into();
-    let closing = Answer::Result(
+    let closing = GatewayResponse::Result(
         format!(
             r#"{{"resultType":"complete","_meta":{{"{}":{id}}}}}"#,
             meta::SUBSCRIPTION_ID
@@ -255,7 +257,7 @@ async fn listen(
     );
     // From here on, no change is missed.
     let notices = context.state.gateway.notices(&context.endpoint);
-    let client = Client {
+    let client = McpClient {
         era: Era::Modern,
         url_era,
         principal: context.principal.clone(),
@@ -336,7 +338,7 @@ mod tests {
 
     #[test]
     fn discovery_has_what_the_specification_wants() {
-        let introduction = Introduction {
+        let introduction = ServerIntroduction {
             capabilities: serde_json::json!({"tools": {}}),
             server_info: serde_json::json!({"name": "x", "version": "1"}),
             instructions: Some("be \"kind\"".to_owned()),

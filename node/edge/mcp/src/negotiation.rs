@@ -5,14 +5,14 @@ use http::header::{ACCEPT, CONTENT_TYPE};
 
 /// The formats that the client accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Accepts {
+pub struct AcceptedFormats {
     /// `application/json`.
     pub json: bool,
     /// `text/event-stream`.
     pub event_stream: bool,
 }
 
-impl Accepts {
+impl AcceptedFormats {
     /// Reads all `Accept` headers. Without one, every format is accepted (RFC 9110, section 12.5.1).
     pub fn read(headers: &HeaderMap) -> Self {
         let mut accepts = Self {
@@ -102,8 +102,8 @@ mod tests {
         ];
         for (values, json, event_stream) in cases {
             assert_eq!(
-                Accepts::read(&headers(ACCEPT, values)),
-                Accepts { json, event_stream },
+                AcceptedFormats::read(&headers(ACCEPT, values)),
+                AcceptedFormats { json, event_stream },
                 "{values:?}"
             );
         }

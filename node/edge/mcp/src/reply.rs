@@ -13,14 +13,14 @@ use http::{HeaderMap, HeaderValue, StatusCode};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::DropGuard;
-use troupe_calls::{Answer, NotBegun};
+use troupe_calls::{GatewayResponse, NotBegun};
 use troupe_protocol::jsonrpc::{RawMessage, code as jsonrpc_code};
 use troupe_protocol::mcp::{Era, code as mcp_code};
 use troupe_runtime::Timers;
 
 use crate::event_stream;
-use crate::negotiation::Accepts;
-use crate::resumption::{PendingCall, Resumable, receive};
+use crate::negotiation::AcceptedFormats;
+use crate::resumption::{PendingCall, ResumableSession, receive};
 
 /// Without a response after this time, a stream is opened, whose comments keep the connection alive.
 const STREAM_AFTER: Duration = Duration::from_secs(10);
@@ -31,21 +31,21 @@ pub struct ReplyTo {
     pub id: CompactString,
     pub era: Era,
     /// The formats that the client accepts.
-    pub accepts: Accepts,
+    pub accepts: AcceptedFormats,
     /// How the client can resume a stream, if it can.
-    pub resumable: Option<Resumable>,
+    pub resumable: Option<ResumableSession>,
     /// Dropped when the response ends or the connection closes.
     pub connected: Option<DropGuard>,
 }
 
 impl ReplyTo {
     /// Responds with a known result.
-    pub fn answer(&self, answer: Answer) -> Response {
+    pub fn answer(&self, answer: GatewayResponse) -> Response {
         if !self.accepts.json {
             return event_stream::single_event(&answer.to_response(&self.id));
         }
         let retry_after_s = match answer {
-            Answer::Error {
+            GatewayResponse::Error {
                 not_begun: Some(NotBegun::NoRoom { after_s } | NotBegun::LeftAlone { after_s }),
                 ..
             } => Some(after_s),
@@ -61,7 +61,7 @@ impl ReplyTo {
     /// Responds when the call is complete, and streams earlier notifications.
     pub async fn call(
         self,
-        mut call: impl Future<Output = Answer> + Send + Unpin + 'static,
+        mut call: impl Future<Output = GatewayResponse> + Send + Unpin + 'static,
         notifications: Option<mpsc::Receiver<RawMessage>>,
         timers: &Timers,
     ) -> Response {
@@ -72,7 +72,7 @@ impl ReplyTo {
             return self.stream(Box::pin(call), None, notifications);
         }
         let mut notifications = notifications;
-        let stream_after = self.resumable.as_ref().and_then(Resumable::stream_after);
+        let stream_after = self.resumable.as_ref().and_then(ResumableSession::stream_after);
         let stream_at = Instant::now() + stream_after.unwrap_or(STREAM_AFTER);
         loop {
             let first = tokio::select! {
@@ -102,7 +102,7 @@ impl ReplyTo {
         first: Option<RawMessage>,
         notifications: Option<mpsc::Receiver<RawMessage>>,
     ) -> Response {
-        let numbered = self.resumable.map(Resumable::begin);
+        let numbered = self.resumable.map(ResumableSession::begin);
         event_stream::of_call(
             call,
             self.id.into(),
@@ -138,8 +138,8 @@ pub fn accepted() -> Response {
 
 /// Errors have the status 200, except those whose status the modern revision defines, and those of calls that this node has not
 /// started.
-fn status_of(era: Era, answer: &Answer) -> StatusCode {
-    let Answer::Error { code, not_begun, .. } = answer else {
+fn status_of(era: Era, answer: &GatewayResponse) -> StatusCode {
+    let GatewayResponse::Error { code, not_begun, .. } = answer else {
         return StatusCode::OK;
     };
     match not_begun {
@@ -160,20 +160,20 @@ mod tests {
     use super::*;
     use http_body_util::BodyExt;
 
-    const BOTH: Accepts = Accepts {
+    const BOTH: AcceptedFormats = AcceptedFormats {
         json: true,
         event_stream: true,
     };
-    const JSON: Accepts = Accepts {
+    const JSON: AcceptedFormats = AcceptedFormats {
         json: true,
         event_stream: false,
     };
-    const STREAM: Accepts = Accepts {
+    const STREAM: AcceptedFormats = AcceptedFormats {
         json: false,
         event_stream: true,
     };
 
-    fn reply_to(accepts: Accepts) -> ReplyTo {
+    fn reply_to(accepts: AcceptedFormats) -> ReplyTo {
         ReplyTo {
             id: "1".into(),
             era: Era::Modern,
@@ -184,7 +184,7 @@ mod tests {
     }
 
     fn done() -> PendingCall {
-        Box::pin(async { Answer::Result("{}".into()) })
+        Box::pin(async { GatewayResponse::Result("{}".into()) })
     }
 
     fn note(n: u32) -> RawMessage {
@@ -223,7 +223,7 @@ mod tests {
                     sender.send(note(3)).await.unwrap();
                 }
                 drop(sender);
-                Answer::Result("{}".into())
+                GatewayResponse::Result("{}".into())
             });
             let (content_type, body) = text(
                 reply_to(BOTH)
@@ -245,7 +245,7 @@ mod tests {
     async fn slow_calls_get_a_stream_with_keep_alive_comments() {
         let call: PendingCall = Box::pin(async {
             tokio::time::sleep(Duration::from_secs(40)).await;
-            Answer::Result("{}".into())
+            GatewayResponse::Result("{}".into())
         });
         let (_, body) = text(reply_to(BOTH).call(call, None, &Timers::default()).await).await;
         assert_eq!(body.matches(": keep-alive").count(), 1, "{body}");
@@ -270,7 +270,7 @@ mod tests {
             (Era::Legacy, left_alone),
             (Era::Modern, left_alone),
         ] {
-            let answer = Answer::Error {
+            let answer = GatewayResponse::Error {
                 code: -32603,
                 object: r#"{"code":-32603}"#.into(),
                 not_begun: Some(not_begun),
@@ -289,7 +289,7 @@ mod tests {
 
     #[test]
     fn only_modern_errors_have_a_status_of_their_own() {
-        let error = |code| Answer::Error {
+        let error = |code| GatewayResponse::Error {
             code,
             object: "{}".into(),
             not_begun: None,

@@ -18,7 +18,7 @@ use futures::stream;
 use http::HeaderMap;
 use tokio::sync::mpsc;
 use troupe_calls::sessions::replay::{EVENT_BYTES_MAX, NOTICES};
-use troupe_calls::{Answer, EventId, Session, SessionsHandle, StreamInSession, StreamNumber};
+use troupe_calls::{EventId, GatewayResponse, Session, SessionsHandle, StreamInSession, StreamNumber};
 use troupe_edge::sse;
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 use troupe_protocol::error::Code;
@@ -26,8 +26,8 @@ use troupe_protocol::jsonrpc::{RawMessage, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::header;
 use troupe_runtime::Ticker;
 
-use crate::Context;
-use crate::fault::Fault;
+use crate::MessageContext;
+use crate::fault::RequestFault;
 
 /// Reconnection delay for clients, in milliseconds.
 const RETRY_MS: u32 = 1_000;
@@ -45,12 +45,12 @@ fn priming(id: &EventId) -> Bytes {
 }
 
 /// A session whose client can resume streams.
-pub(super) struct Resumable {
+pub(super) struct ResumableSession {
     session: Arc<Session>,
     sessions: SessionsHandle,
 }
 
-impl Resumable {
+impl ResumableSession {
     pub fn new(session: &Arc<Session>, sessions: &SessionsHandle) -> Option<Self> {
         session.can_resume().then(|| Self {
             session: Arc::clone(session),
@@ -64,8 +64,8 @@ impl Resumable {
     }
 
     /// Begins the stream of a call.
-    pub fn begin(self) -> Numbered {
-        Numbered {
+    pub fn begin(self) -> NumberedStream {
+        NumberedStream {
             first: self.session.begin_stream(),
             of: self,
         }
@@ -73,12 +73,12 @@ impl Resumable {
 }
 
 /// The stream of a call whose events have IDs and are stored.
-pub(super) struct Numbered {
-    of: Resumable,
+pub(super) struct NumberedStream {
+    of: ResumableSession,
     first: EventId,
 }
 
-impl Numbered {
+impl NumberedStream {
     /// The first event of the stream, if the client accepts it.
     pub fn opening(&self) -> Option<Bytes> {
         self.of.session.wants_priming().then(|| priming(&self.first))
@@ -90,7 +90,7 @@ impl Numbered {
     }
 
     /// The response as the last event. If it is too large to be stored, an error that says so is stored instead.
-    pub fn last_event(&self, answer: &Answer, request_id: &str) -> Bytes {
+    pub fn last_event(&self, answer: &GatewayResponse, request_id: &str) -> Bytes {
         let session = &self.of.session;
         let stream = self.first.stream;
         let response = answer.to_response(request_id);
@@ -187,7 +187,7 @@ impl LastSeen {
 }
 
 /// A call's stream that is read again.
-struct Resumed {
+struct ResumedStream {
     session: Arc<Session>,
     _in_session: StreamInSession,
     after: EventId,
@@ -200,14 +200,18 @@ struct Resumed {
 ///
 /// # Errors
 /// 400 if the events are no longer stored. Not 404, which would tell the client that its whole session has ended.
-pub(super) fn of_call(context: &Context<'_>, session: Arc<Session>, id: EventId) -> Result<Response, Fault> {
+pub(super) fn of_call(
+    context: &MessageContext<'_>,
+    session: Arc<Session>,
+    id: EventId,
+) -> Result<Response, RequestFault> {
     session
         .replay(id)
-        .map_err(|not_kept| Fault::invalid_request(not_kept.to_string()))?;
+        .map_err(|not_kept| RequestFault::invalid_request(not_kept.to_string()))?;
     let in_session = session.resume_stream();
     let must_end = in_session.must_end();
     let no_longer = context.no_longer_served();
-    let state = Resumed {
+    let state = ResumedStream {
         session,
         _in_session: in_session,
         after: id,
@@ -226,7 +230,7 @@ pub(super) fn of_call(context: &Context<'_>, session: Arc<Session>, id: EventId)
     ))))
 }
 
-async fn next_of_resumed(mut state: Resumed) -> Option<(Result<Bytes, Infallible>, Resumed)> {
+async fn next_of_resumed(mut state: ResumedStream) -> Option<(Result<Bytes, Infallible>, ResumedStream)> {
     if state.is_over {
         return None;
     }
@@ -254,7 +258,7 @@ async fn next_of_resumed(mut state: Resumed) -> Option<(Result<Bytes, Infallible
 }
 
 /// A running call.
-pub type PendingCall = Pin<Box<dyn Future<Output = Answer> + Send>>;
+pub type PendingCall = Pin<Box<dyn Future<Output = GatewayResponse> + Send>>;
 
 /// The next notification; never resolves if there is no source.
 pub async fn receive(notifications: &mut Option<mpsc::Receiver<RawMessage>>) -> Option<RawMessage> {

@@ -7,10 +7,10 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::{sync::mpsc, time::Instant};
 use tokio_util::sync::CancellationToken;
-use troupe_calls::{Endpoint, Session, SessionId};
+use troupe_calls::{McpEndpoint, Session, SessionId};
 use troupe_edge::sse::frame;
 
-use crate::fault::Fault;
+use crate::fault::RequestFault;
 
 /// Maximum number of open streams.
 const STREAMS_MAX: usize = 1_024;
@@ -25,7 +25,7 @@ pub struct ToClient {
     pub opened_at: Instant,
     /// Cancelled to end the stream.
     pub ended: CancellationToken,
-    pub endpoint: Endpoint,
+    pub endpoint: McpEndpoint,
     pub sender: mpsc::Sender<StreamItem>,
     /// Present after `initialize`.
     pub session: OnceLock<Arc<Session>>,
@@ -49,10 +49,10 @@ impl ToClient {
 impl OpenStreams {
     /// Registers a stream. At the limit, the owner with the most streams loses one: a stream without `initialize`, else the
     /// oldest.
-    pub fn insert(&self, id: SessionId, to_client: Arc<ToClient>) -> Result<(), Fault> {
+    pub fn insert(&self, id: SessionId, to_client: Arc<ToClient>) -> Result<(), RequestFault> {
         let mut open = self.0.lock();
         if open.len() >= STREAMS_MAX && !make_room(&mut open, &to_client.owner) {
-            return Err(Fault::unavailable(format!(
+            return Err(RequestFault::unavailable(format!(
                 "the limit of {STREAMS_MAX} streams with the HTTP+SSE transport is reached; use Streamable \
                  HTTP"
             )));
@@ -61,7 +61,7 @@ impl OpenStreams {
         Ok(())
     }
 
-    pub fn find(&self, id: &str, owner: &str, endpoint: &Endpoint) -> Option<Arc<ToClient>> {
+    pub fn find(&self, id: &str, owner: &str, endpoint: &McpEndpoint) -> Option<Arc<ToClient>> {
         let open = self.0.lock();
         let found = open.get(id);
         let found = found.filter(|found| found.owner == owner && found.endpoint == *endpoint);
@@ -104,7 +104,7 @@ mod tests {
             owner: owner.to_owned(),
             opened_at: Instant::now(),
             ended: CancellationToken::new(),
-            endpoint: Endpoint::Aggregate,
+            endpoint: McpEndpoint::Aggregate,
             sender: mpsc::channel(1).0,
             session: OnceLock::new(),
         })

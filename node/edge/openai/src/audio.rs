@@ -14,14 +14,14 @@ use multer::Multipart;
 use strum::VariantNames;
 use troupe_edge::body::{BodyLimits, read_body_of};
 use troupe_multimodal::speech::Transcript;
-use troupe_multimodal::speech::language::{Language, Spoken};
+use troupe_multimodal::speech::language::{Language, LanguageHint};
 use troupe_protocol::{
     error::Code,
     openai::audio::{Segment, TranscriptFormat, Transcription, TranscriptionUsage, VerboseTranscription},
 };
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     models,
 };
 use crate::state::OpenAiState;
@@ -32,7 +32,7 @@ const REQUEST_BYTES_MAX: usize = 48 * 1024 * 1024;
 const FIELD_BYTES_MAX: usize = 4 * 1024;
 
 /// Transcribes a file.
-pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> Answer<Response> {
+pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> HandlerResult<Response> {
     let (parts, body) = request.into_parts();
     let content_type = parts
         .headers
@@ -40,7 +40,7 @@ pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> A
         .and_then(|given| given.to_str().ok());
     let boundary = multer::parse_boundary(content_type.unwrap_or_default()).map_err(|_| {
         let detail = "send the file as multipart/form-data, in the field `file`";
-        Refusal::new(Code::UnsupportedMediaType, detail)
+        OpenAiRefusal::new(Code::UnsupportedMediaType, detail)
     })?;
     let edge = &state.config.edge;
     let limits = BodyLimits {
@@ -51,17 +51,17 @@ pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> A
         budget: &state.bodies,
     };
     let body = read_body_of(&parts.headers, body, &limits).await?;
-    let form = Form::read(body.shared(), boundary).await?;
+    let form = TranscriptionForm::read(body.shared(), boundary).await?;
     let Some(model) = models::transcription(&state, &form.model) else {
         let model = &form.model;
         let those = [models::TRANSCRIPTION, models::WIDER_TRANSCRIPTION];
         let reason = format!("must be {}, not {model:?}", those.join(" or "));
-        return Err(Refusal::at("model", reason));
+        return Err(OpenAiRefusal::at("model", reason));
     };
     let spoken = match form.language {
-        Some(language) => Spoken::In(language),
-        None if model == models::WIDER_TRANSCRIPTION => Spoken::Any,
-        None => Spoken::Usual,
+        Some(language) => LanguageHint::In(language),
+        None if model == models::WIDER_TRANSCRIPTION => LanguageHint::Any,
+        None => LanguageHint::Usual,
     };
     let transcript = state.speech.transcribe_file(form.file, spoken).await?;
     Ok(written(&transcript, form.format))
@@ -69,15 +69,15 @@ pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> A
 
 /// The parameters of a request for a transcript.
 #[derive(Debug)]
-struct Form {
+struct TranscriptionForm {
     file: Bytes,
     model: String,
     format: TranscriptFormat,
     language: Option<Language>,
 }
 
-impl Form {
-    async fn read(body: Bytes, boundary: String) -> Answer<Self> {
+impl TranscriptionForm {
+    async fn read(body: Bytes, boundary: String) -> HandlerResult<Self> {
         let mut fields = Multipart::new(stream::iter([Ok::<_, Infallible>(body)]), boundary);
         let mut file = None;
         let mut model = None;
@@ -92,7 +92,7 @@ impl Form {
             }
             if content.len() > FIELD_BYTES_MAX {
                 let reason = format!("has {} bytes; the limit is {FIELD_BYTES_MAX}", content.len());
-                return Err(Refusal::at(name, reason));
+                return Err(OpenAiRefusal::at(name, reason));
             }
             let text = String::from_utf8_lossy(&content).into_owned();
             match name.as_str() {
@@ -103,28 +103,28 @@ impl Form {
                             "must be one of {}, not {text:?}",
                             TranscriptFormat::VARIANTS.join(", ")
                         );
-                        Refusal::at("response_format", reason)
+                        OpenAiRefusal::at("response_format", reason)
                     })?;
                 }
                 "language" if !text.is_empty() => {
                     let stated = text.parse::<Language>();
                     let reason = "must be a language code of two or three letters, such as \"en\"";
-                    language = Some(stated.map_err(|_| Refusal::at("language", reason))?);
+                    language = Some(stated.map_err(|_| OpenAiRefusal::at("language", reason))?);
                 }
                 _ => {} // prompt, temperature and others have no effect on the model
             }
         }
         Ok(Self {
-            file: file.ok_or_else(|| Refusal::at("file", "is missing"))?,
-            model: model.ok_or_else(|| Refusal::at("model", "is missing"))?,
+            file: file.ok_or_else(|| OpenAiRefusal::at("file", "is missing"))?,
+            model: model.ok_or_else(|| OpenAiRefusal::at("model", "is missing"))?,
             format,
             language,
         })
     }
 }
 
-fn broken(error: &multer::Error) -> Refusal {
-    Refusal::new(Code::InvalidField, format!("invalid form data: {error}"))
+fn broken(error: &multer::Error) -> OpenAiRefusal {
+    OpenAiRefusal::new(Code::InvalidField, format!("invalid form data: {error}"))
 }
 
 fn written(transcript: &Transcript, format: TranscriptFormat) -> Response {
@@ -211,7 +211,7 @@ mod tests {
                 format!("--X\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
             };
             let body: String = fields.iter().map(part).chain(["--X--\r\n".to_owned()]).collect();
-            Form::read(body.into(), "X".to_owned()).await
+            TranscriptionForm::read(body.into(), "X".to_owned()).await
         };
         let whole = [
             ("model", "m"),

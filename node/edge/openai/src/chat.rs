@@ -17,10 +17,10 @@ use troupe_protocol::{
 use troupe_runtime::clock;
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     housekeeping::{self, Housekeeping, Prompt},
     models, pieces,
-    stream::{Head, Teller, completion, text_completion},
+    stream::{ChunkEncoder, ChunkHead, completion, text_completion},
     turn::InHand,
 };
 use crate::state::OpenAiState;
@@ -33,38 +33,41 @@ pub async fn complete(
     State(state): State<OpenAiState>,
     caller: Caller,
     ApiJson(request): ApiJson<ChatRequest>,
-) -> Answer<Response> {
+) -> HandlerResult<Response> {
     if let Some(asked) = Housekeeping::of(&prompt_of(&request), request.response_format.as_ref()) {
         let selected = models::select(&state, &request.model)?;
         let (answer, usage) = housekeeping::answer(&state, &asked, &selected, &caller.principal).await;
         let prompt_bytes = asked.prompt.instructions.len() + asked.prompt.text.len();
         let head = head(&request, prompt_bytes as u64, 0);
         return Ok(if request.streams() {
-            let chunks = Teller::new(head, request.wants_usage()).text(answer, usage.as_ref());
+            let chunks = ChunkEncoder::new(head, request.wants_usage()).text(answer, usage.as_ref());
             pieces::whole(frames(&chunks) + DONE)
         } else {
             Json(text_completion(head, answer, usage.as_ref())).into_response()
         });
     }
-    let said = request.said().map_err(Refusal::unsupported)?;
+    let said = request.said().map_err(OpenAiRefusal::unsupported)?;
     let head = head(&request, said.bytes, said.functions);
     let mut turn = InHand::begin(&state, &caller.principal, &request.model, said).await?;
     if request.streams() {
-        return Ok(pieces::response(turn, Teller::new(head, request.wants_usage())));
+        return Ok(pieces::response(
+            turn,
+            ChunkEncoder::new(head, request.wants_usage()),
+        ));
     }
-    let turn = turn.until_ended().await.map_err(Refusal::after_beginning)?;
+    let turn = turn.until_ended().await.map_err(OpenAiRefusal::after_beginning)?;
     Ok(Json(completion(head, &turn)).into_response())
 }
 
 /// The endpoint for models that continue a text. OpenAI too answers with an error for chat models.
-pub async fn complete_text() -> Refusal {
+pub async fn complete_text() -> OpenAiRefusal {
     let detail = "this is a chat model, which /v1/completions does not support; use /v1/chat/completions. With LlamaIndex's \
         OpenAILike, set is_chat_model=True";
-    Refusal::new(Code::NotFound, detail).about("model")
+    OpenAiRefusal::new(Code::NotFound, detail).about("model")
 }
 
-fn head(request: &ChatRequest, prompt_bytes: u64, functions: usize) -> Head {
-    Head {
+fn head(request: &ChatRequest, prompt_bytes: u64, functions: usize) -> ChunkHead {
+    ChunkHead {
         id: format!("chatcmpl-{}", ulid::Ulid::generate()),
         created: clock::unix_s(),
         model: request.model.clone(),
@@ -83,7 +86,7 @@ fn prompt_of(request: &ChatRequest) -> Prompt {
     prompt
 }
 
-impl pieces::Teller for Teller {
+impl pieces::StreamEncoder for ChunkEncoder {
     fn begin(&mut self) -> String {
         frames(&self.opening())
     }
@@ -96,7 +99,7 @@ impl pieces::Teller for Teller {
         lines
     }
 
-    fn fail(&mut self, refusal: &Refusal) -> String {
+    fn fail(&mut self, refusal: &OpenAiRefusal) -> String {
         pieces::frame(&refusal.body())
     }
 }

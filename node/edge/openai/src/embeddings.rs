@@ -15,7 +15,7 @@ use troupe_protocol::{
 };
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     models,
 };
 use crate::state::OpenAiState;
@@ -27,7 +27,7 @@ const TEXTS_MAX: usize = 2_048;
 pub async fn embed(
     State(state): State<OpenAiState>,
     ApiJson(request): ApiJson<EmbeddingsRequest>,
-) -> Answer<Json<EmbeddingsAnswer>> {
+) -> HandlerResult<Json<EmbeddingsAnswer>> {
     let embedder = state.router.embedder();
     if !models::is_embedding(&state, &request.model) {
         return Err(match models::select(&state, &request.model) {
@@ -37,7 +37,7 @@ pub async fn embed(
                     embedder.model(),
                     request.model
                 );
-                Refusal::at("model", reason)
+                OpenAiRefusal::at("model", reason)
             }
             Err(refusal) => refusal,
         });
@@ -47,7 +47,7 @@ pub async fn embed(
         && wanted as usize != there
     {
         let reason = format!("must be {there} for this model");
-        return Err(Refusal::at("dimensions", reason));
+        return Err(OpenAiRefusal::at("dimensions", reason));
     }
     let texts = texts(&request.input)?;
     let bytes: usize = texts.iter().map(String::len).sum();
@@ -57,7 +57,7 @@ pub async fn embed(
     );
     let data = vectors.await.map_err(|_| {
         let detail = "the model did not finish in time; send fewer texts per request";
-        Refusal::new(Code::DeadlineExceeded, detail).after_beginning()
+        OpenAiRefusal::new(Code::DeadlineExceeded, detail).after_beginning()
     })??;
     let tokens = tokens_of(bytes as u64);
     Ok(Json(EmbeddingsAnswer {
@@ -72,15 +72,19 @@ pub async fn embed(
 }
 
 /// Limits concurrent requests, because all of them share one model.
-async fn vectors(state: &OpenAiState, texts: Vec<String>, encoding: Encoding) -> Answer<Vec<Embedding>> {
+async fn vectors(
+    state: &OpenAiState,
+    texts: Vec<String>,
+    encoding: Encoding,
+) -> HandlerResult<Vec<Embedding>> {
     let _turn = state.budgets.embeddings.acquire().await;
     let vectors = state.router.embedder().embed_for_client(texts).await;
     let vectors = vectors.map_err(|error| match error {
-        EmbedError::Endpoint(EndpointError::Refused(reason)) => Refusal::at(
+        EmbedError::Endpoint(EndpointError::Refused(reason)) => OpenAiRefusal::at(
             "input",
             format!("was rejected by the embedding endpoint: {reason}"),
         ),
-        error => Refusal::new(error.code(), error.to_string()),
+        error => OpenAiRefusal::new(error.code(), error.to_string()),
     })?;
     let embedding = |(index, vector): (u32, &Vector)| Embedding {
         object: "embedding".to_owned(),
@@ -90,33 +94,33 @@ async fn vectors(state: &OpenAiState, texts: Vec<String>, encoding: Encoding) ->
     Ok((0..).zip(&vectors).map(embedding).collect())
 }
 
-fn encoding(format: Option<&str>) -> Answer<Encoding> {
+fn encoding(format: Option<&str>) -> HandlerResult<Encoding> {
     match format {
         None | Some("float") => Ok(Encoding::Float),
         Some("base64") => Ok(Encoding::Base64),
         Some(other) => {
             let reason = format!("must be \"float\" or \"base64\", not {other:?}");
-            Err(Refusal::at("encoding_format", reason))
+            Err(OpenAiRefusal::at("encoding_format", reason))
         }
     }
 }
 
-fn texts(input: &Value) -> Answer<Vec<String>> {
+fn texts(input: &Value) -> HandlerResult<Vec<String>> {
     let given = match input {
         Value::Array(texts) => texts.as_slice(),
         one => std::slice::from_ref(one),
     };
     if given.is_empty() || given.len() > TEXTS_MAX {
         let reason = format!("must have 1 to {TEXTS_MAX} texts, not {}", given.len());
-        return Err(Refusal::at("input", reason));
+        return Err(OpenAiRefusal::at("input", reason));
     }
     let text = |(place, text): (usize, &Value)| match text {
         Value::String(text) if !text.is_empty() => Ok(text.clone()),
-        Value::String(_) => Err(Refusal::at(format!("input[{place}]"), "is empty")),
+        Value::String(_) => Err(OpenAiRefusal::at(format!("input[{place}]"), "is empty")),
         _ => {
             let reason = "must be a text or a list of texts, not token numbers. With LangChain's OpenAIEmbeddings, set \
                 check_embedding_ctx_length=False";
-            Err(Refusal::at("input", reason))
+            Err(OpenAiRefusal::at("input", reason))
         }
     };
     given.iter().enumerate().map(text).collect()

@@ -26,7 +26,7 @@ pub fn is_face(path: &str) -> bool {
 
 /// An error.
 #[derive(Debug)]
-pub struct Refusal {
+pub struct OpenAiRefusal {
     answer: Box<ApiError>,
     param: Option<String>,
     code: Option<&'static str>,
@@ -34,9 +34,9 @@ pub struct Refusal {
 }
 
 /// The result of a handler.
-pub type Answer<T> = Result<T, Refusal>;
+pub type HandlerResult<T> = Result<T, OpenAiRefusal>;
 
-impl Refusal {
+impl OpenAiRefusal {
     /// An error with this code; `detail` says what was wrong, where, and what is valid.
     pub fn new(code: Code, detail: impl Into<String>) -> Self {
         ApiError::new(code, detail).into()
@@ -111,7 +111,7 @@ impl Refusal {
     }
 }
 
-impl<E: Into<ApiError>> From<E> for Refusal {
+impl<E: Into<ApiError>> From<E> for OpenAiRefusal {
     fn from(error: E) -> Self {
         Self {
             answer: Box::new(error.into()),
@@ -122,7 +122,7 @@ impl<E: Into<ApiError>> From<E> for Refusal {
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for OpenAiRefusal {
     fn into_response(self) -> Response {
         let body = self.body();
         let is_begun = self.is_begun;

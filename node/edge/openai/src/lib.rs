@@ -44,7 +44,7 @@ use axum::{
     routing::{get, post},
 };
 
-pub use state::{Budgets, OpenAiContext, OpenAiState};
+pub use state::{OpenAiContext, OpenAiState, SharedBudgets};
 
 /// The routes of the OpenAI API.
 pub fn routes(state: OpenAiState) -> Router {

@@ -6,7 +6,7 @@ use axum::{
 };
 use troupe_edge::Caller;
 use troupe_multimodal::embedding::OwnModel;
-use troupe_multimodal::speech::language::Spoken;
+use troupe_multimodal::speech::language::LanguageHint;
 use troupe_protocol::{
     conversation::Scope,
     openai::models::{Model, ModelList},
@@ -15,7 +15,7 @@ use troupe_protocol::{
 };
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     voices,
 };
 use crate::state::OpenAiState;
@@ -49,7 +49,7 @@ pub async fn show(
     State(state): State<OpenAiState>,
     caller: Caller,
     Path(id): Path<String>,
-) -> Answer<Json<Model>> {
+) -> HandlerResult<Json<Model>> {
     let model = all(&state, &caller).into_iter().find(|model| model.id == id);
     model.map(Json).ok_or_else(|| no_model(&state, &id))
 }
@@ -84,7 +84,7 @@ fn all(state: &OpenAiState, caller: &Caller) -> Vec<Model> {
     }
     let speech = &state.speech;
     for (status, name) in [
-        (speech.hears(Spoken::Usual), TRANSCRIPTION),
+        (speech.hears(LanguageHint::Usual), TRANSCRIPTION),
         (speech.embedded().has_languages(), WIDER_TRANSCRIPTION),
         (speech.speaks(), SPEECH),
         (speech.embedded().has_voices(), BETTER_SPEECH),
@@ -97,7 +97,7 @@ fn all(state: &OpenAiState, caller: &Caller) -> Vec<Model> {
 }
 
 /// What the `model` of a chat selects.
-pub struct Selection {
+pub struct ModelSelection {
     /// The tools that the chat can use.
     pub scope: Scope,
     /// The name of the language model; nothing for the default.
@@ -105,10 +105,10 @@ pub struct Selection {
 }
 
 /// Reads `TOOLS`, `LANGUAGE_MODEL` or `TOOLS/LANGUAGE_MODEL`, where `TOOLS` is `troupe` or a virtual server.
-pub fn select(state: &OpenAiState, model: &str) -> Answer<Selection> {
+pub fn select(state: &OpenAiState, model: &str) -> HandlerResult<ModelSelection> {
     let selection = |scope, name: Option<&str>| {
         let language_model = name.map(str::to_owned);
-        Ok(Selection {
+        Ok(ModelSelection {
             scope,
             language_model,
         })
@@ -119,13 +119,13 @@ pub fn select(state: &OpenAiState, model: &str) -> Answer<Selection> {
     if is_speech(state, model) {
         let reason =
             format!("must be `{ROUTER}` for questions; `{model}` is a speech model (POST /v1/audio/…)");
-        return Err(Refusal::at("model", reason));
+        return Err(OpenAiRefusal::at("model", reason));
     }
     if is_embedding(state, model) {
         let reason = format!(
             "must be `{ROUTER}` for questions; `{model}` is an embedding model (POST /v1/embeddings)"
         );
-        return Err(Refusal::at("model", reason));
+        return Err(OpenAiRefusal::at("model", reason));
     }
     let connected = state.router.language_models().all();
     if connected.named(model).is_some() {
@@ -153,10 +153,10 @@ fn is_taken(state: &OpenAiState, name: &str) -> bool {
     scope(state, name).is_some() || is_speech(state, name) || is_embedding(state, name)
 }
 
-fn no_model(state: &OpenAiState, model: &str) -> Refusal {
+fn no_model(state: &OpenAiState, model: &str) -> OpenAiRefusal {
     let connected = state.router.language_models().all();
     let known: Vec<&str> = [ROUTER].into_iter().chain(connected.names()).collect();
-    Refusal::no_model(model, &known)
+    OpenAiRefusal::no_model(model, &known)
 }
 
 fn is_speech(state: &OpenAiState, model: &str) -> bool {

@@ -11,21 +11,21 @@ use troupe_protocol::conversation::ConversationEvent;
 use troupe_runtime::Ticker;
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     turn::InHand,
 };
 
 /// Writes the events of a stream.
-pub trait Teller: Send + 'static {
+pub trait StreamEncoder: Send + 'static {
     /// The first events.
     fn begin(&mut self) -> String;
     /// The events for a change of the turn. After the end of the turn, there are none.
     fn tell(&mut self, event: &ConversationEvent) -> String;
     /// The end of a stream that fails.
-    fn fail(&mut self, refusal: &Refusal) -> String;
+    fn fail(&mut self, refusal: &OpenAiRefusal) -> String;
 }
 
-struct Pieces<T> {
+struct EncodedStream<T> {
     turn: InHand,
     teller: T,
     /// Events that are not sent yet.
@@ -35,8 +35,8 @@ struct Pieces<T> {
 }
 
 /// Streams a turn.
-pub fn response(turn: InHand, mut teller: impl Teller) -> Response {
-    let pieces = Pieces {
+pub fn response(turn: InHand, mut teller: impl StreamEncoder) -> Response {
+    let pieces = EncodedStream {
         turn,
         ready: teller.begin(),
         teller,
@@ -51,7 +51,9 @@ pub fn whole(events: String) -> Response {
     sse::response(Body::from(events))
 }
 
-async fn next_piece<T: Teller>(mut pieces: Pieces<T>) -> Option<(Result<Bytes, Infallible>, Pieces<T>)> {
+async fn next_piece<T: StreamEncoder>(
+    mut pieces: EncodedStream<T>,
+) -> Option<(Result<Bytes, Infallible>, EncodedStream<T>)> {
     while pieces.ready.is_empty() {
         if pieces.is_over {
             return None;
@@ -74,8 +76,8 @@ async fn next_piece<T: Teller>(mut pieces: Pieces<T>) -> Option<(Result<Bytes, I
     Some((Ok(ready.into()), pieces))
 }
 
-impl<T: Teller> Pieces<T> {
-    async fn tell(&mut self, event: Answer<ConversationEvent>) -> Answer<()> {
+impl<T: StreamEncoder> EncodedStream<T> {
+    async fn tell(&mut self, event: HandlerResult<ConversationEvent>) -> HandlerResult<()> {
         let event = event?;
         if let ConversationEvent::TurnEnded { turn } = &event {
             self.turn.ended(turn).await?;

@@ -18,7 +18,7 @@ use troupe_protocol::{error::Code, openai::audio::SpeechRequest};
 use troupe_runtime::blocking;
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     voices,
 };
 use crate::state::OpenAiState;
@@ -32,20 +32,20 @@ const SPEED: std::ops::RangeInclusive<f32> = 0.25..=4.0;
 pub async fn speak(
     State(state): State<OpenAiState>,
     ApiJson(request): ApiJson<SpeechRequest>,
-) -> Answer<Response> {
+) -> HandlerResult<Response> {
     let voice = voices::of(&request.model, request.voice.as_ref(), voices::has_kokoro(&state))?;
     let length = request.input.len();
     if request.input.trim().is_empty() || length > INPUT_BYTES_MAX {
         let reason = format!("must be a text of 1 to {INPUT_BYTES_MAX} bytes, not {length}");
-        return Err(Refusal::at("input", reason));
+        return Err(OpenAiRefusal::at("input", reason));
     }
     let speed = request.speed.unwrap_or(1.0);
     if !SPEED.contains(&speed) {
         let reason = format!("must be {} to {}, not {speed}", SPEED.start(), SPEED.end());
-        return Err(Refusal::at("speed", reason));
+        return Err(OpenAiRefusal::at("speed", reason));
     }
     if request.stream_format.is_some_and(|format| format != "audio") {
-        return Err(Refusal::at(
+        return Err(OpenAiRefusal::at(
             "stream_format",
             "must be \"audio\", because speech is streamed as raw audio",
         ));
@@ -56,22 +56,22 @@ pub async fn speak(
         None => "wav",
     };
     let (content_type, header, encoder) = match format {
-        "wav" => ("audio/wav", pcm::wav_header(SPOKEN_HZ, None), Encoder::Pcm),
-        "pcm" => ("audio/pcm", Vec::new(), Encoder::Pcm),
+        "wav" => ("audio/wav", pcm::wav_header(SPOKEN_HZ, None), AudioEncoder::Pcm),
+        "pcm" => ("audio/pcm", Vec::new(), AudioEncoder::Pcm),
         "mp3" => {
             let file = Box::new(Mp3File::new(SPOKEN_HZ));
-            ("audio/mpeg", Vec::new(), Encoder::Mp3(file))
+            ("audio/mpeg", Vec::new(), AudioEncoder::Mp3(file))
         }
         "opus" => {
             let file = OpusFile::new(SPOKEN_HZ).map_err(not_encoded)?;
-            ("audio/ogg", Vec::new(), Encoder::Opus(Box::new(file)))
+            ("audio/ogg", Vec::new(), AudioEncoder::Opus(Box::new(file)))
         }
         other => {
             let reason = format!("must be mp3, wav, opus or pcm (24 kHz, 16 bits, mono), not {other:?}");
-            return Err(Refusal::at("response_format", reason));
+            return Err(OpenAiRefusal::at("response_format", reason));
         }
     };
-    let mut saying = Saying {
+    let mut saying = SpeechStream {
         speech: state.speech.clone(),
         sentences: sentences::of(&request.input).into_iter(),
         voice,
@@ -94,14 +94,14 @@ pub async fn speak(
 }
 
 /// The format of the audio.
-enum Encoder {
+enum AudioEncoder {
     /// 16-bit samples.
     Pcm,
     Opus(Box<OpusFile>),
     Mp3(Box<Mp3File>),
 }
 
-impl Encoder {
+impl AudioEncoder {
     fn write(&mut self, samples: &[f32]) -> Result<Vec<u8>, String> {
         match self {
             Self::Pcm => Ok(pcm::encode(samples)),
@@ -119,20 +119,20 @@ impl Encoder {
     }
 }
 
-struct Saying {
+struct SpeechStream {
     speech: Speech,
     sentences: std::vec::IntoIter<String>,
     voice: Option<Voice>,
     speed: f32,
     /// Nothing after the end.
-    encoder: Option<Encoder>,
+    encoder: Option<AudioEncoder>,
 }
 
-impl Saying {
+impl SpeechStream {
     /// The audio of the next sentence; after the last one, the end of the file, then nothing.
-    async fn next(&mut self) -> Answer<Option<Vec<u8>>> {
+    async fn next(&mut self) -> HandlerResult<Option<Vec<u8>>> {
         let Some(sentence) = self.sentences.next() else {
-            let end = self.encoder.take().map(Encoder::finish);
+            let end = self.encoder.take().map(AudioEncoder::finish);
             return end.transpose().map_err(not_encoded);
         };
         let said = self
@@ -153,6 +153,6 @@ impl Saying {
     }
 }
 
-fn not_encoded(error: impl std::fmt::Display) -> Refusal {
-    Refusal::new(Code::Internal, format!("cannot encode the audio: {error}"))
+fn not_encoded(error: impl std::fmt::Display) -> OpenAiRefusal {
+    OpenAiRefusal::new(Code::Internal, format!("cannot encode the audio: {error}"))
 }

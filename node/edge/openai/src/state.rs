@@ -36,7 +36,7 @@ pub struct OpenAiContext {
     pub gateway: Gateway,
     /// Counts the tokens of requests that go straight to a language model.
     pub meter: Arc<dyn TokenMeter>,
-    pub budgets: Budgets,
+    pub budgets: SharedBudgets,
 }
 
 impl Deref for OpenAiState {
@@ -68,14 +68,14 @@ impl OpenAiState {
 }
 
 /// What all clients may use together.
-pub struct Budgets {
+pub struct SharedBudgets {
     /// Limits concurrent embedding requests.
     pub(crate) embeddings: Semaphore,
     /// The audio of realtime clients. Separate from the budget of bodies, because a client may speak for a long time.
     pub(crate) sound: BodyBudget,
 }
 
-impl Default for Budgets {
+impl Default for SharedBudgets {
     fn default() -> Self {
         Self {
             embeddings: Semaphore::new(EMBEDDINGS_AT_ONCE_MAX),

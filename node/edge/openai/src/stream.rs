@@ -21,7 +21,7 @@ const ARGUMENTS_CHARS_MAX: usize = 400;
 
 /// The common members of all chunks of an answer.
 #[derive(Debug, Clone)]
-pub struct Head {
+pub struct ChunkHead {
     /// `chatcmpl-…`
     pub id: String,
     /// The start time, in seconds since 1970.
@@ -36,19 +36,19 @@ pub struct Head {
 
 /// Writes a turn as chunks.
 #[derive(Debug)]
-pub struct Teller {
-    head: Head,
+pub struct ChunkEncoder {
+    head: ChunkHead,
     includes_usage: bool,
     /// The text that was sent.
     sent: String,
     /// Its length in UTF-16 code units.
     units: usize,
-    noted: Noted,
+    noted: SentSteps,
 }
 
 /// The steps that were sent.
 #[derive(Debug, Default)]
-struct Noted {
+struct SentSteps {
     routes: usize,
     calls_started: usize,
     /// By position, because several calls run at the same time.
@@ -56,20 +56,20 @@ struct Noted {
 }
 
 /// A step, for people and for programs.
-struct Note {
+struct StepNote {
     line: String,
     activity: Activity,
 }
 
-impl Teller {
+impl ChunkEncoder {
     /// Writes chunks with this head; `includes_usage` adds the token counts at the end.
-    pub fn new(head: Head, includes_usage: bool) -> Self {
+    pub fn new(head: ChunkHead, includes_usage: bool) -> Self {
         Self {
             head,
             includes_usage,
             sent: String::new(),
             units: 0,
-            noted: Noted::default(),
+            noted: SentSteps::default(),
         }
     }
 
@@ -170,8 +170,8 @@ impl Teller {
 }
 
 /// A completed turn as one response.
-pub fn completion(head: Head, turn: &Turn) -> Completion {
-    let news = Noted::default().news(turn);
+pub fn completion(head: ChunkHead, turn: &Turn) -> Completion {
+    let news = SentSteps::default().news(turn);
     let lines: Vec<String> = ignored(&head)
         .into_iter()
         .chain(news.into_iter().map(|note| note.line))
@@ -187,12 +187,12 @@ pub fn completion(head: Head, turn: &Turn) -> Completion {
 }
 
 /// A response that needed no turn.
-pub fn text_completion(head: Head, answer: String, usage: Option<&ModelUsage>) -> Completion {
+pub fn text_completion(head: ChunkHead, answer: String, usage: Option<&ModelUsage>) -> Completion {
     whole(head, answer, usage, None, None)
 }
 
 fn whole(
-    head: Head,
+    head: ChunkHead,
     answer: String,
     model: Option<&ModelUsage>,
     reasoning: Option<String>,
@@ -222,13 +222,13 @@ fn whole(
     }
 }
 
-impl Noted {
+impl SentSteps {
     /// The steps since the last call.
-    fn news(&mut self, turn: &Turn) -> Vec<Note> {
+    fn news(&mut self, turn: &Turn) -> Vec<StepNote> {
         let mut notes = Vec::new();
         for route in turn.route.iter().chain(&turn.further_routes).skip(self.routes) {
             self.routes += 1;
-            notes.push(Note {
+            notes.push(StepNote {
                 line: format!("{}\n", route.why),
                 activity: Activity::RouteChosen {
                     server: route.server.clone(),
@@ -252,9 +252,9 @@ impl Noted {
     }
 }
 
-fn started(call: &ToolCall) -> Note {
+fn started(call: &ToolCall) -> StepNote {
     let arguments = shortened(&call.arguments.to_string(), ARGUMENTS_CHARS_MAX);
-    Note {
+    StepNote {
         line: format!("→ {}/{} {arguments}\n", call.server, call.tool),
         activity: Activity::CallStarted {
             server: call.server.clone(),
@@ -264,12 +264,12 @@ fn started(call: &ToolCall) -> Note {
     }
 }
 
-fn over(call: &ToolCall) -> Note {
+fn over(call: &ToolCall) -> StepNote {
     let how = if call.failed { " failed" } else { "" };
     let time = call
         .duration_ms
         .map_or_else(String::new, |duration_ms| format!(" {duration_ms} ms"));
-    Note {
+    StepNote {
         line: format!("← {}/{}{how}{time}{}\n", call.server, call.tool, file_lines(call)),
         activity: Activity::CallEnded {
             server: call.server.clone(),
@@ -298,7 +298,7 @@ fn ended(turn: &Turn) -> Activity {
     }
 }
 
-fn ignored(head: &Head) -> Option<String> {
+fn ignored(head: &ChunkHead) -> Option<String> {
     (head.functions > 0).then(|| {
         format!(
             "Client-side functions are not supported; {} ignored.\n",

@@ -6,7 +6,7 @@ use tokio::time::{Instant, timeout_at};
 use troupe_conversation::handle::TEXT_BYTES_MAX;
 use troupe_conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
 use troupe_documents::NewDocument;
-use troupe_edge::audited::Audited;
+use troupe_edge::audited::AuditScope;
 use troupe_protocol::{
     access::Principal,
     conversation::{ConversationEvent, Turn, TurnStatus},
@@ -17,7 +17,7 @@ use troupe_protocol::{
 };
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     models, thread,
 };
 use crate::state::OpenAiState;
@@ -53,7 +53,7 @@ impl InHand {
         principal: &Principal,
         model: &str,
         said: ChatQuestion,
-    ) -> Answer<Self> {
+    ) -> HandlerResult<Self> {
         Self::begin_after(state, principal, model, said, Continuation::default()).await
     }
 
@@ -64,7 +64,7 @@ impl InHand {
         model: &str,
         mut said: ChatQuestion,
         continuation: Continuation,
-    ) -> Answer<Self> {
+    ) -> HandlerResult<Self> {
         let selected = models::select(state, model)?;
         let text = asked(&mut said);
         let instructions = std::mem::take(&mut said.instructions);
@@ -96,7 +96,7 @@ impl InHand {
         let stream = begun.map_err(|error| not_begun(&error))?;
         let turn_id = stream.turn_id().ok_or_else(|| {
             let detail = "an internal error interrupted the question; ask the question again";
-            Refusal::new(Code::Internal, detail)
+            OpenAiRefusal::new(Code::Internal, detail)
         })?;
         Ok(Self {
             stream,
@@ -121,16 +121,16 @@ impl InHand {
     }
 
     /// The next event. Cancel-safe.
-    pub async fn next(&mut self) -> Answer<ConversationEvent> {
+    pub async fn next(&mut self) -> HandlerResult<ConversationEvent> {
         let limit = self.state.config.conversation.turn_timeout_ms.millis();
         tokio::select! {
             () = self.state.stopping.cancelled() => {
                 let detail = "the node is stopping and cancelled this question; ask the question again";
-                Err(Refusal::new(Code::ShuttingDown, detail))
+                Err(OpenAiRefusal::new(Code::ShuttingDown, detail))
             }
             () = withdrawn(&self.state, &self.principal) => {
                 let detail = "the question was cancelled, because the API key or its user no longer has access";
-                Err(Refusal::new(Code::Unauthenticated, detail))
+                Err(OpenAiRefusal::new(Code::Unauthenticated, detail))
             }
             event = next_in_time(&mut self.stream, &mut self.until, limit) => match event {
                 Some(event) => Ok(event?),
@@ -138,16 +138,19 @@ impl InHand {
                     let limit_ms = limit.as_millis();
                     let detail = format!("no answer within {limit_ms} ms (conversation.turn_timeout_ms); \
                         the question was cancelled");
-                    Err(Refusal::new(Code::DeadlineExceeded, detail))
+                    Err(OpenAiRefusal::new(Code::DeadlineExceeded, detail))
                 }
             },
         }
     }
 
     /// Lets the next question continue from this answer, before a client can ask it.
-    pub async fn ended(&self, turn: &Turn) -> Answer<()> {
+    pub async fn ended(&self, turn: &Turn) -> HandlerResult<()> {
         if turn.status == TurnStatus::Cancelled {
-            return Err(Refusal::new(Code::CallCancelled, "the question was cancelled"));
+            return Err(OpenAiRefusal::new(
+                Code::CallCancelled,
+                "the question was cancelled",
+            ));
         }
         if self.continuation.after.is_some() {
             return Ok(()); // the client names this turn with its next question
@@ -160,7 +163,7 @@ impl InHand {
     }
 
     /// The complete turn.
-    pub async fn until_ended(&mut self) -> Answer<Turn> {
+    pub async fn until_ended(&mut self) -> HandlerResult<Turn> {
         loop {
             if let ConversationEvent::TurnEnded { turn } = self.next().await? {
                 self.ended(&turn).await?;
@@ -205,13 +208,13 @@ async fn attached(
     state: &OpenAiState,
     files: Vec<SentFile>,
     principal: &Principal,
-) -> Answer<Vec<Attachment>> {
+) -> HandlerResult<Vec<Attachment>> {
     if files.len() > ATTACHMENTS_MAX {
         let reason = format!(
             "must have at most {ATTACHMENTS_MAX} images and files in the question, not {}",
             files.len()
         );
-        return Err(Refusal::at("messages", reason));
+        return Err(OpenAiRefusal::at("messages", reason));
     }
     let mut ids = Vec::with_capacity(files.len());
     for file in files {
@@ -224,7 +227,7 @@ async fn attached(
             file: file.bytes.into(),
             is_passing: true,
         };
-        let audited = Audited::begin(&state.audit_log, principal, "document.add", &new.name);
+        let audited = AuditScope::begin(&state.audit_log, principal, "document.add", &new.name);
         let added = state.documents.add(new, principal).await;
         audited.ended(&added);
         ids.push(added?.id);
@@ -233,8 +236,8 @@ async fn attached(
 }
 
 /// Whether the turn has started is unknown, unless the request was rejected because of load.
-fn not_begun(error: &ConversationError) -> Refusal {
-    let refusal = Refusal::new(error.code(), error.to_string());
+fn not_begun(error: &ConversationError) -> OpenAiRefusal {
+    let refusal = OpenAiRefusal::new(error.code(), error.to_string());
     if error.code().is_for_load() {
         refusal
     } else {

@@ -5,7 +5,7 @@ use strum::VariantNames;
 use troupe_multimodal::speech::kokoro::Voice;
 use troupe_protocol::routing::ModelState;
 
-use crate::error::{Answer, Refusal};
+use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::state::OpenAiState;
 
 /// OpenAI's names, which many programs send unless they are configured otherwise.
@@ -24,14 +24,14 @@ pub fn has_kokoro(state: &OpenAiState) -> bool {
 
 /// The voice for this model; nothing means the usual one. Every client of the API sends some voice, so unknown names mean
 /// the usual one unless the client asks for Kokoro.
-pub fn of(model: &str, voice: Option<&Value>, has_kokoro: bool) -> Answer<Option<Voice>> {
+pub fn of(model: &str, voice: Option<&Value>, has_kokoro: bool) -> HandlerResult<Option<Voice>> {
     match model {
         SPEECH => Ok(None),
         BETTER_SPEECH => match voice {
             None => Ok(Some(Voice::default())),
             Some(stated) => known(stated).map(Some).ok_or_else(|| {
                 let reason = format!("must be one of {}, not {stated}", Voice::VARIANTS.join(", "));
-                Refusal::at("voice", reason)
+                OpenAiRefusal::at("voice", reason)
             }),
         },
         alias if is_alias(alias) => {
@@ -44,7 +44,7 @@ pub fn of(model: &str, voice: Option<&Value>, has_kokoro: bool) -> Answer<Option
         }
         _ => {
             let reason = format!("must be \"{SPEECH}\" or \"{BETTER_SPEECH}\", not {model:?}");
-            Err(Refusal::at("model", reason))
+            Err(OpenAiRefusal::at("model", reason))
         }
     }
 }

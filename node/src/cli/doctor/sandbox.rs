@@ -6,7 +6,7 @@ use troupe_config::Config;
 use troupe_protocol::server::Restriction;
 use troupe_sandbox::{Launcher, OWN_PROGRAM};
 
-use super::{Check, Verdict};
+use super::{Check, CheckVerdict};
 
 /// The running node tries them, because a service or container may have other rights than this command.
 pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> {
@@ -21,7 +21,7 @@ pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> 
     };
     let check = |Restriction { name, holds, detail }| {
         if holds {
-            Check::new(&format!("sandbox: {name}"), Verdict::Ok, detail)
+            Check::new(&format!("sandbox: {name}"), CheckVerdict::Ok, detail)
         } else {
             Check::note(&format!("sandbox: {name}"), format!("not enforced: {detail}"))
         }

@@ -12,7 +12,7 @@ use troupe_protocol::{
 };
 use troupe_secrets::secret_sources::SecretSources;
 
-use super::{Check, Verdict};
+use super::{Check, CheckVerdict};
 
 /// A check for each source. The running node asks them, because its user may read more files than the user of the command.
 pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> {
@@ -29,17 +29,17 @@ pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> 
         None => None,
     };
     let (sources, failure) = match of_node {
-        Some(sources) => (sources, Verdict::Error),
+        Some(sources) => (sources, CheckVerdict::Error),
         None => match SecretSources::new(config.secret_sources()) {
-            Ok(sources) => (sources.list().await, Verdict::Warning),
-            Err(reason) => return vec![Check::new("secrets", Verdict::Error, reason)],
+            Ok(sources) => (sources.list().await, CheckVerdict::Warning),
+            Err(reason) => return vec![Check::new("secrets", CheckVerdict::Error, reason)],
         },
     };
     let check = |source: SecretSourceInfo| {
         let name = format!("secrets.{}", source.name);
         match source.error {
             Some(error) => Check::new(&name, failure, error),
-            None => Check::new(&name, Verdict::Ok, "available"),
+            None => Check::new(&name, CheckVerdict::Ok, "available"),
         }
     };
     sources.into_iter().map(check).chain(missing).collect()
@@ -81,7 +81,8 @@ fn missing_sections(sections: &BTreeMap<String, BTreeSet<String>>) -> Vec<Check>
              restart these nodes",
             without.join(", ")
         );
-        (!without.is_empty()).then(|| Check::new(&format!("secrets.{section}"), Verdict::Warning, detail))
+        (!without.is_empty())
+            .then(|| Check::new(&format!("secrets.{section}"), CheckVerdict::Warning, detail))
     };
     all.into_iter().filter_map(warning).collect()
 }

@@ -4,7 +4,7 @@ use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_protocol::api::Warning;
 
-use super::{Check, Verdict};
+use super::{Check, CheckVerdict};
 
 /// The codes of such warnings in the status, and the names of their checks.
 const CHECKS: [(&str, &str); 3] = [
@@ -22,7 +22,7 @@ pub(super) async fn check(node: Option<&Target>) -> Vec<Check> {
     let warnings: Vec<Warning> = serde_json::from_value(status["warnings"].clone()).unwrap_or_default();
     let check = |warning: Warning| {
         let (_, name) = CHECKS.iter().find(|(code, _)| *code == warning.code)?;
-        Some(Check::new(name, Verdict::Warning, warning.text))
+        Some(Check::new(name, CheckVerdict::Warning, warning.text))
     };
     warnings.into_iter().filter_map(check).collect()
 }

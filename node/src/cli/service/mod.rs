@@ -27,7 +27,7 @@ use self::{
 use troupe_client::client::{NODE_FILE, NodeFile};
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table};
-use troupe_client::text_file::{Access, TextFile};
+use troupe_client::text_file::{FileAccess, TextFile};
 use troupe_client::{Target, program};
 use troupe_config as config;
 use troupe_config::{Config, Flags};
@@ -113,10 +113,10 @@ async fn install(target: &Target, args: InstallArgs, output: Output) -> Result<(
     }
     let config = TextFile::read(&unit.config)?;
     if !config.exists() {
-        config.replace(CONFIG_TEXT, Access::Keep { new: 0o644 })?;
+        config.replace(CONFIG_TEXT, FileAccess::Keep { new: 0o644 })?;
     }
     let file = unit_file(unit.scope)?;
-    TextFile::read(&file)?.replace(&text, Access::Keep { new: 0o644 })?;
+    TextFile::read(&file)?.replace(&text, FileAccess::Keep { new: 0o644 })?;
     systemd.run(&["daemon-reload"])?;
     systemd.run(&["enable", SERVICE])?;
     systemd.run(&["restart", SERVICE])?;

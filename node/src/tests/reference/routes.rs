@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use serde_json::Value;
-use troupe_edge::rules::{Access, RULES, Rule};
+use troupe_edge::rules::{RULES, RouteAccess, RouteRule};
 use troupe_edge_api::rest::openapi;
 use troupe_protocol::access::Role;
 
@@ -33,7 +33,7 @@ const PURPOSES: [(&str, &str); 12] = [
 ];
 
 /// What a route does: the first sentence of its summary in the OpenAPI document, or the purpose of all paths like it.
-fn purpose(rule: &Rule, document: &Value) -> String {
+fn purpose(rule: &RouteRule, document: &Value) -> String {
     let operation = &document["paths"][rule.path][rule.method.to_lowercase()];
     if let Some(summary) = operation["summary"].as_str() {
         let summary = cell(summary);
@@ -61,14 +61,14 @@ fn tables(document: &Value) -> String {
         let _ = write!(text, "\n## {title}\n\n| Route | Purpose |\n|---|---|\n");
         for rule in RULES {
             let also = match rule.access {
-                Access::Delegated(_, delegates) => format!("; also for {}", delegates.in_words()),
+                RouteAccess::Delegated(_, delegates) => format!("; also for {}", delegates.in_words()),
                 _ => String::new(),
             };
             let (role, note) = match rule.access {
-                Access::Public => (None, ""),
-                Access::Role(role) | Access::Delegated(role, _) => (Some(role), ""),
-                Access::Open => (Some(Role::User), "; with `--open` without a key"),
-                Access::Registry => (
+                RouteAccess::Public => (None, ""),
+                RouteAccess::Role(role) | RouteAccess::Delegated(role, _) => (Some(role), ""),
+                RouteAccess::Open => (Some(Role::User), "; with `--open` without a key"),
+                RouteAccess::Registry => (
                     Some(Role::User),
                     "; with `--open` or `edge.registry_public` without a key",
                 ),

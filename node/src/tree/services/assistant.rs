@@ -12,16 +12,16 @@ use troupe_documents::ProducedFiles;
 use troupe_glazyr::GlazyrHandle;
 use troupe_multimodal::vision::Vision;
 use troupe_policy::CallSource;
-use troupe_provider_registry::{LanguageModelHandle, LanguageModelParts};
+use troupe_provider_registry::{LanguageModelDependencies, LanguageModelHandle};
 use troupe_providers::connected::ConnectedModels;
 use troupe_router::RouterHandle;
 use troupe_router::outcomes::Outcomes;
 use troupe_runtime::ChildSpec;
 
-use super::{Children, ServiceDependencies, records::Records};
+use super::{Children, ServiceDependencies, records::RecordHandles};
 use crate::tree::{StartError, builtin, documents, introductions, media, routing, screen, settings};
 
-pub struct Assistant {
+pub struct AssistantHandles {
     pub health: HealthHandle,
     pub outcomes: Outcomes,
     pub router: RouterHandle,
@@ -35,10 +35,10 @@ pub struct Assistant {
 pub(super) fn build(
     config: &Config,
     ground: &ServiceDependencies<'_>,
-    records: &Records,
+    records: &RecordHandles,
     upstreams: &UpstreamsHandle,
     children: &mut Children,
-) -> Result<Assistant, StartError> {
+) -> Result<AssistantHandles, StartError> {
     let ServiceDependencies {
         system,
         top,
@@ -46,7 +46,7 @@ pub(super) fn build(
         cluster,
         ..
     } = ground;
-    let Records { access, registry, .. } = records;
+    let RecordHandles { access, registry, .. } = records;
     let (health_child, health) = health::child(
         system,
         top.child("health"),
@@ -60,7 +60,7 @@ pub(super) fn build(
     let planner = routing::planner(&media::model_folders(config, store.folder()));
     let connected = ConnectedModels::new(planner.kind());
     let (language_model, language_model_child) = language_model(config, ground, records, &connected)?;
-    let sources = routing::Sources {
+    let sources = routing::RouterSources {
         language_models: connected,
         registry,
         upstreams,
@@ -128,7 +128,7 @@ pub(super) fn build(
         documents_child,
         conversations_child,
     ]);
-    Ok(Assistant {
+    Ok(AssistantHandles {
         health,
         outcomes,
         router,
@@ -156,10 +156,10 @@ fn for_model(
 fn language_model(
     config: &Config,
     ground: &ServiceDependencies<'_>,
-    records: &Records,
+    records: &RecordHandles,
     connected: &Arc<ConnectedModels>,
 ) -> Result<(LanguageModelHandle, ChildSpec), StartError> {
-    let parts = LanguageModelParts {
+    let parts = LanguageModelDependencies {
         store: ground.store.clone(),
         vault: records.vault.clone(),
         cluster: ground.cluster.clone(),

@@ -6,27 +6,30 @@ use tokio::sync::{Mutex, mpsc};
 use troupe_backup::BackupsHandle;
 use troupe_calls::suspended::{self, ParkingLimits, StateKey};
 use troupe_calls::{Gateway, GatewayLimits, SessionsHandle};
-use troupe_certificates::{AcmeParts, Challenges};
+use troupe_certificates::{AcmeDependencies, Challenges};
 use troupe_cluster::link::HttpStream;
 use troupe_compaction::CompactionHandle;
 use troupe_config::{Config, ConfigError};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
-use troupe_edge::port::{Pages, Port, actor::Edge, listener::ConnectionLimits, peers};
-use troupe_edge::{EdgeState, audited::LoggedReads, state::Handles};
+use troupe_edge::port::{PageRouter, Port, actor::ListenerActor, listener::ConnectionLimits, peers};
+use troupe_edge::{EdgeState, audited::LoggedReads, state::EdgeHandles};
 use troupe_edge_api::rest::setup;
 use troupe_edge_api::status::{offer_to_history, own_warnings, serve_withdrawals, unencrypted_warning};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
-use troupe_edge_openai::{Budgets, OpenAiContext, OpenAiState};
+use troupe_edge_openai::{OpenAiContext, OpenAiState, SharedBudgets};
 use troupe_identity::issuer::{self, Issuers};
 use troupe_monitoring::events::EventSources;
 use troupe_protocol::cluster::Generation;
 use troupe_runtime::{ActorPath, ChildSpec, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
-use troupe_setup::{SetupParts, Setups};
+use troupe_setup::{SetupDependencies, Setups};
 
-use super::{Children, ServiceDependencies, assistant::Assistant, records::Records, servers::Servers};
+use super::{
+    Children, ServiceDependencies, assistant::AssistantHandles, records::RecordHandles,
+    servers::ServerHandles,
+};
 use crate::tree::{StartError, media, settings};
 
 const EDGE_MAILBOX_MESSAGES_MAX: u32 = 16;
@@ -35,9 +38,9 @@ const EDGE_MAILBOX_MESSAGES_MAX: u32 = 16;
 pub(super) fn state(
     config: Config,
     ground: &ServiceDependencies<'_>,
-    records: Records,
-    servers: Servers,
-    assistant: Assistant,
+    records: RecordHandles,
+    servers: ServerHandles,
+    assistant: AssistantHandles,
     (backups, compaction): (BackupsHandle, CompactionHandle),
     children: &mut Children,
 ) -> Result<ApiState, StartError> {
@@ -47,7 +50,7 @@ pub(super) fn state(
     let (gateway, sessions) = gateway(&config, ground, &records, &servers.upstreams, children);
     let (issuers, issuer_children) = issuers(system, top, &config)?;
     children.last.extend(issuer_children);
-    let setups = Setups::new(SetupParts {
+    let setups = Setups::new(SetupDependencies {
         store: store.clone(),
         sealer: records.sealer,
         capacity: config.capacity.limits(),
@@ -60,7 +63,7 @@ pub(super) fn state(
         registry: records.registry.clone(),
         virtual_servers: records.virtual_servers.clone(),
     });
-    let handles = Handles {
+    let handles = EdgeHandles {
         node_id: ground.cluster.node_id(),
         node_name: ground.node_name.clone(),
         cluster: ground.cluster.clone(),
@@ -126,11 +129,11 @@ pub fn port(api: &ApiState) -> Port {
         virtual_servers: api.virtual_servers.clone(),
         gateway: api.gateway.clone(),
         meter: Arc::new(api.language_model.clone()),
-        budgets: Budgets::default(),
+        budgets: SharedBudgets::default(),
     });
     let api = api.clone();
     let routed_mcp = mcp.clone();
-    let pages = Pages::new(move || {
+    let pages = PageRouter::new(move || {
         let routes = troupe_edge_api::routes(api.clone())
             .merge(troupe_edge_mcp::routes(routed_mcp))
             .merge(troupe_edge_openai::routes(openai));
@@ -157,7 +160,7 @@ pub(super) fn children(
     let listener = Arc::clone(&ground.listener);
     let mailbox = Mailbox::new(&state.system, state.edge_path.clone(), EDGE_MAILBOX_MESSAGES_MAX);
     let edge = ChildSpec::actor(mailbox, move || {
-        Edge::new(port.clone(), limits.clone(), Arc::clone(&listener))
+        ListenerActor::new(port.clone(), limits.clone(), Arc::clone(&listener))
     });
     let mut children = vec![
         events_child(state, top.child("events"), ground.generation),
@@ -173,7 +176,7 @@ pub(super) fn children(
 fn gateway(
     config: &Config,
     ground: &ServiceDependencies<'_>,
-    records: &Records,
+    records: &RecordHandles,
     upstreams: &UpstreamsHandle,
     children: &mut Children,
 ) -> (Gateway, SessionsHandle) {
@@ -225,7 +228,7 @@ fn certificates(
     if let Some(settings) = config.edge.acme.settings()? {
         let issued = CertificateStore::with_authority(settings.hosts.clone(), Challenges::new(store));
         in_use = Some(issued.clone());
-        let parts = AcmeParts {
+        let parts = AcmeDependencies {
             settings,
             store: store.clone(),
             vault: vault.clone(),

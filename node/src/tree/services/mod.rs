@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 use troupe_backup::{Backups, BackupsHandle};
 use troupe_blobs::BlobService;
 use troupe_cluster::{ClusterHandle, identity::ClusterKey, link::HttpStream};
-use troupe_compaction::{CompactionHandle, CompactionParts};
+use troupe_compaction::{CompactionDependencies, CompactionHandle};
 use troupe_config::Config;
 use troupe_edge_api::ApiState;
 use troupe_policy::data_owner::{DataOwner, DataOwners, FormerCallRecords};
@@ -27,9 +27,9 @@ use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
 
 use super::{StartError, settings, telemetry};
-use assistant::Assistant;
-use records::Records;
-use servers::Servers;
+use assistant::AssistantHandles;
+use records::RecordHandles;
+use servers::ServerHandles;
 
 /// The dependencies of the services.
 pub struct ServiceDependencies<'a> {
@@ -112,9 +112,9 @@ pub async fn build(
 fn backups(
     config: &Config,
     ground: &ServiceDependencies<'_>,
-    records: &Records,
-    servers: &Servers,
-    assistant: &Assistant,
+    records: &RecordHandles,
+    servers: &ServerHandles,
+    assistant: &AssistantHandles,
     removals: &Arc<Removals>,
 ) -> Result<(BackupsHandle, ChildSpec), StartError> {
     let parts = Backups {
@@ -140,9 +140,9 @@ fn backups(
 
 fn removals(
     ground: &ServiceDependencies<'_>,
-    records: &Records,
-    servers: &Servers,
-    assistant: &Assistant,
+    records: &RecordHandles,
+    servers: &ServerHandles,
+    assistant: &AssistantHandles,
 ) -> Arc<Removals> {
     let call_records: Box<dyn DataOwner> = match &records.call_records {
         Some(call_records) => Box::new(call_records.clone()),
@@ -177,7 +177,7 @@ fn compaction(
     ground: &ServiceDependencies<'_>,
     owners: &DataOwners,
 ) -> Result<CompactionHandle, StartError> {
-    Ok(CompactionHandle::new(CompactionParts {
+    Ok(CompactionHandle::new(CompactionDependencies {
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         cluster: ground.cluster.clone(),

@@ -20,7 +20,7 @@ use super::{Children, ServiceDependencies};
 use crate::tree::{StartError, key_peers, sealer::VaultSealer, settings};
 
 #[derive(Clone)]
-pub struct Records {
+pub struct RecordHandles {
     pub access: AccessHandle,
     pub audit_log: AuditHandle,
     pub call_records: Option<CallRecordsHandle>,
@@ -38,7 +38,7 @@ pub(super) async fn build(
     config: &Config,
     ground: &ServiceDependencies<'_>,
     children: &mut Children,
-) -> Result<Records, StartError> {
+) -> Result<RecordHandles, StartError> {
     let ServiceDependencies {
         system,
         top,
@@ -78,7 +78,7 @@ pub(super) async fn build(
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);
     let (limits, limits_child) = troupe_limits::actor(system, top.child("limits"), store, cluster.clone())?;
-    let kept_parts = kept::KeptParts {
+    let kept_parts = kept::ResultsDependencies {
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         cluster: cluster.clone(),
@@ -108,7 +108,7 @@ pub(super) async fn build(
         guards_child,
     ]);
     children.last.extend(call_records_child);
-    let records = Records {
+    let records = RecordHandles {
         access,
         audit_log,
         call_records,
@@ -146,7 +146,7 @@ fn build_call_records(
 }
 
 /// A change at another node counts as visible here once these views contain it.
-fn refresh_views(cluster: &ClusterHandle, records: &Records) {
+fn refresh_views(cluster: &ClusterHandle, records: &RecordHandles) {
     let views = records.clone();
     cluster.refresh_with(Arc::new(move || {
         let views = views.clone();

@@ -2,26 +2,26 @@
 
 use std::sync::Arc;
 
-use troupe_adapters::openapi::Documents;
-use troupe_catalog::{CatalogParts, Catalogs};
+use troupe_adapters::openapi::DescriptionStore;
+use troupe_catalog::{CatalogDependencies, Catalogs};
 use troupe_config::Config;
 use troupe_connections::upstream::{StoredLists, StoredSessions, UpstreamsHandle};
-use troupe_monitoring::events::{EventsHandle, Receiver};
+use troupe_monitoring::events::{AuditReceiver, EventsHandle};
 use troupe_outbound::sources::ServerSource;
 use troupe_packages::package_locks::PackageLocks;
-use troupe_placement::{PlacementHandle, PlacementParts};
+use troupe_placement::{PlacementDependencies, PlacementHandle};
 use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle, read_marks::ReadMarks};
 use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryHandle;
-use troupe_router::KeptTools;
+use troupe_router::ToolStore;
 use troupe_runtime::ChildSpec;
 use troupe_secrets::secret_sources::{self, SecretsInUse};
 
-use super::{Children, ServiceDependencies, records::Records};
-use crate::tree::sources::{KeptSecrets, RegisteredServers};
+use super::{Children, ServiceDependencies, records::RecordHandles};
+use crate::tree::sources::{RegisteredServers, StoredSecrets};
 use crate::tree::{StartError, settings};
 
-pub struct Servers {
+pub struct ServerHandles {
     pub upstreams: UpstreamsHandle,
     pub catalogs: Arc<Catalogs>,
     pub approvals: ApprovalsHandle,
@@ -32,10 +32,10 @@ pub struct Servers {
 pub(super) fn build(
     config: &Config,
     ground: &ServiceDependencies<'_>,
-    records: &Records,
-    audit_receivers: Vec<Receiver>,
+    records: &RecordHandles,
+    audit_receivers: Vec<AuditReceiver>,
     children: &mut Children,
-) -> Result<Servers, StartError> {
+) -> Result<ServerHandles, StartError> {
     let ServiceDependencies {
         system,
         top,
@@ -43,7 +43,7 @@ pub(super) fn build(
         cluster,
         ..
     } = ground;
-    let Records {
+    let RecordHandles {
         access,
         audit_log,
         vault,
@@ -59,7 +59,7 @@ pub(super) fn build(
         records.audit_log.clone(),
         audit_receivers,
     );
-    let placement = PlacementHandle::new(PlacementParts {
+    let placement = PlacementHandle::new(PlacementDependencies {
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         cluster: cluster.clone(),
@@ -70,7 +70,7 @@ pub(super) fn build(
         home_bytes_max: config.upstream.home_bytes_max.get(),
         keeps_no_files: troupe_catalog::keeps_no_files,
     });
-    let catalogs = Catalogs::new(CatalogParts {
+    let catalogs = Catalogs::new(CatalogDependencies {
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         cluster: cluster.clone(),
@@ -125,7 +125,7 @@ pub(super) fn build(
         (None, _) => {}
     }));
     upstreams.gate().record_to(Arc::new(records.history.clone()));
-    Ok(Servers {
+    Ok(ServerHandles {
         upstreams,
         catalogs,
         approvals,
@@ -158,7 +158,7 @@ fn secrets_in_use(
 fn upstreams(
     config: &Config,
     ground: &ServiceDependencies<'_>,
-    records: &Records,
+    records: &RecordHandles,
 ) -> (UpstreamsHandle, ChildSpec) {
     let ServiceDependencies {
         system,
@@ -167,7 +167,7 @@ fn upstreams(
         cluster,
         ..
     } = ground;
-    let Records { vault, registry, .. } = records;
+    let RecordHandles { vault, registry, .. } = records;
     let servers: Arc<dyn ServerSource> = Arc::new(RegisteredServers(registry.clone()));
     let package_locks = PackageLocks::new(store, cluster.clone(), Arc::clone(&servers));
     let sessions = StoredSessions::new(store, cluster.clone(), vault.clone(), Arc::clone(&servers));
@@ -180,15 +180,15 @@ fn upstreams(
         sessions,
         Arc::clone(&servers),
     );
-    let secrets = Arc::new(KeptSecrets {
+    let secrets = Arc::new(StoredSecrets {
         vault: vault.clone(),
-        documents: Documents::new(store),
+        documents: DescriptionStore::new(store),
         registry: registry.clone(),
     });
     let path = top.child("upstreams");
     let (upstreams, child) =
         UpstreamsHandle::build(system, path, settings, servers, secrets, cluster.clone());
-    let indexed = KeptTools::new(store);
+    let indexed = ToolStore::new(store);
     upstreams.read_instructions_with(move |server| indexed.instructions(server));
     (upstreams, child)
 }

@@ -69,7 +69,7 @@ pub enum ClientEvent {
     ResponseCreate {
         /// Settings of this response that differ from the session.
         #[serde(default)]
-        response: Option<ResponseWish>,
+        response: Option<ResponseOptions>,
     },
     /// Cancels a response.
     #[serde(rename = "response.cancel")]
@@ -116,7 +116,7 @@ pub struct GivenPart {
 
 /// Settings of a response. Other members are ignored.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
-pub struct ResponseWish {
+pub struct ResponseOptions {
     /// `["text"]` or `["audio"]`.
     #[serde(default)]
     pub output_modalities: Option<Vec<Modality>>,

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{Child, Command};
 use troupe_protocol::server::SandboxSupport;
-use troupe_sandbox::{Launcher, Request, Running};
+use troupe_sandbox::{LaunchRequest, Launcher, RunningSandbox};
 use troupe_tests::registries::Registries;
 use troupe_tests::{binary, parts};
 
@@ -47,9 +47,9 @@ impl Place {
     }
 
     /// A shell script that starts in this version of the package.
-    fn request(&self, version: &str, script: &str) -> Request {
+    fn request(&self, version: &str, script: &str) -> LaunchRequest {
         let package = self.data.path().join(version);
-        Request {
+        LaunchRequest {
             program: "/bin/sh".into(),
             args: vec!["-ec".to_owned(), script.to_owned()],
             cwd: Some(package.clone()),
@@ -58,11 +58,15 @@ impl Place {
             provided: vec![package.clone()],
             package: Some(package),
             may_copy_package: true,
-            ..Request::default()
+            ..LaunchRequest::default()
         }
     }
 
-    async fn start(&self, support: SandboxSupport, request: Request) -> Result<(Child, Running), String> {
+    async fn start(
+        &self,
+        support: SandboxSupport,
+        request: LaunchRequest,
+    ) -> Result<(Child, RunningSandbox), String> {
         let launcher = Launcher::new(binary::path().into(), self.data.path(), false).limited_to(support);
         let launch = launcher.prepare(request, Arc::new(drop)).await?;
         let (program, args) = launch.command();
@@ -143,7 +147,7 @@ async fn a_layer_outlasts_upgrades_and_moves_between_overlay_and_copy() {
     assert_has(&warning.unwrap(), &["lib/settings", "hide"]);
     assert!(!place.data.path().join("1/lib/data").exists());
 
-    let personal = Request {
+    let personal = LaunchRequest {
         may_copy_package: false,
         ..place.request("2", "true")
     };
@@ -173,7 +177,7 @@ async fn a_layer_follows_the_version_of_python() {
         let installed = place.data.path().join(version).join(folder);
         fs::create_dir_all(&installed).unwrap();
         fs::write(installed.join("code"), version).unwrap();
-        let request = Request {
+        let request = LaunchRequest {
             python_folder: Some(folder.into()),
             ..place.request(version, &format!("printf x >> {folder}/data; cat {folder}/*"))
         };

@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, Command};
 use troupe_protocol::server::{Sandbox, SandboxSupport};
-use troupe_sandbox::{Launcher, Request};
+use troupe_sandbox::{LaunchRequest, Launcher};
 use troupe_tests::{Node, NodeOptions, binary, eventually, parts};
 
 use super::{PATIENCE, REACHING, assert_has, call, outcome, reaching, run};
@@ -266,7 +266,7 @@ async fn the_restrictions_hold_with_older_versions_of_landlock() {
         let launcher =
             Launcher::new(binary::path().into(), Path::new(&outside.path("data")), false).limited_to(support);
         let scratch = tempfile::tempdir_in(outside.path("data")).unwrap();
-        let request = Request {
+        let request = LaunchRequest {
             scratch: scratch.path().to_owned(),
             program: PYTHON.into(),
             args: vec![outside.path("reaching.py")],
@@ -277,7 +277,7 @@ async fn the_restrictions_hold_with_older_versions_of_landlock() {
                 allow_write: vec![outside.path("writable")],
                 ..Sandbox::default()
             },
-            ..Request::default()
+            ..LaunchRequest::default()
         };
         let launch = launcher.prepare(request, Arc::new(drop)).await.unwrap();
         let (program, args) = launch.command();

@@ -15,7 +15,7 @@ use troupe_runtime::clock;
 use troupe_runtime::{Deadline, Mailbox, Reply};
 
 use super::AccessError;
-use super::directory::{DirectoryMessage, DirectoryTrees, Reported};
+use super::directory::{DirectoryMessage, DirectoryTrees, PendingStatements};
 use super::grants::GrantMessage;
 use super::storage::AccessTrees;
 use super::token::{Token, TokenHash, TokenKind};
@@ -101,7 +101,7 @@ pub struct AccessHandle {
     policy: PolicyHandle,
     pub(super) kept: AccessTrees,
     looks: Arc<Semaphore>,
-    pub(super) reported: Arc<Mutex<Reported>>,
+    pub(super) reported: Arc<Mutex<PendingStatements>>,
 }
 
 impl AccessHandle {

@@ -49,8 +49,8 @@ mod view;
 #[cfg(test)]
 mod tests;
 
-pub use directory::{DirectoryDraft, INVITATION_TTL, ProofTerms, Statement};
-pub use directory::{Provision, Provisioned, ProvisionedKind};
+pub use directory::{AccountStatement, DirectoryDraft, INVITATION_TTL, ProofTerms};
+pub use directory::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
 pub use error::AccessError;
 pub use first_start::{FirstStart, prepare, prepare_joined, request_new_key};
 pub use grants::{AuthenticatedClient, CodeTerms, GrantTokens, NewGrant, RegisteredClient, is_access_token};
@@ -64,7 +64,7 @@ pub use view::{AccessCounts, AccessView};
 
 use own_keys::KeyKind;
 use session::SessionOwner;
-use state::{AccessState, Expired, KeyRecord};
+use state::{AccessState, ExpiredCredentials, KeyRecord};
 use storage::AccessTrees;
 use token::{Token, TokenHash, TokenKind};
 
@@ -104,7 +104,7 @@ pub fn actor(
         .for_each(|first| policy.publish(first));
     let view = Arc::new(ArcSwap::from_pointee(first.view(&AccessView::default())));
     let handle = AccessHandle::new(mailbox.clone(), Arc::clone(&view), policy.clone(), kept.clone());
-    let factory = move || Access {
+    let factory = move || AccessActor {
         feed: kept.follow(),
         kept: kept.clone(),
         view: Arc::clone(&view),
@@ -114,7 +114,7 @@ pub fn actor(
     Ok((handle, ChildSpec::actor(mailbox, factory)))
 }
 
-struct Access {
+struct AccessActor {
     kept: AccessTrees,
     feed: TreeFeed,
     view: Arc<ArcSwap<AccessView>>,
@@ -122,7 +122,7 @@ struct Access {
     state: AccessState,
 }
 
-impl Actor for Access {
+impl Actor for AccessActor {
     type Message = AccessMessage;
     const KIND: &'static str = "access";
 
@@ -191,7 +191,7 @@ impl Actor for Access {
     }
 }
 
-impl Access {
+impl AccessActor {
     async fn create_key(
         &mut self,
         new: NewKey,
@@ -428,7 +428,7 @@ impl Access {
         let used = self.state.take_fresh_usage(&self.view.load());
         self.kept.write_usage(used.keys).await?;
         self.prune_former_secrets().await?;
-        let Expired { sessions, codes } = self.state.expired(&self.view.load(), clock::now());
+        let ExpiredCredentials { sessions, codes } = self.state.expired(&self.view.load(), clock::now());
         let mut batch = RecordBatch::default();
         for hash in codes {
             self.kept.remove_code(&mut batch, hash);

@@ -6,13 +6,13 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::data_owner::{DataOwner, LocalErasure, Step, failed};
+use troupe_policy::data_owner::{DataOwner, LocalErasure, MaintenanceStep, failed};
 use troupe_protocol::access::{KeyId, KeyInfo, Principal, RevokedKey, Role, UserId};
 use troupe_runtime::clock;
 use troupe_store::{Change, StoreError};
 
 use super::view::{AccessView, hash_presented};
-use super::{Access, AccessHandle};
+use super::{AccessActor, AccessHandle};
 
 const KEPT_MS: i64 = 30 * 86_400_000;
 const SECRETS_MAX: usize = 1_000;
@@ -26,7 +26,7 @@ pub(super) struct FormerSecret {
     user_id: Option<UserId>,
 }
 
-impl Access {
+impl AccessActor {
     /// Notes the secrets that an earlier view had, and the current one lacks.
     pub(super) async fn note_former_secrets(&self, before: &AccessView) -> Result<(), StoreError> {
         let mut changes = Vec::new();
@@ -117,7 +117,7 @@ impl AccessHandle {
 }
 
 impl DataOwner for AccessHandle {
-    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {
+    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         Box::pin(async {
             let mut removals = Vec::new();
             for (hash, secret) in self.kept.former_secrets.scan_prefix("").flatten() {

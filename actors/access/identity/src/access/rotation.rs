@@ -15,7 +15,7 @@ use troupe_runtime::clock;
 
 use super::state::KeyRecord;
 use super::token::{Token, TokenHash, TokenKind};
-use super::{Access, AccessError, AccessHandle, AccessMessage};
+use super::{AccessActor, AccessError, AccessHandle, AccessMessage};
 
 /// The secret of a key before its last rotation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl KeyRecord {
     }
 }
 
-impl Access {
+impl AccessActor {
     pub(super) async fn rotate_key(
         &mut self,
         id: KeyId,

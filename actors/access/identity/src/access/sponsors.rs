@@ -4,7 +4,7 @@ use troupe_protocol::access::{KeyId, KeyInfo, Principal, UserId};
 use ulid::Ulid;
 
 use super::state::KeyRecord;
-use super::{Access, AccessError, AccessHandle, AccessMessage};
+use super::{AccessActor, AccessError, AccessHandle, AccessMessage};
 
 impl KeyRecord {
     /// The key with a sponsor who is no user. It works again only after a takeover, not when its creator returns.
@@ -16,7 +16,7 @@ impl KeyRecord {
     }
 }
 
-impl Access {
+impl AccessActor {
     pub(super) async fn take_over_key(&mut self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
         self.change(|access, batch| {
             let mut key = access

@@ -16,9 +16,9 @@ use ulid::Ulid;
 pub(super) use key_record::KeyRecord;
 
 use super::AccessError;
-use super::directory::Directory;
+use super::directory::UserDirectory;
 use super::first_start::is_of_joined;
-use super::grants::Grants;
+use super::grants::GrantIndex;
 use super::session::{SessionOwner, SessionRecord};
 use super::token::{Token, TokenHash};
 use super::view::{AccessView, ShownKey, ShownSession};
@@ -53,7 +53,7 @@ pub(super) struct Revocation {
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Expired {
+pub(super) struct ExpiredCredentials {
     pub sessions: Vec<TokenHash>,
     pub codes: Vec<TokenHash>,
 }
@@ -70,8 +70,8 @@ pub(super) struct AccessState {
     keys: BTreeMap<KeyId, KeyRecord>,
     sessions: HashMap<TokenHash, SessionRecord>,
     login_codes: HashMap<TokenHash, LoginCodeRecord>,
-    directory: Directory,
-    pub(super) grants: Grants,
+    directory: UserDirectory,
+    pub(super) grants: GrantIndex,
     /// Whether the policy must be published again.
     has_new_policy: bool,
 }
@@ -100,18 +100,18 @@ impl AccessState {
         self.has_new_policy = true;
     }
 
-    pub(super) fn directory(&self) -> &Directory {
+    pub(super) fn directory(&self) -> &UserDirectory {
         &self.directory
     }
 
     /// For changes of users, groups and rules that were read from the store.
-    pub(super) fn directory_mut(&mut self) -> &mut Directory {
+    pub(super) fn directory_mut(&mut self) -> &mut UserDirectory {
         self.has_new_policy = true;
         &mut self.directory
     }
 
     /// The same for a change on which the policy may not depend.
-    pub(super) fn directory_for_proofs(&mut self) -> &mut Directory {
+    pub(super) fn directory_for_proofs(&mut self) -> &mut UserDirectory {
         &mut self.directory
     }
 

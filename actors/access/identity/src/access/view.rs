@@ -9,7 +9,7 @@ use arc_swap::ArcSwap;
 use troupe_protocol::access::{Grant, KeyId, KeyInfo, Principal, UserId};
 use troupe_protocol::time::Timestamp;
 
-use super::directory::{Directory, ProofRecord, Standing};
+use super::directory::{AccountStanding, ProofRecord, UserDirectory};
 use super::grants::TokenIndex;
 use super::session::SessionRecord;
 use super::state::KeyRecord;
@@ -31,7 +31,7 @@ pub struct AccessView {
     /// By the own users of accounts.
     pub(super) proofs: HashMap<UserId, ProofRecord>,
     /// Of the users with accounts.
-    pub(super) standings: HashMap<UserId, Standing>,
+    pub(super) standings: HashMap<UserId, AccountStanding>,
     /// Of the keys that have one.
     pub(super) sponsors: HashMap<KeyId, UserId>,
     users: usize,
@@ -88,7 +88,7 @@ impl AccessView {
         before: &Self,
         keys: impl Iterator<Item = ShownKey<'a>>,
         sessions: impl Iterator<Item = ShownSession<'a>>,
-        directory: &Directory,
+        directory: &UserDirectory,
     ) -> Self {
         let key = |shown: ShownKey<'a>| {
             let record = shown.record;

@@ -13,7 +13,7 @@ use crate::signing_keys;
 const LIFETIME_SECONDS_MAX: u64 = 3600;
 
 #[derive(Deserialize)]
-struct Claims {
+struct AssertionClaims {
     sub: String,
     /// Some libraries write fractions of seconds.
     exp: f64,
@@ -21,7 +21,7 @@ struct Claims {
 
 /// The client that an assertion names, whether or not that is true.
 pub fn client_id_of_assertion(jwt: &str) -> Option<String> {
-    let claims: Claims = insecure_decode_claims(jwt).ok()?;
+    let claims: AssertionClaims = insecure_decode_claims(jwt).ok()?;
     Some(claims.sub)
 }
 
@@ -48,7 +48,7 @@ pub(super) fn check(jwt: &str, key: &Jwk, client_id: &str, audiences: &[&str]) -
     validation.sub = Some(client_id.to_owned());
     validation.set_audience(audiences);
     validation.validate_nbf = true;
-    let claims: Claims = decode(jwt, &key, &validation).map_err(invalid)?.claims;
+    let claims: AssertionClaims = decode(jwt, &key, &validation).map_err(invalid)?.claims;
     let latest = get_current_timestamp() + LIFETIME_SECONDS_MAX + validation.leeway;
     if claims.exp > latest as f64 {
         return Err(refused(format!(

@@ -28,7 +28,7 @@ const FRESH_MAX: Duration = Duration::from_secs(300);
 
 /// What is known of one URL.
 #[derive(Default)]
-struct Slot {
+struct CachedDocument {
     /// The last document that arrived. A failed fetch leaves it in place.
     body: Vec<u8>,
     fresh_until: Option<Instant>,
@@ -38,15 +38,15 @@ struct Slot {
 }
 
 /// Locked during a fetch, so that simultaneous requests share it.
-type SharedSlot = Arc<tokio::sync::Mutex<Slot>>;
+type SharedSlot = Arc<tokio::sync::Mutex<CachedDocument>>;
 
-pub(super) struct Documents {
+pub(super) struct ClientDocuments {
     private_hosts: Vec<String>,
     slots: Mutex<HashMap<Url, SharedSlot>>,
     fetches: Semaphore,
 }
 
-impl Documents {
+impl ClientDocuments {
     pub fn new(private_hosts: Vec<String>) -> Self {
         Self {
             private_hosts,

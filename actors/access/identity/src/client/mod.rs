@@ -20,7 +20,7 @@ use url::Url;
 pub use self::assertion::client_id_of_assertion;
 pub use crate::client_metadata::{AuthMethod, ClientMetadata, METADATA_BYTES_MAX, MetadataError, site_of};
 
-use self::documents::Documents;
+use self::documents::ClientDocuments;
 use crate::access::{AccessError, AccessHandle, AuthenticatedClient};
 use crate::client_metadata::document_url;
 
@@ -82,7 +82,7 @@ pub struct RequestingClient {
 #[derive(Clone)]
 pub struct Clients {
     access: AccessHandle,
-    documents: Arc<Documents>,
+    documents: Arc<ClientDocuments>,
 }
 
 impl Clients {
@@ -90,7 +90,7 @@ impl Clients {
     pub fn new(access: AccessHandle, private_hosts: Vec<String>) -> Self {
         Self {
             access,
-            documents: Arc::new(Documents::new(private_hosts)),
+            documents: Arc::new(ClientDocuments::new(private_hosts)),
         }
     }
 

@@ -15,7 +15,7 @@ use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp
 use serde_json::{Value, json};
 use url::Url;
 
-use super::documents::{Documents, PAUSE, freshness};
+use super::documents::{ClientDocuments, PAUSE, freshness};
 use super::{
     AuthMethod, ClientError, ClientMetadata, MetadataError, assertion, client_id_of_assertion, site_of,
 };
@@ -173,7 +173,7 @@ async fn an_address_that_is_not_public_gets_no_connection() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let port = listener.local_addr().unwrap().port();
-    let documents = Documents::new(vec!["intranet.example".to_owned()]);
+    let documents = ClientDocuments::new(vec!["intranet.example".to_owned()]);
     for host in ["127.0.0.1", "localhost"] {
         let url: Url = format!("https://{host}:{port}/client.json").parse().unwrap();
         assert_eq!(
@@ -197,7 +197,7 @@ async fn fetches_are_cached_and_bounded_and_follow_no_redirect() {
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move { axum::serve(listener, routes).await });
     let at = |path: &str| Url::parse(&format!("http://{address}/{path}")).unwrap();
-    let documents = Documents::new(vec!["127.0.0.1".to_owned()]);
+    let documents = ClientDocuments::new(vec!["127.0.0.1".to_owned()]);
 
     for (path, reason) in [("moved", "HTTP 307"), ("large", "exceeds")] {
         let error = documents.read(&at(path), text).await.unwrap_err();

@@ -31,17 +31,17 @@ const SUBJECT_BYTES_MAX: usize = 255;
 const SHOWN_VALUES_MAX: usize = 10;
 
 /// The members of a token (RFC 7519, section 4).
-pub(super) type Claims = Map<String, Value>;
+pub(super) type TokenClaims = Map<String, Value>;
 
 /// An account that has proved itself with an access token.
 #[derive(Debug)]
-pub(super) struct Vouched {
+pub(super) struct VerifiedAccount {
     pub principal: Principal,
     /// The paths at and below which the token is good. It may be for one server alone.
     pub paths: Vec<String>,
 }
 
-impl Vouched {
+impl VerifiedAccount {
     /// The account, if the token is for this path.
     pub fn principal_at(&self, path: &str) -> Result<Principal, TokenError> {
         let is_within = |base: &String| {
@@ -59,16 +59,16 @@ impl Vouched {
 impl IssuerSettings {
     /// The account and role for the claims of an access token whose signature, times and issuer were checked. `issuer` is the name that
     /// the authorization server uses for itself.
-    pub(super) fn vouched(&self, claims: &Claims, issuer: &str) -> Result<Vouched, TokenError> {
+    pub(super) fn vouched(&self, claims: &TokenClaims, issuer: &str) -> Result<VerifiedAccount, TokenError> {
         let paths = self.paths(claims)?;
         let principal = self.principal(claims, issuer, end_of(claims).ok_or_else(|| missing("exp"))?)?;
-        Ok(Vouched { principal, paths })
+        Ok(VerifiedAccount { principal, paths })
     }
 
     /// The account with these claims, valid until this time.
     pub(super) fn principal(
         &self,
-        claims: &Claims,
+        claims: &TokenClaims,
         issuer: &str,
         until: Timestamp,
     ) -> Result<Principal, TokenError> {
@@ -136,12 +136,12 @@ impl IssuerSettings {
     }
 
     /// Whether the claims have all that these settings need.
-    pub(super) fn has_all(&self, claims: &Claims) -> bool {
+    pub(super) fn has_all(&self, claims: &TokenClaims) -> bool {
         self.needed().all(|name| claim(claims, name).is_some())
     }
 
     /// Adds needed claims that are missing from another statement about the same account.
-    pub(super) fn complete(&self, claims: &mut Claims, other: &Claims) {
+    pub(super) fn complete(&self, claims: &mut TokenClaims, other: &TokenClaims) {
         for name in self.needed().chain(OMISSION_CLAIMS) {
             if claim(claims, name).is_none()
                 && let Some(value) = claim(other, name)
@@ -152,7 +152,7 @@ impl IssuerSettings {
     }
 
     /// Whether another statement about the same account has something that [`complete`](Self::complete) would add.
-    pub(super) fn lacks(&self, claims: &Claims, other: &Claims) -> bool {
+    pub(super) fn lacks(&self, claims: &TokenClaims, other: &TokenClaims) -> bool {
         let mut names = self.needed().chain(OMISSION_CLAIMS);
         names.any(|name| claim(claims, name).is_none() && claim(other, name).is_some())
     }
@@ -169,7 +169,7 @@ impl IssuerSettings {
     }
 
     /// The claims that access rules may look at. A token without room for them is refused: rules would decide on a part.
-    fn claims_for_rules(&self, claims: &Claims) -> Result<BTreeMap<String, String>, TokenError> {
+    fn claims_for_rules(&self, claims: &TokenClaims) -> Result<BTreeMap<String, String>, TokenError> {
         let named = self.rule_claims.iter();
         let found = named.filter_map(|name| Some((name.clone(), claim(claims, name)?.to_string())));
         let found: BTreeMap<String, String> = found.collect();
@@ -182,7 +182,7 @@ impl IssuerSettings {
         Ok(found)
     }
 
-    fn role(&self, claims: &Claims, name: &str, account: &Account) -> Result<Role, TokenError> {
+    fn role(&self, claims: &TokenClaims, name: &str, account: &Account) -> Result<Role, TokenError> {
         let value = given(claims, &self.role_claim)?;
         // A value that cannot be read grants no role.
         let has: Vec<String> = values(&self.role_claim, value).into_iter().flatten().collect();
@@ -216,7 +216,7 @@ impl IssuerSettings {
     }
 
     /// All groups for access rules, or an error: with a part of the groups, a deny rule might not apply.
-    fn groups(&self, claims: &Claims) -> Result<Vec<String>, TokenError> {
+    fn groups(&self, claims: &TokenClaims) -> Result<Vec<String>, TokenError> {
         let name = &self.group_claim;
         let refused = |reason: String| {
             TokenError::Mismatch(format!(
@@ -240,7 +240,7 @@ impl IssuerSettings {
     }
 
     /// The paths of the cluster that a token is for.
-    fn paths(&self, claims: &Claims) -> Result<Vec<String>, TokenError> {
+    fn paths(&self, claims: &TokenClaims) -> Result<Vec<String>, TokenError> {
         let audiences = audiences(claims);
         let path = |audience: &&str| {
             let own = self.audience.as_deref();
@@ -276,13 +276,13 @@ impl IssuerSettings {
     }
 
     /// Whether a token is for the cluster, or for a part of it.
-    pub(super) fn is_for_cluster(&self, claims: &Claims) -> bool {
+    pub(super) fn is_for_cluster(&self, claims: &TokenClaims) -> bool {
         self.paths(claims).is_ok()
     }
 
     /// The paths that an opaque token is for. One without an audience must belong to a known client: others in the organisation have
     /// tokens for everything else.
-    pub(super) fn paths_of_opaque(&self, claims: &Claims) -> Result<Vec<String>, TokenError> {
+    pub(super) fn paths_of_opaque(&self, claims: &TokenClaims) -> Result<Vec<String>, TokenError> {
         if claims.contains_key("aud") {
             return self.paths(claims);
         }
@@ -330,7 +330,7 @@ pub(super) fn is_same_issuer(one: &str, other: &str) -> bool {
 }
 
 /// Who a token is for (RFC 7519, section 4.1.3).
-pub(super) fn audiences(claims: &Claims) -> Vec<&str> {
+pub(super) fn audiences(claims: &TokenClaims) -> Vec<&str> {
     match claims.get("aud") {
         Some(Value::String(audience)) => vec![audience],
         Some(Value::Array(audiences)) => audiences.iter().filter_map(Value::as_str).collect(),
@@ -339,12 +339,12 @@ pub(super) fn audiences(claims: &Claims) -> Vec<&str> {
 }
 
 /// When a token ends.
-pub(super) fn end_of(claims: &Claims) -> Option<Timestamp> {
+pub(super) fn end_of(claims: &TokenClaims) -> Option<Timestamp> {
     time_after(claims.get("exp")?, CLOCKS_DIFFER_MAX)
 }
 
 /// When the server made these claims. Tokens name whole seconds, so within its second a token counts from its first use.
-fn stated_at(claims: &Claims, now: Timestamp) -> Timestamp {
+fn stated_at(claims: &TokenClaims, now: Timestamp) -> Timestamp {
     let issued = claims.get("iat").or_else(|| claims.get("nbf"));
     let latest = issued.and_then(|issued| time_after(issued, Duration::from_secs(1)));
     latest.map_or(now, |latest| latest.min(now))
@@ -380,7 +380,7 @@ fn digest(text: &str) -> String {
 
 /// Whether type and claims are those of an access token. An ID token is only for the client that requested it (RFC 9068, section 4).
 /// Many servers do not give their access tokens a type of their own.
-pub(super) fn are_of_access_token(kind: Option<&str>, claims: &Claims) -> bool {
+pub(super) fn are_of_access_token(kind: Option<&str>, claims: &TokenClaims) -> bool {
     let kind = kind.map(str::to_ascii_lowercase);
     match kind.as_deref() {
         Some("at+jwt" | "application/at+jwt") => true,
@@ -395,7 +395,7 @@ pub(super) fn are_of_access_token(kind: Option<&str>, claims: &Claims) -> bool {
 }
 
 /// The claim of this name; where none is called so, the part behind a dot of the one before it.
-fn claim<'c>(claims: &'c Claims, name: &str) -> Option<&'c Value> {
+fn claim<'c>(claims: &'c TokenClaims, name: &str) -> Option<&'c Value> {
     claims.get(name).or_else(|| {
         let (outer, inner) = name.split_once('.')?;
         claim(claims.get(outer)?.as_object()?, inner)
@@ -404,7 +404,7 @@ fn claim<'c>(claims: &'c Claims, name: &str) -> Option<&'c Value> {
 
 /// The same for a claim that decides on access. Microsoft Entra leaves out the groups of an account that has more than 200 and says
 /// so; rules for groups would then not apply.
-fn given<'c>(claims: &'c Claims, name: &str) -> Result<Option<&'c Value>, TokenError> {
+fn given<'c>(claims: &'c TokenClaims, name: &str) -> Result<Option<&'c Value>, TokenError> {
     let value = claim(claims, name);
     let is_elsewhere = claims
         .get("_claim_names")

@@ -5,8 +5,8 @@ use secrecy::ExposeSecret;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::claims::Claims;
-use super::question::{self, Answer};
+use super::claims::TokenClaims;
+use super::question::{self, IssuerResponse};
 use super::{OwnClient, SHOWN_CHARS_MAX, TokenError};
 
 const PAGE_ITEMS: usize = 100;
@@ -35,13 +35,13 @@ pub(super) async fn check(api: &Url, client: &OwnClient, token: &str) -> Result<
 
 /// The account with this token, as claims: `sub`, `login`, `name`, `email`, and `groups` with its organisations and teams, such as
 /// `acme` and `acme/platform`.
-pub(super) async fn account(api: &Url, token: &str) -> Result<Claims, TokenError> {
+pub(super) async fn account(api: &Url, token: &str) -> Result<TokenClaims, TokenError> {
     let answer = get(api, "user", token).await?;
     let Some(id) = answer.body.get("id").and_then(Value::as_u64) else {
         let reason = format!("GitHub does not accept the token (HTTP {})", answer.status);
         return Err(TokenError::Invalid(reason));
     };
-    let mut claims = Claims::new();
+    let mut claims = TokenClaims::new();
     claims.insert("sub".to_owned(), json!(id.to_string()));
     for name in ["login", "name", "email"] {
         if let Some(value) = answer.body.get(name).filter(|value| value.is_string()) {
@@ -94,7 +94,7 @@ async fn list(api: &Url, path: &str, token: &str) -> Result<Vec<Value>, TokenErr
     )))
 }
 
-async fn get(api: &Url, path: &str, token: &str) -> Result<Answer, TokenError> {
+async fn get(api: &Url, path: &str, token: &str) -> Result<IssuerResponse, TokenError> {
     let url = at(api, path)?;
     let request = question::client_for(&url)?.get(url.clone());
     question::answer(&url, request.bearer_auth(token)).await

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::claims::{Claims, audiences};
+use super::claims::{TokenClaims, audiences};
 use super::{Issuer, TokenError};
 
 impl Issuer {
@@ -12,7 +12,7 @@ impl Issuer {
         token: &str,
         client_id: &str,
         nonce: &str,
-    ) -> Result<Claims, TokenError> {
+    ) -> Result<TokenClaims, TokenError> {
         let verified = self.verified(token).await.map_err(about_id_token)?;
         check(&verified.claims, client_id, nonce)?;
         Ok(verified.claims)
@@ -29,7 +29,7 @@ fn about_id_token(error: TokenError) -> TokenError {
     }
 }
 
-fn check(claims: &Claims, client_id: &str, nonce: &str) -> Result<(), TokenError> {
+fn check(claims: &TokenClaims, client_id: &str, nonce: &str) -> Result<(), TokenError> {
     let audiences = audiences(claims);
     let party = claims.get("azp").and_then(Value::as_str);
     let is_for_client = audiences.contains(&client_id) && party.is_none_or(|party| party == client_id);

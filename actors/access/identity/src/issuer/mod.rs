@@ -44,10 +44,10 @@ use troupe_runtime::clock;
 use url::Url;
 
 pub use self::issuers::{Issuers, SignInOption};
-pub use self::provider::Provider;
+pub use self::provider::ProviderKind;
 pub use self::sign_in::{ComingBack, OwnClient, SignIn};
 
-use self::claims::{Claims, Vouched};
+use self::claims::{TokenClaims, VerifiedAccount};
 use self::keys::{FetchedKeys, IssuerKeys, Keys, KeysHandle};
 use crate::access::token::TokenHash;
 use troupe_runtime::{ActorPath, ChildSpec, Mailbox, System};
@@ -85,7 +85,7 @@ pub enum Introspection {
 pub struct IssuerSettings {
     /// Its address. The server may write it with or without a slash at the end.
     pub issuer: String,
-    pub provider: Provider,
+    pub provider: ProviderKind,
     /// Where clients reach the cluster: tokens must be for this URL, or for a path below it.
     pub url: Url,
     /// Whether all MCP endpoints are one resource.
@@ -194,17 +194,17 @@ struct IssuerState {
     /// The same for tokens about which the server is asked.
     questions: Semaphore,
     keys: KeysHandle,
-    checked: Mutex<HashMap<TokenHash, Checked>>,
+    checked: Mutex<HashMap<TokenHash, CheckedToken>>,
 }
 
 /// A token that was checked.
-struct Checked {
-    outcome: Result<Arc<Vouched>, TokenError>,
-    basis: Basis,
+struct CheckedToken {
+    outcome: Result<Arc<VerifiedAccount>, TokenError>,
+    basis: CheckValidity,
 }
 
 /// How long the outcome of a check is valid.
-enum Basis {
+enum CheckValidity {
     /// While these are the server's keys: others may mean that the token's own was withdrawn.
     Signature(Arc<Keys>),
     /// The server's answer, which is asked for again after this.
@@ -212,9 +212,9 @@ enum Basis {
 }
 
 /// A JWT that the authorization server has signed and that is in force.
-struct Verified {
+struct VerifiedJwt {
     header: Header,
-    claims: Claims,
+    claims: TokenClaims,
     keys: Arc<Keys>,
 }
 
@@ -259,12 +259,12 @@ impl Issuer {
     }
 
     /// The outcome of an earlier check, if still valid.
-    fn remembered(&self, hash: &TokenHash) -> Option<Result<Arc<Vouched>, TokenError>> {
+    fn remembered(&self, hash: &TokenHash) -> Option<Result<Arc<VerifiedAccount>, TokenError>> {
         let checked = self.0.checked.lock();
         let known = checked.get(hash)?;
         let stands = match &known.basis {
-            Basis::Signature(keys) => self.0.keys.are_current(keys),
-            Basis::Answer { until } => Instant::now() < *until,
+            CheckValidity::Signature(keys) => self.0.keys.are_current(keys),
+            CheckValidity::Answer { until } => Instant::now() < *until,
         };
         let has_ended = known
             .outcome
@@ -273,16 +273,21 @@ impl Issuer {
         (stands && !has_ended).then(|| known.outcome.clone())
     }
 
-    fn remember(&self, hash: TokenHash, outcome: Result<Arc<Vouched>, TokenError>, basis: Basis) {
+    fn remember(
+        &self,
+        hash: TokenHash,
+        outcome: Result<Arc<VerifiedAccount>, TokenError>,
+        basis: CheckValidity,
+    ) {
         let mut checked = self.0.checked.lock();
         if checked.len() >= CHECKED_MAX {
             checked.clear();
         }
-        checked.insert(hash, Checked { outcome, basis });
+        checked.insert(hash, CheckedToken { outcome, basis });
     }
 
     /// The account that this access token proves, and the paths for which the token is valid.
-    async fn check(&self, token: &str, hash: TokenHash) -> Result<Arc<Vouched>, TokenError> {
+    async fn check(&self, token: &str, hash: TokenHash) -> Result<Arc<VerifiedAccount>, TokenError> {
         if !is_jwt(token) || self.settings().introspection == Introspection::All {
             return self.check_by_asking(token, hash).await;
         }
@@ -290,13 +295,17 @@ impl Issuer {
         self.check_kind(&verified.header, &verified.claims)?;
         let vouched = self.settings().vouched(&verified.claims, &verified.keys.issuer)?;
         let vouched = Arc::new(vouched);
-        self.remember(hash, Ok(Arc::clone(&vouched)), Basis::Signature(verified.keys));
+        self.remember(
+            hash,
+            Ok(Arc::clone(&vouched)),
+            CheckValidity::Signature(verified.keys),
+        );
         Ok(vouched)
     }
 
     /// The claims, with the needed ones that only this token has, if the token is a JWT.
-    async fn with_claims_of(&self, mut claims: Claims, token: &str) -> Result<Claims, TokenError> {
-        let adds = |unverified: Claims| self.settings().lacks(&claims, &unverified);
+    async fn with_claims_of(&self, mut claims: TokenClaims, token: &str) -> Result<TokenClaims, TokenError> {
+        let adds = |unverified: TokenClaims| self.settings().lacks(&claims, &unverified);
         if insecure_decode_claims(token).is_ok_and(adds) {
             let verified = self.verified(token).await?;
             self.settings().complete(&mut claims, &verified.claims);
@@ -305,7 +314,7 @@ impl Issuer {
     }
 
     /// An ID token is for the client that asked for it, and proves nothing to others.
-    fn check_kind(&self, header: &Header, claims: &Claims) -> Result<(), TokenError> {
+    fn check_kind(&self, header: &Header, claims: &TokenClaims) -> Result<(), TokenError> {
         let is_access_token = claims::are_of_access_token(header.typ.as_deref(), claims)
             && self.settings().provider.gives_access_tokens_like(claims);
         if is_access_token {
@@ -316,7 +325,7 @@ impl Issuer {
     }
 
     /// The claims of a JWT, after a check of its issuer, signature and times.
-    async fn verified(&self, token: &str) -> Result<Verified, TokenError> {
+    async fn verified(&self, token: &str) -> Result<VerifiedJwt, TokenError> {
         let header = decode_header(token).map_err(|error| invalid(&error))?;
         if matches!(header.alg, Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512) {
             let reason = format!(
@@ -340,7 +349,7 @@ impl Issuer {
             )
         };
         let claims = claims_of(token, keys.find(kid).ok_or_else(unknown)?)?;
-        Ok(Verified { header, claims, keys })
+        Ok(VerifiedJwt { header, claims, keys })
     }
 }
 
@@ -351,13 +360,13 @@ fn is_jwt(token: &str) -> bool {
 
 /// The issuer that a JWT names, whether or not that is true.
 fn issuer_in(token: &str) -> Result<String, TokenError> {
-    let claims: Claims = insecure_decode_claims(token).map_err(|error| invalid(&error))?;
+    let claims: TokenClaims = insecure_decode_claims(token).map_err(|error| invalid(&error))?;
     let issuer = claims.get("iss").and_then(Value::as_str).unwrap_or_default();
     Ok(issuer.chars().take(SHOWN_CHARS_MAX).collect())
 }
 
 /// The claims of a token, if the token is valid and signed with this key.
-fn claims_of(token: &str, key: &Jwk) -> Result<Claims, TokenError> {
+fn claims_of(token: &str, key: &Jwk) -> Result<TokenClaims, TokenError> {
     let key = DecodingKey::from_jwk(key).map_err(|error| invalid(&error))?;
     if key.family() == AlgorithmFamily::Hmac {
         return Err(TokenError::Mismatch(

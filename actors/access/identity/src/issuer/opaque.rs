@@ -13,10 +13,11 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use url::Url;
 
-use super::claims::{Claims, Vouched, end_of};
+use super::claims::{TokenClaims, VerifiedAccount, end_of};
 use super::keys::Keys;
 use super::{
-    Basis, Introspection, Issuer, OwnClient, Provider, TokenError, github, invalid, is_jwt, issuers, question,
+    CheckValidity, Introspection, Issuer, OwnClient, ProviderKind, TokenError, github, invalid, is_jwt,
+    issuers, question,
 };
 use crate::access::token::TokenHash;
 
@@ -31,7 +32,7 @@ impl Issuer {
         &self,
         token: &str,
         hash: TokenHash,
-    ) -> Result<Arc<Vouched>, TokenError> {
+    ) -> Result<Arc<VerifiedAccount>, TokenError> {
         let outcome = self.ask_about(token).await.map(Arc::new);
         let age = match &outcome {
             Ok(_) => self.settings().introspection_age,
@@ -40,15 +41,15 @@ impl Issuer {
             Err(_) => REFUSED_FOR,
         };
         let until = Instant::now() + age;
-        self.remember(hash, outcome.clone(), Basis::Answer { until });
+        self.remember(hash, outcome.clone(), CheckValidity::Answer { until });
         outcome
     }
 
-    async fn ask_about(&self, token: &str) -> Result<Vouched, TokenError> {
+    async fn ask_about(&self, token: &str) -> Result<VerifiedAccount, TokenError> {
         let settings = self.settings();
         if is_jwt(token) {
             let header = decode_header(token).map_err(|error| invalid(&error))?;
-            let claims: Claims = insecure_decode_claims(token).map_err(|error| invalid(&error))?;
+            let claims: TokenClaims = insecure_decode_claims(token).map_err(|error| invalid(&error))?;
             self.check_kind(&header, &claims)?;
         } else if settings.introspection == Introspection::Off && settings.provider.opaque_prefix().is_none()
         {
@@ -68,13 +69,13 @@ impl Issuer {
         })?;
         let keys = self.0.keys.current().await?;
         let (claims, paths) = match &settings.provider {
-            Provider::GitHub { api } => {
+            ProviderKind::GitHub { api } => {
                 github::check(api, client, token).await?;
                 (github::account(api, token).await?, vec![String::new()])
             }
             provider => {
                 let claims = match provider {
-                    Provider::Google { token_info } => google_token_info(token_info, token).await?,
+                    ProviderKind::Google { token_info } => google_token_info(token_info, token).await?,
                     _ => introspection(&keys, client, token).await?,
                 };
                 let paths = settings.paths_of_opaque(&claims)?;
@@ -86,18 +87,18 @@ impl Issuer {
             }
         };
         let principal = settings.principal(&claims, &keys.issuer, end_of_account(&claims))?;
-        Ok(Vouched { principal, paths })
+        Ok(VerifiedAccount { principal, paths })
     }
 
     /// The claims, with those that the settings need and only the user info endpoint has (OpenID Connect Core 1.0, section 5.3). It must
     /// answer about this subject. An outage is an error: without the groups, a deny rule might not apply.
     pub(super) async fn with_user_info(
         &self,
-        mut claims: Claims,
+        mut claims: TokenClaims,
         subject: Option<&Value>,
         access_token: &str,
         keys: &Keys,
-    ) -> Result<Claims, TokenError> {
+    ) -> Result<TokenClaims, TokenError> {
         let settings = self.settings();
         let is_needed = settings.provider.has_user_info() && !settings.has_all(&claims);
         if !is_needed {
@@ -126,13 +127,13 @@ impl Issuer {
 }
 
 /// When an account with an opaque token must authenticate again.
-pub(super) fn end_of_account(claims: &Claims) -> Timestamp {
+pub(super) fn end_of_account(claims: &TokenClaims) -> Timestamp {
     let latest = clock::now().plus(STREAM_AGE_MAX);
     end_of(claims).map_or(latest, |end| end.min(latest))
 }
 
 /// The server's statement about a token (RFC 7662, section 2).
-async fn introspection(keys: &Keys, client: &OwnClient, token: &str) -> Result<Claims, TokenError> {
+async fn introspection(keys: &Keys, client: &OwnClient, token: &str) -> Result<TokenClaims, TokenError> {
     let endpoint = keys.introspection_endpoint.as_ref().ok_or_else(|| {
         TokenError::Mismatch(
             "the token is opaque, and the authorization server has no introspection endpoint. Configure \
@@ -170,7 +171,7 @@ fn refused(status: StatusCode) -> TokenError {
 }
 
 /// Google's statement about an access token. Its audience is the client.
-async fn google_token_info(endpoint: &Url, token: &str) -> Result<Claims, TokenError> {
+async fn google_token_info(endpoint: &Url, token: &str) -> Result<TokenClaims, TokenError> {
     let request = question::client_for(endpoint)?.post(endpoint.clone());
     let request = request.bearer_auth(token).body(String::new());
     let answer = question::answer(endpoint, request).await?;

@@ -2,11 +2,11 @@
 
 use url::Url;
 
-use super::claims::Claims;
+use super::claims::TokenClaims;
 
 /// Who runs an authorization server.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Provider {
+pub enum ProviderKind {
     /// One that keeps to the standards.
     Standard,
     /// Microsoft Entra ID. An API gets tokens of version 1 unless its manifest says otherwise; they name this issuer.
@@ -17,7 +17,7 @@ pub enum Provider {
     GitHub { api: Url },
 }
 
-impl Provider {
+impl ProviderKind {
     /// The provider behind this issuer address.
     pub fn of(issuer: &Url) -> Self {
         let host = issuer.host_str().unwrap_or_default();
@@ -119,7 +119,7 @@ impl Provider {
     }
 
     /// Whether access tokens have such claims. Those of Entra name the client; its ID tokens do not.
-    pub(super) fn gives_access_tokens_like(&self, claims: &Claims) -> bool {
+    pub(super) fn gives_access_tokens_like(&self, claims: &TokenClaims) -> bool {
         let names_client = claims.contains_key("azp") || claims.contains_key("appid");
         !matches!(self, Self::Entra { .. }) || names_client
     }

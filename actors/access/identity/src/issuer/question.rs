@@ -17,7 +17,7 @@ pub(super) const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
 const ANSWER_BYTES_MAX: usize = 256 * 1024;
 
 /// The response of the server.
-pub(super) struct Answer {
+pub(super) struct IssuerResponse {
     pub status: StatusCode,
     /// Null where it is not JSON.
     pub body: Value,
@@ -52,7 +52,7 @@ pub(super) fn client_for(url: &Url) -> Result<reqwest::Client, TokenError> {
 }
 
 /// Sends a request to the server at this address, which error messages name.
-pub(super) async fn answer(url: &Url, request: RequestBuilder) -> Result<Answer, TokenError> {
+pub(super) async fn answer(url: &Url, request: RequestBuilder) -> Result<IssuerResponse, TokenError> {
     let host = url.host_str().unwrap_or_default();
     let request = request
         .header(ACCEPT, "application/json")
@@ -72,5 +72,5 @@ pub(super) async fn answer(url: &Url, request: RequestBuilder) -> Result<Answer,
         )));
     }
     let body = serde_json::from_slice(&body).unwrap_or_default();
-    Ok(Answer { status, body })
+    Ok(IssuerResponse { status, body })
 }

@@ -25,10 +25,10 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::error::innermost;
 use url::Url;
 
-use super::claims::{Claims, end_of};
+use super::claims::{TokenClaims, end_of};
 use super::keys::Keys;
 use super::opaque::end_of_account;
-use super::{Issuer, Provider, TokenError, github, is_jwt};
+use super::{Issuer, ProviderKind, TokenError, github, is_jwt};
 use crate::access::token::TokenHash;
 
 const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
@@ -77,10 +77,10 @@ struct IdTokenField {
 
 impl ExtraTokenFields for IdTokenField {}
 
-type Tokens = StandardTokenResponse<IdTokenField, BasicTokenType>;
+type SignInTokens = StandardTokenResponse<IdTokenField, BasicTokenType>;
 type OpenIdClient = Client<
     BasicErrorResponse,
-    Tokens,
+    SignInTokens,
     BasicTokenIntrospectionResponse,
     StandardRevocableToken,
     BasicRevocationErrorResponse,
@@ -175,7 +175,7 @@ impl Issuer {
         let tokens = self.exchange(own, &keys, back.code, verifier).await?;
         let access_token = tokens.access_token().secret();
         let claims = match (&self.settings().provider, &tokens.extra_fields().id_token) {
-            (Provider::GitHub { api }, _) => github::account(api, access_token).await?,
+            (ProviderKind::GitHub { api }, _) => github::account(api, access_token).await?,
             (_, Some(id_token)) => {
                 let nonce = nonce_of(verifier);
                 let id_token = self.claims_of_id_token(id_token.secret(), &own.id, &nonce);
@@ -204,10 +204,14 @@ impl Issuer {
 
     /// The claims of an ID token, and before them those of the access token if that is for Troupe: then the person is the same account as
     /// in MCP clients, although some servers give each kind of token another `sub`, or put roles into one of them only.
-    async fn with_access_token(&self, id_token: Claims, access_token: &str) -> Result<Claims, TokenError> {
+    async fn with_access_token(
+        &self,
+        id_token: TokenClaims,
+        access_token: &str,
+    ) -> Result<TokenClaims, TokenError> {
         let settings = self.settings();
-        let is_for_cluster =
-            insecure_decode_claims(access_token).is_ok_and(|claims: Claims| settings.is_for_cluster(&claims));
+        let is_for_cluster = insecure_decode_claims(access_token)
+            .is_ok_and(|claims: TokenClaims| settings.is_for_cluster(&claims));
         if !is_for_cluster {
             return Ok(id_token);
         }
@@ -245,7 +249,7 @@ impl Issuer {
         keys: &Keys,
         code: String,
         verifier: &str,
-    ) -> Result<Tokens, TokenError> {
+    ) -> Result<SignInTokens, TokenError> {
         let endpoint = endpoint(&keys.token_endpoint)?;
         let (first, second) = if keys.takes_basic {
             (AuthType::BasicAuth, AuthType::RequestBody)
@@ -269,7 +273,7 @@ impl Issuer {
         code: &AuthorizationCode,
         verifier: &str,
         auth_type: AuthType,
-    ) -> Result<Tokens, ExchangeError> {
+    ) -> Result<SignInTokens, ExchangeError> {
         let mut client = OpenIdClient::new(ClientId::new(own.id.clone()))
             .set_token_uri(TokenUrl::from_url(endpoint.clone()))
             .set_redirect_uri(RedirectUrl::from_url(own.redirect_uri.clone()))

@@ -86,7 +86,7 @@ impl Server {
         IssuerSettings {
             issuer: self.issuer.clone(),
             url: CLUSTER.parse().unwrap(),
-            provider: Provider::Standard,
+            provider: ProviderKind::Standard,
             one_resource: false,
             audience: None,
             subject_claim: "sub".to_owned(),

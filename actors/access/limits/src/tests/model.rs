@@ -9,18 +9,18 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
-use super::super::identity::Identity;
-use super::super::ledger::{Ledger, LedgerRecord, Terms, Unit};
-use super::super::purse::{Purse, Take};
-use super::super::wire::{Answer, Borrow};
+use super::super::identity::BorrowerIdentity;
+use super::super::ledger::{LedgerRecord, QuotaLedger, QuotaTerms, QuotaUnit};
+use super::super::purse::{LocalQuota, SpendOutcome};
+use super::super::wire::{LeaseRequest, OwnerResponse};
 
 const STEP_MS: u64 = 10;
 
 struct Node {
-    identity: Identity,
+    identity: BorrowerIdentity,
     /// What its clock shows beyond the true time.
     ahead_ms: u64,
-    purse: Purse,
+    purse: LocalQuota,
     /// Cut off from all others until then.
     cut_until: u64,
     /// Starts again then.
@@ -32,10 +32,10 @@ struct Node {
 
 /// A question on its way, or its answer.
 struct Question {
-    request: Borrow,
+    request: LeaseRequest,
     asked_at: u64,
     arrives_at: u64,
-    answer: Option<Answer>,
+    answer: Option<OwnerResponse>,
 }
 
 /// What the replicated store has.
@@ -46,13 +46,13 @@ struct Written {
 
 struct World {
     rng: Rng,
-    terms: Terms,
+    terms: QuotaTerms,
     now: u64,
     nodes: Vec<Node>,
     owner: usize,
     /// The count has no owner until then.
     vacant_until: u64,
-    ledger: Option<Ledger>,
+    ledger: Option<QuotaLedger>,
     written: Option<Written>,
     spent: VecDeque<(u64, u64)>,
     total: u64,
@@ -99,13 +99,13 @@ const CALM: Faults = Faults {
 };
 
 impl World {
-    fn new(seed: u64, terms: Terms, demands: &[f64]) -> Self {
+    fn new(seed: u64, terms: QuotaTerms, demands: &[f64]) -> Self {
         let mut rng = Rng::with_seed(seed);
         let node = |(number, demand): (usize, &f64)| {
-            let identity = Identity::new(NodeId::from_ulid(Ulid(number as u128 + 1)), rng.u64(..));
+            let identity = BorrowerIdentity::new(NodeId::from_ulid(Ulid(number as u128 + 1)), rng.u64(..));
             Node {
                 ahead_ms: rng.u64(0..1_000_000_000),
-                purse: Purse::new(identity.clone(), terms.period_ms),
+                purse: LocalQuota::new(identity.clone(), terms.period_ms),
                 identity,
                 cut_until: 0,
                 down_until: 0,
@@ -170,7 +170,7 @@ impl World {
             Event::Kill => {
                 let node = &mut self.nodes[number];
                 node.down_until = until;
-                node.identity = Identity::new(node.identity.borrower.node, self.rng.u64(..));
+                node.identity = BorrowerIdentity::new(node.identity.borrower.node, self.rng.u64(..));
                 self.drop_purse(number);
             }
             Event::Partition => self.nodes[number].cut_until = until,
@@ -197,7 +197,7 @@ impl World {
 
     fn drop_purse(&mut self, number: usize) {
         let node = &mut self.nodes[number];
-        node.purse = Purse::new(node.identity.clone(), self.terms.period_ms);
+        node.purse = LocalQuota::new(node.identity.clone(), self.terms.period_ms);
         node.question = None;
     }
 
@@ -214,11 +214,11 @@ impl World {
             return;
         }
         let clock = self.clock(number);
-        if self.nodes[number].purse.look(clock, units) == Take::Empty {
+        if self.nodes[number].purse.look(clock, units) == SpendOutcome::Empty {
             self.ask_and_wait(number, units);
         }
         let clock = self.clock(number);
-        if let Take::Taken { .. } = self.nodes[number].purse.take(clock, units) {
+        if let SpendOutcome::Taken { .. } = self.nodes[number].purse.take(clock, units) {
             self.spend(units);
         }
     }
@@ -258,12 +258,12 @@ impl World {
             let node = &mut self.nodes[number];
             let clock = self.now + node.ahead_ms;
             let ask_for = match node.purse.take(clock, 1) {
-                Take::Taken { refill } => {
+                SpendOutcome::Taken { refill } => {
                     self.spend(1);
                     refill.then_some(1)
                 }
-                Take::Empty => Some(1),
-                Take::Refused { .. } | Take::Unavailable { .. } => None,
+                SpendOutcome::Empty => Some(1),
+                SpendOutcome::Refused { .. } | SpendOutcome::Unavailable { .. } => None,
             };
             if let Some(units) = ask_for
                 && self.nodes[number].question.is_none()
@@ -315,18 +315,18 @@ impl World {
     }
 
     /// What the owner does, as in `owner`: recall from others before a refusal, write before answering.
-    fn answer(&mut self, request: &Borrow) -> Answer {
+    fn answer(&mut self, request: &LeaseRequest) -> OwnerResponse {
         let clock = self.now + self.nodes[self.owner].ahead_ms;
         let mut ledger = self.ledger.take().unwrap_or_else(|| match &self.written {
-            None => Ledger::new(self.terms),
+            None => QuotaLedger::new(self.terms),
             Some(written) => {
                 // The next owner has applied the record some time after it was written.
                 let age_ms = (self.now - written.at).saturating_sub(self.rng.u64(0..300));
-                Ledger::restore(self.terms, &written.record, age_ms, clock)
+                QuotaLedger::restore(self.terms, &written.record, age_ms, clock)
             }
         });
         let mut answer = ledger.borrow(clock, request);
-        if request.units > 0 && matches!(answer, Answer::Refused { .. }) {
+        if request.units > 0 && matches!(answer, OwnerResponse::Refused { .. }) {
             for other in ledger.other_borrowers(request.borrower.node) {
                 let is_other = |node: &Node| node.identity.borrower.node == other;
                 let number = self.nodes.iter().position(is_other).unwrap();
@@ -355,16 +355,16 @@ impl World {
 
 const MINUTE_MS: u64 = 60_000;
 
-fn per_minute(units_max: u64) -> Terms {
-    Terms {
+fn per_minute(units_max: u64) -> QuotaTerms {
+    QuotaTerms {
         units_max,
         period_ms: MINUTE_MS,
-        unit: Unit::Calls,
+        unit: QuotaUnit::Calls,
     }
 }
 
-fn per_day(units_max: u64) -> Terms {
-    Terms {
+fn per_day(units_max: u64) -> QuotaTerms {
+    QuotaTerms {
         period_ms: 24 * 60 * MINUTE_MS,
         ..per_minute(units_max)
     }
@@ -484,7 +484,7 @@ fn a_unit_whose_answer_was_lost_can_be_spent_at_another_node() {
     let mut world = World::new(0, per_day(1), &[0.0; 3]);
     let clock = world.clock(1);
     let request = world.nodes[1].purse.request(clock, 1);
-    assert!(matches!(world.answer(&request), Answer::Lent { .. }));
+    assert!(matches!(world.answer(&request), OwnerResponse::Lent { .. }));
     world.call_and_wait(2, 1);
     assert_eq!(world.total, 1);
 }

@@ -36,7 +36,7 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Ver
 
 pub use error::ApprovalError;
 pub use record::Approver;
-pub use waiting::{Grant, Question, wait_deadline};
+pub use waiting::{ApprovalGrant, PendingApproval, wait_deadline};
 
 use crate::audit::{AuditHandle, NewAuditEvent};
 use crate::guards::GuardsHandle;

@@ -65,13 +65,13 @@ impl Bed {
             usize::MAX,
         )
         .unwrap();
-        let settings = crate::kept::KeptSettings {
+        let settings = crate::kept::ResultsSettings {
             calls_per_caller_max: 1,
             kept_for: std::time::Duration::from_secs(60),
         };
         let path = ActorPath::new("node/kept_results");
         let cluster = alone();
-        let parts = crate::kept::KeptParts {
+        let parts = crate::kept::ResultsDependencies {
             store: store.clone(),
             blobs: troupe_blobs::testkit::service(&store, cluster.clone()),
             cluster,
@@ -100,7 +100,7 @@ impl Bed {
         CallContext::new(source, &self.ada, &self.server, method::TOOLS_CALL, Some(params))
     }
 
-    async fn ask(&self, call: &CallContext<'_>) -> Question {
+    async fn ask(&self, call: &CallContext<'_>) -> PendingApproval {
         let Err(CallRefused::NeedsApproval(needed)) = self.gate.enter(call) else {
             panic!("the call requires no approval");
         };

@@ -17,7 +17,7 @@ use super::form::FormAnswer;
 use super::record::{ApprovalRecord, AskedCall, Voter};
 use super::{ATTEMPTS_MAX, ApprovalError, ApprovalsHandle, action, in_words};
 use crate::audit::NewAuditEvent;
-use crate::{ApprovalNeeded, Approved, CallContext, CallSource, Policy};
+use crate::{ApprovalNeeded, ApprovalProof, CallContext, CallSource, Policy};
 
 /// The most approvals in the cluster, and of the calls of one identity.
 const APPROVALS_MAX: usize = 1_000;
@@ -47,7 +47,7 @@ pub fn wait_deadline(source: &CallSource, deadline: Deadline) -> Deadline {
 }
 
 /// The approval of a call with its current state.
-pub struct Question {
+pub struct PendingApproval {
     key: String,
     known: Versioned<ApprovalRecord>,
     /// Has the access rules by which the approval was requested.
@@ -57,13 +57,13 @@ pub struct Question {
 }
 
 /// The right to make one call. The approval is used up.
-pub struct Grant {
-    pub approved: Approved,
+pub struct ApprovalGrant {
+    pub approved: ApprovalProof,
     /// Nothing for a call that its caller approved on the way.
     used: Option<(String, ApprovalRecord)>,
 }
 
-impl Question {
+impl PendingApproval {
     pub fn approval(&self) -> CallApproval {
         self.known.value.shown(&self.policy)
     }
@@ -150,7 +150,7 @@ impl ApprovalsHandle {
         &self,
         needed: &ApprovalNeeded,
         context: &CallContext<'_>,
-    ) -> Result<Option<Question>, ApprovalError> {
+    ) -> Result<Option<PendingApproval>, ApprovalError> {
         let call = AskedCall::new(&needed.identity, context)?;
         let records = &self.context.records;
         let policy = self.context.policy.load_full();
@@ -164,7 +164,7 @@ impl ApprovalsHandle {
                 Some((key, known)) => match known.value.extended(&needed.rules, &policy, now) {
                     Some(record) => (key, Some(known.version), record, RecordBatch::default()),
                     None => {
-                        return Ok(Some(Question {
+                        return Ok(Some(PendingApproval {
                             key,
                             known,
                             policy,
@@ -278,10 +278,10 @@ impl ApprovalsHandle {
     #[boxed_future]
     pub async fn decided(
         &self,
-        mut question: Question,
+        mut question: PendingApproval,
         call: &CallContext<'_>,
         deadline: Deadline,
-    ) -> Result<Option<Question>, ApprovalError> {
+    ) -> Result<Option<PendingApproval>, ApprovalError> {
         let mut changes = self.context.records.follow();
         let mut policy_changes = self.context.policy.changes();
         let approval = question.approval();
@@ -311,7 +311,7 @@ impl ApprovalsHandle {
         }
     }
 
-    fn read_again(&self, question: &mut Question) -> Result<(), ApprovalError> {
+    fn read_again(&self, question: &mut PendingApproval) -> Result<(), ApprovalError> {
         let known = self.current(&question.key, &question.policy)?;
         match known.filter(|known| known.value.approval.id == question.known.value.approval.id) {
             Some(known) => question.known = known,
@@ -326,7 +326,7 @@ impl ApprovalsHandle {
     /// When the answer cannot be written.
     pub async fn answer_form(
         &self,
-        question: &mut Question,
+        question: &mut PendingApproval,
         answer: FormAnswer,
         caller: &Principal,
     ) -> Result<(), ApprovalError> {
@@ -343,7 +343,7 @@ impl ApprovalsHandle {
     /// When the approval cannot be written.
     pub async fn answer_chat(
         &self,
-        question: &mut Question,
+        question: &mut PendingApproval,
         caller: &Principal,
     ) -> Result<(), ApprovalError> {
         if question.is_open_to(Voter::Chat) {
@@ -355,7 +355,7 @@ impl ApprovalsHandle {
 
     async fn answer(
         &self,
-        question: &mut Question,
+        question: &mut PendingApproval,
         approved: bool,
         voter: Voter<'_>,
         caller: &Principal,
@@ -422,7 +422,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// When the write fails or its outcome is unknown.
-    pub async fn use_up(&self, question: &Question) -> Result<Option<Grant>, ApprovalError> {
+    pub async fn use_up(&self, question: &PendingApproval) -> Result<Option<ApprovalGrant>, ApprovalError> {
         let record = &question.known.value;
         if question.is_used
             || record.approval.state != CallApprovalState::Approved
@@ -436,8 +436,8 @@ impl ApprovalsHandle {
         records.guard_into(&mut batch, key, Some(question.known.version));
         records.remove_into(&mut batch, key);
         match self.write(batch).await {
-            Ok(()) => Ok(Some(Grant {
-                approved: Approved {
+            Ok(()) => Ok(Some(ApprovalGrant {
+                approved: ApprovalProof {
                     rules: record.rules.clone(),
                     by: record.approval.decided_by.clone().unwrap_or_default(),
                 },
@@ -486,7 +486,7 @@ impl ApprovalsHandle {
     }
 
     /// Restores an approval whose call was certainly not executed.
-    pub async fn give_back(&self, grant: Grant) {
+    pub async fn give_back(&self, grant: ApprovalGrant) {
         let Some((key, record)) = grant.used else {
             return;
         };
@@ -503,11 +503,11 @@ impl ApprovalsHandle {
     }
 }
 
-impl Grant {
+impl ApprovalGrant {
     /// The caller approved the call itself, where it was asked before: in a conversation.
     pub fn of_caller(needed: &ApprovalNeeded, context: &CallContext<'_>) -> Self {
         Self {
-            approved: Approved {
+            approved: ApprovalProof {
                 rules: needed.rules.clone(),
                 by: needed.user.as_ref().unwrap_or(&context.principal.name).clone(),
             },

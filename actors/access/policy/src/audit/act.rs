@@ -15,14 +15,14 @@ use super::NewAuditEvent;
 const AFTERWARDS_MAX: Duration = Duration::from_secs(600);
 
 /// An action of a principal, while it runs.
-pub struct Act {
+pub struct AuditedAction {
     pub(super) request: NewAuditEvent,
     /// The nouns of the actions that the chain has of this act.
     chained: Mutex<BTreeSet<String>>,
     ended_at: OnceLock<Instant>,
 }
 
-impl Act {
+impl AuditedAction {
     /// Makes an action that of the current request.
     pub fn begin(request: NewAuditEvent) -> Arc<Self> {
         let act = Arc::new(Self {

@@ -8,11 +8,11 @@ use troupe_protocol::access::{AuditEvent, AuditId};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{Addition, WRITE_WITHIN};
+use troupe_store::replicated::{HookAddition, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
-use super::record::{ChainHead, ChainRecord, Entry, Link, RECORD_ENTRIES_MAX, id_after, json_of};
+use super::record::{ChainEntry, ChainHead, ChainLink, ChainRecord, RECORD_ENTRIES_MAX, id_after, json_of};
 
 /// The records, by the ID of their first entry.
 pub const CHAIN_TREE: &str = "audit_chain";
@@ -39,7 +39,7 @@ pub(super) fn trees(store: &Store) -> (ReplicatedTree<ChainRecord>, ReplicatedTr
 
 /// The audit entries that all nodes have. Cheap to clone.
 #[derive(Clone)]
-pub struct Chain {
+pub struct AuditChain {
     pub(super) store: Store,
     pub(super) records: ReplicatedTree<ChainRecord>,
     heads: ReplicatedTree<ChainHead>,
@@ -47,7 +47,7 @@ pub struct Chain {
     age_max: Duration,
 }
 
-impl Chain {
+impl AuditChain {
     pub(super) fn new(store: &Store, cluster: ClusterHandle, age_max: Duration) -> Self {
         let (records, heads) = trees(store);
         Self {
@@ -93,7 +93,7 @@ impl Chain {
     pub(super) fn appending(
         &self,
         common: &AuditEvent,
-        entries: Vec<Entry>,
+        entries: Vec<ChainEntry>,
     ) -> Result<RecordBatch, StoreError> {
         self.moving_head(|batch, head| {
             let mut gathered = Vec::new();
@@ -119,7 +119,7 @@ impl Chain {
         deadline: Deadline,
     ) -> Result<(), WriteError> {
         let mut common = event.clone();
-        let entry = Entry {
+        let entry = ChainEntry {
             action: std::mem::take(&mut common.action),
             subject: std::mem::take(&mut common.subject),
             person: common.person.take(),
@@ -142,7 +142,7 @@ impl Chain {
     pub(super) async fn append_entries(
         &self,
         common: &AuditEvent,
-        entries: Vec<Entry>,
+        entries: Vec<ChainEntry>,
         deadline: Deadline,
     ) -> Result<(), WriteError> {
         if entries.is_empty() {
@@ -150,7 +150,7 @@ impl Chain {
         }
         let appending = move |_: &RecordBatch| {
             let batch = self.appending(common, entries.clone())?;
-            Ok(Addition { batch, written: None })
+            Ok(HookAddition { batch, written: None })
         };
         self.store
             .write_in_turn(RecordBatch::default(), deadline, appending)
@@ -190,7 +190,7 @@ impl Chain {
             .store
             .write_in_turn(RecordBatch::default(), deadline, move |_| {
                 let batch = self.moving_head(&change)?;
-                Ok(Addition { batch, written: None })
+                Ok(HookAddition { batch, written: None })
             });
         written.await
     }
@@ -216,7 +216,7 @@ impl Chain {
         batch: &mut RecordBatch,
         head: &mut ChainHead,
         common: &AuditEvent,
-        entries: Vec<Entry>,
+        entries: Vec<ChainEntry>,
         joined: Option<ChainHead>,
     ) -> Result<(), StoreError> {
         // IDs rise along the links, whatever the clocks of the nodes say.
@@ -242,7 +242,7 @@ impl Chain {
         };
         let digest = record.digest();
         record.common.digest = Some(digest.clone());
-        head.last = Some(Link { id, digest });
+        head.last = Some(ChainLink { id, digest });
         self.records.put_into(batch, &id.to_string(), &record)
     }
 }

@@ -10,9 +10,9 @@ use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, StoreError, WriteError};
 
-use super::record::{ChainRecord, Entry};
-use super::{AuditError, AuditHandle, Chain};
-use crate::erasure::{Erasure, Sighting};
+use super::record::{ChainEntry, ChainRecord};
+use super::{AuditChain, AuditError, AuditHandle};
+use crate::erasure::{Erasure, NameUse};
 
 /// The changes of a user or key that stay readable.
 const KEPT_FIELDS: [&str; 4] = ["role", "kind", "groups", "is_deactivated"];
@@ -24,7 +24,7 @@ const WRITTEN_AT_ONCE_BYTES: usize = 128 * 1024;
 pub struct PastUsers {
     /// Those whose creation it has.
     pub created: Vec<UserId>,
-    pub sightings: Vec<Sighting>,
+    pub sightings: Vec<NameUse>,
     /// Removed users, each with a user that was linked to it.
     pub linked: Vec<(UserId, UserId)>,
     /// Revoked keys with restrictions, with their users.
@@ -58,7 +58,7 @@ impl PastUsers {
             _ => {}
         }
         if event.action.starts_with("user.") {
-            self.sightings.push(Sighting {
+            self.sightings.push(NameUse {
                 at: event.at,
                 user: person.id,
                 name: person.name.clone(),
@@ -130,7 +130,7 @@ impl AuditHandle {
     }
 }
 
-impl Chain {
+impl AuditChain {
     fn erasing(&self, erasure: &Erasure) -> Result<(Vec<RecordBatch>, usize), StoreError> {
         let mut batches = Vec::new();
         let mut batch = RecordBatch::default();
@@ -180,7 +180,7 @@ fn erase_actor(event: &mut AuditEvent, erasure: &Erasure) -> bool {
     has_acted
 }
 
-fn erase_entry(entry: &mut Entry, at: Timestamp, erasure: &Erasure) {
+fn erase_entry(entry: &mut ChainEntry, at: Timestamp, erasure: &Erasure) {
     if let Some(person) = entry.person.as_mut().filter(|person| erasure.covers(person.id)) {
         person.name = erasure.pseudonym();
         entry.subject = erasure.pseudonym();
@@ -248,7 +248,7 @@ mod tests {
     use serde_json::json;
     use ulid::Ulid;
 
-    use super::super::record::{Proof, json_of};
+    use super::super::record::{EntryProof, json_of};
     use super::*;
 
     #[test]
@@ -283,10 +283,10 @@ mod tests {
         assert_eq!(record.erased_entries(), 2);
         let mut shortened = record.clone();
         let hidden = shortened.entries.pop().unwrap();
-        let Some(Proof::Erased(first)) = &mut shortened.entries[0].proof else {
+        let Some(EntryProof::Erased(first)) = &mut shortened.entries[0].proof else {
             panic!("both entries are erased");
         };
-        let Some(Proof::Erased(second)) = hidden.proof else {
+        let Some(EntryProof::Erased(second)) = hidden.proof else {
             panic!("both entries are erased");
         };
         first.push_str(&hex::encode(json_of(&(&hidden.action, Some(ben)))));

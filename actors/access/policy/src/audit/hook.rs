@@ -2,12 +2,12 @@
 
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::error::Code;
-use troupe_store::replicated::{Addition, Replacement, WriteHook};
+use troupe_store::replicated::{HookAddition, Replacement, WriteHook};
 use troupe_store::{RecordChange, WriteError};
 
-use super::act::Act;
+use super::act::AuditedAction;
 use super::kinds::entries_of;
-use super::record::Entry;
+use super::record::ChainEntry;
 use super::tallies::OWN_ENTRIES_PER_DAY_MAX;
 use super::{AuditHandle, NewAuditEvent};
 
@@ -33,8 +33,8 @@ impl WriteHook for AuditHandle {
             .is_some()
     }
 
-    fn prepare(&self, replacements: &[Replacement]) -> Result<Addition, WriteError> {
-        let act = Act::current();
+    fn prepare(&self, replacements: &[Replacement]) -> Result<HookAddition, WriteError> {
+        let act = AuditedAction::current();
         let mut request = match &act {
             Some(act) => act.request.clone(),
             None => NewAuditEvent::new(&Principal::node(), "", ""),
@@ -46,7 +46,7 @@ impl WriteHook for AuditHandle {
             entries.push(as_requested(entry, &request.action));
         }
         if entries.is_empty() {
-            return Ok(Addition::default());
+            return Ok(HookAddition::default());
         }
         let is_of_admin = act.is_some() && request.principal.may(Role::Admin);
         let own = entries
@@ -88,7 +88,7 @@ impl WriteHook for AuditHandle {
                 }
             }
         };
-        Ok(Addition {
+        Ok(HookAddition {
             batch,
             written: Some(Box::new(written)),
         })
@@ -96,7 +96,7 @@ impl WriteHook for AuditHandle {
 }
 
 /// Completes an entry with what only its request knows.
-fn as_requested(mut entry: Entry, requested: &str) -> Entry {
+fn as_requested(mut entry: ChainEntry, requested: &str) -> ChainEntry {
     if KEPT_ACTIONS
         .iter()
         .any(|(kept, usual)| *kept == requested && *usual == entry.action)

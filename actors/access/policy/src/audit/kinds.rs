@@ -14,7 +14,7 @@ use troupe_store::life_cycle::LifeCycles;
 use troupe_store::replicated::Replacement;
 use ulid::Ulid;
 
-use super::record::{Entry, json_of};
+use super::record::{ChainEntry, json_of};
 
 const VALUE_CHARS_MAX: usize = 2_000;
 const FIELD_CHARS_MAX: usize = 200;
@@ -51,12 +51,12 @@ pub(super) fn entries_of(
     declared: &LifeCycles,
     replacements: &[Replacement],
     name_of: impl Fn(UserId) -> Option<String>,
-) -> Vec<Entry> {
+) -> Vec<ChainEntry> {
     // The write may add a user together with the user's accounts.
     let name_of = |id: UserId| name_of(id).or_else(|| written_name(replacements, id));
     let renames = renames(replacements);
     let formers: BTreeSet<&str> = renames.values().map(|former| former.key.as_str()).collect();
-    let mut entries: Vec<Entry> = Vec::new();
+    let mut entries: Vec<ChainEntry> = Vec::new();
     for replacement in replacements {
         let key = replacement.new.key.as_str();
         let entry = match renames.get(key) {
@@ -131,7 +131,7 @@ fn entry_of(
     former: &RecordChange,
     new: &RecordChange,
     name_of: impl Fn(UserId) -> Option<String>,
-) -> Option<Entry> {
+) -> Option<ChainEntry> {
     let tree = new.tree.as_str();
     let kind = declared.audited_kind(tree, &new.key)?;
     let prefix = kind.prefix;
@@ -211,7 +211,7 @@ fn entry_of(
         let name = name.unwrap_or_else(|| id.to_string());
         AuditPerson { id, name }
     });
-    Some(Entry {
+    Some(ChainEntry {
         action: action.to_owned(),
         subject: shortened(&subject, SUBJECT_CHARS_MAX),
         person,

@@ -18,9 +18,9 @@ use troupe_runtime::{Deadline, Mailbox, Reply, trace};
 use troupe_store::{StoreError, TypedTree};
 use ulid::Ulid;
 
-use super::act::{Act, noun_of};
-use super::chain::Chain;
-use super::tallies::Tallies;
+use super::act::{AuditedAction, noun_of};
+use super::chain::AuditChain;
+use super::tallies::RefusalCounts;
 use super::{AuditError, query};
 use crate::PolicyHandle;
 
@@ -151,12 +151,12 @@ impl NewAuditEvent {
 
 /// Counters of handle and actor, which outlast restarts of the actor.
 #[derive(Debug, Default)]
-pub(super) struct Counters {
+pub(super) struct AuditCounters {
     kept: AtomicU64,
     lost: AtomicU64,
 }
 
-impl Counters {
+impl AuditCounters {
     pub(super) fn set_kept(&self, kept: u64) {
         self.kept.store(kept, Ordering::Relaxed);
     }
@@ -172,9 +172,9 @@ impl Counters {
 }
 
 /// What else handle and actor share.
-pub(super) struct Shared {
-    pub chain: Chain,
-    pub tallies: Tallies,
+pub(super) struct AuditContext {
+    pub chain: AuditChain,
+    pub tallies: RefusalCounts,
 }
 
 /// Records and lists audit events. Cheap to clone.
@@ -182,8 +182,8 @@ pub(super) struct Shared {
 pub struct AuditHandle {
     mailbox: Mailbox<AuditMessage>,
     pub(super) tree: TypedTree<AuditEvent>,
-    counters: Arc<Counters>,
-    pub(super) shared: Arc<Shared>,
+    counters: Arc<AuditCounters>,
+    pub(super) shared: Arc<AuditContext>,
     /// Names the users behind keys and accounts.
     policy: Arc<OnceLock<PolicyHandle>>,
 }
@@ -192,15 +192,15 @@ impl AuditHandle {
     pub(super) fn new(
         mailbox: Mailbox<AuditMessage>,
         tree: TypedTree<AuditEvent>,
-        counters: Arc<Counters>,
-        chain: Chain,
+        counters: Arc<AuditCounters>,
+        chain: AuditChain,
     ) -> Self {
-        let tallies = Tallies::default();
+        let tallies = RefusalCounts::default();
         Self {
             mailbox,
             tree,
             counters,
-            shared: Arc::new(Shared { chain, tallies }),
+            shared: Arc::new(AuditContext { chain, tallies }),
             policy: Arc::default(),
         }
     }
@@ -212,7 +212,7 @@ impl AuditHandle {
     }
 
     /// The replicated entries.
-    pub fn chain(&self) -> &Chain {
+    pub fn chain(&self) -> &AuditChain {
         &self.shared.chain
     }
 
@@ -232,7 +232,7 @@ impl AuditHandle {
 
     /// Counts a refused request for the chain. The local log gets the first ones of a caller, unless their action has an entry.
     pub fn record_refusal(&self, caller: &Principal, route: &str, reason: &str) {
-        if self.shared.tallies.refuse(caller) <= REFUSALS_LOGGED_MAX && Act::current().is_none() {
+        if self.shared.tallies.refuse(caller) <= REFUSALS_LOGGED_MAX && AuditedAction::current().is_none() {
             self.record(NewAuditEvent::new(caller, REFUSAL, route).refused(reason));
         }
     }

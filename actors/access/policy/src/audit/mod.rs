@@ -50,8 +50,8 @@ mod withdrawals;
 #[cfg(test)]
 mod tests;
 
-pub use act::Act;
-pub use chain::{Chain, HEAD_TREE};
+pub use act::AuditedAction;
+pub use chain::{AuditChain, HEAD_TREE};
 pub use erase::PastUsers;
 pub use error::AuditError;
 pub use messages::{AuditHandle, AuditMessage, NewAuditEvent};
@@ -59,7 +59,7 @@ pub use record::ChainHead;
 pub use restore::{AuditedRecords, BY_RESTORE};
 pub use withdrawals::Withdrawals;
 
-use messages::{Counters, REFUSAL};
+use messages::{AuditCounters, REFUSAL};
 use state::AuditState;
 
 /// Events that wait in the mailbox. As many can wait for the next batch.
@@ -110,13 +110,13 @@ pub fn actor(
     settings: AuditSettings,
 ) -> Result<(AuditHandle, ChildSpec), AuditError> {
     let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA, PersonalData::ErasedByOwner)?;
-    let counters = Arc::new(Counters::default());
+    let counters = Arc::new(AuditCounters::default());
     counters.set_kept(AuditState::restore(settings.events_max, &tree)?.kept());
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-    let chain = Chain::new(store, cluster, settings.age_max);
+    let chain = AuditChain::new(store, cluster, settings.age_max);
     let handle = AuditHandle::new(mailbox.clone(), tree.clone(), Arc::clone(&counters), chain);
     let log = handle.clone();
-    let factory = move || Audit {
+    let factory = move || AuditActor {
         log: log.clone(),
         tree: tree.clone(),
         counters: Arc::clone(&counters),
@@ -125,14 +125,14 @@ pub fn actor(
     Ok((handle, ChildSpec::actor(mailbox, factory)))
 }
 
-struct Audit {
+struct AuditActor {
     log: AuditHandle,
     tree: TypedTree<AuditEvent>,
-    counters: Arc<Counters>,
+    counters: Arc<AuditCounters>,
     state: AuditState,
 }
 
-impl Actor for Audit {
+impl Actor for AuditActor {
     type Message = AuditMessage;
     const KIND: &'static str = "audit";
 
@@ -186,7 +186,7 @@ impl Actor for Audit {
     }
 }
 
-impl Audit {
+impl AuditActor {
     /// Sends an event to the chain, or leaves it to the local log.
     fn append(&mut self, event: AuditEvent, ctx: &Context<Self>) {
         if !self.state.gather(event) {

@@ -4,7 +4,7 @@ use troupe_protocol::access::{AuditEvent, AuditId, AuditPage, AuditQuery, UserId
 use troupe_store::{StoreError, TypedTree};
 
 use super::AuditError;
-use super::chain::Chain;
+use super::chain::AuditChain;
 
 const LIMIT_DEFAULT: u32 = 50;
 const LIMIT_MAX: u32 = 500;
@@ -17,7 +17,7 @@ const TAKEN_IN_WITHIN_MS: i64 = 60_000;
 /// from the disk.
 pub(super) fn list(
     tree: &TypedTree<AuditEvent>,
-    chain: &Chain,
+    chain: &AuditChain,
     query: &AuditQuery,
     keys: &[String],
     person: Option<UserId>,
@@ -67,7 +67,7 @@ pub(super) fn list(
 /// Merges the local log and the chain.
 fn newest_first(
     tree: &TypedTree<AuditEvent>,
-    chain: &Chain,
+    chain: &AuditChain,
     before: Option<AuditId>,
 ) -> impl Iterator<Item = Result<AuditEvent, StoreError>> {
     let local: Box<dyn Iterator<Item = Result<(String, AuditEvent), StoreError>>> = match before {

@@ -14,7 +14,7 @@ const ERASED: &str = "texts changed by an erasure";
 
 /// Names a record with its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Link {
+pub(super) struct ChainLink {
     pub id: AuditId,
     pub digest: String,
 }
@@ -22,7 +22,7 @@ pub(super) struct Link {
 /// Both ends of a chain.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChainHead {
-    pub(super) last: Option<Link>,
+    pub(super) last: Option<ChainLink>,
     /// The anchor: records with lower IDs were removed for their age.
     pub(super) kept_from: Option<AuditId>,
     pub(super) entries: u64,
@@ -30,7 +30,7 @@ pub struct ChainHead {
 
 /// What differs between the entries of a record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Entry {
+pub(super) struct ChainEntry {
     pub action: String,
     pub subject: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -40,19 +40,19 @@ pub(super) struct Entry {
     pub changes: Vec<(String, Option<String>, Option<String>)>,
     /// Present once an erasure has taken the salt out of the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub proof: Option<Proof>,
+    pub proof: Option<EntryProof>,
 }
 
-impl Entry {
+impl ChainEntry {
     fn is_erased(&self) -> bool {
-        matches!(self.proof, Some(Proof::Erased(_)))
+        matches!(self.proof, Some(EntryProof::Erased(_)))
     }
 }
 
 /// What an entry needs for its digest, in hexadecimal digits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Proof {
+pub(super) enum EntryProof {
     /// The entry's own salt.
     Salt(String),
     /// The digest of its former texts. Without their salt, a guess of them cannot be tested.
@@ -64,9 +64,9 @@ pub(super) enum Proof {
 pub(super) struct ChainRecord {
     /// What the entries have in common, with the ID and the digest of the record.
     pub common: AuditEvent,
-    pub entries: Vec<Entry>,
+    pub entries: Vec<ChainEntry>,
     pub salt: String,
-    pub previous: Option<Link>,
+    pub previous: Option<ChainLink>,
     /// For a restore: the chain of the backup, whose records are part of this chain from here on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub joined: Option<ChainHead>,
@@ -95,7 +95,7 @@ impl ChainRecord {
 
     fn salt_of(&self, index: usize) -> Vec<u8> {
         match &self.entries[index].proof {
-            Some(Proof::Salt(salt)) => bytes_of(salt),
+            Some(EntryProof::Salt(salt)) => bytes_of(salt),
             _ => Sha256::digest(json_of(&(&self.salt, index))).to_vec(),
         }
     }
@@ -103,7 +103,7 @@ impl ChainRecord {
     fn digest_of_texts(&self, index: usize) -> Vec<u8> {
         let common = &self.common;
         let entry = &self.entries[index];
-        if let Some(Proof::Erased(digest)) = &entry.proof {
+        if let Some(EntryProof::Erased(digest)) = &entry.proof {
             return bytes_of(digest);
         }
         let name = entry.person.as_ref().map(|person| &person.name);
@@ -115,14 +115,14 @@ impl ChainRecord {
     }
 
     /// Replaces an entry by one with other texts, and keeps the digest of the record. `common` must still have its former texts.
-    pub fn replace_texts(&mut self, index: usize, mut entry: Entry) {
+    pub fn replace_texts(&mut self, index: usize, mut entry: ChainEntry) {
         for other in 0..self.entries.len() {
             if self.entries[other].proof.is_none() {
-                self.entries[other].proof = Some(Proof::Salt(hex::encode(self.salt_of(other))));
+                self.entries[other].proof = Some(EntryProof::Salt(hex::encode(self.salt_of(other))));
             }
         }
         self.salt.clear();
-        entry.proof = Some(Proof::Erased(hex::encode(self.digest_of_texts(index))));
+        entry.proof = Some(EntryProof::Erased(hex::encode(self.digest_of_texts(index))));
         self.entries[index] = entry;
     }
 

@@ -9,7 +9,7 @@ use troupe_store::life_cycle::Audit;
 use troupe_store::replicated::Replacement;
 use troupe_store::{RecordBatch, RecordChange, Store, StoreError, WriteError};
 
-use super::act::Act;
+use super::act::AuditedAction;
 use super::kinds::entries_of;
 use super::record::ChainHead;
 use super::{AuditHandle, NewAuditEvent};
@@ -74,7 +74,7 @@ impl AuditHandle {
         let restore = NewAuditEvent::new(by, "cluster.restore", "");
         let mut event = self.completed(restore.detail(format!("{BY_RESTORE} of the backup of {made_at}")));
         chain.append(&event, joined, deadline).await?;
-        if let Some(act) = Act::current() {
+        if let Some(act) = AuditedAction::current() {
             act.note(&event.action);
         }
         event.action.clear();

@@ -18,7 +18,7 @@ const SURPLUS_EVENTS_MAX: u64 = 1024;
 
 /// Events to be written, and how many of the oldest are to be removed with them.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Batch {
+pub(super) struct AuditBatch {
     pub events: Vec<AuditEvent>,
     pub surplus: usize,
 }
@@ -114,7 +114,7 @@ impl AuditState {
     }
 
     /// The next batch, unless a write is running.
-    pub(super) fn next_batch(&mut self) -> Option<Batch> {
+    pub(super) fn next_batch(&mut self) -> Option<AuditBatch> {
         if !self.writing.is_empty() || self.gathered.is_empty() {
             return None;
         }
@@ -130,7 +130,7 @@ impl AuditState {
             .min(self.kept);
         self.writing_surplus = surplus;
         self.writing.clone_from(&events);
-        Some(Batch {
+        Some(AuditBatch {
             events,
             surplus: usize::try_from(surplus).unwrap_or(usize::MAX),
         })

@@ -14,14 +14,14 @@ const DAY: Duration = Duration::from_secs(24 * 3_600);
 const REFUSED_CALLERS_MAX: usize = 50;
 
 #[derive(Default)]
-pub(super) struct Tallies {
+pub(super) struct RefusalCounts {
     /// By identity, since the last report.
     refusals: Mutex<HashMap<String, (Principal, u64)>>,
     /// By spender, with the time of the first. Only users and keys that exist can spend.
     spent: Mutex<HashMap<String, (Instant, u32)>>,
 }
 
-impl Tallies {
+impl RefusalCounts {
     /// Counts a refusal, and returns the caller's count.
     pub fn refuse(&self, caller: &Principal) -> u64 {
         let mut refusals = self.refusals.lock();

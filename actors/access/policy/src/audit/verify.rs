@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use troupe_protocol::access::{AuditId, AuditVerification};
 use troupe_store::StoreError;
 
-use super::chain::Chain;
-use super::record::{ChainHead, Link};
+use super::chain::AuditChain;
+use super::record::{ChainHead, ChainLink};
 
 /// A write during a walk can look like a fault.
 const WALKS_MAX: usize = 3;
 
 /// Links to records that the walk has not reached yet, each with the anchor of its chain.
 #[derive(Default)]
-struct Expected(BTreeMap<AuditId, Vec<(String, Option<AuditId>)>>);
+struct ExpectedLinks(BTreeMap<AuditId, Vec<(String, Option<AuditId>)>>);
 
-impl Expected {
-    fn add(&mut self, link: Option<Link>, kept_from: Option<AuditId>) {
+impl ExpectedLinks {
+    fn add(&mut self, link: Option<ChainLink>, kept_from: Option<AuditId>) {
         if let Some(link) = link.filter(|link| Some(link.id) >= kept_from) {
             self.0.entry(link.id).or_default().push((link.digest, kept_from));
         }
@@ -29,7 +29,7 @@ impl Expected {
     }
 }
 
-impl Chain {
+impl AuditChain {
     /// Checks this node's copy, and whether a record has the digest `contains`. Reads from the disk.
     pub(super) fn verify(&self, contains: Option<&str>) -> Result<AuditVerification, StoreError> {
         let mut walks = 1;
@@ -55,7 +55,7 @@ impl Chain {
         mut wanted: Option<&str>,
         erased_entries: &mut u64,
     ) -> Result<Option<String>, StoreError> {
-        let mut expected = Expected::default();
+        let mut expected = ExpectedLinks::default();
         expected.add(head.last.clone(), head.kept_from);
         for record in self.records.scan_prefix("").rev() {
             let (key, record) = record?;

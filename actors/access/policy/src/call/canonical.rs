@@ -13,7 +13,7 @@ const DEPTH_MAX: usize = 64;
 
 /// Why servers could read arguments in different ways.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Unclear {
+pub(crate) enum AmbiguousArguments {
     #[error("its arguments are nested deeper than {} levels", DEPTH_MAX)]
     TooDeep,
     #[error("its arguments are not valid JSON ({0})")]
@@ -23,21 +23,21 @@ pub(crate) enum Unclear {
 }
 
 /// The arguments as they are compared.
-pub(crate) fn of(arguments: &RawValue) -> Result<String, Unclear> {
+pub(crate) fn of(arguments: &RawValue) -> Result<String, AmbiguousArguments> {
     let mut out = String::with_capacity(arguments.get().len());
     push(&mut out, arguments, DEPTH_MAX)?;
     Ok(out)
 }
 
-fn push(out: &mut String, value: &RawValue, depth_left: usize) -> Result<(), Unclear> {
-    let depth_left = depth_left.checked_sub(1).ok_or(Unclear::TooDeep)?;
+fn push(out: &mut String, value: &RawValue, depth_left: usize) -> Result<(), AmbiguousArguments> {
+    let depth_left = depth_left.checked_sub(1).ok_or(AmbiguousArguments::TooDeep)?;
     let text = value.get();
     match text.as_bytes().first() {
         Some(b'{') => {
-            let mut members = serde_json::from_str::<Members<'_>>(text)?.0;
+            let mut members = serde_json::from_str::<ObjectMembers<'_>>(text)?.0;
             members.sort_by(|(first, _), (second, _)| first.cmp(second));
             if members.windows(2).any(|pair| pair[0].0 == pair[1].0) {
-                return Err(Unclear::RepeatedMember);
+                return Err(AmbiguousArguments::RepeatedMember);
             }
             out.push('{');
             for (index, (name, value)) in members.into_iter().enumerate() {
@@ -71,14 +71,14 @@ fn push(out: &mut String, value: &RawValue, depth_left: usize) -> Result<(), Unc
 }
 
 /// The members of an object in their order, repeated ones too.
-struct Members<'a>(Vec<(String, &'a RawValue)>);
+struct ObjectMembers<'a>(Vec<(String, &'a RawValue)>);
 
-impl<'de> Deserialize<'de> for Members<'de> {
+impl<'de> Deserialize<'de> for ObjectMembers<'de> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct OfObject;
 
         impl<'de> Visitor<'de> for OfObject {
-            type Value = Members<'de>;
+            type Value = ObjectMembers<'de>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("an object")
@@ -89,7 +89,7 @@ impl<'de> Deserialize<'de> for Members<'de> {
                 while let Some(member) = map.next_entry()? {
                     members.push(member);
                 }
-                Ok(Members(members))
+                Ok(ObjectMembers(members))
             }
         }
 

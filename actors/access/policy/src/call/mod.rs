@@ -51,7 +51,7 @@ pub struct CallContext<'a> {
     /// Of the tool that is called; see [`CallGate::needs_annotations`].
     pub annotations: ToolAnnotations,
     /// The approval of the call, if a rule asked for one.
-    pub approved: Option<&'a Approved>,
+    pub approved: Option<&'a ApprovalProof>,
     /// When the caller made the request; `None` is now.
     pub began: Option<Instant>,
 }
@@ -197,7 +197,7 @@ pub struct ApprovalNeeded {
 
 /// The approval of a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Approved {
+pub struct ApprovalProof {
     /// The rules that are satisfied.
     pub rules: Vec<RuleId>,
     /// Who has approved the call.

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use troupe_protocol::call_record::CallRecord;
 use troupe_protocol::mcp::method;
 
-use super::segments::{Retention, Segments};
+use super::segments::{RecordSegments, Retention};
 use crate::erasure::Erasure;
 
 /// The line without the person, if that differs. A damaged line with the name becomes empty.
@@ -55,7 +55,7 @@ pub(super) fn erased_lines(lines: &[u8], erasure: &Erasure) -> Option<Vec<u8>> {
 }
 
 /// Locks for one file at a time, so that new records are written meanwhile.
-pub(super) fn erase_files(segments: &Mutex<Segments>, erasure: &Erasure) -> io::Result<()> {
+pub(super) fn erase_files(segments: &Mutex<RecordSegments>, erasure: &Erasure) -> io::Result<()> {
     let files = segments.lock().begin_erasure(erasure);
     for segment in files {
         segments
@@ -74,5 +74,5 @@ pub fn erase_former_records(data: &Path, erasure: &Erasure) -> io::Result<()> {
         bytes_max: u64::MAX,
         age_max: Duration::MAX,
     };
-    erase_files(&Mutex::new(Segments::open(data, retention)?), erasure)
+    erase_files(&Mutex::new(RecordSegments::open(data, retention)?), erasure)
 }

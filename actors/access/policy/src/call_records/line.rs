@@ -16,7 +16,7 @@ use crate::FinishedCall;
 
 /// The fields of [`CallRecord`], in its order.
 #[derive(Serialize)]
-struct Line<'a> {
+struct RecordLine<'a> {
     id: CallRecordId,
     at: Timestamp,
     duration_us: u64,
@@ -68,7 +68,7 @@ pub(super) fn write_line(lines: &mut Vec<u8>, id: CallRecordId, node: NodeId, ca
     };
     let masked = masked.and_then(secrets::masked);
     let via = call.source.to_compact_string();
-    let line = Line {
+    let line = RecordLine {
         id,
         at: call.began_at,
         duration_us: u64::try_from(call.duration.as_micros()).unwrap_or(u64::MAX),

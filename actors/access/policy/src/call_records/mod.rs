@@ -61,7 +61,7 @@ pub use unknown::UnknownCalls;
 
 use crate::erasure::Erasure;
 use crate::{CallRecorder, FinishedCall, RunningId};
-use notes::Run;
+use notes::NodeRun;
 use shared::RecordsContext;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 
@@ -192,7 +192,7 @@ impl CallRecordsHandle {
         node: NodeId,
         generation: Generation,
     ) -> Result<UnknownCalls, CallRecordError> {
-        self.context.unknown_calls(Run { node, generation }).await
+        self.context.unknown_calls(NodeRun { node, generation }).await
     }
 
     /// A page of the records of all nodes, newest first, with all calls that ended before this was asked.

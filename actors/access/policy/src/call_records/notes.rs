@@ -33,16 +33,16 @@ const OTHER_SHEETS_MAX: usize = 768;
 
 /// The time from one start of a node to its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Run {
+pub(super) struct NodeRun {
     pub node: NodeId,
     pub generation: Generation,
 }
 
 /// Identifies a version of a sheet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Head {
+pub(super) struct JournalHead {
     pub id: CallRecordId,
-    pub run: Run,
+    pub run: NodeRun,
     /// The time of the last change; rises with each.
     pub version_ms: i64,
     /// Whether the sheet is for takeovers, and not for notes.
@@ -50,10 +50,10 @@ pub(super) struct Head {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Sheet {
-    pub head: Head,
+pub(super) struct Journal {
+    pub head: JournalHead,
     /// By [`RunningId`].
-    notes: BTreeMap<usize, Note>,
+    notes: BTreeMap<usize, JournalEntry>,
     /// Calls that this run has recorded for a failed node, with their traces. The failed node's notes of them do not count.
     takeovers: Vec<(NodeId, CorrelationId)>,
     #[serde(skip)]
@@ -66,7 +66,7 @@ pub(super) struct Sheet {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Note {
+pub(super) struct JournalEntry {
     pub record: Box<RawValue>,
     pub is_long: bool,
     /// Whether the record is the true one. It stays until its line has a copy, so that the call has one record at every moment.
@@ -74,22 +74,22 @@ pub(super) struct Note {
 }
 
 /// A note that counts as a record.
-pub(super) struct Found {
-    pub run: Run,
+pub(super) struct UnfinishedCall {
+    pub run: NodeRun,
     pub record: CallRecord,
     pub is_long: bool,
     pub is_unknown: bool,
 }
 
-pub(super) struct Notes {
+pub(super) struct JournalStore {
     folder: PathBuf,
-    own: Run,
+    own: NodeRun,
     age_max: Duration,
-    sheets: BTreeMap<CallRecordId, Sheet>,
+    sheets: BTreeMap<CallRecordId, Journal>,
 }
 
-impl Notes {
-    pub fn open(data: &Path, own: Run, age_max: Duration) -> io::Result<Self> {
+impl JournalStore {
+    pub fn open(data: &Path, own: NodeRun, age_max: Duration) -> io::Result<Self> {
         let mut notes = Self {
             folder: data.join(FOLDER).join("running"),
             own,
@@ -97,7 +97,7 @@ impl Notes {
             sheets: BTreeMap::new(),
         };
         for path in entries(&notes.folder)? {
-            match serde_json::from_slice::<Sheet>(&std::fs::read(&path)?) {
+            match serde_json::from_slice::<Journal>(&std::fs::read(&path)?) {
                 Ok(sheet) if path == notes.path(sheet.head.id) => {
                     notes.sheets.insert(sheet.head.id, sheet);
                 }
@@ -110,14 +110,14 @@ impl Notes {
         Ok(notes)
     }
 
-    fn add_sheet(&mut self, has_takeovers: bool) -> &mut Sheet {
-        let head = Head {
+    fn add_sheet(&mut self, has_takeovers: bool) -> &mut Journal {
+        let head = JournalHead {
             id: CallRecordId::from_ulid(Ulid::generate()),
             run: self.own,
             version_ms: 0,
             has_takeovers,
         };
-        self.sheets.entry(head.id).or_insert(Sheet {
+        self.sheets.entry(head.id).or_insert(Journal {
             head,
             notes: BTreeMap::new(),
             takeovers: Vec::new(),
@@ -127,7 +127,7 @@ impl Notes {
         })
     }
 
-    fn own_sheets(&mut self) -> impl Iterator<Item = &mut Sheet> {
+    fn own_sheets(&mut self) -> impl Iterator<Item = &mut Journal> {
         let own = self.own;
         self.sheets
             .values_mut()
@@ -135,8 +135,8 @@ impl Notes {
     }
 
     /// Adds or replaces the note of a call. Returns false if there is no room.
-    pub fn put(&mut self, id: RunningId, note: Note) -> bool {
-        let mut sheets: Vec<&mut Sheet> = self.own_sheets().collect();
+    pub fn put(&mut self, id: RunningId, note: JournalEntry) -> bool {
+        let mut sheets: Vec<&mut Journal> = self.own_sheets().collect();
         sheets.retain(|sheet| !sheet.head.has_takeovers);
         let noted = sheets.iter().position(|sheet| sheet.notes.contains_key(&id.0));
         let with_room = || sheets.iter().position(|sheet| sheet.bytes < SHEET_BYTES_MAX);
@@ -154,7 +154,7 @@ impl Notes {
     /// Notes that this node records the call of a trace during which another node failed.
     pub fn take_over(&mut self, failed: NodeId, trace: CorrelationId) {
         let has_room =
-            |sheet: &Sheet| sheet.head.has_takeovers && sheet.takeovers.len() < SHEET_TAKEOVERS_MAX;
+            |sheet: &Journal| sheet.head.has_takeovers && sheet.takeovers.len() < SHEET_TAKEOVERS_MAX;
         if !self.own_sheets().any(|sheet| has_room(sheet)) && self.own_sheets().count() < OWN_SHEETS_MAX {
             self.add_sheet(true);
         }
@@ -204,7 +204,7 @@ impl Notes {
     }
 
     /// Keeps a sheet of another node, unless a later version is here.
-    pub fn keep(&mut self, sheet: Sheet) -> io::Result<()> {
+    pub fn keep(&mut self, sheet: Journal) -> io::Result<()> {
         let head = sheet.head;
         let known = self.sheets.get(&head.id);
         if known.is_some_and(|known| known.head.version_ms > head.version_ms) {
@@ -242,29 +242,29 @@ impl Notes {
         }
     }
 
-    pub fn heads(&self) -> Vec<Head> {
+    pub fn heads(&self) -> Vec<JournalHead> {
         self.sheets.values().map(|sheet| sheet.head).collect()
     }
 
-    pub fn sheet(&self, id: CallRecordId) -> Option<&Sheet> {
+    pub fn sheet(&self, id: CallRecordId) -> Option<&Journal> {
         self.sheets.get(&id)
     }
 
     /// The sheets of this run whose latest version none of these nodes has.
-    pub fn uncopied(&mut self, keepers: &[NodeId]) -> Vec<Sheet> {
-        let is_copied = |sheet: &Sheet| sheet.keeper.is_some_and(|keeper| keepers.contains(&keeper));
+    pub fn uncopied(&mut self, keepers: &[NodeId]) -> Vec<Journal> {
+        let is_copied = |sheet: &Journal| sheet.keeper.is_some_and(|keeper| keepers.contains(&keeper));
         let uncopied = self.own_sheets().filter(|sheet| !is_copied(sheet));
         uncopied.map(|sheet| sheet.clone()).collect()
     }
 
-    pub fn copied(&mut self, head: Head, keeper: NodeId) {
+    pub fn copied(&mut self, head: JournalHead, keeper: NodeId) {
         if let Some(sheet) = self.sheets.get_mut(&head.id).filter(|sheet| sheet.head == head) {
             sheet.keeper = Some(keeper);
         }
     }
 
     /// The notes of the runs that are over, without those of calls that another node has recorded.
-    pub fn found(&self, is_over: impl Fn(Run) -> bool) -> Vec<Found> {
+    pub fn found(&self, is_over: impl Fn(NodeRun) -> bool) -> Vec<UnfinishedCall> {
         let mut found = Vec::new();
         let mut takeovers = BTreeSet::new();
         for sheet in self.sheets.values() {
@@ -272,7 +272,7 @@ impl Notes {
             if is_over(sheet.head.run) {
                 for note in sheet.notes.values() {
                     if let Ok(record) = serde_json::from_str(note.record.get()) {
-                        found.push(Found {
+                        found.push(UnfinishedCall {
                             run: sheet.head.run,
                             record,
                             is_long: note.is_long,

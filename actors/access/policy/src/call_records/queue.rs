@@ -14,21 +14,21 @@ const SHARD_TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Aligned, so that threads do not change the same memory: processors load two lines of 64 bytes at once.
 #[repr(align(128))]
-struct Shard<T> {
+struct QueueShard<T> {
     calls: Vec<T>,
     text_bytes: usize,
 }
 
-pub(super) struct Queue<T> {
-    shards: [Mutex<Shard<T>>; SHARDS],
+pub(super) struct RecordQueue<T> {
+    shards: [Mutex<QueueShard<T>>; SHARDS],
     dropped: AtomicU64,
     /// Whether the writer was notified of the waiting calls.
     is_announced: AtomicBool,
 }
 
-impl<T> Default for Queue<T> {
+impl<T> Default for RecordQueue<T> {
     fn default() -> Self {
-        let shard = || Shard {
+        let shard = || QueueShard {
             calls: Vec::new(),
             text_bytes: 0,
         };
@@ -40,7 +40,7 @@ impl<T> Default for Queue<T> {
     }
 }
 
-impl<T> Queue<T> {
+impl<T> RecordQueue<T> {
     /// Adds a call with texts of this length. Returns whether the writer must be notified.
     pub fn push(&self, call: T, text_bytes: usize) -> bool {
         let mut shard = self.shards[shard_of_thread()].lock();
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_full_queue_counts_what_it_drops() {
-        let queue = Queue::default();
+        let queue = RecordQueue::default();
         let notifications = (0..10_000).filter(|number| queue.push(*number, 0)).count();
         assert_eq!(notifications, 1);
         assert_eq!(queue.drain().len() as u64 + queue.dropped(), 10_000);
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn long_texts_fill_a_queue_sooner() {
-        let queue = Queue::default();
+        let queue = RecordQueue::default();
         for number in 0..10 {
             queue.push(number, SHARD_TEXT_BYTES_MAX / 4);
         }

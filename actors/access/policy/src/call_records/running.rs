@@ -10,14 +10,14 @@ use crate::{FinishedCall, RunningId};
 const SHARD_CALLS_MAX: usize = 8_192;
 
 #[derive(Default)]
-pub(super) struct Running {
-    shards: [Mutex<Shard>; SHARDS],
+pub(super) struct RunningCalls {
+    shards: [Mutex<RunningShard>; SHARDS],
 }
 
 /// Aligned, like the parts of the queue.
 #[derive(Default)]
 #[repr(align(128))]
-struct Shard {
+struct RunningShard {
     calls: FastMap<usize, RunningCall>,
     begun: usize,
 }
@@ -27,11 +27,11 @@ pub(super) struct RunningCall {
     pub id: RunningId,
     pub call: FinishedCall,
     pub is_long: bool,
-    stage: Stage,
+    stage: JournalStage,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum JournalStage {
     New,
     /// The next sweep notes the call.
     Due,
@@ -42,12 +42,12 @@ enum Stage {
 
 /// What a sweep has found.
 #[derive(Default)]
-pub(super) struct Swept {
+pub(super) struct SweepResult {
     pub to_note: Vec<RunningCall>,
     pub ended: Vec<RunningCall>,
 }
 
-impl Running {
+impl RunningCalls {
     pub fn begin(&self, call: &FinishedCall) -> Option<RunningId> {
         let number = shard_of_thread();
         let mut shard = self.shards[number].lock();
@@ -60,7 +60,7 @@ impl Running {
             id,
             call: call.clone(),
             is_long: false,
-            stage: Stage::New,
+            stage: JournalStage::New,
         };
         shard.calls.insert(id.0, running);
         Some(id)
@@ -70,9 +70,9 @@ impl Running {
     pub fn end(&self, id: RunningId, call: FinishedCall) -> Option<FinishedCall> {
         let mut shard = self.shards[id.0 % SHARDS].lock();
         match shard.calls.remove(&id.0) {
-            Some(mut running) if running.stage == Stage::Noted || running.is_long => {
+            Some(mut running) if running.stage == JournalStage::Noted || running.is_long => {
                 running.call = call;
-                running.stage = Stage::Ended;
+                running.stage = JournalStage::Ended;
                 shard.calls.insert(id.0, running);
                 None
             }
@@ -84,25 +84,25 @@ impl Running {
     pub fn mark_long(&self, id: RunningId) {
         if let Some(running) = self.shards[id.0 % SHARDS].lock().calls.get_mut(&id.0) {
             running.is_long = true;
-            running.stage = Stage::Due;
+            running.stage = JournalStage::Due;
         }
     }
 
     /// Finds the calls that have run since the last sweep, and takes the noted calls that have ended.
-    pub fn sweep(&self) -> Swept {
-        let mut swept = Swept::default();
+    pub fn sweep(&self) -> SweepResult {
+        let mut swept = SweepResult::default();
         for shard in &self.shards {
             let calls = &mut shard.lock().calls;
-            let ended = calls.extract_if(|_, running| running.stage == Stage::Ended);
+            let ended = calls.extract_if(|_, running| running.stage == JournalStage::Ended);
             swept.ended.extend(ended.map(|(_, running)| running));
             for running in calls.values_mut() {
                 match running.stage {
-                    Stage::New => running.stage = Stage::Due,
-                    Stage::Due => {
-                        running.stage = Stage::Noted;
+                    JournalStage::New => running.stage = JournalStage::Due,
+                    JournalStage::Due => {
+                        running.stage = JournalStage::Noted;
                         swept.to_note.push(running.clone());
                     }
-                    Stage::Noted | Stage::Ended => {}
+                    JournalStage::Noted | JournalStage::Ended => {}
                 }
             }
         }

@@ -7,7 +7,7 @@ use troupe_protocol::call_record::{
     CallRecord, CallRecordId, CallRecordPage, CallRecordQuery, ended_ms, plain_name,
 };
 
-use super::segments::Segment;
+use super::segments::RecordSegment;
 
 /// What one search reads at most; the cursor goes on from there.
 const SCANNED_BYTES_MAX: usize = 128 * 1024 * 1024;
@@ -16,7 +16,11 @@ const BEFORE_ID: usize = r#"{"id":""#.len();
 const ID_CHARS: usize = 26;
 
 /// The records of one node that a query is about, from its files, newest first.
-pub(super) fn find(files: &[(Segment, PathBuf)], query: &CallRecordQuery, limit: usize) -> CallRecordPage {
+pub(super) fn find(
+    files: &[(RecordSegment, PathBuf)],
+    query: &CallRecordQuery,
+    limit: usize,
+) -> CallRecordPage {
     let marks = marks(query);
     let cursor = query.cursor.map(|cursor| cursor.to_string());
     let mut page = CallRecordPage::default();

@@ -1,11 +1,11 @@
 //! Masks secrets in recorded values. Pure.
 
 use serde_json::Value;
-use troupe_secrets::sensitive::{Masker, Purpose};
+use troupe_secrets::sensitive::{MaskPurpose, Masker};
 
 /// Masks all secrets in a value.
 pub(crate) fn mask(value: &mut Value) {
-    if let Some(masked) = Masker::of_secrets(Purpose::Record)
+    if let Some(masked) = Masker::of_secrets(MaskPurpose::Record)
         .json(&value.to_string())
         .masked
     {
@@ -15,7 +15,7 @@ pub(crate) fn mask(value: &mut Value) {
 
 /// A text without its secrets; nothing if it has none.
 pub(super) fn masked(text: &str) -> Option<String> {
-    Masker::of_secrets(Purpose::Record).text(text)
+    Masker::of_secrets(MaskPurpose::Record).text(text)
 }
 
 #[cfg(test)]

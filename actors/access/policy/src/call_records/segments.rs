@@ -35,24 +35,24 @@ pub struct Retention {
 
 /// A file, by its first record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Segment {
+pub(super) struct RecordSegment {
     pub first: CallRecordId,
     /// The node through which the calls went.
     pub node: NodeId,
 }
 
-pub(super) struct Segments {
+pub(super) struct RecordSegments {
     folder: PathBuf,
     retention: Retention,
     /// With their sizes in bytes.
-    files: BTreeMap<Segment, u64>,
+    files: BTreeMap<RecordSegment, u64>,
     /// The files that are being added to.
-    open: BTreeMap<NodeId, (Segment, File)>,
+    open: BTreeMap<NodeId, (RecordSegment, File)>,
     /// The latest erasures: the end of a call, or a copy of its record, may arrive after one.
     erasures: Vec<Erasure>,
 }
 
-impl Segments {
+impl RecordSegments {
     /// The files in this data folder.
     pub fn open(data: &Path, retention: Retention) -> io::Result<Self> {
         let folder = data.join(FOLDER);
@@ -67,7 +67,7 @@ impl Segments {
             for file in entries(&node)? {
                 let first = file.file_stem().and_then(|name| name.to_str()?.parse().ok());
                 if let Some(first) = first {
-                    files.insert(Segment { first, node: id }, fs::metadata(&file)?.len());
+                    files.insert(RecordSegment { first, node: id }, fs::metadata(&file)?.len());
                 }
             }
         }
@@ -85,7 +85,7 @@ impl Segments {
         let erased = self.erased(lines);
         let lines = erased.as_deref().unwrap_or(lines);
         let segment_bytes_max = SEGMENT_BYTES_MAX.min(self.retention.bytes_max / SEGMENTS_MIN);
-        let is_full = |segment: &Segment| {
+        let is_full = |segment: &RecordSegment| {
             let is_old = ended_ms(first) - ended_ms(segment.first) > SEGMENT_SPAN_MS_MAX;
             is_old
                 || self
@@ -94,7 +94,7 @@ impl Segments {
                     .is_none_or(|bytes| *bytes >= segment_bytes_max)
         };
         if self.open.get(&node).is_none_or(|(segment, _)| is_full(segment)) {
-            let segment = Segment { first, node };
+            let segment = RecordSegment { first, node };
             let path = self.path(segment);
             if let Some(folder) = path.parent() {
                 troupe_store::files::create_private_folder(folder).map_err(io::Error::other)?;
@@ -143,14 +143,18 @@ impl Segments {
     }
 
     /// Applies an erasure to all lines from now on. Returns the files with the earlier lines.
-    pub fn begin_erasure(&mut self, erasure: &Erasure) -> Vec<Segment> {
+    pub fn begin_erasure(&mut self, erasure: &Erasure) -> Vec<RecordSegment> {
         self.erasures.insert(0, erasure.clone());
         self.erasures.truncate(ERASURES_MAX);
         self.files.keys().copied().collect()
     }
 
     /// Replaces the lines of a file, if `change` returns others. The file keeps its age.
-    pub fn rewrite(&mut self, segment: Segment, change: impl Fn(&[u8]) -> Option<Vec<u8>>) -> io::Result<()> {
+    pub fn rewrite(
+        &mut self,
+        segment: RecordSegment,
+        change: impl Fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> io::Result<()> {
         let path = self.path(segment);
         if !path.exists() {
             return Ok(());
@@ -192,15 +196,15 @@ impl Segments {
         Ok(())
     }
 
-    fn is_untouched_since(&self, segment: Segment, age_ms: i64) -> bool {
+    fn is_untouched_since(&self, segment: RecordSegment, age_ms: i64) -> bool {
         let modified = fs::metadata(self.path(segment)).and_then(|metadata| metadata.modified());
         let age = modified.ok().and_then(|modified| modified.elapsed().ok());
         age.is_some_and(|age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX) > age_ms)
     }
 
     /// All files, newest first, by node.
-    pub fn newest_first(&self) -> BTreeMap<NodeId, Vec<(Segment, PathBuf)>> {
-        let mut by_node: BTreeMap<NodeId, Vec<(Segment, PathBuf)>> = BTreeMap::new();
+    pub fn newest_first(&self) -> BTreeMap<NodeId, Vec<(RecordSegment, PathBuf)>> {
+        let mut by_node: BTreeMap<NodeId, Vec<(RecordSegment, PathBuf)>> = BTreeMap::new();
         for segment in self.files.keys().rev() {
             by_node
                 .entry(segment.node)
@@ -214,8 +218,8 @@ impl Segments {
         self.files.values().sum()
     }
 
-    fn path(&self, segment: Segment) -> PathBuf {
-        let Segment { first, node } = segment;
+    fn path(&self, segment: RecordSegment) -> PathBuf {
+        let RecordSegment { first, node } = segment;
         self.folder
             .join(node.to_string())
             .join(format!("{first}.{EXTENSION}"))
@@ -262,7 +266,7 @@ mod tests {
             bytes_max: 1_600,
             age_max: Duration::from_secs(3_600 * 24 * 30),
         };
-        let mut segments = Segments::open(data.path(), retention).unwrap();
+        let mut segments = RecordSegments::open(data.path(), retention).unwrap();
         for day in 1..=40 {
             segments
                 .append(node(day as u128 % 2), id(day), &[b'x'; 100])
@@ -270,7 +274,7 @@ mod tests {
             segments.prune((day * DAY_MS) as i64).unwrap();
             assert!(segments.bytes() <= 1_600);
         }
-        let again = Segments::open(data.path(), retention).unwrap();
+        let again = RecordSegments::open(data.path(), retention).unwrap();
         assert_eq!(again.files, segments.files);
         assert_eq!(again.files.len(), 16);
         assert_eq!(again.files.keys().next().unwrap().first, id(25));
@@ -283,7 +287,7 @@ mod tests {
             bytes_max: 160_000,
             age_max: Duration::from_secs(3_600 * 24 * 10),
         };
-        let mut segments = Segments::open(data.path(), retention).unwrap();
+        let mut segments = RecordSegments::open(data.path(), retention).unwrap();
         for day in 1..=40 {
             segments.append(node(1), id(day), b"x").unwrap();
         }
@@ -298,7 +302,7 @@ mod tests {
             bytes_max: 160_000,
             age_max: Duration::from_secs(3_600 * 24 * 10),
         };
-        let mut segments = Segments::open(data.path(), retention).unwrap();
+        let mut segments = RecordSegments::open(data.path(), retention).unwrap();
         for day in 1..=40 {
             segments.append(node(1), id(day), &[b'x'; 10_000]).unwrap();
         }

@@ -22,15 +22,15 @@ use ulid::Ulid;
 
 use super::arguments::{ArgumentPolicy, HashKey};
 use super::line::write_line;
-use super::notes::{Notes, Run};
-use super::queue::Queue;
-use super::running::Running;
-use super::segments::Segments;
-use super::wire::{Answer, Question};
+use super::notes::{JournalStore, NodeRun};
+use super::queue::RecordQueue;
+use super::running::RunningCalls;
+use super::segments::RecordSegments;
+use super::wire::{RecordsRequest, RecordsResponse};
 use super::{CallRecordError, CallRecordSettings, search};
 use crate::FinishedCall;
 
-pub(super) const RPC: Rpc<Question, Answer> = Rpc::new("call_records");
+pub(super) const RPC: Rpc<RecordsRequest, RecordsResponse> = Rpc::new("call_records");
 /// Lines that travel together, in bytes. One message holds up to 256 KiB.
 const BATCH_BYTES_MAX: usize = 128 * 1024;
 /// Lines that wait for a copy on another node. Beyond this, the oldest stay without a copy.
@@ -41,18 +41,18 @@ const COPIED_WITHIN: Duration = Duration::from_secs(2);
 const FOUND_WITHIN: Duration = Duration::from_secs(5);
 
 pub(super) struct RecordsContext {
-    pub queue: Queue<FinishedCall>,
-    pub running: Running,
-    pub run: Run,
-    pub notes: Arc<Mutex<Notes>>,
+    pub queue: RecordQueue<FinishedCall>,
+    pub running: RunningCalls,
+    pub run: NodeRun,
+    pub notes: Arc<Mutex<JournalStore>>,
     pub arguments: ArgumentPolicy,
     pub hash_key: HashKey,
     pub cluster: ClusterHandle,
-    pub segments: Arc<Mutex<Segments>>,
+    pub segments: Arc<Mutex<RecordSegments>>,
     /// The last ID. Locked during a write, so that IDs rise.
     writing: Arc<tokio::sync::Mutex<Ulid>>,
     copying: tokio::sync::Mutex<()>,
-    uncopied: Mutex<Uncopied>,
+    uncopied: Mutex<UnreplicatedLines>,
     /// Calls that could not be written.
     pub lost: AtomicU64,
     /// For each node whose history was copied here: the nodes whose copies counted, and its newest record.
@@ -61,20 +61,20 @@ pub(super) struct RecordsContext {
 
 /// Lines of which no other node has a copy yet.
 #[derive(Default)]
-struct Uncopied {
-    batches: VecDeque<Batch>,
+struct UnreplicatedLines {
+    batches: VecDeque<ReplicationBatch>,
     bytes: usize,
 }
 
 #[derive(Clone)]
-struct Batch {
+struct ReplicationBatch {
     first: CallRecordId,
     lines: Arc<str>,
     /// Whether this node has them. Otherwise the copy will be the only record.
     is_written: bool,
 }
 
-impl Batch {
+impl ReplicationBatch {
     /// How many records are lost if no other node has a copy.
     fn lost(&self) -> u64 {
         if self.is_written {
@@ -85,19 +85,19 @@ impl Batch {
     }
 }
 
-impl Uncopied {
+impl UnreplicatedLines {
     /// Adds lines, and answers how many records are lost because there was no room for all.
-    fn push(&mut self, batch: Batch) -> u64 {
+    fn push(&mut self, batch: ReplicationBatch) -> u64 {
         self.bytes += batch.lines.len();
         self.batches.push_back(batch);
         let mut lost = 0;
         while self.bytes > UNCOPIED_BYTES_MAX {
-            lost += self.pop().as_ref().map_or(0, Batch::lost);
+            lost += self.pop().as_ref().map_or(0, ReplicationBatch::lost);
         }
         lost
     }
 
-    fn pop(&mut self) -> Option<Batch> {
+    fn pop(&mut self) -> Option<ReplicationBatch> {
         let batch = self.batches.pop_front()?;
         self.bytes -= batch.lines.len();
         Some(batch)
@@ -113,15 +113,19 @@ impl RecordsContext {
         generation: Generation,
     ) -> io::Result<Arc<Self>> {
         let node = cluster.node_id();
-        let run = Run { node, generation };
+        let run = NodeRun { node, generation };
         let context = Arc::new(Self {
-            queue: Queue::default(),
-            running: Running::default(),
+            queue: RecordQueue::default(),
+            running: RunningCalls::default(),
             run,
-            notes: Arc::new(Mutex::new(Notes::open(data, run, settings.retention.age_max)?)),
+            notes: Arc::new(Mutex::new(JournalStore::open(
+                data,
+                run,
+                settings.retention.age_max,
+            )?)),
             arguments: settings.arguments,
             hash_key,
-            segments: Arc::new(Mutex::new(Segments::open(data, settings.retention)?)),
+            segments: Arc::new(Mutex::new(RecordSegments::open(data, settings.retention)?)),
             writing: Arc::default(),
             copying: tokio::sync::Mutex::default(),
             uncopied: Mutex::default(),
@@ -204,7 +208,7 @@ impl RecordsContext {
                 tracing::error!(%error, "this node cannot write call records to its disk");
             }
             if let Ok(lines) = String::from_utf8(lines) {
-                let batch = Batch {
+                let batch = ReplicationBatch {
                     first: first_id,
                     lines: lines.into(),
                     is_written: written.is_ok(),
@@ -233,7 +237,7 @@ impl RecordsContext {
             };
             if self.is_alone() {
                 let uncopied = std::mem::take(&mut *self.uncopied.lock());
-                let lost = uncopied.batches.iter().map(Batch::lost).sum();
+                let lost = uncopied.batches.iter().map(ReplicationBatch::lost).sum();
                 self.lost.fetch_add(lost, Ordering::Relaxed);
                 return true;
             }
@@ -256,8 +260,8 @@ impl RecordsContext {
         !self.uncopied.lock().batches.is_empty()
     }
 
-    async fn copy_batch(&self, batch: &Batch) -> bool {
-        let question = Question::Keep {
+    async fn copy_batch(&self, batch: &ReplicationBatch) -> bool {
+        let question = RecordsRequest::Keep {
             node: self.cluster.node_id(),
             first: batch.first.to_string(),
             lines: (*batch.lines).to_owned(),
@@ -266,11 +270,11 @@ impl RecordsContext {
     }
 
     /// Asks one keeper after the other to store a copy. Returns the node that did.
-    pub async fn copy_to_one(&self, keepers: &[NodeId], question: &Question) -> Option<NodeId> {
+    pub async fn copy_to_one(&self, keepers: &[NodeId], question: &RecordsRequest) -> Option<NodeId> {
         for node in keepers.iter().copied() {
             let deadline = Deadline::within(COPIED_WITHIN);
             match self.cluster.ask_node(node, RPC, question, deadline).await {
-                Ok(Answer::Kept) => return Some(node),
+                Ok(RecordsResponse::Kept) => return Some(node),
                 Ok(_) => {}
                 Err(error) => tracing::debug!(%node, %error, "a node did not store a copy of call records"),
             }
@@ -293,10 +297,10 @@ impl RecordsContext {
         later
     }
 
-    async fn answer(self: &Arc<Self>, question: Question) -> Result<Answer, ServiceError> {
+    async fn answer(self: &Arc<Self>, question: RecordsRequest) -> Result<RecordsResponse, ServiceError> {
         let invalid = |detail: String| ServiceError::new(Code::Internal, detail);
         match question {
-            Question::Keep { node, first, lines } => {
+            RecordsRequest::Keep { node, first, lines } => {
                 let first = first.parse::<CallRecordId>();
                 let first = first.map_err(|error| invalid(error.to_string()))?;
                 let segments = Arc::clone(&self.segments);
@@ -307,9 +311,9 @@ impl RecordsContext {
                 });
                 let kept = kept.await.map_err(|_| ServiceError::stopping())?;
                 kept.map_err(|error| ServiceError::from(&CallRecordError::from(error)))?;
-                Ok(Answer::Kept)
+                Ok(RecordsResponse::Kept)
             }
-            Question::Find { query } => {
+            RecordsRequest::Find { query } => {
                 let query: CallRecordQuery = serde_json::from_str(&query)
                     .map_err(|error| invalid(format!("invalid query for call records ({error})")))?;
                 let page = self
@@ -318,11 +322,11 @@ impl RecordsContext {
                     .map_err(|error| ServiceError::from(&error))?;
                 let page =
                     serde_json::to_string(&shortened(page)).map_err(|error| invalid(error.to_string()))?;
-                Ok(Answer::Found { page })
+                Ok(RecordsResponse::Found { page })
             }
-            Question::KeepSheet { sheet } => self.keep_sheet(&sheet).await,
-            Question::ListSheets => self.list_sheets().await,
-            Question::ReadSheet { id } => self.read_sheet(&id).await,
+            RecordsRequest::KeepSheet { sheet } => self.keep_sheet(&sheet).await,
+            RecordsRequest::ListSheets => self.list_sheets().await,
+            RecordsRequest::ReadSheet { id } => self.read_sheet(&id).await,
         }
     }
 
@@ -356,12 +360,12 @@ impl RecordsContext {
 
     /// A page of the records on another node; `None` if the node does not respond.
     pub async fn page_of(&self, node: NodeId, query: &CallRecordQuery) -> Option<CallRecordPage> {
-        let question = Question::Find {
+        let question = RecordsRequest::Find {
             query: serde_json::to_string(query).ok()?,
         };
         let deadline = Deadline::within(FOUND_WITHIN);
         match self.cluster.ask_node(node, RPC, &question, deadline).await {
-            Ok(Answer::Found { page }) => serde_json::from_str(&page).ok(),
+            Ok(RecordsResponse::Found { page }) => serde_json::from_str(&page).ok(),
             // The node records no calls, so it has none to hand over.
             Err(ClusterError::Refused(error)) if error.code == Code::NotFound => Some(unanswered(node)),
             _ => None,

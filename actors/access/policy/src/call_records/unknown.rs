@@ -15,10 +15,10 @@ use troupe_runtime::blocking;
 
 use super::CallRecordError;
 use super::line::write_line;
-use super::notes::{Found, Head, Note, Notes, Run, Sheet};
+use super::notes::{Journal, JournalEntry, JournalHead, JournalStore, NodeRun, UnfinishedCall};
 use super::running::RunningCall;
 use super::shared::{RPC, RecordsContext};
-use super::wire::{Answer, Question};
+use super::wire::{RecordsRequest, RecordsResponse};
 use crate::CallOutcome;
 
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
@@ -37,9 +37,9 @@ pub struct UnknownCalls {
 }
 
 /// The notes of all nodes that count as records.
-pub(super) struct Gathered {
-    pub found: Vec<Found>,
-    heads: Vec<Head>,
+pub(super) struct UnfinishedCalls {
+    pub found: Vec<UnfinishedCall>,
+    heads: Vec<JournalHead>,
     /// The nodes that answered, with their present runs.
     answered: BTreeMap<NodeId, Generation>,
 }
@@ -57,7 +57,7 @@ impl RecordsContext {
         let Ok(record) = serde_json::from_slice(&line) else {
             return;
         };
-        let note = Note {
+        let note = JournalEntry {
             record,
             is_long: running.is_long,
             has_ended,
@@ -70,7 +70,7 @@ impl RecordsContext {
     /// Works on the notes, on a thread that may wait for the disk.
     async fn with_notes<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&mut Notes) -> T + Send + 'static,
+        work: impl FnOnce(&mut JournalStore) -> T + Send + 'static,
     ) -> Result<T, CallRecordError> {
         let notes = Arc::clone(&self.notes);
         let done = blocking(move || work(&mut notes.lock()));
@@ -92,45 +92,45 @@ impl RecordsContext {
         join_all(copies).await.iter().all(Option::is_some)
     }
 
-    async fn copy_sheet(&self, sheet: &Sheet, keepers: &[NodeId]) -> Option<()> {
+    async fn copy_sheet(&self, sheet: &Journal, keepers: &[NodeId]) -> Option<()> {
         let head = sheet.head;
-        let question = Question::KeepSheet {
+        let question = RecordsRequest::KeepSheet {
             sheet: serde_json::to_string(sheet).ok()?,
         };
         let node = self.copy_to_one(keepers, &question).await?;
         self.with_notes(move |notes| notes.copied(head, node)).await.ok()
     }
 
-    async fn ask(&self, node: NodeId, question: &Question) -> Option<Answer> {
+    async fn ask(&self, node: NodeId, question: &RecordsRequest) -> Option<RecordsResponse> {
         let deadline = Deadline::within(ANSWERED_WITHIN);
         self.cluster.ask_node(node, RPC, question, deadline).await.ok()
     }
 
-    pub async fn keep_sheet(&self, sheet: &str) -> Result<Answer, ServiceError> {
-        let sheet: Sheet = serde_json::from_str(sheet).map_err(invalid)?;
+    pub async fn keep_sheet(&self, sheet: &str) -> Result<RecordsResponse, ServiceError> {
+        let sheet: Journal = serde_json::from_str(sheet).map_err(invalid)?;
         let kept = self.with_notes(move |notes| notes.keep(sheet)).await;
         let kept = kept.map_err(|error| ServiceError::from(&error))?;
         kept.map_err(|error| ServiceError::from(&CallRecordError::from(error)))?;
-        Ok(Answer::Kept)
+        Ok(RecordsResponse::Kept)
     }
 
-    pub async fn list_sheets(self: &Arc<Self>) -> Result<Answer, ServiceError> {
+    pub async fn list_sheets(self: &Arc<Self>) -> Result<RecordsResponse, ServiceError> {
         let heads = self.heads().await.map_err(|error| ServiceError::from(&error))?;
         let json = serde_json::to_string(&(self.run.generation, heads)).map_err(invalid)?;
-        Ok(Answer::Sheets { json })
+        Ok(RecordsResponse::Sheets { json })
     }
 
-    pub async fn read_sheet(&self, id: &str) -> Result<Answer, ServiceError> {
+    pub async fn read_sheet(&self, id: &str) -> Result<RecordsResponse, ServiceError> {
         let id: CallRecordId = id.parse().map_err(invalid)?;
         let json = self.with_notes(move |notes| serde_json::to_string(&notes.sheet(id)));
         let json = json.await.map_err(|error| ServiceError::from(&error))?;
-        Ok(Answer::Sheets {
+        Ok(RecordsResponse::Sheets {
             json: json.map_err(invalid)?,
         })
     }
 
     /// The sheets on this node, with all calls that have ended.
-    async fn heads(self: &Arc<Self>) -> Result<Vec<Head>, CallRecordError> {
+    async fn heads(self: &Arc<Self>) -> Result<Vec<JournalHead>, CallRecordError> {
         self.write().await;
         self.with_notes(|notes| {
             notes.prune();
@@ -139,8 +139,8 @@ impl RecordsContext {
         .await
     }
 
-    async fn sheets_of(&self, node: NodeId) -> Option<(NodeId, Generation, Vec<Head>)> {
-        let Answer::Sheets { json } = self.ask(node, &Question::ListSheets).await? else {
+    async fn sheets_of(&self, node: NodeId) -> Option<(NodeId, Generation, Vec<JournalHead>)> {
+        let RecordsResponse::Sheets { json } = self.ask(node, &RecordsRequest::ListSheets).await? else {
             return None;
         };
         let (generation, heads) = serde_json::from_str(&json).ok()?;
@@ -148,18 +148,21 @@ impl RecordsContext {
     }
 
     async fn fetch_sheet(&self, node: NodeId, id: CallRecordId) -> Option<()> {
-        let question = Question::ReadSheet { id: id.to_string() };
-        let Answer::Sheets { json } = self.ask(node, &question).await? else {
+        let question = RecordsRequest::ReadSheet { id: id.to_string() };
+        let RecordsResponse::Sheets { json } = self.ask(node, &question).await? else {
             return None;
         };
-        let sheet: Sheet = serde_json::from_str(&json).ok()?;
+        let sheet: Journal = serde_json::from_str(&json).ok()?;
         // If the disk fails, the sheet is still in memory.
         self.with_notes(move |notes| drop(notes.keep(sheet))).await.ok()
     }
 
     /// Fetches the latest versions of the sheets that count from all nodes but the `silent` ones, and reads them. Adds the nodes that
     /// do not answer to `silent`.
-    pub async fn gather(self: &Arc<Self>, silent: &mut Vec<NodeId>) -> Result<Gathered, CallRecordError> {
+    pub async fn gather(
+        self: &Arc<Self>,
+        silent: &mut Vec<NodeId>,
+    ) -> Result<UnfinishedCalls, CallRecordError> {
         let membership = self.cluster.membership();
         let mut asked = Vec::new();
         for member in membership.members.values() {
@@ -172,7 +175,7 @@ impl RecordsContext {
         let mut answered = BTreeMap::from([(self.run.node, self.run.generation)]);
         answered.extend(lists.iter().map(|(node, generation, _)| (*node, *generation)));
         let runs = answered.clone();
-        let is_over = move |run: Run| match (runs.get(&run.node), membership.members.get(&run.node)) {
+        let is_over = move |run: NodeRun| match (runs.get(&run.node), membership.members.get(&run.node)) {
             (Some(generation), _) => *generation != run.generation,
             (None, Some(member)) => member.state == MemberState::Down || member.generation > run.generation,
             (None, None) => true,
@@ -196,7 +199,7 @@ impl RecordsContext {
             }
         }
         silent.extend(asked.into_iter().filter(|node| !answered.contains_key(node)));
-        self.with_notes(move |notes| Gathered {
+        self.with_notes(move |notes| UnfinishedCalls {
             found: notes.found(is_over),
             heads: notes.heads(),
             answered,
@@ -204,7 +207,7 @@ impl RecordsContext {
         .await
     }
 
-    pub async fn unknown_calls(self: &Arc<Self>, run: Run) -> Result<UnknownCalls, CallRecordError> {
+    pub async fn unknown_calls(self: &Arc<Self>, run: NodeRun) -> Result<UnknownCalls, CallRecordError> {
         let membership = self.cluster.membership();
         let mut silent = Vec::new();
         for member in membership.members.values() {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Question {
+pub enum RecordsRequest {
     /// Keep a copy of these lines.
     Keep {
         node: NodeId,
@@ -29,7 +29,7 @@ pub enum Question {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
+pub enum RecordsResponse {
     Kept,
     /// A `CallRecordPage` in JSON.
     Found {
@@ -49,8 +49,8 @@ mod tests {
     #[test]
     fn messages_are_pinned() {
         Pinned::new("call_records")
-            .with::<Question>("question")
-            .with::<Answer>("answer")
+            .with::<RecordsRequest>("question")
+            .with::<RecordsResponse>("answer")
             .check();
     }
 }

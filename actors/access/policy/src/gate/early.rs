@@ -23,19 +23,19 @@ const SERVED_REQUESTS_MAX: u8 = 20;
 const CLIENTS_MAX: usize = 10_000;
 
 tokio::task_local! {
-    static REQUEST: Request;
+    static REQUEST: EarlyRequest;
     static WITHOUT_CALLER: ();
 }
 
 #[derive(Default)]
-struct Request {
+struct EarlyRequest {
     is_counted: Cell<bool>,
     target: Cell<Option<(ServerName, String)>>,
 }
 
 /// Runs the handling of one request.
 pub fn as_one_request<F: Future>(future: F) -> impl Future<Output = F::Output> + use<F> {
-    REQUEST.scope(Request::default(), future)
+    REQUEST.scope(EarlyRequest::default(), future)
 }
 
 /// Runs the rest of a call whose caller has left without cancelling it.
@@ -75,20 +75,20 @@ pub fn take_target() -> Option<(ServerName, String)> {
 
 /// A call that waits for something before it enters. Dropped, it counts as ended.
 #[must_use = "the call counts as ended unless the wait is ended"]
-pub struct Waiting<'a> {
+pub struct WaitingCall<'a> {
     gate: &'a CallGate,
     call: Option<&'a CallContext<'a>>,
     code: Code,
 }
 
-impl Waiting<'_> {
+impl WaitingCall<'_> {
     /// The caller has not given up.
     pub fn end(mut self) {
         self.call = None;
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for WaitingCall<'_> {
     fn drop(&mut self) {
         if let Some(call) = self.call {
             self.gate.end_early(call, self.code);
@@ -97,9 +97,9 @@ impl Drop for Waiting<'_> {
 }
 
 impl CallGate {
-    /// See [`Waiting`]. `code` is the cause if the caller gives up.
-    pub fn waiting<'a>(&'a self, call: &'a CallContext<'a>, code: Code) -> Waiting<'a> {
-        Waiting {
+    /// See [`WaitingCall`]. `code` is the cause if the caller gives up.
+    pub fn waiting<'a>(&'a self, call: &'a CallContext<'a>, code: Code) -> WaitingCall<'a> {
+        WaitingCall {
             gate: self,
             call: Some(call),
             code,

@@ -6,12 +6,12 @@ use troupe_protocol::server::ServerName;
 
 use super::CallGate;
 use crate::approvals::ApprovalsHandle;
-use crate::call::{ApprovalNeeded, Approved, CallContext};
+use crate::call::{ApprovalNeeded, ApprovalProof, CallContext};
 use crate::guards::GuardsHandle;
-use crate::kept::KeptHandle;
+use crate::kept::ResultsHandle;
 use crate::rules::action::{Action, Arguments};
 use crate::rules::caller::Caller;
-use crate::rules::decision::{Decision, Policy, Reason};
+use crate::rules::decision::{Decision, DecisionReason, Policy};
 
 /// The approval that a permitted request still needs.
 pub(super) fn needed(
@@ -22,7 +22,7 @@ pub(super) fn needed(
     tool: Option<&str>,
 ) -> Option<ApprovalNeeded> {
     // A task was approved with the call that began it.
-    let is_asked = decision.reason == Reason::Asks && context.task_tool.is_none();
+    let is_asked = decision.reason == DecisionReason::Asks && context.task_tool.is_none();
     if !is_asked {
         return None;
     }
@@ -39,7 +39,7 @@ pub(super) fn needed(
     if !rules.contains(&rule) {
         rules.push(rule); // of a request that is not a tool call
     }
-    let is_satisfied = |approved: &Approved| rules.iter().all(|rule| approved.rules.contains(rule));
+    let is_satisfied = |approved: &ApprovalProof| rules.iter().all(|rule| approved.rules.contains(rule));
     if context.approved.is_some_and(is_satisfied) {
         return None;
     }
@@ -98,7 +98,7 @@ impl CallGate {
     }
 
     /// The kept results and long calls; `None` for a gate that is not part of a node.
-    pub fn kept(&self) -> Option<&KeptHandle> {
+    pub fn kept(&self) -> Option<&ResultsHandle> {
         self.guards.get().map(GuardsHandle::kept)
     }
 

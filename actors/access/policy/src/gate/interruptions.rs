@@ -21,17 +21,17 @@ const RUNNING_FOR_MAX: Duration = Duration::from_secs(3_600);
 pub struct Interruptions {
     /// Spares all other calls the lock.
     is_any_running: AtomicBool,
-    calls: Mutex<Calls>,
+    calls: Mutex<CallsByNode>,
 }
 
 #[derive(Debug, Default)]
-struct Calls {
-    running: Vec<Running>,
-    ended: VecDeque<Ended>,
+struct CallsByNode {
+    running: Vec<ForwardedCall>,
+    ended: VecDeque<EndedCall>,
 }
 
 #[derive(Debug)]
-struct Running {
+struct ForwardedCall {
     at: Instant,
     node: NodeId,
     trace: Option<CorrelationId>,
@@ -39,7 +39,7 @@ struct Running {
 }
 
 #[derive(Debug)]
-struct Ended {
+struct EndedCall {
     at: Instant,
     /// Unknown for a call that found no node for its server.
     node: Option<NodeId>,
@@ -59,7 +59,7 @@ impl Interruptions {
     pub fn note(&self, node: NodeId, server: Option<&ServerName>) {
         let running = &mut self.calls.lock().running;
         if running.len() < CALLS_MAX {
-            running.push(Running {
+            running.push(ForwardedCall {
                 at: Instant::now(),
                 node,
                 trace: troupe_runtime::trace::current().map(|step| step.correlation_id),
@@ -78,7 +78,7 @@ impl Interruptions {
         if !found_no_node && !self.is_any_running.load(Relaxed) {
             return None;
         }
-        let Calls { running, ended } = &mut *self.calls.lock();
+        let CallsByNode { running, ended } = &mut *self.calls.lock();
         let position = running.iter().position(|noted| {
             noted.trace == call.correlation_id
                 && noted.server.as_ref().is_none_or(|server| *server == call.server)
@@ -90,7 +90,7 @@ impl Interruptions {
         let node = noted.as_ref().map(|noted| noted.node);
         if found_no_node || node.is_some() {
             ended.truncate(CALLS_MAX - 1);
-            ended.push_front(Ended {
+            ended.push_front(EndedCall {
                 at: noted.map_or(now, |noted| noted.at),
                 node,
                 is_lost: matches!(call.outcome, CallOutcome::Failed(code) if code != Code::CallCancelled),

@@ -59,15 +59,15 @@ const BOUNDS_US: [u64; 17] = [
 ];
 
 /// Why a request ended without its result.
-type Cause = (CallRecordOutcome, Option<Code>);
+type FailureCause = (CallRecordOutcome, Option<Code>);
 
 /// Counts all calls of a node. See the module.
 #[derive(Debug)]
 pub struct CallMeter {
     pub interruptions: Interruptions,
-    servers: Names<ServerMeter>,
-    clients: Names<OutcomeCounts>,
-    causes: Mutex<FastMap<Cause, u64>>,
+    servers: CountersByName<ServerMeter>,
+    clients: CountersByName<OutcomeCounts>,
+    causes: Mutex<FastMap<FailureCause, u64>>,
     servers_left: AtomicUsize,
     tools_left: AtomicUsize,
     unanswered_tools_left: AtomicUsize,
@@ -81,7 +81,7 @@ pub struct CallFigures {
     pub clients: Vec<ClientCalls>,
     pub durations: Vec<CallDurations>,
     /// The requests without a result, also those that reached no server.
-    pub causes: Vec<(Cause, u64)>,
+    pub causes: Vec<(FailureCause, u64)>,
 }
 
 /// The calls of one tool.
@@ -113,8 +113,8 @@ impl Default for CallMeter {
     fn default() -> Self {
         Self {
             interruptions: Interruptions::default(),
-            servers: Names::default(),
-            clients: Names::default(),
+            servers: CountersByName::default(),
+            clients: CountersByName::default(),
             causes: Mutex::default(),
             servers_left: AtomicUsize::new(SERVERS_MAX),
             tools_left: AtomicUsize::new(TOOLS_MAX),
@@ -210,14 +210,14 @@ fn has_calls(outcomes: &[(CallRecordOutcome, u64)]) -> bool {
 
 /// The counters of each name.
 #[derive(Debug, Default)]
-struct Names<V> {
+struct CountersByName<V> {
     known: ArcSwap<FastMap<Arc<str>, Arc<V>>>,
     adding: Mutex<()>,
     /// For names for which there is no room.
     other: V,
 }
 
-impl<V: Default> Names<V> {
+impl<V: Default> CountersByName<V> {
     /// Counts under a name. `left` says how many new names there is room for.
     fn with(&self, name: &str, left: &AtomicUsize, count: impl FnOnce(&V)) {
         if let Some(known) = self.known.load().get(name) {
@@ -261,7 +261,7 @@ impl<V: Default> Names<V> {
 
 #[derive(Debug, Default)]
 struct ServerMeter {
-    tools: Names<OutcomeCounts>,
+    tools: CountersByName<OutcomeCounts>,
     durations: [DurationCounts; CALLS.len()],
 }
 

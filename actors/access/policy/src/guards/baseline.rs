@@ -9,7 +9,7 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, StoreError};
 
-use super::definitions::{Definition, NO_TOOL, ToolRecord, key_of};
+use super::definitions::{NO_TOOL, ToolDefinition, ToolRecord, key_of};
 use super::{GuardError, GuardsContext, GuardsHandle, TOOLS_AT_ONCE_MAX, definition};
 
 impl GuardsHandle {
@@ -24,7 +24,7 @@ impl GuardsHandle {
     /// When the store fails or the write is not taken.
     pub async fn accept_listed(&self, server: &ServerName, tools: &[Descriptor]) -> Result<(), GuardError> {
         if tools.is_empty() {
-            let record = ToolRecord::new(server, NO_TOOL, Definition::none());
+            let record = ToolRecord::new(server, NO_TOOL, ToolDefinition::none());
             self.context
                 .trees
                 .tools
@@ -46,7 +46,7 @@ impl GuardsContext {
         let mut batch = RecordBatch::default();
         for tool in tools {
             let key = key_of(server, &tool.name);
-            let record = ToolRecord::new(server, &tool.name, Definition::of_tool(&tool.raw));
+            let record = ToolRecord::new(server, &tool.name, ToolDefinition::of_tool(&tool.raw));
             if self.trees.tools.get(&key)?.as_ref() != Some(&record) {
                 self.trees.tools.put_into(&mut batch, &key, &record)?;
             }

@@ -15,17 +15,17 @@ use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
-use troupe_secrets::sensitive::{Found, Masker, Purpose};
+use troupe_secrets::sensitive::{MaskFindings, MaskPurpose, Masker};
 
 use super::GuardsHandle;
 use super::change_notice::{ChangeNotice, with_notice};
-use super::definition::{Route, Tool};
+use super::definition::{CallRoute, GuardedTool};
 use super::error::GuardRefusal;
 use super::large::{KEPT_MAX, LargeResult};
 use super::screen::HANDLES;
-use super::storage::View;
+use super::storage::GuardsView;
 use super::structured_notice::listed_notices;
-use super::webhook::{self, Event, Verdict, VerdictAction};
+use super::webhook::{self, VerdictAction, WebhookEvent, WebhookVerdict};
 use crate::CallContext;
 
 /// Larger arguments and results are not checked. They are refused, or noted as too large.
@@ -50,7 +50,7 @@ const LISTS: [ListKind; 4] = [
 
 /// The outcome of a check.
 #[derive(Debug, Default)]
-pub struct Checked {
+pub struct CheckOutcome {
     /// The new text; `None` if no guard changed the text.
     pub changed: Option<Box<RawValue>>,
     /// For the record of calls.
@@ -77,9 +77,9 @@ struct CallSeen<'a> {
 }
 
 /// A part of a call that guards check.
-struct Part<'a> {
+struct CheckedPart<'a> {
     request: &'a CallContext<'a>,
-    tool: Tool<'a>,
+    tool: GuardedTool<'a>,
     place: GuardPlace,
     uri_key: [u8; 32],
 }
@@ -94,12 +94,12 @@ impl GuardsHandle {
         &self,
         request: &CallContext<'_>,
         deadline: Deadline,
-    ) -> Result<Checked, GuardRefusal> {
+    ) -> Result<CheckOutcome, GuardRefusal> {
         let name = request.name();
         let part = self.part(request, name.as_deref(), GuardPlace::Arguments);
         if !part.has_arguments() {
             let view = self.context.view.load_full();
-            let mut checked = Checked::default();
+            let mut checked = CheckOutcome::default();
             if let Some(params) = request.params()
                 && matches!(
                     request.method,
@@ -123,10 +123,15 @@ impl GuardsHandle {
         Ok(checked)
     }
 
-    fn part<'a>(&self, request: &'a CallContext<'a>, name: Option<&'a str>, place: GuardPlace) -> Part<'a> {
-        Part {
+    fn part<'a>(
+        &self,
+        request: &'a CallContext<'a>,
+        name: Option<&'a str>,
+        place: GuardPlace,
+    ) -> CheckedPart<'a> {
+        CheckedPart {
             request,
-            tool: Tool::of(request, name),
+            tool: GuardedTool::of(request, name),
             place,
             uri_key: self.uri_key(),
         }
@@ -153,7 +158,7 @@ impl GuardsHandle {
         let name = request.name();
         let part = self.part(request, name.as_deref(), GuardPlace::Results);
         let (RawReply::Result(text) | RawReply::Error(text)) = &reply;
-        let Checked {
+        let CheckOutcome {
             changed, mut notes, ..
         } = match self.check(&part, Some(text), deadline).await {
             Ok(checked) => checked,
@@ -194,12 +199,12 @@ impl GuardsHandle {
     /// webhook has changed.
     async fn check(
         &self,
-        part: &Part<'_>,
+        part: &CheckedPart<'_>,
         text: Option<&RawValue>,
         deadline: Deadline,
-    ) -> Result<Checked, GuardRefusal> {
+    ) -> Result<CheckOutcome, GuardRefusal> {
         let view = self.context.view.load_full();
-        let mut checked = Checked::default();
+        let mut checked = CheckOutcome::default();
         if let Some(text) = text {
             find(&view, part, text, &mut checked).await?;
         }
@@ -224,7 +229,7 @@ impl GuardsHandle {
             }
         }
         if let Some(changed) = checked.changed.take_if(|_| is_changed) {
-            let mut again = Checked::default();
+            let mut again = CheckOutcome::default();
             find(&view, part, &changed, &mut again).await?;
             checked.notes.append(&mut again.notes);
             checked.changes.append(&mut again.changes);
@@ -236,7 +241,7 @@ impl GuardsHandle {
     /// Asks a webhook. Returns the changed text, if there is one.
     async fn ask(
         &self,
-        part: &Part<'_>,
+        part: &CheckedPart<'_>,
         guard: &Guard,
         webhook: &GuardWebhook,
         text: Option<&RawValue>,
@@ -246,7 +251,7 @@ impl GuardsHandle {
         let request = part.request;
         let name = request.name();
         let is_result = part.place == GuardPlace::Results;
-        let event = Event {
+        let event = WebhookEvent {
             kind: if is_result { "call.result" } else { "call.request" },
             timestamp: clock::precise().to_string(),
             data: CallSeen {
@@ -266,7 +271,7 @@ impl GuardsHandle {
             reason,
         };
         match verdict {
-            Ok(Verdict {
+            Ok(WebhookVerdict {
                 action,
                 reason,
                 arguments,
@@ -327,20 +332,20 @@ impl GuardsHandle {
         let view = self.context.view.load_full();
         let guards = view.about(
             GuardPlace::Approvals,
-            Route::of(call),
-            Tool::Named(&approval.tool),
+            CallRoute::of(call),
+            GuardedTool::Named(&approval.tool),
         );
         for guard in guards {
             let Some(webhook) = &guard.definition.webhook else {
                 continue;
             };
-            let event = Event {
+            let event = WebhookEvent {
                 kind: "approval.pending",
                 timestamp: clock::precise().to_string(),
                 data: approval,
             };
             match webhook::ask(webhook, &self.context.vault, &event, deadline).await {
-                Ok(Verdict { action, reason, .. }) => {
+                Ok(WebhookVerdict { action, reason, .. }) => {
                     let approved = match action {
                         VerdictAction::Approve => true,
                         VerdictAction::Reject | VerdictAction::Refuse => false,
@@ -358,8 +363,8 @@ impl GuardsHandle {
     }
 
     /// Stores a large result. Returns the link that the client gets instead.
-    async fn keep(&self, part: &Part<'_>, era: Era, result: &RawValue) -> Option<Box<RawValue>> {
-        let Tool::Named(tool) = part.tool else {
+    async fn keep(&self, part: &CheckedPart<'_>, era: Era, result: &RawValue) -> Option<Box<RawValue>> {
+        let GuardedTool::Named(tool) = part.tool else {
             return None;
         };
         if !part.request.is_tool_call() {
@@ -392,9 +397,9 @@ impl GuardsHandle {
     }
 }
 
-impl Part<'_> {
-    fn guards<'a>(&'a self, view: &'a View) -> impl Iterator<Item = &'a Guard> {
-        view.about(self.place, Route::of(self.request), self.tool)
+impl CheckedPart<'_> {
+    fn guards<'a>(&'a self, view: &'a GuardsView) -> impl Iterator<Item = &'a Guard> {
+        view.about(self.place, CallRoute::of(self.request), self.tool)
     }
 
     /// A guard that refuses this part. `what` ends with the word that precedes "the arguments" or "the results".
@@ -413,7 +418,7 @@ impl Part<'_> {
 
     /// A webhook for some tools receives only what certainly belongs to these.
     fn is_for_webhooks(&self, guard: &Guard) -> bool {
-        let is_certain = guard.definition.tools.is_empty() || !matches!(self.tool, Tool::Any);
+        let is_certain = guard.definition.tools.is_empty() || !matches!(self.tool, GuardedTool::Any);
         is_certain && WITH_RESULTS.contains(&self.request.method)
     }
 }
@@ -432,10 +437,10 @@ fn unavailable(guard: &str, cause: &str, is_admin: bool) -> String {
 
 /// Searches a text for sensitive data with all guards that find data.
 async fn find(
-    view: &View,
-    part: &Part<'_>,
+    view: &GuardsView,
+    part: &CheckedPart<'_>,
     text: &RawValue,
-    checked: &mut Checked,
+    checked: &mut CheckOutcome,
 ) -> Result<(), GuardRefusal> {
     let guards = part
         .guards(view)
@@ -482,7 +487,7 @@ async fn find(
             }
             continue;
         };
-        let Found { data, masked } = found;
+        let MaskFindings { data, masked } = found;
         let Some(masked) = masked else { continue };
         let data: Vec<String> = data.iter().map(ToString::to_string).collect();
         let data = data.join(", ");
@@ -507,7 +512,7 @@ async fn find(
 }
 
 /// Nothing if the text is too large.
-async fn look_through(text: &str, guard: &Guard, part: &Part<'_>) -> Option<Found> {
+async fn look_through(text: &str, guard: &Guard, part: &CheckedPart<'_>) -> Option<MaskFindings> {
     if text.len() > CHECKED_BYTES_MAX {
         return None;
     }
@@ -517,7 +522,7 @@ async fn look_through(text: &str, guard: &Guard, part: &Part<'_>) -> Option<Foun
     let look = move |text: &str| {
         let masker = Masker {
             wanted: &wanted,
-            purpose: Purpose::Guard(&uri_key),
+            purpose: MaskPurpose::Guard(&uri_key),
             spared: if place == GuardPlace::Results {
                 &HANDLES
             } else {

@@ -105,12 +105,12 @@ pub(super) fn holds_tools_of(definition: &GuardDefinition, server: &ServerName) 
 
 /// The way of a request to its server.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Route<'a> {
+pub(super) struct CallRoute<'a> {
     pub server: &'a ServerName,
     pub via: Option<&'a Via>,
 }
 
-impl<'a> Route<'a> {
+impl<'a> CallRoute<'a> {
     pub fn to(server: &'a ServerName) -> Self {
         Self { server, via: None }
     }
@@ -125,7 +125,7 @@ impl<'a> Route<'a> {
 
 /// The tool that a text belongs to.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Tool<'a> {
+pub(super) enum GuardedTool<'a> {
     /// By its name at its server.
     Named(&'a str),
     /// The text belongs to a prompt or resource.
@@ -134,7 +134,7 @@ pub(super) enum Tool<'a> {
     Any,
 }
 
-impl<'a> Tool<'a> {
+impl<'a> GuardedTool<'a> {
     /// The tool of a request with this [name](CallContext::name).
     pub fn of(request: &CallContext<'a>, name: Option<&'a str>) -> Self {
         let tool = if request.is_tool_call() { name } else { None };
@@ -147,7 +147,12 @@ impl<'a> Tool<'a> {
 }
 
 /// Whether a guard checks this place of a tool. Servers and tools also count by their names at a virtual server.
-pub(super) fn is_about(guard: &Guard, place: GuardPlace, route: Route<'_>, tool: Tool<'_>) -> bool {
+pub(super) fn is_about(
+    guard: &Guard,
+    place: GuardPlace,
+    route: CallRoute<'_>,
+    tool: GuardedTool<'_>,
+) -> bool {
     let GuardDefinition {
         servers,
         tools,
@@ -162,7 +167,7 @@ pub(super) fn is_about(guard: &Guard, place: GuardPlace, route: Route<'_>, tool:
     let server = route.server.as_str();
     let is_via = || route.via.is_some_and(|via| fits(servers, via.name.as_str()));
     let is_tool = || match tool {
-        Tool::Named(name) => {
+        GuardedTool::Named(name) => {
             let is_named = |at: &str, name: &str| tools.iter().any(|pattern| names_tool(pattern, at, name));
             let is_named_at = |via: &Via| {
                 let mut names = via.names_of(server, name).chain([name]);
@@ -170,8 +175,8 @@ pub(super) fn is_about(guard: &Guard, place: GuardPlace, route: Route<'_>, tool:
             };
             is_named(server, name) || route.via.is_some_and(is_named_at)
         }
-        Tool::None => false,
-        Tool::Any => true,
+        GuardedTool::None => false,
+        GuardedTool::Any => true,
     };
     is_place && (servers.is_empty() || fits(servers, server) || is_via()) && (tools.is_empty() || is_tool())
 }
@@ -266,8 +271,8 @@ mod tests {
             is_about(
                 &guard,
                 place,
-                Route::to(&server),
-                tool.map_or(Tool::None, Tool::Named),
+                CallRoute::to(&server),
+                tool.map_or(GuardedTool::None, GuardedTool::Named),
             )
         };
         assert!(looks(GuardPlace::Results, "crm-eu", Some("get_customer")));

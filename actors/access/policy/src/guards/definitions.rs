@@ -34,7 +34,7 @@ pub(super) const NO_TOOL: &str = "";
 
 /// A definition of a tool.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct Definition {
+pub(super) struct ToolDefinition {
     pub digest: String,
     pub shown: Value,
 }
@@ -44,18 +44,18 @@ pub(super) struct Definition {
 pub(super) struct ToolRecord {
     pub server: ServerName,
     pub tool: String,
-    pub accepted: Definition,
+    pub accepted: ToolDefinition,
     /// Digest of the definition that was accepted before. Some nodes may still list it, and a server may return to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former: Option<String>,
     /// The latest other definition, and when it was seen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub changed: Option<(Definition, Timestamp)>,
+    pub changed: Option<(ToolDefinition, Timestamp)>,
 }
 
 impl ToolRecord {
     /// The record of a tool that is seen for the first time.
-    pub fn new(server: &ServerName, tool: &str, definition: Definition) -> Self {
+    pub fn new(server: &ServerName, tool: &str, definition: ToolDefinition) -> Self {
         Self {
             server: server.clone(),
             tool: tool.to_owned(),
@@ -67,7 +67,7 @@ impl ToolRecord {
 
     /// Makes the first definition a change that waits for its acceptance.
     pub fn held(mut self, now: Timestamp) -> Self {
-        self.changed = Some((std::mem::replace(&mut self.accepted, Definition::none()), now));
+        self.changed = Some((std::mem::replace(&mut self.accepted, ToolDefinition::none()), now));
         self
     }
 
@@ -99,7 +99,7 @@ impl ToolRecord {
     }
 }
 
-impl Definition {
+impl ToolDefinition {
     /// Differs from the definition of every tool.
     pub fn none() -> Self {
         Self {
@@ -136,20 +136,20 @@ pub(super) fn key_of(server: &ServerName, tool: &str) -> String {
 }
 
 /// The accepted digests of all tools, by server and tool.
-pub(super) type Accepted = HashMap<ServerName, HashMap<String, Vec<String>>>;
+pub(super) type AcceptedDigests = HashMap<ServerName, HashMap<String, Vec<String>>>;
 
 /// A server's list of tools, compared with the accepted definitions.
 #[derive(Debug, Clone)]
-pub(super) struct Compared {
+pub(super) struct ComparedList {
     /// The list from the server.
     given: Arc<Vec<Descriptor>>,
-    accepted: Arc<Accepted>,
+    accepted: Arc<AcceptedDigests>,
     pub holds_new: bool,
     /// Without the tools that are held; the same list if none is.
     pub shown: Arc<Vec<Descriptor>>,
     pub held: Arc<HashSet<String>>,
     /// Definitions that differ from the records, or have none.
-    pub news: Arc<BTreeMap<String, Definition>>,
+    pub news: Arc<BTreeMap<String, ToolDefinition>>,
 }
 
 /// The most servers whose comparisons are cached.
@@ -157,7 +157,7 @@ const COMPARED_MAX: usize = 10_000;
 
 /// Cached comparisons. The same list is requested often.
 #[derive(Debug, Default)]
-pub(super) struct ComparedLists(Mutex<HashMap<ServerName, Compared>>);
+pub(super) struct ComparedLists(Mutex<HashMap<ServerName, ComparedList>>);
 
 impl ComparedLists {
     /// Compares a list with the accepted definitions. The flag is false for a cached comparison.
@@ -165,11 +165,11 @@ impl ComparedLists {
         &self,
         server: &ServerName,
         given: &Arc<Vec<Descriptor>>,
-        accepted: &Arc<Accepted>,
+        accepted: &Arc<AcceptedDigests>,
         holds_new: bool,
-    ) -> (Compared, bool) {
+    ) -> (ComparedList, bool) {
         let known = self.0.lock().get(server).cloned();
-        let is_same = |known: &Compared| {
+        let is_same = |known: &ComparedList| {
             Arc::ptr_eq(&known.given, given)
                 && Arc::ptr_eq(&known.accepted, accepted)
                 && known.holds_new == holds_new
@@ -195,7 +195,7 @@ impl ComparedLists {
 pub(super) fn page_without_held(
     page: &RawValue,
     server: &ServerName,
-    accepted: &Accepted,
+    accepted: &AcceptedDigests,
     holds_new: bool,
 ) -> Option<Box<RawValue>> {
     let member = ListKind::Tools.member();
@@ -205,7 +205,7 @@ pub(super) fn page_without_held(
         let name = edit::string_member(tool, "name").unwrap_or_default();
         let accepted = of_server.get(&*name);
         accepted.map_or(!holds_new, |accepted| {
-            accepted.contains(&Definition::of_tool(tool).digest)
+            accepted.contains(&ToolDefinition::of_tool(tool).digest)
         })
     };
     let shown: Vec<&str> = tools.iter().filter(is_shown).map(|tool| tool.get()).collect();
@@ -222,14 +222,14 @@ pub(super) fn page_without_held(
 fn compare(
     server: &ServerName,
     given: &Arc<Vec<Descriptor>>,
-    accepted: &Arc<Accepted>,
+    accepted: &Arc<AcceptedDigests>,
     holds_new: bool,
-) -> Compared {
+) -> ComparedList {
     let of_server = accepted.get(server);
     let mut held = HashSet::new();
     let mut news = BTreeMap::new();
     for tool in given.iter() {
-        let definition = Definition::of_tool(&tool.raw);
+        let definition = ToolDefinition::of_tool(&tool.raw);
         let accepted = of_server.and_then(|tools| tools.get(&tool.name));
         if accepted.is_some_and(|accepted| accepted.contains(&definition.digest)) {
             continue;
@@ -240,7 +240,7 @@ fn compare(
         news.insert(tool.name.clone(), definition);
     }
     if holds_new && given.is_empty() && of_server.is_none() {
-        news.insert(NO_TOOL.to_owned(), Definition::none());
+        news.insert(NO_TOOL.to_owned(), ToolDefinition::none());
     }
     let shown = if held.is_empty() {
         Arc::clone(given)
@@ -248,7 +248,7 @@ fn compare(
         let shown = given.iter().filter(|tool| !held.contains(&tool.name));
         Arc::new(shown.cloned().collect())
     };
-    Compared {
+    ComparedList {
         given: Arc::clone(given),
         accepted: Arc::clone(accepted),
         holds_new,
@@ -269,7 +269,7 @@ mod tests {
 
     #[test]
     fn only_what_models_read_changes_a_definition() {
-        let of = |text: &str| Definition::of_tool(&raw(text)).digest;
+        let of = |text: &str| ToolDefinition::of_tool(&raw(text)).digest;
         let first = of(r#"{"name":"a","description":"Adds.","inputSchema":{"type":"object","title":"x"}}"#);
         let same = r#"{ "inputSchema" : {"title":"x","type":"object"}, "description":"Adds.","name":"a","icons":[]}"#;
         assert_eq!(of(same), first);

@@ -16,11 +16,11 @@ use troupe_store::apply_changes::{apply_everywhere, apply_here};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree};
 
-use super::definitions::{self, Compared, Definition};
+use super::definitions::{self, ComparedList, ToolDefinition};
 use super::large::{self, KEPT_SCHEME};
 use super::{GuardError, GuardsContext};
 use crate::CallContext;
-use crate::kept::{KeptHandle, KeptResult};
+use crate::kept::{ResultsHandle, StoredResult};
 
 /// Messages to the actor.
 #[derive(strum::IntoStaticStr)]
@@ -36,7 +36,7 @@ pub enum GuardsMessage {
 /// New definitions of a server's tools.
 pub struct SeenTools {
     pub(super) server: ServerName,
-    pub(super) tools: Arc<BTreeMap<String, Definition>>,
+    pub(super) tools: Arc<BTreeMap<String, ToolDefinition>>,
 }
 
 /// Reads, changes and applies guards. Cheap to clone.
@@ -227,7 +227,7 @@ impl GuardsHandle {
         record.is_some_and(|record| !record.digests().contains(&definition.digest))
     }
 
-    fn compared(&self, server: &ServerName, given: &Arc<Vec<Descriptor>>) -> Option<Compared> {
+    fn compared(&self, server: &ServerName, given: &Arc<Vec<Descriptor>>) -> Option<ComparedList> {
         let view = self.context.view.load();
         if !view.holds_tools_of(server) {
             return None;
@@ -250,18 +250,18 @@ impl GuardsHandle {
     }
 
     /// The kept results and long calls.
-    pub fn kept(&self) -> &KeptHandle {
+    pub fn kept(&self) -> &ResultsHandle {
         &self.context.kept
     }
 
     /// A result that a guard keeps for this principal.
-    fn large_result(&self, id: &str, principal: &Principal) -> Option<KeptResult> {
+    fn large_result(&self, id: &str, principal: &Principal) -> Option<StoredResult> {
         let kept = self.kept().read(id, Some(principal)).ok()?;
         kept.filter(|kept| kept.call.is_none())
     }
 
     /// The kept result that a request to read a resource is about, and its address. It may have expired.
-    pub fn kept_at(&self, request: &CallContext<'_>) -> Option<(String, Option<KeptResult>)> {
+    pub fn kept_at(&self, request: &CallContext<'_>) -> Option<(String, Option<StoredResult>)> {
         let uri = request.name().filter(|uri| uri.starts_with(KEPT_SCHEME))?;
         let id = uri.strip_prefix(KEPT_SCHEME)?;
         let kept = self.large_result(id, request.principal);
@@ -283,7 +283,7 @@ impl GuardsHandle {
     pub async fn read_kept(
         &self,
         uri: &str,
-        kept: &KeptResult,
+        kept: &StoredResult,
         era: Era,
         deadline: Deadline,
     ) -> Option<Box<RawValue>> {

@@ -34,19 +34,19 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::clock;
 
 pub use change_notice::{CHANGED_KEY, with_notice};
-pub use check::Checked;
+pub use check::CheckOutcome;
 pub use definition::check as check_guard;
 pub use error::GuardError;
 pub use messages::{GuardsHandle, GuardsMessage, SeenTools, is_kept, no_kept_result};
-pub use screen::Screen;
+pub use screen::TextMask;
 pub use structured_notice::{
     has_notice, notices_of, with_declared_notice, with_structured_notice, without_notices,
 };
 pub use webhook::webhook_request;
 
-use crate::kept::KeptHandle;
+use crate::kept::ResultsHandle;
 use definitions::{ComparedLists, ToolRecord, key_of};
-use storage::{GuardTrees, View};
+use storage::{GuardTrees, GuardsView};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::nudge;
@@ -70,10 +70,10 @@ pub type OnOffers = dyn Fn(Option<&ServerName>) + Send + Sync;
 /// Shared by actor and handle.
 pub(crate) struct GuardsContext {
     trees: GuardTrees,
-    view: ArcSwap<View>,
+    view: ArcSwap<GuardsView>,
     compared: ComparedLists,
     vault: VaultHandle,
-    kept: KeptHandle,
+    kept: ResultsHandle,
     /// Called for servers that may offer other tools than before.
     on_offers: OnceLock<Box<OnOffers>>,
     /// Key of the tags in masked addresses.
@@ -89,12 +89,12 @@ pub fn actor(
     path: ActorPath,
     store: &Store,
     vault: VaultHandle,
-    kept: KeptHandle,
+    kept: ResultsHandle,
 ) -> Result<(GuardsHandle, ChildSpec), StoreError> {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let trees = GuardTrees::open(store);
     // Calls are checked from the first one on.
-    let view = trees.read(&View::default(), &TreeChange::Everything)?;
+    let view = trees.read(&GuardsView::default(), &TreeChange::Everything)?;
     let context = Arc::new(GuardsContext {
         trees,
         view: ArcSwap::from_pointee(view),
@@ -108,19 +108,19 @@ pub fn actor(
         mailbox: mailbox.clone(),
         context: Arc::clone(&context),
     };
-    let child = ChildSpec::actor(mailbox, move || Guards {
+    let child = ChildSpec::actor(mailbox, move || GuardsActor {
         feed: context.trees.follow(),
         context: Arc::clone(&context),
     });
     Ok((handle, child))
 }
 
-struct Guards {
+struct GuardsActor {
     context: Arc<GuardsContext>,
     feed: TreeFeed,
 }
 
-impl Actor for Guards {
+impl Actor for GuardsActor {
     type Message = GuardsMessage;
     const KIND: &'static str = "guards";
 
@@ -161,7 +161,7 @@ impl Actor for Guards {
     }
 }
 
-impl Guards {
+impl GuardsActor {
     fn catch_up(&mut self) -> Result<(), StoreError> {
         match self.feed.drain() {
             Some(changed) => self.read(&changed),
@@ -218,7 +218,7 @@ impl GuardsContext {
                 let version = known.as_ref().map(|known| known.version);
                 let record = match known.map(|known| known.value) {
                     // Another node has stored a first list with tools.
-                    None if !is_first_list && **definition == definitions::Definition::none() => continue,
+                    None if !is_first_list && **definition == definitions::ToolDefinition::none() => continue,
                     None if holds_new && !is_first_list => {
                         ToolRecord::new(&seen.server, tool, (*definition).clone()).held(clock::now())
                     }

@@ -14,11 +14,11 @@ use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::jsonrpc::{RawMessage, RawReply};
 use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
-use troupe_secrets::sensitive::{self, Masker, Purpose};
+use troupe_secrets::sensitive::{self, MaskPurpose, Masker};
 
 use super::GuardsHandle;
-use super::definition::{Route, Tool};
-use super::storage::View;
+use super::definition::{CallRoute, GuardedTool};
+use super::storage::GuardsView;
 use crate::CallContext;
 
 /// Members that clients send back as they are.
@@ -34,7 +34,7 @@ const LISTS_MAX: usize = 10_000;
 
 /// The data that guards hide in the texts of a server.
 #[derive(Debug, Clone)]
-pub struct Screen {
+pub struct TextMask {
     hidden: Vec<SensitiveData>,
     /// The part that is masked in results; the rest is refused.
     masked: Vec<SensitiveData>,
@@ -49,9 +49,14 @@ type MaskedList = (Weak<Vec<Descriptor>>, Option<List>);
 #[derive(Debug, Default)]
 pub(super) struct MaskedLists(Mutex<HashMap<(ServerName, usize), MaskedList>>);
 
-impl Screen {
+impl TextMask {
     /// `None` if no guard hides data there.
-    pub(super) fn of(view: &View, route: Route<'_>, tool: Tool<'_>, uri_key: [u8; 32]) -> Option<Self> {
+    pub(super) fn of(
+        view: &GuardsView,
+        route: CallRoute<'_>,
+        tool: GuardedTool<'_>,
+        uri_key: [u8; 32],
+    ) -> Option<Self> {
         let found_by = |actions: &[GuardAction]| {
             let guards = view.about(GuardPlace::Results, route, tool);
             let guards = guards.filter(|guard| actions.contains(&guard.definition.action));
@@ -73,7 +78,7 @@ impl Screen {
     fn masker<'a>(&'a self, spared: &'a [&'a str]) -> Masker<'a> {
         Masker {
             wanted: &self.hidden,
-            purpose: Purpose::Guard(&self.uri_key),
+            purpose: MaskPurpose::Guard(&self.uri_key),
             spared,
         }
     }
@@ -147,12 +152,12 @@ impl GuardsHandle {
     }
 
     /// The screen for what a server sends during this request.
-    pub fn screen(&self, request: &CallContext<'_>) -> Option<Screen> {
+    pub fn screen(&self, request: &CallContext<'_>) -> Option<TextMask> {
         let name = request.name();
-        let tool = Tool::of(request, name.as_deref());
-        Screen::of(
+        let tool = GuardedTool::of(request, name.as_deref());
+        TextMask::of(
             &self.context.view.load(),
-            Route::of(request),
+            CallRoute::of(request),
             tool,
             self.uri_key(),
         )
@@ -161,7 +166,7 @@ impl GuardsHandle {
     /// A text that belongs to no tool, such as an error or instructions, without the data that any guard of the server hides.
     pub fn mask_text(&self, server: &ServerName, text: String) -> String {
         let view = self.context.view.load();
-        match Screen::of(&view, Route::to(server), Tool::Any, self.uri_key()) {
+        match TextMask::of(&view, CallRoute::to(server), GuardedTool::Any, self.uri_key()) {
             Some(screen) => screen.text(text),
             None => text,
         }
@@ -173,17 +178,17 @@ impl GuardsHandle {
     /// schema, and a shortened value that fits the schema would pass for the whole one.
     fn masked_item(
         &self,
-        view: &View,
-        route: Route<'_>,
+        view: &GuardsView,
+        route: CallRoute<'_>,
         kind: ListKind,
         item: &RawValue,
         spared: &[&str],
     ) -> Option<Box<RawValue>> {
         let name = edit::string_member(item, "name").unwrap_or_default();
         let (tool, spared): (_, &[&str]) = match kind {
-            ListKind::Tools => (Tool::Named(&name), &["name"]),
-            ListKind::Prompts => (Tool::None, &["name"]),
-            ListKind::Resources | ListKind::ResourceTemplates => (Tool::None, spared),
+            ListKind::Tools => (GuardedTool::Named(&name), &["name"]),
+            ListKind::Prompts => (GuardedTool::None, &["name"]),
+            ListKind::Resources | ListKind::ResourceTemplates => (GuardedTool::None, spared),
         };
         let mut guards = view.about(GuardPlace::Results, route, tool);
         let shortens = guards.any(|guard| guard.definition.keep_results_over_bytes.is_some());
@@ -195,7 +200,7 @@ impl GuardsHandle {
             };
             changed = edit::with_members(item, &edits).and_then(|tool| RawValue::from_string(tool).ok());
         }
-        let screen = Screen::of(view, route, tool, self.uri_key());
+        let screen = TextMask::of(view, route, tool, self.uri_key());
         let masked = screen.and_then(|screen| screen.item(kind, changed.as_deref().unwrap_or(item), spared));
         masked.or(changed)
     }
@@ -207,7 +212,7 @@ impl GuardsHandle {
             _ => given,
         };
         let view = self.context.view.load_full();
-        let route = Route::to(server);
+        let route = CallRoute::to(server);
         if given.is_empty() || !view.hides_in_results(route) {
             return given;
         }
@@ -240,7 +245,7 @@ impl GuardsHandle {
     /// A page of a server's own list as clients see it.
     pub(super) fn masked_page(&self, request: &CallContext<'_>, kind: ListKind, page: RawReply) -> RawReply {
         let view = self.context.view.load_full();
-        let route = Route::of(request);
+        let route = CallRoute::of(request);
         let masked = |result: &RawValue| {
             let items = edit::member(result, kind.member())?;
             let items: Vec<&RawValue> = serde_json::from_str(items.get()).ok()?;
@@ -290,7 +295,7 @@ impl GuardsHandle {
         kind: ListKind,
         item: &Descriptor,
     ) -> Option<Descriptor> {
-        let route = Route {
+        let route = CallRoute {
             server,
             via: principal.via.as_deref(),
         };

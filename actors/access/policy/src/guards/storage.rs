@@ -8,8 +8,8 @@ use troupe_protocol::server::ServerName;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore, ServerRemoval};
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed};
 
-use super::definition::{self, Route, Tool};
-use super::definitions::{Accepted, ToolRecord};
+use super::definition::{self, CallRoute, GuardedTool};
+use super::definitions::{AcceptedDigests, ToolRecord};
 use super::screen::MaskedLists;
 
 const GUARDS_TREE: &str = "guards";
@@ -30,7 +30,7 @@ const TOOLS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalDat
     .by_server(ServerRemoval::SetAsideAndReset);
 
 /// The accepted digests of all tools, and how many tools of each server have changed.
-type ReadTools = (Arc<Accepted>, Arc<BTreeMap<ServerName, u32>>);
+type ReadTools = (Arc<AcceptedDigests>, Arc<BTreeMap<ServerName, u32>>);
 
 #[derive(Clone)]
 pub(super) struct GuardTrees {
@@ -41,9 +41,9 @@ pub(super) struct GuardTrees {
 
 /// Everything that a call needs to know, at one moment.
 #[derive(Debug, Default)]
-pub(super) struct View {
+pub(super) struct GuardsView {
     pub guards: BTreeMap<String, Guard>,
-    pub accepted: Arc<Accepted>,
+    pub accepted: Arc<AcceptedDigests>,
     /// How many tools of each server have changed since they were accepted.
     pub changed: Arc<BTreeMap<ServerName, u32>>,
     pub masked_lists: Arc<MaskedLists>,
@@ -63,7 +63,7 @@ impl GuardTrees {
     }
 
     /// Reads the records that have changed since `before`. All others stay the same in memory.
-    pub fn read(&self, before: &View, changed: &TreeChange) -> Result<View, StoreError> {
+    pub fn read(&self, before: &GuardsView, changed: &TreeChange) -> Result<GuardsView, StoreError> {
         let has_changed = |tree: &str| match changed {
             TreeChange::Everything => true,
             TreeChange::Keys(keys) => keys.iter().any(|changed| changed.tree == tree),
@@ -73,7 +73,7 @@ impl GuardTrees {
         } else {
             (Arc::clone(&before.accepted), Arc::clone(&before.changed))
         };
-        Ok(View {
+        Ok(GuardsView {
             guards: if has_changed(GUARDS_TREE) {
                 self.guards.scan_prefix("").collect::<Result<_, _>>()?
             } else {
@@ -90,7 +90,7 @@ impl GuardTrees {
     }
 
     /// Reads the tools of servers of which one has changed.
-    fn read_tools(&self, before: &View, changed: &TreeChange) -> Result<ReadTools, StoreError> {
+    fn read_tools(&self, before: &GuardsView, changed: &TreeChange) -> Result<ReadTools, StoreError> {
         let prefixes: BTreeSet<&str> = match changed {
             TreeChange::Everything => BTreeSet::from([""]),
             TreeChange::Keys(keys) => {
@@ -104,7 +104,7 @@ impl GuardTrees {
             let mut prefixes = prefixes.iter();
             prefixes.any(|prefix| prefix.is_empty() || prefix.strip_suffix('/') == Some(server.as_str()))
         };
-        let mut accepted = Accepted::clone(&before.accepted);
+        let mut accepted = AcceptedDigests::clone(&before.accepted);
         accepted.retain(|server, _| !is_read(server));
         let mut changed_tools = BTreeMap::clone(&before.changed);
         changed_tools.retain(|server, _| !is_read(server));
@@ -127,7 +127,7 @@ impl GuardTrees {
     }
 }
 
-impl View {
+impl GuardsView {
     pub fn is_empty(&self) -> bool {
         self.guards.is_empty()
     }
@@ -136,8 +136,8 @@ impl View {
     pub fn about<'a>(
         &'a self,
         place: GuardPlace,
-        route: Route<'a>,
-        tool: Tool<'a>,
+        route: CallRoute<'a>,
+        tool: GuardedTool<'a>,
     ) -> impl Iterator<Item = &'a Guard> {
         let guards = self.guards.values();
         guards.filter(move |guard| definition::is_about(guard, place, route, tool))
@@ -152,8 +152,8 @@ impl View {
     }
 
     /// Whether a guard masks, refuses or shortens data in the results of any tool, prompt or resource of a server.
-    pub fn hides_in_results(&self, route: Route<'_>) -> bool {
-        let mut guards = self.about(GuardPlace::Results, route, Tool::Any);
+    pub fn hides_in_results(&self, route: CallRoute<'_>) -> bool {
+        let mut guards = self.about(GuardPlace::Results, route, GuardedTool::Any);
         guards.any(|guard| hides(&guard.definition))
     }
 
@@ -205,7 +205,7 @@ mod tests {
     use troupe_protocol::guard::SensitiveData;
     use troupe_protocol::time::Timestamp;
 
-    use super::super::definitions::{Definition, key_of};
+    use super::super::definitions::{ToolDefinition, key_of};
     use super::*;
 
     fn server(name: &str) -> ServerName {
@@ -229,11 +229,11 @@ mod tests {
                 updated_at: Timestamp::default(),
                 updated_by: "admin".to_owned(),
             };
-            let view = View {
+            let view = GuardsView {
                 guards: BTreeMap::from([(guard.name.clone(), guard)]),
-                ..View::default()
+                ..GuardsView::default()
             };
-            view.hides_in_results(Route::to(&server(at)))
+            view.hides_in_results(CallRoute::to(&server(at)))
         };
         for action in [GuardAction::Mask, GuardAction::Refuse] {
             assert!(hidden(action, GuardPlace::Results, "crm-eu"));
@@ -253,7 +253,7 @@ mod tests {
             let record = ToolRecord {
                 server: server(name),
                 tool: tool.to_owned(),
-                accepted: Definition {
+                accepted: ToolDefinition {
                     digest: "d1".to_owned(),
                     shown: serde_json::Value::Null,
                 },
@@ -268,7 +268,9 @@ mod tests {
         };
         accept("shop", "order").await;
         accept("crm", "find").await;
-        let first = trees.read(&View::default(), &TreeChange::Everything).unwrap();
+        let first = trees
+            .read(&GuardsView::default(), &TreeChange::Everything)
+            .unwrap();
         feed.drain();
         assert_eq!(first.accepted.len(), 2);
 

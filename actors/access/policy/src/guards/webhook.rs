@@ -27,7 +27,7 @@ const SECRET_PREFIX: &str = "whsec_";
 
 /// The body of a request to a webhook.
 #[derive(Serialize)]
-pub(super) struct Event<T> {
+pub(super) struct WebhookEvent<T> {
     #[serde(rename = "type")]
     pub kind: &'static str,
     /// RFC 3339.
@@ -37,7 +37,7 @@ pub(super) struct Event<T> {
 
 /// The response of a webhook. An empty response allows the call.
 #[derive(Debug, Default, Deserialize)]
-pub(super) struct Verdict {
+pub(super) struct WebhookVerdict {
     #[serde(default)]
     pub action: VerdictAction,
     #[serde(default)]
@@ -70,9 +70,9 @@ pub(super) enum VerdictAction {
 pub(super) async fn ask<T: Serialize + Sync>(
     webhook: &GuardWebhook,
     vault: &VaultHandle,
-    event: &Event<T>,
+    event: &WebhookEvent<T>,
     deadline: Deadline,
-) -> Result<Verdict, String> {
+) -> Result<WebhookVerdict, String> {
     let timeout_ms = webhook.timeout_ms.unwrap_or(TIMEOUT_MS);
     let deadline = deadline.earlier(Deadline::within(Duration::from_millis(timeout_ms.into())));
     let url = Url::parse(&webhook.url).map_err(|error| error.to_string())?;
@@ -86,7 +86,7 @@ pub(super) async fn ask<T: Serialize + Sync>(
     let answer = body_of(response, ANSWER_BYTES_MAX).await;
     let answer = answer.map_err(|error| error.to_string())?;
     if answer.trim_ascii().is_empty() {
-        return Ok(Verdict::default());
+        return Ok(WebhookVerdict::default());
     }
     serde_json::from_slice(&answer).map_err(|error| format!("invalid response: {error}"))
 }
@@ -160,11 +160,11 @@ mod tests {
 
     #[test]
     fn a_webhook_says_only_what_it_wants_to_change() {
-        let verdict: Verdict =
+        let verdict: WebhookVerdict =
             serde_json::from_str(r#"{"action":"change","arguments":{"n":1e400}}"#).unwrap();
         assert_eq!(verdict.action, VerdictAction::Change);
         assert_eq!(verdict.arguments.unwrap().get(), r#"{"n":1e400}"#);
-        let nothing: Verdict = serde_json::from_str("{}").unwrap();
+        let nothing: WebhookVerdict = serde_json::from_str("{}").unwrap();
         assert_eq!(nothing.action, VerdictAction::Allow);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A call joins an equal one whose outcome is not delivered and on which no original caller waits. Only a caller's own node knows for
 //! certain whether the caller waits or has just received the outcome, so the nodes are asked. A call of a read-only tool joins no
-//! call whose result is [out of date](Outdated).
+//! call whose result is [out of date](OutdatedReason).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -22,9 +22,9 @@ use troupe_runtime::clock;
 use troupe_store::{RecordBatch, WriteError};
 use ulid::Ulid;
 
-use super::presence::{Caller, Here};
-use super::record::{KeptCall, KeptResult, Outdated, Stage};
-use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX};
+use super::presence::{LocalCalls, WaitingCaller};
+use super::record::{LongCallRecord, LongCallStage, OutdatedReason, StoredResult};
+use super::{CALLS_MAX, RESULT_BYTES_MAX, ResultsContext, ResultsError, ResultsHandle};
 use crate::call::{CallContext, canonical};
 
 /// A client's repeated call can overtake the cancellation of its first one by this time.
@@ -39,9 +39,9 @@ const UNREAD_BYTES_OF_CALLER_MAX: u64 = 256 * 1024 * 1024;
 /// A caller that waits for a long call. Dropping it means that the caller has left, or was answered early.
 #[derive(Debug)]
 pub struct Waiter {
-    here: Arc<Mutex<Here>>,
-    caller: Caller,
-    outdated: Option<Outdated>,
+    here: Arc<Mutex<LocalCalls>>,
+    caller: WaitingCaller,
+    outdated: Option<OutdatedReason>,
 }
 
 impl Waiter {
@@ -55,7 +55,7 @@ impl Waiter {
     }
 
     /// Why the result of the call was out of date when this caller joined it.
-    pub fn outdated(&self) -> Option<Outdated> {
+    pub fn outdated(&self) -> Option<OutdatedReason> {
         self.outdated
     }
 }
@@ -69,9 +69,9 @@ impl Drop for Waiter {
     }
 }
 
-impl KeptHandle {
+impl ResultsHandle {
     /// Joins an equal call, or writes a pending one. With `id`, joins or writes exactly that call. The caller starts a call that
-    /// [needs a runner](KeptCall::needs_runner), also one that it has joined, and checks the principal's rights. A tool counts as
+    /// [needs a runner](LongCallRecord::needs_runner), also one that it has joined, and checks the principal's rights. A tool counts as
     /// read-only if the annotations of the request say so.
     ///
     /// # Errors
@@ -88,12 +88,12 @@ impl KeptHandle {
 let what = request.subject();
 let code = error.code();
             let reason = match &error {
-                KeptError::Write(WriteError::OutcomeUnknown) => {
+                ResultsError::Write(WriteError::OutcomeUnknown) => {
                     "the cluster did not store the call in time; retry later".to_owned()
                 }
                 other => other.to_string(),
             };
-            if !matches!(error, KeptError::Write(_) | KeptError::Store(_)) {
+            if !matches!(error, ResultsError::Write(_) | ResultsError::Store(_)) {
                 return UpstreamError::Held { server, what, reason, code, approval: None };
             }
             let reason = format!(
@@ -109,8 +109,8 @@ let code = error.code();
     ///
     /// # Errors
     /// When the write is not taken.
-    pub async fn withdraw(&self, id: LongCallId) -> Result<bool, KeptError> {
-        let withdraw = |call: &mut KeptCall| {
+    pub async fn withdraw(&self, id: LongCallId) -> Result<bool, ResultsError> {
+        let withdraw = |call: &mut LongCallRecord| {
             let applies = call.needs_runner() && call.approval().is_none();
             if applies {
                 call.end(
@@ -137,7 +137,7 @@ let code = error.code();
     }
 }
 
-impl KeptContext {
+impl ResultsContext {
     fn deliver(&self, id: LongCallId) {
         self.here.lock().delivered.insert(id);
         self.delivered.notify_one();
@@ -148,7 +148,7 @@ impl KeptContext {
         request: &CallContext<'_>,
         server_registered_at: Option<Timestamp>,
         chosen: Option<LongCallId>,
-    ) -> Result<Waiter, KeptError> {
+    ) -> Result<Waiter, ResultsError> {
         let id = chosen.unwrap_or_else(|| LongCallId::from_ulid(Ulid::generate()));
         let (identity, call) = self.pending(request, server_registered_at, id);
         let key = id.to_string();
@@ -168,7 +168,7 @@ impl KeptContext {
             let waiter = self.waiter(id, Some(identity.clone()));
             self.check_room(&identity, id)?;
             self.check_unread(&identity)?;
-            let record = KeptResult {
+            let record = StoredResult {
                 node: call.entry,
                 copy: None,
                 blob: String::new(),
@@ -196,7 +196,7 @@ impl KeptContext {
             Some(record) if record.server == call.server && record.tool == call.tool => {
                 Ok(self.waiter(id, None))
             }
-            _ => Err(KeptError::NotFound(id)),
+            _ => Err(ResultsError::NotFound(id)),
         }
     }
 
@@ -206,12 +206,12 @@ impl KeptContext {
         request: &CallContext<'_>,
         server_registered_at: Option<Timestamp>,
         id: LongCallId,
-    ) -> (String, KeptCall) {
+    ) -> (String, LongCallRecord) {
         let policy = self.policy.load();
         let caller = policy.caller(request.principal);
         let identity = caller.identity();
         let began_at = clock::now();
-        let call = KeptCall {
+        let call = LongCallRecord {
             id,
             server: request.server.clone(),
             server_registered_at,
@@ -226,7 +226,7 @@ impl KeptContext {
             runner: None,
             began_at,
             expires_at: began_at.plus(UNCLAIMED_FOR_MAX),
-            stage: Stage::Pending,
+            stage: LongCallStage::Pending,
             is_delivered: false,
             precedes_change: false,
         };
@@ -234,7 +234,7 @@ impl KeptContext {
     }
 
     fn waiter(&self, call: LongCallId, original: Option<String>) -> Waiter {
-        let caller = Caller { call, original };
+        let caller = WaitingCaller { call, original };
         self.here.lock().callers.push(caller.clone());
         Waiter {
             here: Arc::clone(&self.here),
@@ -244,7 +244,11 @@ impl KeptContext {
     }
 
     /// The undelivered calls at this server that have one of these digests, oldest first.
-    fn equal_calls(&self, server: &ServerName, digests: &[String]) -> Result<Vec<KeptCall>, KeptError> {
+    fn equal_calls(
+        &self,
+        server: &ServerName,
+        digests: &[String],
+    ) -> Result<Vec<LongCallRecord>, ResultsError> {
         let mut calls = Vec::new();
         for digest in digests {
             calls.extend(self.calls_at(&format!("undelivered/{digest}/"), None)?);
@@ -260,7 +264,7 @@ impl KeptContext {
         server: &ServerName,
         digests: &[String],
         is_read_only: bool,
-    ) -> Result<Option<Waiter>, KeptError> {
+    ) -> Result<Option<Waiter>, ResultsError> {
         let ids: Vec<LongCallId> = self
             .equal_calls(server, digests)?
             .iter()
@@ -300,7 +304,7 @@ impl KeptContext {
     }
 
     /// Checks the limits for the call `id`, whose caller is registered.
-    fn check_room(&self, identity: &str, id: LongCallId) -> Result<(), KeptError> {
+    fn check_room(&self, identity: &str, id: LongCallId) -> Result<(), ResultsError> {
         // Calls that began here a moment ago have no record yet.
         let mut own = HashSet::new();
         for caller in self
@@ -317,7 +321,7 @@ impl KeptContext {
         let stored = self.calls_at(&format!("unfinished/{identity}/"), None)?;
         own.extend(stored.iter().map(|call| call.id));
         if own.len() >= self.settings.calls_per_caller_max {
-            return Err(KeptError::TooManyOfCaller(self.settings.calls_per_caller_max));
+            return Err(ResultsError::TooManyOfCaller(self.settings.calls_per_caller_max));
         }
         let unfinished = self.index.count("unfinished/")? as u64;
         for (used, limit, unit) in [
@@ -330,13 +334,13 @@ impl KeptContext {
             ),
         ] {
             if used >= limit {
-                return Err(KeptError::TooMany(limit, unit));
+                return Err(ResultsError::TooMany(limit, unit));
             }
         }
         Ok(())
     }
 
-    fn check_unread(&self, identity: &str) -> Result<(), KeptError> {
+    fn check_unread(&self, identity: &str) -> Result<(), ResultsError> {
         let mut results = 0;
         let mut bytes = 0;
         for record in self.index.scan(&format!("unread/{identity}/")) {
@@ -347,10 +351,10 @@ impl KeptContext {
             }
         }
         if results >= UNREAD_OF_CALLER_MAX {
-            return Err(KeptError::TooManyUnread(UNREAD_OF_CALLER_MAX, "results"));
+            return Err(ResultsError::TooManyUnread(UNREAD_OF_CALLER_MAX, "results"));
         }
         if bytes >= UNREAD_BYTES_OF_CALLER_MAX {
-            return Err(KeptError::TooManyUnread(UNREAD_BYTES_OF_CALLER_MAX, "bytes"));
+            return Err(ResultsError::TooManyUnread(UNREAD_BYTES_OF_CALLER_MAX, "bytes"));
         }
         Ok(())
     }

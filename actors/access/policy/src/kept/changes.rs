@@ -20,8 +20,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_store::{StoreError, TreeChange, TreeFeed};
 
-use super::record::{CURRENT_FOR, KeptCall, KeptResult, Stage};
-use super::{KeptContext, KeptHandle};
+use super::record::{CURRENT_FOR, LongCallRecord, LongCallStage, StoredResult};
+use super::{ResultsContext, ResultsHandle};
 
 /// Asks a node which of these calls have a mark that it has not written yet.
 const RPC: Rpc<Vec<LongCallId>, Vec<LongCallId>> = Rpc::new("long_call_changes");
@@ -37,7 +37,7 @@ struct OpenCall {
     current_until: Option<Timestamp>,
 }
 
-/// The long calls whose records [await changes](KeptCall::awaits_changes).
+/// The long calls whose records [await changes](LongCallRecord::awaits_changes).
 pub(super) struct OpenCalls {
     is_empty: AtomicBool,
     /// By the name of the server in their records, and by the identity of the caller.
@@ -65,7 +65,7 @@ impl OpenCalls {
     }
 
     /// Adds, updates or removes a call, as its record demands.
-    fn update(&self, follower: &mut RecordFollower, id: LongCallId, record: Option<KeptResult>) {
+    fn update(&self, follower: &mut RecordFollower, id: LongCallId, record: Option<StoredResult>) {
         let mut calls = self.calls.write();
         if let Some((server, identity)) = follower.places.remove(&id)
             && let Some(callers) = calls.get_mut(&server)
@@ -80,7 +80,7 @@ impl OpenCalls {
             }
         }
         if let Some(record) = record
-            && let Some(call) = record.call.filter(KeptCall::awaits_changes)
+            && let Some(call) = record.call.filter(LongCallRecord::awaits_changes)
         {
             let callers = calls.entry(record.server.clone()).or_default();
             let of_caller = callers.entry(record.identity.clone()).or_default();
@@ -95,16 +95,18 @@ impl OpenCalls {
     }
 }
 
-fn current_until(call: &KeptCall) -> Option<Timestamp> {
+fn current_until(call: &LongCallRecord) -> Option<Timestamp> {
     match call.stage {
         // A runner that was only cut off replaces an unknown outcome, with a new end.
-        Stage::Ended { state, at, .. } if state != LongCallState::Unknown => Some(at.plus(CURRENT_FOR)),
+        LongCallStage::Ended { state, at, .. } if state != LongCallState::Unknown => {
+            Some(at.plus(CURRENT_FOR))
+        }
         _ => None,
     }
 }
 
 /// Answers other nodes, and lets them wait until this node knows their calls.
-pub(super) fn serve(context: &Arc<KeptContext>) {
+pub(super) fn serve(context: &Arc<ResultsContext>) {
     context
         .cluster
         .serve_with(RPC, &context.here, |here, mut ids, _| async move {
@@ -124,7 +126,7 @@ pub(super) fn serve(context: &Arc<KeptContext>) {
     context.cluster.refresh_with(Arc::new(refresh));
 }
 
-impl KeptHandle {
+impl ResultsHandle {
     /// The long calls that a change of this caller at this server would make out of date. Reads only memory.
     pub fn open_calls(&self, server: &ServerName, principal: &Principal) -> Vec<LongCallId> {
         self.open_calls_of(server, Some(principal))
@@ -191,7 +193,7 @@ impl KeptHandle {
     }
 }
 
-impl KeptContext {
+impl ResultsContext {
     /// Brings the open calls up to date with the records that this node has applied.
     pub(super) fn refresh_open_calls(&self) {
         let mut follower = self.open.follower.lock();
@@ -235,7 +237,7 @@ impl KeptContext {
     /// Moves a mark from this node's memory to the record, if the cluster takes it.
     pub(super) async fn write_change(&self, id: LongCallId) {
         let is_settled = if self.cluster.membership().format() >= ClusterFormat::V5 {
-            self.change(id, None, KeptCall::note_change).await.is_ok()
+            self.change(id, None, LongCallRecord::note_change).await.is_ok()
         } else {
             !self.open.follower.lock().places.contains_key(&id)
         };

@@ -16,8 +16,8 @@ use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, TreeChange, WriteError};
 
-use super::record::KeptResult;
-use super::{KeptContext, KeptError, KeptHandle};
+use super::record::StoredResult;
+use super::{ResultsContext, ResultsError, ResultsHandle};
 
 /// How many nodes are asked, one after the other, and the timeout for each. The caller waits meanwhile.
 const ASKED_NODES_MAX: usize = 3;
@@ -43,7 +43,7 @@ pub(super) struct NeededFile {
 
 impl NeededFile {
     /// `None` for a call that has not ended with a file.
-    pub fn of(record: KeptResult) -> Option<Self> {
+    pub fn of(record: StoredResult) -> Option<Self> {
         Some(Self {
             blob: record.blob.parse().ok()?,
             until: record.expires_at,
@@ -51,7 +51,7 @@ impl NeededFile {
     }
 }
 
-impl BlobOwner for KeptContext {
+impl BlobOwner for ResultsContext {
     fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
         let now = clock::now();
         self.recorded.read(|by_key| {
@@ -63,12 +63,12 @@ impl BlobOwner for KeptContext {
 
 /// The changed records whose copy belongs on `own`.
 pub(super) fn to_copy(
-    records: &ReplicatedTree<KeptResult>,
+    records: &ReplicatedTree<StoredResult>,
     own: NodeId,
     changed: &TreeChange,
-) -> Vec<KeptResult> {
+) -> Vec<StoredResult> {
     let now = clock::now();
-    let is_due = |kept: &KeptResult| kept.copy == Some(own) && kept.expires_at > now;
+    let is_due = |kept: &StoredResult| kept.copy == Some(own) && kept.expires_at > now;
     // A record that cannot be read has no copy.
     match changed {
         TreeChange::Everything => {
@@ -85,7 +85,7 @@ pub(super) fn to_copy(
 }
 
 /// The record with `own` in the place of a node that does not stay; `None` if two staying nodes have the result without `own`.
-fn held_by(kept: &KeptResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Option<KeptResult> {
+fn held_by(kept: &StoredResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Option<StoredResult> {
     let mut kept = kept.clone();
     let copy_stays = kept.copy.is_some_and(|copy| staying.contains(&copy));
     match (staying.contains(&kept.node), copy_stays) {
@@ -97,7 +97,7 @@ fn held_by(kept: &KeptResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Option
     Some(kept)
 }
 
-impl KeptHandle {
+impl ResultsHandle {
     /// Copies the results of a leaving node to this node, unless two of the `staying` nodes have them. Returns the number of results
     /// that are not copied, because no node returned their content.
     ///
@@ -107,7 +107,7 @@ impl KeptHandle {
         &self,
         leaving: NodeId,
         staying: &BTreeSet<NodeId>,
-    ) -> Result<u64, KeptError> {
+    ) -> Result<u64, ResultsError> {
         let now = clock::now();
         let records = self.context.records.scan_prefix("").filter_map(Result::ok);
         let records = records.filter(|(_, kept)| kept.is_on(leaving) && kept.expires_at > now);
@@ -120,7 +120,7 @@ impl KeptHandle {
     }
 }
 
-impl KeptContext {
+impl ResultsContext {
     /// Has another node copy a file of this node now. Returns the node that has stored it.
     pub(super) async fn have_copied(&self, blob: &BlobId) -> Option<NodeId> {
         let nodes = nodes_for_copy(&self.cluster.membership(), self.cluster.node_id());
@@ -160,7 +160,7 @@ impl KeptContext {
     }
 
     /// Copies the content of these results to this node. Failed copies are repeated until the results expire.
-    pub(super) async fn copy_all(&self, mut results: Vec<KeptResult>) {
+    pub(super) async fn copy_all(&self, mut results: Vec<StoredResult>) {
         let mut pause = RETRY_AFTER;
         loop {
             let mut failed = Vec::new();
@@ -181,7 +181,7 @@ impl KeptContext {
     }
 
     /// Copies the content of a result to this node. Returns `false` if a later attempt may succeed.
-    async fn copy(&self, kept: &KeptResult) -> bool {
+    async fn copy(&self, kept: &StoredResult) -> bool {
         let Ok(blob) = kept.blob.parse::<BlobId>() else {
             return true;
         };
@@ -205,7 +205,7 @@ impl KeptContext {
     }
 
     /// The file of a kept result: from this node, or from one that has it.
-    pub(super) async fn file_of(&self, kept: &KeptResult, deadline: Deadline) -> Option<Bytes> {
+    pub(super) async fn file_of(&self, kept: &StoredResult, deadline: Deadline) -> Option<Bytes> {
         let blob: BlobId = kept.blob.parse().ok()?;
         if let Ok(Some(content)) = self.blobs.read(&blob).await {
             return Some(content);
@@ -216,7 +216,7 @@ impl KeptContext {
 }
 
 /// The other nodes that have the content. Nodes that are down come last: the membership may be out of date.
-fn nodes_with(kept: &KeptResult, membership: &Membership, own: NodeId) -> Vec<NodeId> {
+fn nodes_with(kept: &StoredResult, membership: &Membership, own: NodeId) -> Vec<NodeId> {
     let nodes = [Some(kept.node), kept.copy].into_iter().flatten();
     let mut nodes: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
     let is_down = |node: &NodeId| {
@@ -245,8 +245,8 @@ mod tests {
         NodeId::from_ulid(Ulid(number))
     }
 
-    fn kept(copy: Option<NodeId>) -> KeptResult {
-        KeptResult {
+    fn kept(copy: Option<NodeId>) -> StoredResult {
+        StoredResult {
             node: node(1),
             copy,
             blob: "a".repeat(64),

@@ -9,7 +9,7 @@ use troupe_store::{StoreError, WriteError};
 
 /// See the module.
 #[derive(Debug, Error)]
-pub enum KeptError {
+pub enum ResultsError {
     #[error(
         "call {0} does not exist, has expired or belongs to another caller; see `troupe call list --running`"
     )]
@@ -48,7 +48,7 @@ pub enum KeptError {
     Write(#[from] WriteError),
 }
 
-impl Coded for KeptError {
+impl Coded for ResultsError {
     fn code(&self) -> Code {
         match self {
             Self::NotFound(_) => Code::LongCallNotFound,
@@ -63,8 +63,8 @@ impl Coded for KeptError {
     }
 }
 
-impl From<KeptError> for UpstreamError {
-    fn from(error: KeptError) -> Self {
+impl From<ResultsError> for UpstreamError {
+    fn from(error: ResultsError) -> Self {
         Self::LongCall {
             code: error.code(),
             reason: error.to_string(),

@@ -1,11 +1,11 @@
 //! Kept results: those of long calls, which outlive their callers, and those that a guard replaces with a link.
 //!
 //! One replicated record is a long call's task, its entry in the list of calls, and its result. Every change is a guarded write, and
-//! only the node that has changed the record to [`Stage::Running`] sends the call. So a call is sent once. Only the caller can read a
+//! only the node that has changed the record to [`LongCallStage::Running`] sends the call. So a call is sent once. Only the caller can read a
 //! result; the reader of this module checks that the caller may still call the tool.
 //!
 //! # Layout
-//! - here: [`KeptHandle`], which reads, lists and cancels; `record`: the record and its states, pure
+//! - here: [`ResultsHandle`], which reads, lists and cancels; `record`: the record and its states, pure
 //! - `callers`: beginning and joining a call; `run`: the changes of its runner; `outcome`: the file with its result
 //! - `changes`: later changes of the caller, which make a result out of date; `questions`: those of the server, for a later caller
 //! - `presence`: the callers and runners on each node; `copies`: the second copy of each file
@@ -50,11 +50,11 @@ use troupe_store::replicated::{Index, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
 
 pub use callers::Waiter;
-pub use error::KeptError;
-pub use outcome::Outcome;
+pub use error::ResultsError;
+pub use outcome::LongCallOutcome;
 pub use presence::OpenQuestion;
-pub use record::{KeptCall, KeptResult, Outdated, Stage};
-pub use run::Run;
+pub use record::{LongCallRecord, LongCallStage, OutdatedReason, StoredResult};
+pub use run::CallClaim;
 
 use crate::PolicyHandle;
 
@@ -69,11 +69,11 @@ const RESULT_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
 
 /// Callback for a long call. Must not wait.
-pub type OnCall = dyn Fn(&KeptCall) + Send + Sync;
+pub type OnCall = dyn Fn(&LongCallRecord) + Send + Sync;
 
 /// Settings of long calls.
 #[derive(Debug, Clone, Copy)]
-pub struct KeptSettings {
+pub struct ResultsSettings {
     /// The most unfinished calls of one caller.
     pub calls_per_caller_max: usize,
     /// How long a result is kept that was not delivered.
@@ -81,32 +81,32 @@ pub struct KeptSettings {
 }
 
 /// What kept results work with.
-pub struct KeptParts {
+pub struct ResultsDependencies {
     pub store: Store,
     pub blobs: BlobService,
     pub cluster: ClusterHandle,
     pub vault: VaultHandle,
     pub policy: PolicyHandle,
-    pub settings: KeptSettings,
+    pub settings: ResultsSettings,
 }
 
 /// The kept results and long calls of the cluster. Cheap to clone.
 #[derive(Clone)]
-pub struct KeptHandle {
-    context: Arc<KeptContext>,
+pub struct ResultsHandle {
+    context: Arc<ResultsContext>,
 }
 
-struct KeptContext {
+struct ResultsContext {
     store: Store,
     blobs: BlobService,
-    recorded: RecordedBlobs<KeptResult, Option<copies::NeededFile>>,
-    records: ReplicatedTree<KeptResult>,
-    index: Index<KeptResult>,
+    recorded: RecordedBlobs<StoredResult, Option<copies::NeededFile>>,
+    records: ReplicatedTree<StoredResult>,
+    index: Index<StoredResult>,
     cluster: ClusterHandle,
     vault: VaultHandle,
     policy: PolicyHandle,
-    settings: KeptSettings,
-    here: Arc<Mutex<presence::Here>>,
+    settings: ResultsSettings,
+    here: Arc<Mutex<presence::LocalCalls>>,
     open: changes::OpenCalls,
     /// The number of results that guards keep.
     large_results: AtomicUsize,
@@ -119,13 +119,13 @@ struct KeptContext {
     registry: OnceLock<RegistryHandle>,
 }
 
-impl fmt::Debug for KeptHandle {
+impl fmt::Debug for ResultsHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("KeptHandle").finish_non_exhaustive()
     }
 }
 
-fn tree(store: &Store) -> ReplicatedTree<KeptResult> {
+fn tree(store: &Store) -> ReplicatedTree<StoredResult> {
     store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE)
 }
 
@@ -134,7 +134,7 @@ fn tree(store: &Store) -> ReplicatedTree<KeptResult> {
 /// # Errors
 /// When the index cannot be built.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
-    tree(store).indexed(KeptResult::keys).map(drop)
+    tree(store).indexed(StoredResult::keys).map(drop)
 }
 
 /// The actor under this path, and the handle to it.
@@ -144,9 +144,9 @@ pub fn open_trees(store: &Store) -> Result<(), StoreError> {
 pub fn actor(
     system: &System,
     path: ActorPath,
-    parts: KeptParts,
-) -> Result<(KeptHandle, ChildSpec), StoreError> {
-    let KeptParts {
+    parts: ResultsDependencies,
+) -> Result<(ResultsHandle, ChildSpec), StoreError> {
+    let ResultsDependencies {
         store,
         blobs,
         cluster,
@@ -155,8 +155,8 @@ pub fn actor(
         settings,
     } = parts;
     let records = tree(&store);
-    let index = records.indexed(KeptResult::keys)?;
-    let context = Arc::new(KeptContext {
+    let index = records.indexed(StoredResult::keys)?;
+    let context = Arc::new(ResultsContext {
         store,
         blobs,
         recorded: RecordedBlobs::new(records.clone(), copies::NeededFile::of),
@@ -178,13 +178,13 @@ pub fn actor(
     });
     context.load_open_calls()?;
     changes::serve(&context);
-    context.blobs.register(Arc::<KeptContext>::downgrade(&context));
+    context.blobs.register(Arc::<ResultsContext>::downgrade(&context));
     questions::serve(&context);
     let child = upkeep::child(system, path, Arc::clone(&context));
-    Ok((KeptHandle { context }, child))
+    Ok((ResultsHandle { context }, child))
 }
 
-impl KeptHandle {
+impl ResultsHandle {
     /// Sets the callback for a call that waits for approval and has no runner. The leader repeats it every few seconds, until a node
     /// claims the call. Only the first callback counts.
     pub fn on_orphan(&self, on_orphan: Box<OnCall>) {
@@ -202,7 +202,7 @@ impl KeptHandle {
     }
 
     /// A record as this node has it, unless it has expired or belongs to another caller. `None` stands for an operator.
-    pub(crate) fn read(&self, key: &str, of: Option<&Principal>) -> Result<Option<KeptResult>, StoreError> {
+    pub(crate) fn read(&self, key: &str, of: Option<&Principal>) -> Result<Option<StoredResult>, StoreError> {
         let record = self.context.records.get(key)?;
         let record = record.filter(|record| self.context.is_visible(record, of));
         Ok(record.map(|record| self.context.with_present_name(record)))
@@ -211,33 +211,33 @@ impl KeptHandle {
     /// A long call of this principal, or with `None` of any caller.
     ///
     /// # Errors
-    /// [`KeptError::NotFound`], also for the call of another caller.
+    /// [`ResultsError::NotFound`], also for the call of another caller.
     #[boxed_future]
-    pub async fn get(&self, id: LongCallId, of: Option<&Principal>) -> Result<KeptCall, KeptError> {
+    pub async fn get(&self, id: LongCallId, of: Option<&Principal>) -> Result<LongCallRecord, ResultsError> {
         let key = id.to_string();
         if !self.context.records.contains(&key)? {
             self.context.linearize().await?;
         }
         let call = self.read(&key, of)?.and_then(|record| record.call);
-        call.ok_or(KeptError::NotFound(id))
+        call.ok_or(ResultsError::NotFound(id))
     }
 
-    /// Waits until a call meets a condition, such as [`KeptCall::has_ended`]. The caller sets the deadline. Cancel safe.
+    /// Waits until a call meets a condition, such as [`LongCallRecord::has_ended`]. The caller sets the deadline. Cancel safe.
     ///
     /// # Errors
-    /// [`KeptError::NotFound`] when the record is removed.
+    /// [`ResultsError::NotFound`] when the record is removed.
     pub async fn wait(
         &self,
         id: LongCallId,
-        until: impl Fn(&KeptCall) -> bool,
-    ) -> Result<KeptCall, KeptError> {
+        until: impl Fn(&LongCallRecord) -> bool,
+    ) -> Result<LongCallRecord, ResultsError> {
         let mut changes = self.context.records.follow();
         loop {
             let call = self.get(id, None).await?;
             if until(&call) {
                 return Ok(call);
             }
-            changes.next().await.ok_or(KeptError::NotFound(id))?;
+            changes.next().await.ok_or(ResultsError::NotFound(id))?;
             changes.drain();
         }
     }
@@ -246,14 +246,14 @@ impl KeptHandle {
     ///
     /// # Errors
     /// When the store cannot read them.
-    pub fn list(&self, of: Option<&Principal>) -> Result<Vec<KeptCall>, KeptError> {
+    pub fn list(&self, of: Option<&Principal>) -> Result<Vec<LongCallRecord>, ResultsError> {
         let mut calls = self.context.calls_at("undelivered/", of)?;
         calls.sort_by_key(|call| call.began_at);
         Ok(calls)
     }
 
     /// The last progress that the runners of these calls have. The reader of this module checks who may see it.
-    pub async fn progress(&self, calls: &[KeptCall]) -> HashMap<LongCallId, CallProgress> {
+    pub async fn progress(&self, calls: &[LongCallRecord]) -> HashMap<LongCallId, CallProgress> {
         let mut claimed = Vec::new();
         for call in calls {
             claimed.extend(call.is_claimed().then_some(call.id));
@@ -279,9 +279,13 @@ impl KeptHandle {
     ///
     /// # Errors
     /// When there is no such call, or the write is not taken.
-    pub async fn cancel(&self, id: LongCallId, of: Option<&Principal>) -> Result<KeptCall, KeptError> {
+    pub async fn cancel(
+        &self,
+        id: LongCallId,
+        of: Option<&Principal>,
+    ) -> Result<LongCallRecord, ResultsError> {
         self.get(id, of).await?;
-        let cancel = |call: &mut KeptCall| {
+        let cancel = |call: &mut LongCallRecord| {
             if call.has_ended() {
                 return false;
             }
@@ -301,8 +305,8 @@ impl KeptHandle {
     }
 }
 
-impl KeptContext {
-    fn is_visible(&self, record: &KeptResult, of: Option<&Principal>) -> bool {
+impl ResultsContext {
+    fn is_visible(&self, record: &StoredResult, of: Option<&Principal>) -> bool {
         let is_own = |principal: &Principal| {
             let identity = self.policy.load().caller(principal).identity();
             record.belongs_to(&identity, principal.confined_key())
@@ -311,7 +315,7 @@ impl KeptContext {
     }
 
     /// The visible calls whose keys in the index begin with `prefix`.
-    fn calls_at(&self, prefix: &str, of: Option<&Principal>) -> Result<Vec<KeptCall>, StoreError> {
+    fn calls_at(&self, prefix: &str, of: Option<&Principal>) -> Result<Vec<LongCallRecord>, StoreError> {
         let mut calls = Vec::new();
         for record in self.index.scan(prefix) {
             let record = record?;
@@ -327,8 +331,8 @@ impl KeptContext {
         &self,
         id: LongCallId,
         file: Option<&outcome::OutcomeFile>,
-        transition: impl Fn(&mut KeptCall) -> bool,
-    ) -> Result<Option<KeptCall>, WriteError> {
+        transition: impl Fn(&mut LongCallRecord) -> bool,
+    ) -> Result<Option<LongCallRecord>, WriteError> {
         let key = id.to_string();
         let mut is_linearized = false;
         loop {
@@ -359,7 +363,7 @@ impl KeptContext {
     }
 
     /// Writes a record under the guards in `batch`.
-    async fn put(&self, mut batch: RecordBatch, key: &str, record: &KeptResult) -> Result<(), WriteError> {
+    async fn put(&self, mut batch: RecordBatch, key: &str, record: &StoredResult) -> Result<(), WriteError> {
         self.records.put_into(&mut batch, key, record)?;
         let written = self.write(batch).await;
         // A write is often applied although its leader failed before it answered.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use troupe_blobs::{EXPECTED_WITHIN, Pins, id_of};
+use troupe_blobs::{BlobPins, EXPECTED_WITHIN, id_of};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
@@ -18,13 +18,13 @@ use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
 use ulid::Ulid;
 
-use super::record::{KeptCall, KeptResult, READABLE_FOR, Stage};
-use super::{KeptContext, KeptError, KeptHandle, copies};
+use super::record::{LongCallRecord, LongCallStage, READABLE_FOR, StoredResult};
+use super::{ResultsContext, ResultsError, ResultsHandle, copies};
 use crate::CallContext;
 
 /// What the request of a long call returns, and the era of the server that wrote it.
 #[derive(Debug, Clone)]
-pub struct Outcome {
+pub struct LongCallOutcome {
     pub reply: Result<RawReply, UpstreamError>,
     pub era: Era,
 }
@@ -32,7 +32,7 @@ pub struct Outcome {
 /// An outcome in its file.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Stored {
+enum StoredOutcome {
     Result(Era, Box<RawValue>),
     Error(Era, Box<RawValue>),
     Failure(Era, UpstreamError),
@@ -46,7 +46,7 @@ pub(super) struct OutcomeFile {
     pub copy: Option<NodeId>,
     /// When the second of two nodes has stored it.
     copied_at: Option<Instant>,
-    _pinned: Pins,
+    _pinned: BlobPins,
 }
 
 impl OutcomeFile {
@@ -57,7 +57,7 @@ impl OutcomeFile {
     }
 }
 
-impl Outcome {
+impl LongCallOutcome {
     pub(super) fn state(&self) -> LongCallState {
         let is_error =
             |result: &RawValue| edit::member(result, "isError").is_some_and(|is| is.get() == "true");
@@ -70,34 +70,36 @@ impl Outcome {
     }
 }
 
-impl KeptHandle {
+impl ResultsHandle {
     /// The outcome of a call that has ended. Reading it is not yet a [delivery](Self::deliver).
     ///
     /// # Errors
-    /// [`KeptError::ResultUnreachable`] while the nodes with the result are down. That is no outcome: it must not be delivered.
+    /// [`ResultsError::ResultUnreachable`] while the nodes with the result are down. That is no outcome: it must not be delivered.
     #[boxed_future]
-    pub async fn outcome(&self, id: LongCallId, deadline: Deadline) -> Result<Outcome, KeptError> {
+    pub async fn outcome(&self, id: LongCallId, deadline: Deadline) -> Result<LongCallOutcome, ResultsError> {
         // This node may learn of the end later than its caller.
-        let ended = tokio::time::timeout_at(deadline.instant(), self.wait(id, KeptCall::has_ended));
-        ended.await.map_err(|_| KeptError::ResultUnreachable(id))??;
-        let record = self.read(&id.to_string(), None)?.ok_or(KeptError::NotFound(id))?;
-        let call = record.call.as_ref().ok_or(KeptError::NotFound(id))?;
+        let ended = tokio::time::timeout_at(deadline.instant(), self.wait(id, LongCallRecord::has_ended));
+        ended.await.map_err(|_| ResultsError::ResultUnreachable(id))??;
+        let record = self
+            .read(&id.to_string(), None)?
+            .ok_or(ResultsError::NotFound(id))?;
+        let call = record.call.as_ref().ok_or(ResultsError::NotFound(id))?;
         let content = self.content(&record, deadline).await;
         let (era, reply) = match content.and_then(|content| serde_json::from_slice(&content).ok()) {
-            Some(Stored::Result(era, result)) => (era, Ok(RawReply::Result(result))),
-            Some(Stored::Error(era, error)) => (era, Ok(RawReply::Error(error))),
-            Some(Stored::Failure(era, error)) => (era, Err(error)),
+            Some(StoredOutcome::Result(era, result)) => (era, Ok(RawReply::Result(result))),
+            Some(StoredOutcome::Error(era, error)) => (era, Ok(RawReply::Error(error))),
+            Some(StoredOutcome::Failure(era, error)) => (era, Err(error)),
             None => {
                 let membership = self.context.cluster.membership();
                 // The file of an unknown outcome only adds the reason.
                 let needs_file = call.state() != LongCallState::Unknown;
                 if needs_file && membership.members.keys().any(|node| record.is_on(*node)) {
-                    return Err(KeptError::ResultUnreachable(id));
+                    return Err(ResultsError::ResultUnreachable(id));
                 }
                 (Era::Modern, Err(self.context.without_result(call)))
             }
         };
-        Ok(Outcome { reply, era })
+        Ok(LongCallOutcome { reply, era })
     }
 
     /// Stores a result that a guard replaces with a link. Returns its ID, and when it expires.
@@ -115,7 +117,7 @@ impl KeptHandle {
         if context.cluster.membership().format() >= ClusterFormat::V5 {
             server_registered_at = context.registered_at(request.server);
         }
-        let record = KeptResult {
+        let record = StoredResult {
             node: file.node,
             copy: file.copy,
             blob: file.blob.to_string(),
@@ -132,14 +134,14 @@ impl KeptHandle {
     }
 
     /// The content of a result, from this node or from one that has it.
-    pub(crate) async fn content(&self, record: &KeptResult, deadline: Deadline) -> Option<Bytes> {
+    pub(crate) async fn content(&self, record: &StoredResult, deadline: Deadline) -> Option<Bytes> {
         let file = self.context.file_of(record, deadline).await?;
         let end_of_id = memchr::memchr(b'\n', &file)?;
         Some(file.slice(end_of_id + 1..))
     }
 }
 
-impl KeptContext {
+impl ResultsContext {
     /// Writes the file of a result, and has it copied. If no node takes the copy now, one of them keeps trying when it sees the record.
     async fn store_file(&self, id: &str, content: &str) -> Result<OutcomeFile, StoreError> {
         let file = file_with(id, content);
@@ -159,11 +161,15 @@ impl KeptContext {
     }
 
     /// Writes the file of an outcome, and has it copied. If no node stores it, the call still ends, and its result is lost.
-    pub(super) async fn store_outcome(&self, id: LongCallId, outcome: &Outcome) -> Option<OutcomeFile> {
+    pub(super) async fn store_outcome(
+        &self,
+        id: LongCallId,
+        outcome: &LongCallOutcome,
+    ) -> Option<OutcomeFile> {
         let stored = match outcome.reply.clone() {
-            Ok(RawReply::Result(result)) => Stored::Result(outcome.era, result),
-            Ok(RawReply::Error(error)) => Stored::Error(outcome.era, error),
-            Err(error) => Stored::Failure(outcome.era, error),
+            Ok(RawReply::Result(result)) => StoredOutcome::Result(outcome.era, result),
+            Ok(RawReply::Error(error)) => StoredOutcome::Error(outcome.era, error),
+            Err(error) => StoredOutcome::Failure(outcome.era, error),
         };
         let content = serde_json::to_string(&stored).ok()?;
         match self.store_file(&id.to_string(), &content).await {
@@ -182,12 +188,12 @@ impl KeptContext {
             node,
             copy: Some(self.cluster.node_id()),
             copied_at: None,
-            _pinned: Pins::default(),
+            _pinned: BlobPins::default(),
         })
     }
 
     /// The outcome of a call that has no file.
-    fn without_result(&self, call: &KeptCall) -> UpstreamError {
+    fn without_result(&self, call: &LongCallRecord) -> UpstreamError {
         let server = call.server.clone();
         let tool = call.tool.clone();
         let state = call.state();
@@ -197,7 +203,7 @@ impl KeptContext {
             return UpstreamError::OutcomeUnknown { server, tool, reason };
         }
         let effect = match call.stage {
-            Stage::Ended { was_sent: false, .. } => "The server did not receive the call",
+            LongCallStage::Ended { was_sent: false, .. } => "The server did not receive the call",
             _ => "The server received the call; check its effect there",
         };
         let (code, end) = match state {

@@ -16,16 +16,16 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::Deadline;
 
-use super::KeptContext;
-use super::record::Presence;
+use super::ResultsContext;
+use super::record::CallPresence;
 
-const RPC: Rpc<Vec<LongCallId>, Vec<Presence>> = Rpc::new("long_calls");
+const RPC: Rpc<Vec<LongCallId>, Vec<CallPresence>> = Rpc::new("long_calls");
 /// Timeout for the answers of other nodes.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
 
 /// A caller that waits on this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Caller {
+pub(super) struct WaitingCaller {
     pub call: LongCallId,
     /// The identity of an original caller; `None` for one that has joined.
     pub original: Option<String>,
@@ -50,8 +50,8 @@ pub(super) struct HeldQuestion {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Here {
-    pub callers: Vec<Caller>,
+pub(super) struct LocalCalls {
+    pub callers: Vec<WaitingCaller>,
     /// The calls that this node runs, with their last progress.
     pub runs: HashMap<LongCallId, Option<CallProgress>>,
     /// The runs whose end is being stored.
@@ -64,13 +64,13 @@ pub(super) struct Here {
     pub questions: Vec<HeldQuestion>,
 }
 
-impl Here {
+impl LocalCalls {
     /// One answer for each ID.
-    pub fn presences(&self, ids: &[LongCallId]) -> Vec<Presence> {
+    pub fn presences(&self, ids: &[LongCallId]) -> Vec<CallPresence> {
         let presence = |id: &LongCallId| {
             let callers = || self.callers.iter().filter(|caller| caller.call == *id);
             let progress = self.runs.get(id).cloned().flatten();
-            Presence {
+            CallPresence {
                 has_original_caller: callers().any(|caller| caller.original.is_some()),
                 has_caller: callers().next().is_some(),
                 is_delivered: self.delivered.contains(id),
@@ -82,19 +82,19 @@ impl Here {
 }
 
 /// This node's table, which answers other nodes.
-pub(super) fn shared(cluster: &ClusterHandle) -> Arc<Mutex<Here>> {
-    let here = Arc::<Mutex<Here>>::default();
+pub(super) fn shared(cluster: &ClusterHandle) -> Arc<Mutex<LocalCalls>> {
+    let here = Arc::<Mutex<LocalCalls>>::default();
     cluster.serve_with(RPC, &here, |here, ids, _| async move {
         Ok(here.lock().presences(&ids))
     });
     here
 }
 
-impl KeptContext {
+impl ResultsContext {
     /// What all nodes know about these calls. The callers of a node that does not answer count as having left.
-    pub(super) async fn presences(&self, ids: &[LongCallId]) -> HashMap<LongCallId, Presence> {
-        let mut all: HashMap<LongCallId, Presence> = HashMap::new();
-        let answers: Vec<Vec<Presence>> = self.ask_others(RPC, ClusterFormat::V1, ids).await;
+    pub(super) async fn presences(&self, ids: &[LongCallId]) -> HashMap<LongCallId, CallPresence> {
+        let mut all: HashMap<LongCallId, CallPresence> = HashMap::new();
+        let answers: Vec<Vec<CallPresence>> = self.ask_others(RPC, ClusterFormat::V1, ids).await;
         let own = self.here.lock().presences(ids);
         for answer in answers.into_iter().chain([own]) {
             for (id, presence) in ids.iter().zip(answer) {

@@ -15,8 +15,8 @@ use troupe_protocol::mcp::Profile;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::presence::{HeldQuestion, OpenQuestion};
-use super::record::{KeptResult, Stage};
-use super::{KeptContext, KeptHandle, Run};
+use super::record::{LongCallStage, StoredResult};
+use super::{CallClaim, ResultsContext, ResultsHandle};
 
 const RPC: Rpc<QuestionsRequest, Vec<OpenQuestion>> = Rpc::new("long_call_questions");
 /// Timeout for the answer of the runner's node.
@@ -54,7 +54,7 @@ impl OpenQuestion {
 }
 
 /// Answers the nodes at which callers wait.
-pub(super) fn serve(context: &Arc<KeptContext>) {
+pub(super) fn serve(context: &Arc<ResultsContext>) {
     context
         .cluster
         .serve_with(RPC, context, |context, request, _| async move {
@@ -64,7 +64,7 @@ pub(super) fn serve(context: &Arc<KeptContext>) {
 
 /// Removes a question when its runner no longer waits for the answer.
 struct HeldQuestionGuard<'a> {
-    context: &'a KeptContext,
+    context: &'a ResultsContext,
     number: u64,
 }
 
@@ -75,7 +75,7 @@ impl Drop for HeldQuestionGuard<'_> {
     }
 }
 
-impl Run {
+impl CallClaim {
     /// Whether the callers at all nodes can fetch questions.
     pub fn can_hold_questions(&self) -> bool {
         self.kept.context.cluster.membership().format() >= ClusterFormat::V5
@@ -107,7 +107,7 @@ impl Run {
     }
 }
 
-impl KeptHandle {
+impl ResultsHandle {
     /// The open questions of a call that a client with this profile can answer, oldest first.
     #[boxed_future]
     pub async fn questions(&self, call: LongCallId, client: Profile) -> Vec<OpenQuestion> {
@@ -153,14 +153,14 @@ impl KeptHandle {
     }
 }
 
-impl KeptContext {
-    fn record_of(&self, call: LongCallId) -> Option<KeptResult> {
+impl ResultsContext {
+    fn record_of(&self, call: LongCallId) -> Option<StoredResult> {
         self.records.get(&call.to_string()).ok().flatten()
     }
 
     async fn inquire(&self, inquiry: QuestionsRequest) -> Vec<OpenQuestion> {
         let call = self.record_of(inquiry.call).and_then(|record| record.call);
-        let running = call.filter(|call| call.stage == Stage::Running);
+        let running = call.filter(|call| call.stage == LongCallStage::Running);
         let Some(runner) = running.and_then(|call| call.runner) else {
             return Vec::new();
         };
@@ -218,7 +218,7 @@ impl KeptContext {
         let Some(other) = self.record_of(other) else {
             return false;
         };
-        let key_of = |record: &KeptResult| record.call.as_ref().map(|call| call.confined_key);
+        let key_of = |record: &StoredResult| record.call.as_ref().map(|call| call.confined_key);
         one.server == other.server && one.identity == other.identity && key_of(&one) == key_of(&other)
     }
 }

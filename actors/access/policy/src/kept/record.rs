@@ -19,7 +19,7 @@ pub(super) const CURRENT_FOR: Duration = Duration::from_secs(3 * 60);
 
 /// The record of a kept result.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct KeptResult {
+pub struct StoredResult {
     /// A node that has the content: the one that made the call, until it leaves.
     pub node: NodeId,
     /// The node that copies the content.
@@ -40,12 +40,12 @@ pub struct KeptResult {
     pub expires_at: Timestamp,
     /// Absent for the result of a guard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub call: Option<KeptCall>,
+    pub call: Option<LongCallRecord>,
 }
 
 /// A long call.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct KeptCall {
+pub struct LongCallRecord {
     pub id: LongCallId,
     pub server: ServerName,
     /// Tells the server from a later one with the same name.
@@ -66,7 +66,7 @@ pub struct KeptCall {
     pub began_at: Timestamp,
     /// Has no effect while a runner works on the call.
     pub expires_at: Timestamp,
-    pub stage: Stage,
+    pub stage: LongCallStage,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_delivered: bool,
     /// Whether the caller has made a change at the server since this call was sent. Written from format 5 on.
@@ -76,7 +76,7 @@ pub struct KeptCall {
 
 /// Why the result of a long call must not pass for that of an equal call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outdated {
+pub enum OutdatedReason {
     /// The call ended more than a few minutes ago.
     ByAge,
     /// The caller has made a change at the server since the call was sent.
@@ -86,7 +86,7 @@ pub enum Outdated {
 /// How far a long call is.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Stage {
+pub enum LongCallStage {
     /// Certainly not sent.
     Pending,
     /// Certainly not sent. `sealed` is what another node needs to make the call.
@@ -102,7 +102,7 @@ pub enum Stage {
 
 /// What one node knows about a long call. Pinned: nodes of two releases run side by side.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Presence {
+pub(super) struct CallPresence {
     pub has_original_caller: bool,
     /// Whether any caller waits, also one that has joined.
     pub has_caller: bool,
@@ -112,7 +112,7 @@ pub(super) struct Presence {
     pub progress: Option<(f64, Option<f64>, Option<String>)>,
 }
 
-impl Presence {
+impl CallPresence {
     /// What two nodes know together.
     pub fn and(self, other: Self) -> Self {
         Self {
@@ -128,19 +128,20 @@ impl Presence {
     }
 }
 
-impl KeptResult {
+impl StoredResult {
     /// Whether this node has the content, or is to copy it.
     pub(super) fn is_on(&self, node: NodeId) -> bool {
         !self.blob.is_empty() && (self.node == node || self.copy == Some(node))
     }
 
     pub(super) fn is_expired(&self, now: Timestamp) -> bool {
-        self.expires_at <= now && !self.call.as_ref().is_some_and(KeptCall::is_claimed)
+        self.expires_at <= now && !self.call.as_ref().is_some_and(LongCallRecord::is_claimed)
     }
 
     /// Whether the record belongs to the caller with this identity and confined key.
     pub(super) fn belongs_to(&self, identity: &str, confined_key: Option<KeyId>) -> bool {
-        let is_of_other_key = |call: &KeptCall| confined_key.is_some() && call.confined_key != confined_key;
+        let is_of_other_key =
+            |call: &LongCallRecord| confined_key.is_some() && call.confined_key != confined_key;
         self.identity == identity && !self.call.as_ref().is_some_and(is_of_other_key)
     }
 
@@ -162,27 +163,33 @@ impl KeptResult {
     }
 }
 
-impl KeptCall {
+impl LongCallRecord {
     pub fn has_ended(&self) -> bool {
-        matches!(self.stage, Stage::Ended { .. })
+        matches!(self.stage, LongCallStage::Ended { .. })
     }
 
     /// Whether the call is certainly not sent, and may still be.
     pub fn is_pending(&self) -> bool {
-        matches!(self.stage, Stage::Pending | Stage::WaitingForApproval { .. })
+        matches!(
+            self.stage,
+            LongCallStage::Pending | LongCallStage::WaitingForApproval { .. }
+        )
     }
 
     /// Whether the server may have received the call.
     pub fn may_be_sent(&self) -> bool {
-        matches!(self.stage, Stage::Running | Stage::Ended { was_sent: true, .. })
+        matches!(
+            self.stage,
+            LongCallStage::Running | LongCallStage::Ended { was_sent: true, .. }
+        )
     }
 
-    pub(super) fn outdated(&self, now: Timestamp) -> Option<Outdated> {
+    pub(super) fn outdated(&self, now: Timestamp) -> Option<OutdatedReason> {
         if self.precedes_change {
-            return Some(Outdated::ByChange);
+            return Some(OutdatedReason::ByChange);
         }
         match self.stage {
-            Stage::Ended { at, .. } if at.plus(CURRENT_FOR) < now => Some(Outdated::ByAge),
+            LongCallStage::Ended { at, .. } if at.plus(CURRENT_FOR) < now => Some(OutdatedReason::ByAge),
             _ => None,
         }
     }
@@ -204,23 +211,23 @@ impl KeptCall {
 
     pub fn approval(&self) -> Option<ApprovalId> {
         match self.stage {
-            Stage::WaitingForApproval { approval, .. } => Some(approval),
+            LongCallStage::WaitingForApproval { approval, .. } => Some(approval),
             _ => None,
         }
     }
 
     pub fn state(&self) -> LongCallState {
         match self.stage {
-            Stage::WaitingForApproval { .. } => LongCallState::WaitingForApproval,
-            Stage::Pending | Stage::Running => LongCallState::Running,
-            Stage::Ended { state, .. } => state,
+            LongCallStage::WaitingForApproval { .. } => LongCallState::WaitingForApproval,
+            LongCallStage::Pending | LongCallStage::Running => LongCallState::Running,
+            LongCallStage::Ended { state, .. } => state,
         }
     }
 
     /// The call as the API shows it, without its progress.
     pub fn shown(&self) -> LongCall {
         let ended_at = match self.stage {
-            Stage::Ended { at, .. } => Some(at),
+            LongCallStage::Ended { at, .. } => Some(at),
             _ => None,
         };
         LongCall {
@@ -248,7 +255,7 @@ impl KeptCall {
     }
 
     /// Moves a call to a stage before its end. A runner leaves `Running` only if its server has certainly not received the call.
-    pub(super) fn advance(&mut self, runner: NodeId, stage: Stage) -> bool {
+    pub(super) fn advance(&mut self, runner: NodeId, stage: LongCallStage) -> bool {
         let applies = self.runner == Some(runner) && !self.has_ended();
         if applies {
             self.stage = stage;
@@ -271,7 +278,7 @@ impl KeptCall {
     }
 
     pub(super) fn end(&mut self, state: LongCallState, now: Timestamp, kept_for: Duration) {
-        self.stage = Stage::Ended {
+        self.stage = LongCallStage::Ended {
             state,
             at: now,
             was_sent: !self.is_pending(),

@@ -7,10 +7,10 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
 
-use super::record::KeptResult;
-use super::{KeptContext, KeptHandle};
+use super::record::StoredResult;
+use super::{ResultsContext, ResultsHandle};
 
-impl KeptHandle {
+impl ResultsHandle {
     /// Sets the registry that knows the former names of servers. Only the first one counts.
     pub fn follow_renames(&self, registry: RegistryHandle) {
         let _ = self.context.registry.set(registry);
@@ -30,7 +30,7 @@ impl KeptHandle {
     }
 }
 
-impl KeptContext {
+impl ResultsContext {
     /// The present name of the server that had this name and time of registration; `None` if it is unchanged or the server is gone.
     pub(super) fn new_name(
         &self,
@@ -73,7 +73,7 @@ impl KeptContext {
     }
 
     /// The record as its readers get it. It must not be written back.
-    pub(super) fn with_present_name(&self, mut record: KeptResult) -> KeptResult {
+    pub(super) fn with_present_name(&self, mut record: StoredResult) -> StoredResult {
         let registered_at = match &record.call {
             Some(call) => call.server_registered_at,
             None => record.server_registered_at,

@@ -10,8 +10,8 @@ use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 
-use super::record::{KeptCall, Stage};
-use super::{KeptError, KeptHandle, Outcome};
+use super::record::{LongCallRecord, LongCallStage};
+use super::{LongCallOutcome, ResultsError, ResultsHandle};
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 const CHECK_ENDS_EVERY: Duration = Duration::from_millis(10);
@@ -20,31 +20,31 @@ const PROGRESS_CHARS_MAX: usize = 200;
 /// This node's claim of a long call. If it is dropped before the end, a call that was sent has an unknown outcome, and any other needs
 /// a new runner.
 #[derive(Debug)]
-pub struct Run {
-    pub(super) kept: KeptHandle,
+pub struct CallClaim {
+    pub(super) kept: ResultsHandle,
     id: LongCallId,
 }
 
-impl KeptHandle {
-    /// Makes this node the runner of a call that [needs one](KeptCall::needs_runner).
+impl ResultsHandle {
+    /// Makes this node the runner of a call that [needs one](LongCallRecord::needs_runner).
     ///
     /// # Errors
-    /// [`KeptError::Taken`] if the call has a runner, has ended or was removed; or the write is not taken.
-    pub async fn claim(&self, id: LongCallId) -> Result<Run, KeptError> {
+    /// [`ResultsError::Taken`] if the call has a runner, has ended or was removed; or the write is not taken.
+    pub async fn claim(&self, id: LongCallId) -> Result<CallClaim, ResultsError> {
         // Before the write: a record that names this node, and has no run here, counts as lost.
         match self.context.here.lock().runs.entry(id) {
-            Entry::Occupied(_) => return Err(KeptError::Taken(id)),
+            Entry::Occupied(_) => return Err(ResultsError::Taken(id)),
             Entry::Vacant(entry) => {
                 entry.insert(None);
             }
         }
-        let run = Run {
+        let run = CallClaim {
             kept: self.clone(),
             id,
         };
         let node = self.context.cluster.node_id();
         let claimed = self.context.change(id, None, |call| call.claim(node)).await?;
-        claimed.map(|_| run).ok_or(KeptError::Taken(id))
+        claimed.map(|_| run).ok_or(ResultsError::Taken(id))
     }
 
     /// Waits until this node has stored the outcomes that it has received, at most until the deadline.
@@ -54,20 +54,20 @@ impl KeptHandle {
         }
     }
 
-    /// What was given to [`Run::wait_for_approval`].
+    /// What was given to [`CallClaim::wait_for_approval`].
     ///
     /// # Errors
     /// When the call does not wait for approval, or the vault has another key.
-    pub fn unseal<T: DeserializeOwned>(&self, call: &KeptCall) -> Result<T, KeptError> {
-        let Stage::WaitingForApproval { sealed, .. } = &call.stage else {
-            return Err(KeptError::Taken(call.id));
+    pub fn unseal<T: DeserializeOwned>(&self, call: &LongCallRecord) -> Result<T, ResultsError> {
+        let LongCallStage::WaitingForApproval { sealed, .. } = &call.stage else {
+            return Err(ResultsError::Taken(call.id));
         };
         let clear = self.context.vault.open_text(&purpose(call.id), sealed)?;
-        serde_json::from_str(&clear).map_err(|_| KeptError::Unsealed(call.id))
+        serde_json::from_str(&clear).map_err(|_| ResultsError::Unsealed(call.id))
     }
 }
 
-impl Run {
+impl CallClaim {
     pub fn id(&self) -> LongCallId {
         self.id
     }
@@ -80,18 +80,19 @@ impl Run {
         &self,
         approval: ApprovalId,
         request: &impl Serialize,
-    ) -> Result<(), KeptError> {
-        let clear = serde_json::to_string(request).map_err(|_| KeptError::Unsealed(self.id))?;
+    ) -> Result<(), ResultsError> {
+        let clear = serde_json::to_string(request).map_err(|_| ResultsError::Unsealed(self.id))?;
         let sealed = self.kept.context.vault.seal_text(&purpose(self.id), &clear)?;
-        self.advance(Stage::WaitingForApproval { approval, sealed }).await
+        self.advance(LongCallStage::WaitingForApproval { approval, sealed })
+            .await
     }
 
     /// Notes that the request is sent now. After an error, the request must not be sent.
     ///
     /// # Errors
-    /// [`KeptError::Taken`] if the call was cancelled or has another runner; or the write is not taken.
-    pub async fn start(&self) -> Result<(), KeptError> {
-        self.advance(Stage::Running).await?;
+    /// [`ResultsError::Taken`] if the call was cancelled or has another runner; or the write is not taken.
+    pub async fn start(&self) -> Result<(), ResultsError> {
+        self.advance(LongCallStage::Running).await?;
         // The caller's next change may pass through any node, which has to know this call by then.
         let context = &self.kept.context;
         context.refresh_open_calls();
@@ -99,11 +100,11 @@ impl Run {
         Ok(())
     }
 
-    async fn advance(&self, stage: Stage) -> Result<(), KeptError> {
+    async fn advance(&self, stage: LongCallStage) -> Result<(), ResultsError> {
         let context = &self.kept.context;
-        let advance = |call: &mut KeptCall| call.advance(context.cluster.node_id(), stage.clone());
+        let advance = |call: &mut LongCallRecord| call.advance(context.cluster.node_id(), stage.clone());
         let advanced = context.change(self.id, None, advance).await?;
-        advanced.map(drop).ok_or(KeptError::Taken(self.id))
+        advanced.map(drop).ok_or(ResultsError::Taken(self.id))
     }
 
     /// Keeps the last progress, as guards leave it, in this node's memory.
@@ -120,7 +121,7 @@ impl Run {
         let node = self.kept.context.cluster.node_id();
         loop {
             match self.kept.wait(self.id, |call| !call.is_run_by(node)).await {
-                Ok(_) | Err(KeptError::NotFound(_)) => return,
+                Ok(_) | Err(ResultsError::NotFound(_)) => return,
                 Err(_) => tokio::time::sleep(RETRY_AFTER).await,
             }
         }
@@ -129,7 +130,7 @@ impl Run {
     /// Stores the outcome, unless the call was cancelled, was given up or has another runner. Retries until the cluster takes the write.
     ///
     /// The file is copied first: if this node fails, the outcome is either unknown or on another node.
-    pub async fn end(&self, outcome: &Outcome) {
+    pub async fn end(&self, outcome: &LongCallOutcome) {
         let context = &self.kept.context;
         context.here.lock().ending.insert(self.id);
         let node = context.cluster.node_id();
@@ -139,7 +140,7 @@ impl Run {
             return;
         }
         let state = outcome.state();
-        let end = |call: &mut KeptCall| {
+        let end = |call: &mut LongCallRecord| {
             let applies = call.is_run_by(node);
             if applies {
                 call.end(state, clock::now(), context.settings.kept_for);
@@ -162,7 +163,7 @@ impl Run {
     }
 }
 
-impl Drop for Run {
+impl Drop for CallClaim {
     fn drop(&mut self) {
         let context = &self.kept.context;
         context.here.lock().runs.remove(&self.id);

@@ -24,15 +24,15 @@ use troupe_store::BlobId;
 use troupe_store::replicated::testkit::{join, part};
 use ulid::Ulid;
 
-use super::presence::{Caller, Here};
-use super::record::Presence;
+use super::presence::{LocalCalls, WaitingCaller};
+use super::record::CallPresence;
 use super::*;
 use crate::{CallContext, CallSource};
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 struct Bed {
-    kept: KeptHandle,
+    kept: ResultsHandle,
     system: System,
     upkeep: Option<ChildSpec>,
     _folder: TempDir,
@@ -58,11 +58,11 @@ impl Bed {
         let system = System::new(SystemConfig::default());
         let key = VaultKey::open(&store, KeySource::File).await.unwrap();
         let (vault, _) = vault::actor(&system, ActorPath::new("node/vault"), &store, key, 1).unwrap();
-        let settings = KeptSettings {
+        let settings = ResultsSettings {
             calls_per_caller_max: 2,
             kept_for,
         };
-        let parts = KeptParts {
+        let parts = ResultsDependencies {
             blobs: service_with(&store, cluster.clone(), answer),
             store,
             cluster,
@@ -108,7 +108,7 @@ impl Bed {
     }
 
     /// A call whose caller has left.
-    async fn claimed(&self, arguments: &str) -> Run {
+    async fn claimed(&self, arguments: &str) -> CallClaim {
         let id = self.begin(1, arguments).await.unwrap().id();
         self.kept.claim(id).await.unwrap()
     }
@@ -134,9 +134,9 @@ fn principal(key: u128) -> Principal {
     Principal::of_key(format!("key-{key}"), Role::User, KeyId::from_ulid(Ulid(key)))
 }
 
-fn done() -> Outcome {
+fn done() -> LongCallOutcome {
     let result = RawValue::from_string(r#"{"content": []}"#.to_owned()).unwrap();
-    Outcome {
+    LongCallOutcome {
         reply: Ok(RawReply::Result(result)),
         era: Era::Legacy,
     }
@@ -146,7 +146,7 @@ fn done() -> Outcome {
 fn messages_are_pinned() {
     Pinned::new("long_calls")
         .with::<Vec<LongCallId>>("inquiry")
-        .with::<Vec<Presence>>("answer")
+        .with::<Vec<CallPresence>>("answer")
         .with::<String>("file_to_copy")
         .with::<bool>("is_copied")
         .with::<Vec<LongCallId>>("changed_calls")
@@ -186,14 +186,14 @@ async fn a_result_is_out_of_date_after_a_few_minutes() {
     assert_eq!(bed.begin(1, "{}").await.unwrap().outdated(), None);
 
     let long_ago = Timestamp::from_unix_ms(clock::now().unix_ms() - 4 * 60_000);
-    let end_earlier = |call: &mut KeptCall| {
+    let end_earlier = |call: &mut LongCallRecord| {
         call.end(LongCallState::Succeeded, long_ago, DAY);
         true
     };
     bed.kept.context.change(id, None, end_earlier).await.unwrap();
     let joined = bed.begin(1, "{}").await.unwrap();
     assert_eq!(joined.id(), id);
-    assert_eq!(joined.outdated(), Some(Outdated::ByAge));
+    assert_eq!(joined.outdated(), Some(OutdatedReason::ByAge));
     assert!(read().await.is_original());
 }
 
@@ -222,7 +222,7 @@ async fn a_change_concerns_only_sent_calls_of_its_caller_and_counts_without_a_ma
     assert!(bed.kept.open_calls(&server, &principal(1)).is_empty());
     let joined = bed.begin(1, "{}").await.unwrap();
     part(&stores);
-    assert_eq!(joined.outdated(), Some(Outdated::ByChange));
+    assert_eq!(joined.outdated(), Some(OutdatedReason::ByChange));
 }
 
 #[tokio::test]
@@ -418,8 +418,8 @@ fn node(number: usize) -> NodeId {
 /// Equal calls at three nodes.
 #[derive(Default)]
 struct Model {
-    calls: Vec<KeptCall>,
-    nodes: [Here; 3],
+    calls: Vec<LongCallRecord>,
+    nodes: [LocalCalls; 3],
     sent: BTreeSet<LongCallId>,
     delivered: BTreeSet<LongCallId>,
     /// Runs that have sent their request, by node.
@@ -428,21 +428,26 @@ struct Model {
 
 impl Model {
     fn begin(&mut self, at: usize) {
-        let lets_join = |call: &&KeptCall| {
+        let lets_join = |call: &&LongCallRecord| {
             let answers = self.nodes.iter().flat_map(|here| here.presences(&[call.id]));
-            !call.is_delivered && answers.fold(Presence::default(), Presence::and).lets_join()
+            !call.is_delivered
+                && answers
+                    .fold(CallPresence::default(), CallPresence::and)
+                    .lets_join()
         };
         if let Some(call) = self.calls.iter().find(lets_join).map(|call| call.id) {
             assert!(!self.delivered.contains(&call), "a delivered result is joined");
-            self.nodes[at].callers.push(Caller { call, original: None });
+            self.nodes[at]
+                .callers
+                .push(WaitingCaller { call, original: None });
             return;
         }
         let id = LongCallId::from_ulid(Ulid(self.calls.len() as u128));
-        self.nodes[at].callers.push(Caller {
+        self.nodes[at].callers.push(WaitingCaller {
             call: id,
             original: Some(String::new()),
         });
-        self.calls.push(KeptCall {
+        self.calls.push(LongCallRecord {
             id,
             server: ServerName::new("crm").unwrap(),
             server_registered_at: None,
@@ -454,7 +459,7 @@ impl Model {
             runner: None,
             began_at: Timestamp::default(),
             expires_at: Timestamp::default(),
-            stage: Stage::Pending,
+            stage: LongCallStage::Pending,
             is_delivered: false,
             precedes_change: false,
         });
@@ -477,7 +482,9 @@ impl Model {
                 here.runs.insert(id, None);
             }
             4 | 5
-                if has_run && !self.started.contains(&(at, id)) && call.advance(node(at), Stage::Running) =>
+                if has_run
+                    && !self.started.contains(&(at, id))
+                    && call.advance(node(at), LongCallStage::Running) =>
             {
                 self.started.insert((at, id));
                 assert!(self.sent.insert(id), "a call is sent twice");
@@ -517,7 +524,7 @@ fn in_any_order_a_call_is_sent_once_and_no_delivered_result_is_joined() {
         }
         for call in &model.calls {
             let says_not_sent =
-                call.is_pending() || matches!(call.stage, Stage::Ended { was_sent: false, .. });
+                call.is_pending() || matches!(call.stage, LongCallStage::Ended { was_sent: false, .. });
             assert!(!(says_not_sent && model.sent.contains(&call.id)), "seed {seed}");
         }
         sent += model.sent.len();

@@ -16,8 +16,8 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, 
 use troupe_store::replicated::nudge;
 use troupe_store::{BlobId, RecordBatch, StoreError, TreeChange, TreeFeed, WriteError};
 
-use super::record::{KeptCall, KeptResult, Stage};
-use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX};
+use super::record::{LongCallRecord, LongCallStage, StoredResult};
+use super::{CALLS_MAX, RESULT_BYTES_MAX, ResultsContext, ResultsError, ResultsHandle};
 
 const MAILBOX_MESSAGES_MAX: u32 = 64;
 const SETTLE_EVERY: Duration = Duration::from_secs(2);
@@ -29,39 +29,39 @@ const REMOVED_AT_ONCE_MAX: usize = 256;
 const ABANDONED_AFTER: Duration = Duration::from_secs(10);
 
 #[derive(strum::IntoStaticStr)]
-enum KeptMessage {
+enum ResultsMessage {
     /// Apply the changes in the store.
     CatchUp,
 }
 
 /// What a search of all records has found.
 #[derive(Default)]
-pub(super) struct Stock {
-    pub expired: Vec<(String, KeptResult)>,
+pub(super) struct RecordScan {
+    pub expired: Vec<(String, StoredResult)>,
     /// The oldest delivered calls, which exceed the cluster's limits.
     pub surplus: Vec<LongCallId>,
 }
 
-struct Kept {
-    context: Arc<KeptContext>,
+struct ResultsActor {
+    context: Arc<ResultsContext>,
     feed: TreeFeed,
 }
 
-pub(super) fn child(system: &System, path: ActorPath, context: Arc<KeptContext>) -> ChildSpec {
+pub(super) fn child(system: &System, path: ActorPath, context: Arc<ResultsContext>) -> ChildSpec {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-    ChildSpec::actor(mailbox, move || Kept {
+    ChildSpec::actor(mailbox, move || ResultsActor {
         feed: context.records.follow(),
         context: Arc::clone(&context),
     })
 }
 
-impl Actor for Kept {
-    type Message = KeptMessage;
+impl Actor for ResultsActor {
+    type Message = ResultsMessage;
     const KIND: &'static str = "kept_results";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         let changes = self.context.records.follow();
-        let nudges = nudge(changes, ctx.mailbox().clone(), || KeptMessage::CatchUp);
+        let nudges = nudge(changes, ctx.mailbox().clone(), || ResultsMessage::CatchUp);
         ctx.spawn("follow the kept results", nudges);
         ctx.spawn("write deliveries", Arc::clone(&self.context).keep_delivering());
         ctx.spawn("write changes", Arc::clone(&self.context).keep_writing_changes());
@@ -74,7 +74,7 @@ impl Actor for Kept {
         Ok(())
     }
 
-    async fn handle(&mut self, _: KeptMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, _: ResultsMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         if let Some(changed) = self.feed.drain() {
             self.take(&changed, ctx)?;
         }
@@ -93,7 +93,7 @@ impl Actor for Kept {
     }
 }
 
-impl Kept {
+impl ResultsActor {
     /// Updates the open calls, counts the results of guards, and copies the results whose copy belongs on this node.
     fn take(&self, changed: &TreeChange, ctx: &Context<Self>) -> Result<(), StoreError> {
         let context = Arc::clone(&self.context);
@@ -112,7 +112,7 @@ impl Kept {
     }
 }
 
-impl KeptHandle {
+impl ResultsHandle {
     /// Removes this node's files of expired results, ahead of the timer.
     ///
     /// # Errors
@@ -142,7 +142,7 @@ impl KeptHandle {
         let context = &self.context;
         let mut losses = Vec::new();
         for call in context.calls_at("unfinished/", None)? {
-            if call.stage == Stage::Running && context.here.lock().runs.remove(&call.id).is_some() {
+            if call.stage == LongCallStage::Running && context.here.lock().runs.remove(&call.id).is_some() {
                 losses.push(context.lose_runner(call.id));
             }
         }
@@ -153,9 +153,9 @@ impl KeptHandle {
     ///
     /// # Errors
     /// When a write is not taken.
-    pub async fn erase(&self, identities: &[String]) -> Result<usize, KeptError> {
+    pub async fn erase(&self, identities: &[String]) -> Result<usize, ResultsError> {
         let records = &self.context.records;
-        let mut own: Vec<(String, KeptResult)> = Vec::new();
+        let mut own: Vec<(String, StoredResult)> = Vec::new();
         for record in records.scan_prefix("") {
             own.extend(Some(record?).filter(|(_, record)| identities.contains(&record.identity)));
         }
@@ -176,7 +176,7 @@ impl KeptHandle {
     }
 }
 
-impl KeptContext {
+impl ResultsContext {
     async fn keep_delivering(self: Arc<Self>) {
         loop {
             let ids: Vec<LongCallId> = self.here.lock().delivered.iter().copied().collect();
@@ -250,7 +250,7 @@ impl KeptContext {
         Ok(())
     }
 
-    fn has_lost_runner(&self, call: &KeptCall) -> bool {
+    fn has_lost_runner(&self, call: &LongCallRecord) -> bool {
         match call.runner {
             Some(node) if node == self.cluster.node_id() => !self.here.lock().runs.contains_key(&call.id),
             Some(node) => self.cluster.leads() && !self.cluster.membership().is_alive(node),
@@ -260,7 +260,7 @@ impl KeptContext {
 
     /// The call record is the note that the runner made before it sent the call.
     async fn lose_runner(&self, id: LongCallId) -> Result<(), WriteError> {
-        let lose = |call: &mut KeptCall| match call.runner {
+        let lose = |call: &mut LongCallRecord| match call.runner {
             Some(runner) if self.has_lost_runner(call) => {
                 call.lose(runner, clock::now(), self.settings.kept_for)
             }
@@ -275,7 +275,7 @@ impl KeptContext {
         if let Some(known) = self.records.get_versioned(&key)?
             && let Some(call) = &known.value.call
             && call.needs_runner()
-            && call.stage == Stage::Pending
+            && call.stage == LongCallStage::Pending
         {
             self.records.guard_into(&mut batch, &key, Some(known.version));
             self.records.remove_into(&mut batch, &key);
@@ -309,8 +309,8 @@ impl KeptContext {
     }
 
     /// Counts the undelivered long calls and their bytes, and finds the records that must go. Reads all records.
-    pub(super) fn take_stock(&self) -> Stock {
-        let mut stock = Stock::default();
+    pub(super) fn take_stock(&self) -> RecordScan {
+        let mut stock = RecordScan::default();
         let mut delivered = Vec::new();
         let mut calls = 0;
         let mut bytes = 0;
@@ -337,7 +337,7 @@ impl KeptContext {
         stock
     }
 
-    pub(super) async fn remove_expired(&self, expired: &[(String, KeptResult)]) -> Result<(), WriteError> {
+    pub(super) async fn remove_expired(&self, expired: &[(String, StoredResult)]) -> Result<(), WriteError> {
         for records in expired.chunks(REMOVED_AT_ONCE_MAX) {
             let mut batch = RecordBatch::default();
             for (key, record) in records {

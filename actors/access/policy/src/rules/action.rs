@@ -7,7 +7,7 @@ use troupe_protocol::pattern::{matches_any, names_tool};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
 use super::caller::KeyFacts;
-use super::decision::Reason;
+use super::decision::DecisionReason;
 
 /// Tools of the built-in server that every caller may use: they show and call only what the caller may use.
 const ROUTING_TOOLS: [&str; 3] = ["list_servers", "find_tools", "call_tool"];
@@ -114,7 +114,7 @@ pub(super) fn beyond_scope(
     via: Option<&Via>,
     server: &str,
     action: &Action<'_>,
-) -> Option<Reason> {
+) -> Option<DecisionReason> {
     let scope = &key.scope;
     let via = via.filter(|via| action.is_offered(via, server));
     // Patterns do not count here: those of older keys were written for servers.
@@ -140,9 +140,9 @@ pub(super) fn beyond_scope(
     let has_server =
         scope.servers.is_empty() || matches_any(&scope.servers, server) || via.is_some_and(is_in_servers);
     if has_server && is_named {
-        (scope.read_only && !is_read_only).then_some(Reason::NotReadOnly)
+        (scope.read_only && !is_read_only).then_some(DecisionReason::NotReadOnly)
     } else {
-        Some(Reason::OutOfScope)
+        Some(DecisionReason::OutOfScope)
     }
 }
 

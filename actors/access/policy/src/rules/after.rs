@@ -5,7 +5,7 @@ use troupe_protocol::access::{AccessRule, EarlierRead, NewAccessRule};
 use super::action::Action;
 use super::caller::Caller;
 use super::decision::{Policy, is_routing};
-use super::rule::Applies;
+use super::rule::RuleMatch;
 
 impl<'a> Caller<'a> {
     /// The latest read that fits the `after` of a rule.
@@ -39,7 +39,7 @@ impl Policy {
         }
         for compiled in self.rules_about(caller.via(), server) {
             if !compiled.rule.definition.after.is_empty()
-                && compiled.applies(caller, server, action) != Applies::No
+                && compiled.applies(caller, server, action) != RuleMatch::No
             {
                 rules.push(&compiled.rule);
             }

@@ -9,8 +9,8 @@ use troupe_runtime::clock;
 
 use super::action::Action;
 use super::caller::{Caller, KeyFacts};
-use super::decision::{Policy, Reason};
-use super::rule::Applies;
+use super::decision::{DecisionReason, Policy};
+use super::rule::RuleMatch;
 
 /// Of two rules that require approval, the one that records name: the one without the approver `caller`, else the first.
 pub(super) fn stricter<'a>(first: &'a AccessRule, second: &'a AccessRule) -> &'a AccessRule {
@@ -40,7 +40,7 @@ impl Policy {
     ) -> impl Iterator<Item = &'a AccessRule> {
         let asking = self.rules_about(caller.via(), server).filter(move |compiled| {
             compiled.rule.definition.effect == RuleEffect::Ask
-                && compiled.applies(caller, server, action) == Applies::Yes
+                && compiled.applies(caller, server, action) == RuleMatch::Yes
         });
         asking.map(|compiled| &compiled.rule)
     }
@@ -135,7 +135,7 @@ impl Policy {
         let caller = self.caller(principal);
         let is_new = |rule: &AccessRule| rule.definition.lets_chat_approve() && rule.created_at >= planned_at;
         self.has_asking_rules()
-            && self.decide(&caller, server, action).reason == Reason::Asks
+            && self.decide(&caller, server, action).reason == DecisionReason::Asks
             && self.asking_rules(&caller, server, action).any(is_new)
     }
 }

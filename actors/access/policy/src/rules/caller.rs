@@ -66,7 +66,7 @@ pub struct GroupRemoval {
 
 /// The attributes of `caller` in a condition that differ between a credential and its person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Attributes<'a> {
+pub(super) struct CallerAttributes<'a> {
     pub name: &'a str,
     pub key: &'a str,
     pub role: Role,
@@ -132,8 +132,8 @@ impl<'a> Caller<'a> {
     }
 
     /// What the condition of an allow rule sees.
-    pub(super) fn attributes(&self) -> Attributes<'a> {
-        let mut attributes = Attributes {
+    pub(super) fn attributes(&self) -> CallerAttributes<'a> {
+        let mut attributes = CallerAttributes {
             name: &self.principal.name,
             key: self.key.map_or("", |key| &key.name),
             role: self.role(),
@@ -151,19 +151,19 @@ impl<'a> Caller<'a> {
     }
 
     /// A condition that denies or asks applies if it holds for one of these.
-    pub(super) fn binding_attributes(&self) -> Vec<Attributes<'a>> {
+    pub(super) fn binding_attributes(&self) -> Vec<CallerAttributes<'a>> {
         let own = self.attributes();
-        let with_claims = Attributes {
+        let with_claims = CallerAttributes {
             claims: self.claims(),
             ..own
         };
         let mut all = vec![own, with_claims];
-        all.extend(self.user.map(|user| Attributes {
+        all.extend(self.user.map(|user| CallerAttributes {
             role: user.role,
             ..with_claims
         }));
         if let Some(key) = self.key.filter(|key| key.consent.is_some()) {
-            all.push(Attributes {
+            all.push(CallerAttributes {
                 name: &key.name,
                 key: &key.name,
                 ..with_claims

@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::access::NewAccessRule;
 use troupe_registry::virtual_servers::members::folded;
 
-use super::caller::{Attributes, Caller};
+use super::caller::{Caller, CallerAttributes};
 use super::condition_paths::{IS_WITHIN, is_within};
 
 /// The longest arguments that a condition reads.
@@ -62,9 +62,9 @@ impl fmt::Debug for Condition {
 }
 
 /// What a condition can look at.
-pub(super) struct Facts<'a> {
+pub(super) struct ConditionInput<'a> {
     pub caller: &'a Caller<'a>,
-    pub attributes: Attributes<'a>,
+    pub attributes: CallerAttributes<'a>,
     pub server: &'a str,
     pub tool: Option<&'a str>,
     pub arguments: Option<&'a RawValue>,
@@ -143,7 +143,7 @@ impl Condition {
     ///
     /// # Errors
     /// Why the condition cannot be evaluated.
-    pub fn holds(&self, facts: &Facts<'_>) -> Result<bool, String> {
+    pub fn holds(&self, facts: &ConditionInput<'_>) -> Result<bool, String> {
         let mut context = context(self.uses_paths);
         if self.is_about_callers {
             context.add_variable_from_value(CALLER, described(facts.caller, facts.attributes)?);
@@ -199,7 +199,7 @@ fn syntax_error((line, character): (isize, isize), message: &str) -> String {
     format!("{message} at {place}")
 }
 
-fn described(caller: &Caller<'_>, attributes: Attributes<'_>) -> Result<Value, String> {
+fn described(caller: &Caller<'_>, attributes: CallerAttributes<'_>) -> Result<Value, String> {
     let text = |text: &str| Value::from(text);
     let groups: Vec<Value> = caller.groups().map(Value::from).collect();
     let mut claims = HashMap::new();
@@ -390,7 +390,7 @@ mod tests {
         let policy = Policy::default();
         let ada = Principal::anonymous();
         let arguments = RawValue::from_string(arguments.to_owned()).unwrap();
-        Condition::compile(condition).unwrap().holds(&Facts {
+        Condition::compile(condition).unwrap().holds(&ConditionInput {
             caller: &policy.caller(&ada),
             attributes: policy.caller(&ada).attributes(),
             server: "crm",

@@ -83,7 +83,7 @@ fn is_in(path: &str, folder: &str) -> Option<bool> {
     let mut answers = Vec::new();
     for &splits_at_backslash in choices {
         for &ignores_case in choices {
-            let reading = Reading {
+            let reading = PathInterpretation {
                 is_windows,
                 splits_at_backslash,
                 ignores_case,
@@ -101,14 +101,14 @@ fn is_in(path: &str, folder: &str) -> Option<bool> {
 }
 
 /// One way in which servers and file systems read a path.
-struct Reading {
+struct PathInterpretation {
     is_windows: bool,
     splits_at_backslash: bool,
     /// Also ignores how accents are composed, as macOS does.
     ignores_case: bool,
 }
 
-impl Reading {
+impl PathInterpretation {
     /// The root (empty for a relative path, `/`, `//` or a drive) and the names below it.
     fn normalised(&self, path: &str) -> Option<(String, Vec<String>)> {
         if path.is_empty() || path.starts_with(['~', '$']) || path.contains(char::is_control) {

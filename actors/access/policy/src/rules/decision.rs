@@ -15,7 +15,7 @@ use super::action::{Action, Arguments, beyond_scope, covers};
 use super::asking;
 use super::caller::{Caller, KeyFacts, PersonFacts};
 use super::condition::CallerUse;
-use super::rule::{Allowing, Applies, CompiledRule};
+use super::rule::{AllowVerdict, CompiledRule, RuleMatch};
 
 /// The records from which a [`Policy`] is made.
 #[derive(Debug, Clone, Default)]
@@ -59,12 +59,12 @@ pub struct Decision {
     pub allowed: bool,
     /// The rule that decides, if one does.
     pub rule: Option<RuleId>,
-    pub reason: Reason,
+    pub reason: DecisionReason,
 }
 
 /// Why a decision is as it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reason {
+pub enum DecisionReason {
     /// No rule covers the server.
     Unrestricted,
     /// An allow rule covers it.
@@ -88,7 +88,7 @@ pub enum Reason {
     UserDeactivated,
 }
 
-impl fmt::Display for Reason {
+impl fmt::Display for DecisionReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Unrestricted => "no access rule applies",
@@ -110,9 +110,12 @@ impl fmt::Display for Reason {
 }
 
 impl Decision {
-    fn of(reason: Reason, rule: Option<&AccessRule>) -> Self {
+    fn of(reason: DecisionReason, rule: Option<&AccessRule>) -> Self {
         Self {
-            allowed: matches!(reason, Reason::Unrestricted | Reason::Allowed | Reason::Asks),
+            allowed: matches!(
+                reason,
+                DecisionReason::Unrestricted | DecisionReason::Allowed | DecisionReason::Asks
+            ),
             rule: rule.map(|rule| rule.id),
             reason,
         }
@@ -267,7 +270,7 @@ impl Policy {
             return Decision::of(reason, None);
         }
         if caller.key.is_some_and(|key| key.scope.scim) {
-            return Decision::of(Reason::OutOfScope, None);
+            return Decision::of(DecisionReason::OutOfScope, None);
         }
         let key = if !is_routing(server, action) {
             caller.key
@@ -425,21 +428,21 @@ impl Policy {
     }
 
     /// Why the caller has lost all rights, if so.
-    pub(super) fn lost_right(&self, caller: &Caller<'_>) -> Option<Reason> {
+    pub(super) fn lost_right(&self, caller: &Caller<'_>) -> Option<DecisionReason> {
         let keys = self.keys.as_ref()?;
         if let Some(id) = caller.principal.key_id {
             let Some(key) = keys.get(&id) else {
-                return Some(Reason::KeyRevoked);
+                return Some(DecisionReason::KeyRevoked);
             };
             if key.expires_at.is_some_and(|end| end <= clock::now()) {
-                return Some(Reason::KeyExpired);
+                return Some(DecisionReason::KeyExpired);
             }
         }
         let belongs_to_user =
             caller.principal.user.is_some() || caller.key.is_some_and(|key| key.user.is_some());
         // An account may not be noted as a user yet.
         let is_active = caller.user.map_or(!belongs_to_user, |user| !user.is_deactivated);
-        (!is_active).then_some(Reason::UserDeactivated)
+        (!is_active).then_some(DecisionReason::UserDeactivated)
     }
 
     /// The rules about a server, and about the virtual server through which a request reaches it.
@@ -464,7 +467,7 @@ impl Policy {
     fn decide_by_rules(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Decision {
         let via = caller.via();
         let is_routing = is_routing(server, action);
-        let mut allowing = Allowing::default();
+        let mut allowing = AllowVerdict::default();
         let mut asked_by = None;
         for compiled in self.rules_about(via, server) {
             let rule = &compiled.rule;
@@ -476,21 +479,23 @@ impl Policy {
                 continue;
             }
             match (rule.definition.effect, compiled.applies(caller, server, action)) {
-                (RuleEffect::Deny, Applies::Yes) => return Decision::of(Reason::Denied, Some(rule)),
-                (RuleEffect::Deny | RuleEffect::Ask, Applies::Unclear) => {
-                    return Decision::of(Reason::Unclear, Some(rule));
+                (RuleEffect::Deny, RuleMatch::Yes) => {
+                    return Decision::of(DecisionReason::Denied, Some(rule));
                 }
-                (RuleEffect::Ask, Applies::Yes) => {
+                (RuleEffect::Deny | RuleEffect::Ask, RuleMatch::Unclear) => {
+                    return Decision::of(DecisionReason::Unclear, Some(rule));
+                }
+                (RuleEffect::Ask, RuleMatch::Yes) => {
                     asked_by = Some(asked_by.map_or(rule, |other| asking::stricter(other, rule)));
                 }
-                (_, Applies::No | Applies::Perhaps) | (RuleEffect::Allow, _) => {}
+                (_, RuleMatch::No | RuleMatch::Perhaps) | (RuleEffect::Allow, _) => {}
             }
         }
         match allowing.outcome(self.is_closed_by_default(server)) {
             Err(reason) => Decision::of(reason, None),
-            Ok(_) if asked_by.is_some() => Decision::of(Reason::Asks, asked_by),
-            Ok(Some(rule)) => Decision::of(Reason::Allowed, Some(rule)),
-            Ok(None) => Decision::of(Reason::Unrestricted, None),
+            Ok(_) if asked_by.is_some() => Decision::of(DecisionReason::Asks, asked_by),
+            Ok(Some(rule)) => Decision::of(DecisionReason::Allowed, Some(rule)),
+            Ok(None) => Decision::of(DecisionReason::Unrestricted, None),
         }
     }
 }

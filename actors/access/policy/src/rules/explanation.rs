@@ -6,8 +6,8 @@ use troupe_protocol::call_record::{Decider, DeciderKind};
 
 use super::action::{Action, Arguments, covers};
 use super::caller::Caller;
-use super::decision::{Decision, Policy, Reason, is_routing};
-use super::rule::{Applies, CompiledRule};
+use super::decision::{Decision, DecisionReason, Policy, is_routing};
+use super::rule::{CompiledRule, RuleMatch};
 
 /// The most rules that an explanation names.
 const RULES_SHOWN_MAX: usize = 10;
@@ -41,7 +41,7 @@ impl Policy {
             *arguments = Arguments::Any;
         }
         let rules = self.rules_about(caller.via(), server);
-        let rules = rules.filter(|compiled| compiled.applies(caller, server, &action) != Applies::No);
+        let rules = rules.filter(|compiled| compiled.applies(caller, server, &action) != RuleMatch::No);
         rules
             .filter_map(|compiled| compiled.rule.definition.condition.as_deref())
             .collect()
@@ -66,22 +66,24 @@ impl Policy {
         let of_key = |what: &str| Decider::boxed(DeciderKind::Key, key, format!("key {key:?} {what}"));
         let rule = || self.rule(decision.rule?);
         Some(match decision.reason {
-            Reason::Unrestricted | Reason::Allowed | Reason::Asks => return None,
-            Reason::Denied => of_rule(rule()?, "denied it"),
-            Reason::Unclear => of_rule(rule()?, "had a condition that could not be checked for it"),
-            Reason::NotAllowed => of_rule(
+            DecisionReason::Unrestricted | DecisionReason::Allowed | DecisionReason::Asks => return None,
+            DecisionReason::Denied => of_rule(rule()?, "denied it"),
+            DecisionReason::Unclear => of_rule(rule()?, "had a condition that could not be checked for it"),
+            DecisionReason::NotAllowed => of_rule(
                 self.closing_rule(caller, server, action)?,
                 "closed the server to all calls that no rule allows, and none allowed this one",
             ),
-            Reason::ClosedByDefault => {
+            DecisionReason::ClosedByDefault => {
                 let reason = "no access rule allowed it, and the server was closed by default";
                 Decider::boxed(DeciderKind::Default, "", reason)
             }
-            Reason::OutOfScope => of_key("was restricted to other servers or tools"),
-            Reason::NotReadOnly => of_key("was restricted to tools that their server marks as read-only"),
-            Reason::KeyRevoked => of_key("had been revoked"),
-            Reason::KeyExpired => of_key("had expired"),
-            Reason::UserDeactivated => {
+            DecisionReason::OutOfScope => of_key("was restricted to other servers or tools"),
+            DecisionReason::NotReadOnly => {
+                of_key("was restricted to tools that their server marks as read-only")
+            }
+            DecisionReason::KeyRevoked => of_key("had been revoked"),
+            DecisionReason::KeyExpired => of_key("had expired"),
+            DecisionReason::UserDeactivated => {
                 let user = caller.user().map_or(key, |user| &user.name);
                 Decider::boxed(
                     DeciderKind::User,
@@ -133,10 +135,10 @@ impl Policy {
         for compiled in self.rules_about(caller.via(), server) {
             let effect = compiled.rule.definition.effect;
             match compiled.applies(caller, server, action) {
-                Applies::Perhaps if !compiled.rule.definition.after.is_empty() => {}
-                Applies::Perhaps => conditional.push((effect, compiled.rule.id)),
-                Applies::Yes => certain.push(effect),
-                Applies::No | Applies::Unclear => {}
+                RuleMatch::Perhaps if !compiled.rule.definition.after.is_empty() => {}
+                RuleMatch::Perhaps => conditional.push((effect, compiled.rule.id)),
+                RuleMatch::Yes => certain.push(effect),
+                RuleMatch::No | RuleMatch::Unclear => {}
             }
         }
         let first = |wanted: RuleEffect| conditional.iter().find(|(effect, _)| *effect == wanted).copied();

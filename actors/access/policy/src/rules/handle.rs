@@ -12,10 +12,10 @@ use super::decision::Policy;
 
 /// The current policy, published by the access actor. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct PolicyHandle(Arc<Published>);
+pub struct PolicyHandle(Arc<PublishedPolicy>);
 
 #[derive(Debug)]
-struct Published {
+struct PublishedPolicy {
     policy: ArcSwap<Policy>,
     /// Counts the changes.
     changes: watch::Sender<u64>,
@@ -28,7 +28,7 @@ struct Published {
 
 impl Default for PolicyHandle {
     fn default() -> Self {
-        Self(Arc::new(Published {
+        Self(Arc::new(PublishedPolicy {
             policy: ArcSwap::default(),
             changes: watch::Sender::new(0),
             list_changes: watch::Sender::new(0),

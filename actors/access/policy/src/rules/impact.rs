@@ -16,7 +16,7 @@ use super::action::{Action, Arguments, is_usable_at};
 use super::caller::Caller;
 use super::condition::strings_in;
 use super::decision::Policy;
-use super::rule::{Applies, CompiledRule};
+use super::rule::{CompiledRule, RuleMatch};
 
 /// The most examples that are decided for one change.
 const DECISIONS_MAX: usize = 1_000_000;
@@ -25,7 +25,7 @@ const OTHER_TOOL: &str = "\0";
 
 /// The callers and servers that a change may affect.
 #[derive(Debug, Default)]
-pub struct Known {
+pub struct ImpactScope {
     /// Users, and keys.
     pub principals: Vec<Principal>,
     pub servers: BTreeSet<String>,
@@ -38,7 +38,7 @@ pub struct Known {
 }
 
 /// Calls that the rules cannot tell apart, except by annotations and arguments.
-struct Example<'a> {
+struct CallClass<'a> {
     via: Option<Arc<Via>>,
     server: &'a str,
     /// The tool's name at its server and for clients; `None` for resources and prompts.
@@ -47,7 +47,7 @@ struct Example<'a> {
 
 /// How much of an example's calls a caller may make.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Reach {
+enum AllowedShare {
     Nothing,
     /// The numbers of conditional rules that allow (`usize::MAX` if none is needed) and deny.
     Some {
@@ -56,7 +56,7 @@ enum Reach {
     },
 }
 
-impl Reach {
+impl AllowedShare {
     const ALL: Self = Self::Some {
         allowing: usize::MAX,
         denying: 0,
@@ -79,15 +79,15 @@ impl Reach {
 
 /// How many of an example's calls a caller gains, or loses.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Share {
+enum ChangedShare {
     Nothing,
     Part,
     All,
 }
 
 /// What callers gain and lose when one policy replaces another.
-pub fn impact_of(before: &Policy, after: &Policy, known: &Known) -> AccessImpact {
-    let mut comparison = Comparison {
+pub fn impact_of(before: &Policy, after: &Policy, known: &ImpactScope) -> AccessImpact {
+    let mut comparison = PolicyComparison {
         before,
         after,
         known,
@@ -115,15 +115,15 @@ fn tools_named(compiled: &CompiledRule) -> impl Iterator<Item = &str> {
     listed.chain(by_name.flat_map(|condition| strings_in(&condition.expression)))
 }
 
-struct Comparison<'a> {
+struct PolicyComparison<'a> {
     before: &'a Policy,
     after: &'a Policy,
-    known: &'a Known,
+    known: &'a ImpactScope,
     decisions: usize,
     impact: AccessImpact,
 }
 
-impl<'a> Comparison<'a> {
+impl<'a> PolicyComparison<'a> {
     fn of_server(&mut self, server: &str) {
         if !self.differs(None, server) && !self.known.new_servers.contains(server) {
             return;
@@ -142,7 +142,7 @@ impl<'a> Comparison<'a> {
             let tools: BTreeSet<&str> = named.filter(|tool| *tool != "*").chain([OTHER_TOOL]).collect();
             let tools = tools.into_iter().map(|tool| Some((tool, tool))).chain([None]);
             tools
-                .map(|tool| Example {
+                .map(|tool| CallClass {
                     via: None,
                     server,
                     tool,
@@ -174,7 +174,7 @@ impl<'a> Comparison<'a> {
             .map(|item| Arc::new(Via::new(&server.name, shares_name, [item])))
             .collect();
         self.compare(&name, |_| {
-            let examples = items.iter().zip(&ways).map(|(item, via)| Example {
+            let examples = items.iter().zip(&ways).map(|(item, via)| CallClass {
                 via: Some(Arc::clone(via)),
                 server: item.server.as_str(),
                 tool: (item.kind() == VirtualKind::Tool).then(|| (item.name.as_str(), item.exposed_name())),
@@ -201,7 +201,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Adds the gains and losses of all callers at one server.
-    fn compare<'e>(&mut self, name: &str, examples_for: impl Fn(&Caller<'e>) -> Vec<Example<'e>>)
+    fn compare<'e>(&mut self, name: &str, examples_for: impl Fn(&Caller<'e>) -> Vec<CallClass<'e>>)
     where
         'a: 'e,
     {
@@ -216,7 +216,7 @@ impl<'a> Comparison<'a> {
             }
             let caller = after.caller(principal);
             let examples = examples_for(&caller);
-            let shares: Vec<[Share; 2]> = examples
+            let shares: Vec<[ChangedShare; 2]> = examples
                 .iter()
                 .map(|example| self.shares(principal, example, is_new))
                 .collect();
@@ -256,7 +256,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// The gain and the loss of a principal.
-    fn shares(&mut self, principal: &Principal, example: &Example<'_>, is_new: bool) -> [Share; 2] {
+    fn shares(&mut self, principal: &Principal, example: &CallClass<'_>, is_new: bool) -> [ChangedShare; 2] {
         let sides = [self.before, self.after].map(|policy| {
             let principal = Principal {
                 via: example.via.clone(),
@@ -275,22 +275,22 @@ impl<'a> Comparison<'a> {
                 arguments: Arguments::Any,
             });
             [0, 1].map(|side| match &sides[side] {
-                _ if is_new && side == 0 => Reach::Nothing,
+                _ if is_new && side == 0 => AllowedShare::Nothing,
                 (policy, principal) => policy.reach(principal, example.server, &action),
             })
         });
-        let reaches: Vec<[Reach; 2]> = reaches.collect();
+        let reaches: Vec<[AllowedShare; 2]> = reaches.collect();
         self.decisions += reaches.len();
         [(1, 0), (0, 1)].map(|(more, less)| {
             if reaches
                 .iter()
-                .all(|reach| reach[more] == Reach::ALL && reach[less] == Reach::Nothing)
+                .all(|reach| reach[more] == AllowedShare::ALL && reach[less] == AllowedShare::Nothing)
             {
-                Share::All
+                ChangedShare::All
             } else if reaches.iter().any(|reach| reach[more].exceeds(reach[less])) {
-                Share::Part
+                ChangedShare::Part
             } else {
-                Share::Nothing
+                ChangedShare::Nothing
             }
         })
     }
@@ -316,7 +316,7 @@ impl Policy {
 
     /// Whether the principal may make this call with some arguments.
     pub(super) fn reaches(&self, principal: &Principal, server: &str, action: &Action<'_>) -> bool {
-        self.reach(principal, server, action) != Reach::Nothing
+        self.reach(principal, server, action) != AllowedShare::Nothing
     }
 
     /// Whether calls to the server need an allow rule.
@@ -325,13 +325,13 @@ impl Policy {
         self.is_closed_by_default(server) || rules.any(|compiled| compiled.rule.definition.closes(server))
     }
 
-    fn reach(&self, principal: &Principal, server: &str, action: &Action<'_>) -> Reach {
+    fn reach(&self, principal: &Principal, server: &str, action: &Action<'_>) -> AllowedShare {
         let caller = self.caller(principal);
         let address = principal.virtual_server().map(|name| name.as_str());
         if !caller.key().is_none_or(|key| is_usable_at(key, address))
             || !self.decide(&caller, server, action).allowed
         {
-            return Reach::Nothing;
+            return AllowedShare::Nothing;
         }
         let mut allowing = 0_usize;
         let mut denying = 0;
@@ -340,13 +340,13 @@ impl Policy {
                 compiled.rule.definition.effect,
                 compiled.applies(&caller, server, action),
             ) {
-                (RuleEffect::Allow, Applies::Yes) => allowing = usize::MAX,
-                (RuleEffect::Allow, Applies::Perhaps) => allowing = allowing.saturating_add(1),
-                (RuleEffect::Deny, Applies::Perhaps) => denying += 1,
+                (RuleEffect::Allow, RuleMatch::Yes) => allowing = usize::MAX,
+                (RuleEffect::Allow, RuleMatch::Perhaps) => allowing = allowing.saturating_add(1),
+                (RuleEffect::Deny, RuleMatch::Perhaps) => denying += 1,
                 _ => {}
             }
         }
-        Reach::Some {
+        AllowedShare::Some {
             allowing: if allowing == 0 { usize::MAX } else { allowing },
             denying,
         }
@@ -354,8 +354,8 @@ impl Policy {
 }
 
 /// "resources, prompts, all tools except a; some calls of a". Empty if no example has a share.
-fn in_words(examples: &[Example<'_>], share_of: impl Fn(usize) -> Share) -> String {
-    let phrase = |share: Share| {
+fn in_words(examples: &[CallClass<'_>], share_of: impl Fn(usize) -> ChangedShare) -> String {
+    let phrase = |share: ChangedShare| {
         let mut with = Vec::new();
         let mut without = Vec::new();
         let mut parts = Vec::new();
@@ -377,7 +377,7 @@ fn in_words(examples: &[Example<'_>], share_of: impl Fn(usize) -> Share) -> Stri
         }
         parts.join(", ")
     };
-    match (phrase(Share::All), phrase(Share::Part)) {
+    match (phrase(ChangedShare::All), phrase(ChangedShare::Part)) {
         (all, part) if part.is_empty() => all,
         (all, part) if all.is_empty() => format!("some calls of {part}"),
         (all, part) => format!("{all}; some calls of {part}"),

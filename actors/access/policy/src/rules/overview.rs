@@ -16,7 +16,7 @@ use ulid::Ulid;
 use super::action::{Action, Arguments};
 use super::caller::Caller;
 use super::decision::Policy;
-use super::impact::{Known, annotations_to_try, impact_of};
+use super::impact::{ImpactScope, annotations_to_try, impact_of};
 
 /// The words for all calls of a server, and of a virtual server that has only tools.
 const EVERYTHING: [&str; 2] = ["resources, prompts, all tools", "all tools"];
@@ -97,7 +97,7 @@ impl Policy {
     }
 
     /// What one principal may use, or else a user without groups and a member of each group.
-    pub fn matrix(&self, mut known: Known, only: Option<Principal>) -> AccessMatrix {
+    pub fn matrix(&self, mut known: ImpactScope, only: Option<Principal>) -> AccessMatrix {
         let mut callers: Vec<_> = self
             .groups()
             .map(|group| RuleCaller::Group(group.name.clone()))
@@ -182,7 +182,7 @@ impl Policy {
 
     /// What changes for callers when users, groups, rules and servers change together. Of users whom the rules cannot tell apart, only one
     /// is decided.
-    pub fn impact_since(&self, before: &Self, mut known: Known) -> AccessImpact {
+    pub fn impact_since(&self, before: &Self, mut known: ImpactScope) -> AccessImpact {
         let policies = [before, self];
         let named: HashSet<_> = policies
             .iter()
@@ -279,7 +279,7 @@ impl Policy {
     }
 
     /// For each expectation: the first caller who contradicts it, in words.
-    pub fn contradictions(&self, expectations: &[&Expectation], known: &Known) -> Vec<Option<String>> {
+    pub fn contradictions(&self, expectations: &[&Expectation], known: &ImpactScope) -> Vec<Option<String>> {
         let callers: Vec<_> = expectations
             .iter()
             .map(|expectation| expectation.caller.clone())
@@ -297,9 +297,9 @@ impl Policy {
     pub fn new_contradiction(
         &self,
         expectation: &Expectation,
-        known: &Known,
+        known: &ImpactScope,
         former: &Self,
-        former_known: &Known,
+        former_known: &ImpactScope,
         gaining: &HashSet<&RuleCaller>,
     ) -> Option<String> {
         let mut principals = self.principals();
@@ -324,7 +324,7 @@ impl Policy {
     pub fn contradiction(
         &self,
         expectation: &Expectation,
-        known: &Known,
+        known: &ImpactScope,
         principals: &[Principal],
         example: Option<&Principal>,
     ) -> Option<String> {
@@ -353,8 +353,8 @@ impl Policy {
             };
             match (way, expectation.allowed) {
                 (None, true) => Some(format!("{} may not call it", who())),
-                (Some(Way { via: None, .. }), false) => Some(format!("{} may call it", who())),
-                (Some(Way { via: Some(via), .. }), false) => {
+                (Some(CallPath { via: None, .. }), false) => Some(format!("{} may call it", who())),
+                (Some(CallPath { via: Some(via), .. }), false) => {
                     Some(format!("{} may call it through {}", who(), via.name))
                 }
                 _ => None,
@@ -364,14 +364,14 @@ impl Policy {
 }
 
 /// A way to make the calls of an expectation.
-struct Way<'a> {
+struct CallPath<'a> {
     via: Option<Arc<Via>>,
     server: &'a str,
     /// The tool, or the action that stands for other calls.
     target: Result<&'a str, Action<'static>>,
 }
 
-impl Way<'_> {
+impl CallPath<'_> {
     fn is_open(&self, policy: &Policy, principal: &Principal) -> bool {
         let principal = Principal {
             via: self.via.clone(),
@@ -391,11 +391,11 @@ impl Way<'_> {
     }
 }
 
-fn ways_of<'a>(expectation: &'a Expectation, known: &'a Known) -> Vec<Way<'a>> {
+fn ways_of<'a>(expectation: &'a Expectation, known: &'a ImpactScope) -> Vec<CallPath<'a>> {
     let name = expectation.server.as_str();
     let tool = expectation.tool.as_deref();
     let is_named = |server: &(Arc<VirtualServer>, bool)| server.0.name.as_str() == name && !server.1;
-    let direct = Way {
+    let direct = CallPath {
         via: None,
         server: name,
         target: tool.ok_or(Action::Anything),
@@ -417,7 +417,7 @@ fn ways_of<'a>(expectation: &'a Expectation, known: &'a Known) -> Vec<Way<'a>> {
                 }
             };
             if tool.is_none_or(|tool| is_tool && offers(tool)) {
-                ways.push(Way {
+                ways.push(CallPath {
                     via: Some(Via::new(&found.0.name, found.1, [item]).into()),
                     server: item.server.as_str(),
                     target: if is_tool && item.is_whole() {

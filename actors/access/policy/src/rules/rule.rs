@@ -6,8 +6,8 @@ use troupe_runtime::clock;
 
 use super::action::{Action, Arguments, covers};
 use super::caller::{Caller, KeyFacts};
-use super::condition::{CallerUse, Condition, Facts};
-use super::decision::Reason;
+use super::condition::{CallerUse, Condition, ConditionInput};
+use super::decision::DecisionReason;
 
 #[derive(Debug)]
 pub(super) struct CompiledRule {
@@ -18,7 +18,7 @@ pub(super) struct CompiledRule {
 
 /// Whether a rule applies to an action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Applies {
+pub(super) enum RuleMatch {
     Yes,
     No,
     /// It depends on the arguments or on earlier reads, which are not known yet.
@@ -27,7 +27,7 @@ pub(super) enum Applies {
     Unclear,
 }
 
-impl Applies {
+impl RuleMatch {
     /// Whether an allow rule lets the action pass.
     pub fn permits(self) -> bool {
         matches!(self, Self::Yes | Self::Perhaps)
@@ -36,7 +36,7 @@ impl Applies {
 
 /// What the allow rules say of one action.
 #[derive(Default)]
-pub(super) struct Allowing<'a> {
+pub(super) struct AllowVerdict<'a> {
     /// `None` while the server has no allow rule; then the first of them that applies, if one does.
     at_server: Option<Option<&'a AccessRule>>,
     /// The same for the virtual server.
@@ -45,7 +45,7 @@ pub(super) struct Allowing<'a> {
     opened_by: Option<&'a AccessRule>,
 }
 
-impl<'a> Allowing<'a> {
+impl<'a> AllowVerdict<'a> {
     /// Takes an allow rule about the server, or about the caller's virtual server.
     pub fn take(
         &mut self,
@@ -78,11 +78,11 @@ impl<'a> Allowing<'a> {
     }
 
     /// The rule that allows the action, if one is needed; or why the action is denied.
-    pub fn outcome(self, is_closed_by_default: bool) -> Result<Option<&'a AccessRule>, Reason> {
+    pub fn outcome(self, is_closed_by_default: bool) -> Result<Option<&'a AccessRule>, DecisionReason> {
         match (self.opened_by, self.at_virtual, self.at_server) {
             (Some(rule), ..) => Ok(Some(rule)),
-            (None, Some(None), _) | (None, _, Some(None)) => Err(Reason::NotAllowed),
-            (None, _, None) if is_closed_by_default => Err(Reason::ClosedByDefault),
+            (None, Some(None), _) | (None, _, Some(None)) => Err(DecisionReason::NotAllowed),
+            (None, _, None) if is_closed_by_default => Err(DecisionReason::ClosedByDefault),
             (None, at_virtual, at_server) => Ok(at_virtual.flatten().or(at_server.flatten())),
         }
     }
@@ -122,17 +122,17 @@ impl CompiledRule {
     }
 
     /// Whether a rule about the server, or about the caller's virtual server, applies.
-    pub fn applies(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
+    pub fn applies(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> RuleMatch {
         let Some(via) = caller.via() else {
             return self.applies_at(caller, server, action);
         };
         let at_server = if self.is_about(server) {
             self.applies_at(caller, server, action)
         } else {
-            Applies::No
+            RuleMatch::No
         };
         match at_server {
-            Applies::No if self.is_about_virtual(via, server) => {
+            RuleMatch::No if self.is_about_virtual(via, server) => {
                 self.applies_through(caller, via, server, action)
             }
             applies => applies,
@@ -140,11 +140,11 @@ impl CompiledRule {
     }
 
     /// Whether a rule about the server applies.
-    pub fn applies_at(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
+    pub fn applies_at(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> RuleMatch {
         if self.is_for(caller) && covers(&self.rule, server, action) {
             self.holds(caller, server, action)
         } else {
-            Applies::No
+            RuleMatch::No
         }
     }
 
@@ -155,15 +155,15 @@ impl CompiledRule {
         via: &Via,
         server: &str,
         action: &Action<'_>,
-    ) -> Applies {
+    ) -> RuleMatch {
         if !self.is_for(caller) {
-            return Applies::No;
+            return RuleMatch::No;
         }
         let mut seen = self.covered_through(via, server, *action);
         let holds = |action: Action<'_>| {
-            Some(self.holds(caller, via.name.as_str(), &action)).filter(|holds| *holds != Applies::No)
+            Some(self.holds(caller, via.name.as_str(), &action)).filter(|holds| *holds != RuleMatch::No)
         };
-        seen.find_map(holds).unwrap_or(Applies::No)
+        seen.find_map(holds).unwrap_or(RuleMatch::No)
     }
 
     /// The action as clients of the virtual server name it, if the rule covers it. Only tasks can have several names.
@@ -198,34 +198,34 @@ impl CompiledRule {
             && rule.expires_at.is_none_or(|end| end.as_jiff() > clock::precise())
     }
 
-    fn holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
+    fn holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> RuleMatch {
         let definition = &self.rule.definition;
         if definition.after.is_empty() || caller.read_for(definition).is_some() {
             return self.condition_holds(caller, server, action);
         }
         if caller.principal.earlier_reads.is_some()
-            || self.condition_holds(caller, server, action) == Applies::No
+            || self.condition_holds(caller, server, action) == RuleMatch::No
         {
-            return Applies::No;
+            return RuleMatch::No;
         }
-        Applies::Perhaps
+        RuleMatch::Perhaps
     }
 
-    fn condition_holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
+    fn condition_holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> RuleMatch {
         let condition = match &self.condition {
-            None => return Applies::Yes,
+            None => return RuleMatch::Yes,
             Some(Ok(condition)) => condition,
-            Some(Err(_)) => return Applies::Unclear,
+            Some(Err(_)) => return RuleMatch::Unclear,
         };
         let (tool, arguments) = match *action {
             Action::Tool { name, arguments, .. } => (Some(name), arguments),
-            Action::Read if condition.is_about_tools => return Applies::No,
-            Action::Anything if condition.is_about_tools => return Applies::Perhaps,
+            Action::Read if condition.is_about_tools => return RuleMatch::No,
+            Action::Anything if condition.is_about_tools => return RuleMatch::Perhaps,
             Action::Read | Action::Anything => (None, Arguments::Given(None)),
         };
         let arguments = match arguments {
             _ if !condition.needs_arguments => None,
-            Arguments::Any => return Applies::Perhaps,
+            Arguments::Any => return RuleMatch::Perhaps,
             Arguments::Given(arguments) => arguments,
         };
         // The rule of an owner does not stop users from creating keys, so a new key must not evade it.
@@ -238,10 +238,10 @@ impl CompiledRule {
             differs && key.is_self_made && key.id.as_ulid() > self.rule.id.as_ulid()
         };
         if self.rule.is_of_owner && caller.key().is_some_and(may_evade) {
-            return Applies::Unclear;
+            return RuleMatch::Unclear;
         }
         let holds_for = |attributes| {
-            let facts = Facts {
+            let facts = ConditionInput {
                 caller,
                 attributes,
                 server,
@@ -249,9 +249,9 @@ impl CompiledRule {
                 arguments,
             };
             match condition.holds(&facts) {
-                Ok(true) => Applies::Yes,
-                Ok(false) => Applies::No,
-                Err(_) => Applies::Unclear,
+                Ok(true) => RuleMatch::Yes,
+                Ok(false) => RuleMatch::No,
+                Err(_) => RuleMatch::Unclear,
             }
         };
         if self.rule.definition.effect == RuleEffect::Allow || condition.caller_use == CallerUse::User {
@@ -259,7 +259,7 @@ impl CompiledRule {
         }
         let mut outcomes = caller.binding_attributes().into_iter().map(holds_for);
         outcomes
-            .find(|applies| *applies != Applies::No)
-            .unwrap_or(Applies::No)
+            .find(|applies| *applies != RuleMatch::No)
+            .unwrap_or(RuleMatch::No)
     }
 }

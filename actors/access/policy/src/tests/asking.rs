@@ -25,11 +25,11 @@ fn a_rule_that_asks_permits_nothing_by_itself() {
     let Team { records, ada } = team(rules);
     let policy = Policy::new(records);
     for (server, name, expected) in [
-        ("crm", "delete", Reason::Asks),
-        ("crm", "get", Reason::Unrestricted),
-        ("shop", "delete", Reason::Denied),
-        ("files", "delete", Reason::NotAllowed),
-        ("files", "read", Reason::Allowed),
+        ("crm", "delete", DecisionReason::Asks),
+        ("crm", "get", DecisionReason::Unrestricted),
+        ("shop", "delete", DecisionReason::Denied),
+        ("files", "delete", DecisionReason::NotAllowed),
+        ("files", "read", DecisionReason::Allowed),
     ] {
         assert_eq!(
             reason(&policy, &ada, server, &tool(name)),
@@ -37,7 +37,10 @@ fn a_rule_that_asks_permits_nothing_by_itself() {
             "{server} {name}"
         );
     }
-    assert_eq!(reason(&policy, &ada, "crm", &Action::Read), Reason::Unrestricted);
+    assert_eq!(
+        reason(&policy, &ada, "crm", &Action::Read),
+        DecisionReason::Unrestricted
+    );
 }
 
 #[test]
@@ -47,9 +50,9 @@ fn a_call_is_denied_if_a_condition_cannot_be_checked() {
     let Team { records, ada } = team(vec![refunds]);
     let policy = Policy::new(records);
     for (arguments, expected) in [
-        (r#"{"amount":101}"#, Reason::Asks),
-        (r#"{"amount":100}"#, Reason::Unrestricted),
-        ("{}", Reason::Unclear),
+        (r#"{"amount":101}"#, DecisionReason::Asks),
+        (r#"{"amount":100}"#, DecisionReason::Unrestricted),
+        ("{}", DecisionReason::Unclear),
     ] {
         let given = RawValue::from_string(arguments.to_owned()).unwrap();
         let action = Action::Tool {
@@ -193,11 +196,11 @@ fn the_gate_lets_a_call_in_with_its_approval() {
         (&needed.rules[..], needed.user.as_deref()),
         (&ids[..], Some("ada"))
     );
-    let approved = |rules: &[RuleId]| Approved {
+    let approved = |rules: &[RuleId]| ApprovalProof {
         rules: rules.to_vec(),
         by: "grace".to_owned(),
     };
-    let enters = |approved: &Approved| {
+    let enters = |approved: &ApprovalProof| {
         let approved = Some(approved);
         gate.enter(&CallContext { approved, ..call }).is_ok()
     };

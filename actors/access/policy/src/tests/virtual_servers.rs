@@ -28,7 +28,7 @@ fn opening(subject: &str) -> AccessRule {
 
 #[test]
 fn rules_about_a_virtual_server_decide_only_calls_through_it() {
-    use Reason::{Allowed, Asks, Denied, NotAllowed, Unrestricted};
+    use DecisionReason::{Allowed, Asks, Denied, NotAllowed, Unrestricted};
     let closed = || allow("role:admin", "tickets");
     let on_server = rule(RuleEffect::Deny, "everyone", "*", |rule| {
         rule.condition = Some("server != 'tickets'".to_owned())
@@ -125,17 +125,20 @@ fn a_virtual_server_opens_only_its_items_and_only_under_a_name_of_its_own() {
     };
     let policy = Policy::new(records);
     let of = |who: &Principal, server, name| reason(&policy, who, server, &tool(name));
-    assert_eq!(of(&at_desk(&ada, false), "tickets", "create"), Reason::Allowed);
+    assert_eq!(
+        of(&at_desk(&ada, false), "tickets", "create"),
+        DecisionReason::Allowed
+    );
     assert_eq!(
         of(&at_desk(&ada, false), "tickets", "delete"),
-        Reason::ClosedByDefault
+        DecisionReason::ClosedByDefault
     );
     assert_eq!(
         of(&at_desk(&ada, true), "tickets", "create"),
-        Reason::ClosedByDefault
+        DecisionReason::ClosedByDefault
     );
-    assert_eq!(of(&ada, "old", "any"), Reason::Unrestricted);
-    assert_eq!(of(&ada, "troupe", "current_time"), Reason::Unrestricted);
+    assert_eq!(of(&ada, "old", "any"), DecisionReason::Unrestricted);
+    assert_eq!(of(&ada, "troupe", "current_time"), DecisionReason::Unrestricted);
 }
 
 #[test]
@@ -156,10 +159,10 @@ fn a_key_can_name_a_virtual_server_and_its_tools() {
         records.keys[0].scope = serde_json::from_value(scope.clone()).unwrap();
         let policy = Policy::new(records);
         let through = reason(&policy, &at_desk(&ada, shares_name), "tickets", &tool("create"));
-        assert_eq!(through == Reason::Unrestricted, is_allowed, "{scope}");
+        assert_eq!(through == DecisionReason::Unrestricted, is_allowed, "{scope}");
         assert_eq!(
             reason(&policy, &ada, "tickets", &tool("delete")),
-            Reason::OutOfScope
+            DecisionReason::OutOfScope
         );
     }
 }
@@ -173,7 +176,7 @@ fn a_change_names_who_gains_and_who_loses_what() {
         updated_at: then(),
         updated_by: "ada".to_owned(),
     };
-    let known = Known {
+    let known = ImpactScope {
         new_servers: Default::default(),
         has_changed_callers: false,
         principals: vec![Principal::of_user("ada", Role::User, records.users[0].id), ada],

@@ -30,7 +30,7 @@ async fn output_of(program: &str, arguments: &[String]) -> io::Result<Zeroizing<
         .stderr(Stdio::null());
     #[cfg(unix)]
     command.process_group(0);
-    let mut running = Running(command.spawn()?);
+    let mut running = RunningCommand(command.spawn()?);
     let mut text = Zeroizing::new(String::with_capacity(SECRET_BYTES_MAX + 1));
     if let Some(output) = running.0.stdout.take() {
         let mut output = output.take(SECRET_BYTES_MAX as u64 + 1);
@@ -49,10 +49,10 @@ async fn output_of(program: &str, arguments: &[String]) -> io::Result<Zeroizing<
 }
 
 /// Ends an unfinished command with its children: many such commands are shell scripts around another program.
-struct Running(Child);
+struct RunningCommand(Child);
 
 #[cfg(unix)]
-impl Drop for Running {
+impl Drop for RunningCommand {
     fn drop(&mut self) {
         use rustix::process::{Pid, Signal, kill_process_group};
         if let Some(leader) = self.0.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?)) {

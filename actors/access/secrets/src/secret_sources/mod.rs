@@ -43,7 +43,7 @@ pub use refresh::{SecretsInUse, child};
 pub use settings::{SourcePlace, SourceSettings, VaultLogin, VaultServerSettings};
 
 use cache::SecretCache;
-use source::Source;
+use source::ExternalSource;
 
 /// The largest secret, in bytes.
 pub const SECRET_BYTES_MAX: usize = 32 * 1024;
@@ -53,10 +53,10 @@ const CHANGES_MAX: usize = 256;
 
 /// The sources of `cluster.toml`. Cheap to clone.
 #[derive(Clone)]
-pub struct SecretSources(Arc<Sources>);
+pub struct SecretSources(Arc<ExternalSources>);
 
-struct Sources {
-    by_name: BTreeMap<String, Source>,
+struct ExternalSources {
+    by_name: BTreeMap<String, ExternalSource>,
     cache: Mutex<SecretCache>,
     changes: broadcast::Sender<SecretName>,
 }
@@ -76,13 +76,13 @@ impl SecretSources {
     pub fn new(settings: Vec<SourceSettings>) -> Result<Self, String> {
         let mut by_name = BTreeMap::new();
         for settings in settings {
-            by_name.insert(settings.name.clone(), Source::new(settings)?);
+            by_name.insert(settings.name.clone(), ExternalSource::new(settings)?);
         }
         Ok(Self::of(by_name))
     }
 
-    fn of(by_name: BTreeMap<String, Source>) -> Self {
-        Self(Arc::new(Sources {
+    fn of(by_name: BTreeMap<String, ExternalSource>) -> Self {
+        Self(Arc::new(ExternalSources {
             by_name,
             cache: Mutex::default(),
             changes: broadcast::Sender::new(CHANGES_MAX),
@@ -140,7 +140,7 @@ impl SecretSources {
 
     /// All sources by name, and whether they answer now.
     pub async fn list(&self) -> Vec<SecretSourceInfo> {
-        join_all(self.0.by_name.values().map(Source::info)).await
+        join_all(self.0.by_name.values().map(ExternalSource::info)).await
     }
 
     /// All sources by name, each with the reason if it did not answer the latest request. Asks no source.
@@ -149,7 +149,7 @@ impl SecretSources {
         sources.map(|(name, source)| (name.as_str(), source.outage()))
     }
 
-    fn find<'a>(&self, name: &'a SecretName) -> Result<(&Source, SourceReference<'a>), SourceError> {
+    fn find<'a>(&self, name: &'a SecretName) -> Result<(&ExternalSource, SourceReference<'a>), SourceError> {
         let undefined = |source: &str| SourceError::Undefined {
             name: source.to_owned(),
             defined: self.0.by_name.keys().cloned().collect(),
@@ -170,7 +170,7 @@ impl SecretSources {
     fn settle(
         &self,
         name: &SecretName,
-        source: &Source,
+        source: &ExternalSource,
         read: Result<SecretString, SourceFailure>,
     ) -> Result<SecretString, SourceError> {
         source.log(&read);
@@ -216,7 +216,7 @@ impl SecretSources {
         join_all(self.0.by_name.values().map(|source| self.refresh_source(source))).await;
     }
 
-    async fn refresh_source(&self, source: &Source) {
+    async fn refresh_source(&self, source: &ExternalSource) {
         source.renew_login().await;
         let name = &source.settings.name;
         let every = source.read_every();
@@ -232,7 +232,7 @@ impl SecretSources {
     }
 
     /// Says whether the source answers.
-    async fn read_again(&self, name: &SecretName, source: &Source) -> bool {
+    async fn read_again(&self, name: &SecretName, source: &ExternalSource) -> bool {
         let Some(reference) = name.source_reference() else {
             return true;
         };

@@ -17,22 +17,22 @@ use super::settings::{SourcePlace, SourceSettings};
 use super::vault_server::VaultServer;
 use super::{SourceFailure, command, files, value};
 
-pub(super) struct Source {
+pub(super) struct ExternalSource {
     pub settings: SourceSettings,
-    place: Place,
+    place: SourceLocation,
     requests: Semaphore,
     /// Why the source does not answer, as the log has it.
     logged: Mutex<Option<String>>,
 }
 
-enum Place {
+enum SourceLocation {
     VaultServer(Box<VaultServer>),
     Files(PathBuf),
     Environment,
     Command { program: String, arguments: Vec<String> },
 }
 
-impl Source {
+impl ExternalSource {
     pub fn new(settings: SourceSettings) -> Result<Self, String> {
         let place = match &settings.place {
             SourcePlace::VaultServer(server) => {
@@ -40,17 +40,17 @@ impl Source {
                 let server = server.map_err(|reason| {
                     format!("[secrets.{}] in cluster.toml is invalid: {reason}", settings.name)
                 })?;
-                Place::VaultServer(Box::new(server))
+                SourceLocation::VaultServer(Box::new(server))
             }
-            SourcePlace::Files(folder) => Place::Files(folder.clone()),
-            SourcePlace::Environment => Place::Environment,
-            SourcePlace::Command { program, arguments } => Place::Command {
+            SourcePlace::Files(folder) => SourceLocation::Files(folder.clone()),
+            SourcePlace::Environment => SourceLocation::Environment,
+            SourcePlace::Command { program, arguments } => SourceLocation::Command {
                 program: program.clone(),
                 arguments: arguments.clone(),
             },
         };
         let requests_max = match place {
-            Place::Command { .. } => 1,
+            SourceLocation::Command { .. } => 1,
             _ => settings.requests_max.max(1),
         };
         Ok(Self {
@@ -69,17 +69,19 @@ impl Source {
     /// How often secrets in use are read again. Files are read with each round, and variables never change.
     pub fn read_every(&self) -> Duration {
         match self.place {
-            Place::VaultServer(_) | Place::Command { .. } => self.settings.refresh,
-            Place::Files(_) => Duration::ZERO,
-            Place::Environment => Duration::MAX,
+            SourceLocation::VaultServer(_) | SourceLocation::Command { .. } => self.settings.refresh,
+            SourceLocation::Files(_) => Duration::ZERO,
+            SourceLocation::Environment => Duration::MAX,
         }
     }
 
     /// How long a value is used without asking the source. As the actor reads secrets in use again, no server waits for that.
     pub fn current_for(&self) -> Duration {
         match self.place {
-            Place::VaultServer(_) | Place::Command { .. } => self.settings.refresh + 2 * REFRESH_EVERY,
-            Place::Files(_) | Place::Environment => Duration::ZERO,
+            SourceLocation::VaultServer(_) | SourceLocation::Command { .. } => {
+                self.settings.refresh + 2 * REFRESH_EVERY
+            }
+            SourceLocation::Files(_) | SourceLocation::Environment => Duration::ZERO,
         }
     }
 
@@ -87,7 +89,7 @@ impl Source {
     pub async fn permit(&self, deadline: Deadline) -> Result<SemaphorePermit<'_>, SourceFailure> {
         match timeout_at(deadline.instant(), self.requests.acquire()).await {
             Ok(Ok(permit)) => Ok(permit),
-            _ if matches!(self.place, Place::Command { .. }) => Err(SourceFailure::Unavailable(
+            _ if matches!(self.place, SourceLocation::Command { .. }) => Err(SourceFailure::Unavailable(
                 "an earlier run of the command did not end in time".to_owned(),
             )),
             Ok(Err(_)) | Err(_) => {
@@ -107,10 +109,10 @@ impl Source {
         let SourceReference { path, field, .. } = reference;
         let read = async {
             match &self.place {
-                Place::VaultServer(server) => server.read(path, field, deadline).await,
-                Place::Files(folder) => value::of_text(&files::read(folder, path).await?, field),
-                Place::Environment => value::of_text(&variable(path)?, field),
-                Place::Command { program, arguments } => {
+                SourceLocation::VaultServer(server) => server.read(path, field, deadline).await,
+                SourceLocation::Files(folder) => value::of_text(&files::read(folder, path).await?, field),
+                SourceLocation::Environment => value::of_text(&variable(path)?, field),
+                SourceLocation::Command { program, arguments } => {
                     value::of_text(&command::read(program, arguments).await?, field)
                 }
             }
@@ -120,7 +122,7 @@ impl Source {
 
     /// Renews a login that ends soon. A failure shows when the next secret is read.
     pub async fn renew_login(&self) {
-        if let Place::VaultServer(server) = &self.place {
+        if let SourceLocation::VaultServer(server) = &self.place {
             let deadline = self.deadline();
             if let Err(error) = in_time(deadline, server.renew_login(deadline)).await {
                 tracing::debug!(source = self.settings.name, %error, "cannot renew the login at a secret source");
@@ -155,15 +157,17 @@ impl Source {
 
     async fn check(&self, deadline: Deadline) -> Result<(), SourceFailure> {
         match &self.place {
-            Place::VaultServer(server) => server.check(deadline).await,
-            Place::Files(folder) => {
+            SourceLocation::VaultServer(server) => server.check(deadline).await,
+            SourceLocation::Files(folder) => {
                 let opened = tokio::fs::read_dir(folder).await.map(drop);
                 opened.map_err(|error| {
                     SourceFailure::Unavailable(format!("the folder of the source cannot be read ({error})"))
                 })
             }
-            Place::Environment => Ok(()),
-            Place::Command { program, arguments } => command::read(program, arguments).await.map(drop),
+            SourceLocation::Environment => Ok(()),
+            SourceLocation::Command { program, arguments } => {
+                command::read(program, arguments).await.map(drop)
+            }
         }
     }
 

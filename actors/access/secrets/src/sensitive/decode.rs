@@ -14,13 +14,13 @@ const WRAPPED_CHARS_MIN: usize = 60;
 
 /// A text without percent-encoding, JSON escapes, HTML entities and invisible characters, and with ASCII for the other forms of
 /// spaces, dashes, digits and letters.
-pub(super) struct Plain {
+pub(super) struct DecodedText {
     pub text: String,
     /// For each layer, the offsets in the decoded and in the encoded text after each replacement.
     layers: Vec<Vec<(usize, usize)>>,
 }
 
-impl Plain {
+impl DecodedText {
     /// `None` if the text is plain already.
     pub fn of(text: &str) -> Option<Self> {
         let (mut text, offsets) = decode_layer(text)?;

@@ -14,25 +14,25 @@ use super::{ascii_regex, named};
 const KEYWORDS: char = '§';
 const FILE_CHARS_MIN: usize = 100;
 
-struct Format {
+struct SecretFormat {
     keywords: &'static str,
     pattern: &'static str,
     compiled: OnceLock<Option<Regex>>,
 }
 
-struct Table {
-    formats: Vec<Format>,
+struct FormatTable {
+    formats: Vec<SecretFormat>,
     keywords: Option<AhoCorasick>,
     /// The index of the format of each keyword.
     format_of_keyword: Vec<usize>,
 }
 
-static TABLE: LazyLock<Table> = LazyLock::new(|| {
-    let formats: Vec<Format> = rows().filter_map(Format::read).collect();
+static TABLE: LazyLock<FormatTable> = LazyLock::new(|| {
+    let formats: Vec<SecretFormat> = rows().filter_map(SecretFormat::read).collect();
     let keywords = formats.iter().enumerate();
     let keywords = keywords.flat_map(|(at, format)| format.keywords.split(',').map(move |word| (word, at)));
     let (keywords, format_of_keyword): (Vec<&str>, _) = keywords.unzip();
-    Table {
+    FormatTable {
         keywords: AhoCorasick::new(keywords).ok(),
         formats,
         format_of_keyword,
@@ -44,7 +44,7 @@ fn rows() -> impl Iterator<Item = &'static str> {
     lines.filter(|line| !line.starts_with('#'))
 }
 
-impl Format {
+impl SecretFormat {
     fn read(row: &'static str) -> Option<Self> {
         let mut columns = row.split_whitespace().skip(1);
         let format = Self {
@@ -118,7 +118,7 @@ mod tests {
         assert!(TABLE.keywords.is_some());
         for row in rows() {
             assert!(
-                Format::read(row).is_some_and(|format| format.regex().is_some()),
+                SecretFormat::read(row).is_some_and(|format| format.regex().is_some()),
                 "{row}"
             );
         }

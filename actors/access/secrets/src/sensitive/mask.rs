@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use troupe_protocol::guard::SensitiveData;
 use troupe_protocol::jsonrpc::edit;
 
-use super::named::{self, Name};
+use super::named::{self, NameHint};
 use super::{decode, personal};
 
 /// JSON and files in strings of JSON are searched as such to this depth, and below it as texts.
@@ -29,7 +29,7 @@ const URI_TAG_BYTES: usize = 8;
 
 /// Who reads the masked text.
 #[derive(Debug, Clone, Copy)]
-pub enum Purpose<'a> {
+pub enum MaskPurpose<'a> {
     /// A client or server. The key makes the [tags of addresses](uri_tag).
     Guard(&'a [u8]),
     Log,
@@ -41,14 +41,14 @@ pub enum Purpose<'a> {
 #[derive(Debug, Clone, Copy)]
 pub struct Masker<'a> {
     pub wanted: &'a [SensitiveData],
-    pub purpose: Purpose<'a>,
+    pub purpose: MaskPurpose<'a>,
     /// Members of the outermost object whose strings stay as they are.
     pub spared: &'a [&'a str],
 }
 
 /// What was found in a JSON text.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Found {
+pub struct MaskFindings {
     pub data: BTreeSet<SensitiveData>,
     /// The text without the data; `None` if there was none.
     pub masked: Option<String>,
@@ -56,16 +56,16 @@ pub struct Found {
 
 /// An object or array that is being read.
 #[derive(Default)]
-struct Container<'a> {
+struct JsonContainer<'a> {
     is_object: bool,
     /// The name of the current member.
     member: Cow<'a, str>,
     /// What the container's own name says about its values.
-    inherited: Option<Name>,
+    inherited: Option<NameHint>,
     /// The same for the current value.
-    name: Option<Name>,
+    name: Option<NameHint>,
     /// For `{"name": "Authorization", "value": "…"}`, in either order.
-    label: Option<Name>,
+    label: Option<NameHint>,
     value: Option<(Range<usize>, Cow<'a, str>)>,
     masked_names: usize,
 }
@@ -80,7 +80,7 @@ pub fn uri_tag(key: &[u8], uri: &str) -> String {
 }
 
 impl<'a> Masker<'a> {
-    pub fn of_secrets(purpose: Purpose<'a>) -> Self {
+    pub fn of_secrets(purpose: MaskPurpose<'a>) -> Self {
         Self {
             wanted: &[SensitiveData::Secret],
             purpose,
@@ -88,10 +88,10 @@ impl<'a> Masker<'a> {
         }
     }
 
-    pub fn json(&self, json: &str) -> Found {
+    pub fn json(&self, json: &str) -> MaskFindings {
         let mut data = BTreeSet::new();
         let masked = self.in_json(json, DEPTH_MAX, &mut data);
-        Found { data, masked }
+        MaskFindings { data, masked }
     }
 
     /// A text that is not JSON without the data; `None` if it has none.
@@ -109,19 +109,19 @@ impl<'a> Masker<'a> {
     }
 
     fn is_cautious(&self) -> bool {
-        matches!(self.purpose, Purpose::Record)
+        matches!(self.purpose, MaskPurpose::Record)
     }
 
-    pub(super) fn name(&self, name: &str) -> Option<Name> {
+    pub(super) fn name(&self, name: &str) -> Option<NameHint> {
         let is_wanted = self.wanted.contains(&SensitiveData::Secret);
-        is_wanted.then(|| Name::of(name, self.is_cautious()))?
+        is_wanted.then(|| NameHint::of(name, self.is_cautious()))?
     }
 
     fn mask(&self, data: SensitiveData) -> String {
         match self.purpose {
-            Purpose::Guard(_) => format!("[masked {data}]"),
-            Purpose::Log => "[secret]".to_owned(),
-            Purpose::Record => "[masked]".to_owned(),
+            MaskPurpose::Guard(_) => format!("[masked {data}]"),
+            MaskPurpose::Log => "[secret]".to_owned(),
+            MaskPurpose::Record => "[masked]".to_owned(),
         }
     }
 
@@ -129,9 +129,9 @@ impl<'a> Masker<'a> {
         let bytes = json.as_bytes();
         let mut edits = BTreeMap::new();
         let mut outer = Vec::new();
-        let mut current = Container::default();
+        let mut current = JsonContainer::default();
         let mut untracked = 0_usize;
-        let hidden = |name: Option<Name>, value: &str, data: &mut BTreeSet<SensitiveData>| {
+        let hidden = |name: Option<NameHint>, value: &str, data: &mut BTreeSet<SensitiveData>| {
             name.filter(|name| name.hides(named::without_scheme(value), true))?;
             data.insert(SensitiveData::Secret);
             Some(self.mask(SensitiveData::Secret))
@@ -151,12 +151,14 @@ impl<'a> Masker<'a> {
                 }
                 b'{' | b'[' => {
                     let is_object = *byte == b'{';
-                    let inherited = current.name.filter(|name| !is_object || *name == Name::Certain);
-                    let inner = Container {
+                    let inherited = current
+                        .name
+                        .filter(|name| !is_object || *name == NameHint::Certain);
+                    let inner = JsonContainer {
                         is_object,
                         inherited,
                         name: inherited,
-                        ..Container::default()
+                        ..JsonContainer::default()
                     };
                     outer.push(std::mem::replace(&mut current, inner));
                     continue;
@@ -199,7 +201,9 @@ impl<'a> Masker<'a> {
                 continue;
             }
             // Numbers are PINs, but not tokens.
-            let name = current.name.filter(|name| is_string || *name >= Name::Password);
+            let name = current
+                .name
+                .filter(|name| is_string || *name >= NameHint::Password);
             let masked = hidden(name, &value, data).or_else(|| {
                 if is_string {
                     self.in_string(&current.member, &value, depth_left, data)
@@ -275,7 +279,7 @@ impl<'a> Masker<'a> {
             out.push_str(&text[copied..range.start]);
             out.push_str(&match self.purpose {
                 // Clients reject a whole list if one address is invalid.
-                Purpose::Guard(key) if is_uri => {
+                MaskPurpose::Guard(key) if is_uri => {
                     format!("masked-{kind}-{}", tag.get_or_insert_with(|| uri_tag(key, text)))
                 }
                 _ => self.mask(kind),

@@ -29,9 +29,9 @@ use std::ops::Range;
 use regex::bytes::{Regex, RegexBuilder};
 use troupe_protocol::guard::SensitiveData;
 
-use decode::Plain;
+use decode::DecodedText;
 pub use lines::LineMasker;
-pub use mask::{Found, Masker, Purpose, uri_tag};
+pub use mask::{MaskFindings, MaskPurpose, Masker, uri_tag};
 pub use schema::admit_masks;
 pub use settings::{MASKED_CREDENTIAL, without_credentials};
 
@@ -44,13 +44,13 @@ type Findings = Vec<(Range<usize>, SensitiveData)>;
 
 /// A text for a log, without secrets. `field` is the name of the text, or empty.
 pub fn for_log<'a>(field: &str, text: &'a str) -> Cow<'a, str> {
-    let masked = Masker::of_secrets(Purpose::Log).named_text(field, text);
+    let masked = Masker::of_secrets(MaskPurpose::Log).named_text(field, text);
     masked.map_or(Cow::Borrowed(text), Cow::Owned)
 }
 
 /// A line of JSON for a log, without secrets.
 pub fn json_for_log(json: &str) -> Cow<'_, str> {
-    let masked = Masker::of_secrets(Purpose::Log).json(json).masked;
+    let masked = Masker::of_secrets(MaskPurpose::Log).json(json).masked;
     masked.map_or(Cow::Borrowed(json), Cow::Owned)
 }
 
@@ -98,7 +98,7 @@ fn find_encoded(text: &str, wanted: &[SensitiveData], is_cautious: bool, depth_l
     };
     // The text as it is counts too: a password can contain what looks like an escape.
     let mut found = find_in(text);
-    if let Some(plain) = Plain::of(text) {
+    if let Some(plain) = DecodedText::of(text) {
         let decoded = find_in(&plain.text).into_iter();
         found.extend(decoded.map(|(range, data)| (plain.origin(range), data)));
     }

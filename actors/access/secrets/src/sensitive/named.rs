@@ -49,7 +49,7 @@ static BETWEEN: LazyLock<Option<Regex>> = LazyLock::new(|| {
 
 /// What a name says about its value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Name {
+pub(super) enum NameHint {
     /// `key` alone, which mostly names identifiers.
     Key,
     /// Secret if the value looks random.
@@ -111,7 +111,7 @@ pub(super) fn is_placeholder(value: &str) -> bool {
         || has(KEYWORDS, &value.to_ascii_lowercase())
 }
 
-impl Name {
+impl NameHint {
     /// With `is_cautious`, every name that mentions a secret is [`Self::Certain`].
     pub fn of(name: &str, is_cautious: bool) -> Option<Self> {
         if is_cautious && (name.eq_ignore_ascii_case("sig") || name.eq_ignore_ascii_case("signature")) {
@@ -239,7 +239,7 @@ fn value_after(text: &str, part: Range<usize>, is_cautious: bool) -> Option<(Ran
         return None;
     }
     let is_assigned = is_assigned || is_announced;
-    let kind = Name::of(name, is_cautious && is_assigned)?;
+    let kind = NameHint::of(name, is_cautious && is_assigned)?;
     let quote = rest.chars().next().filter(|c| "\"'`".contains(*c));
     let is_cookie =
         quote.is_none() && word.eq_ignore_ascii_case("cookie") || word.eq_ignore_ascii_case("set-cookie");
@@ -247,7 +247,7 @@ fn value_after(text: &str, part: Range<usize>, is_cautious: bool) -> Option<(Ran
         Some(quote) => quoted_length(&rest[1..], quote),
         None if is_cookie => rest.find(['\n', '\r', '"', '\'']),
         // In a file of settings, a password can contain any character.
-        None if kind >= Name::Password && before.chars().next_back().is_none_or(char::is_whitespace) => {
+        None if kind >= NameHint::Password && before.chars().next_back().is_none_or(char::is_whitespace) => {
             rest.find(|c: char| c.is_whitespace() || "\"'`".contains(c))
         }
         None => rest.find(|c: char| c.is_whitespace() || "\"'`,;&<>)}|\\".contains(c)),
@@ -270,14 +270,14 @@ fn value_after(text: &str, part: Range<usize>, is_cautious: bool) -> Option<(Ran
     let is_setting = between == "=" && !word.contains(char::is_lowercase);
     let is_literal = quote.is_some() || is_setting || between.starts_with('>');
     let has_words = count_words(value) > 0 && !value.contains(char::is_numeric);
-    let is_secret = if kind == Name::Certain {
+    let is_secret = if kind == NameHint::Certain {
         kind.hides(value, is_literal)
     } else if is_cookie {
         value
             .split([';', '='])
-            .any(|piece| Name::Token.hides(piece, false))
+            .any(|piece| NameHint::Token.hides(piece, false))
     } else if !is_assigned || (is_prose && !is_literal && between != "=") {
-        !has_words && kind.min(Name::Token).hides(value, false)
+        !has_words && kind.min(NameHint::Token).hides(value, false)
     } else {
         kind.hides(without_scheme(value), is_literal)
     };

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use troupe_protocol::guard::SensitiveData;
 
 use super::Masker;
-use super::named::Name;
+use super::named::NameHint;
 
 /// Constraints that a masked string, or several equal masks, can violate.
 const VIOLATED: [&str; 7] = [
@@ -61,7 +61,7 @@ fn admit(schema: &mut Value, name: Option<&str>, masker: &Masker<'_>) {
     let maximum = schema.get("maximum").and_then(Value::as_f64);
     let may_be_card =
         masker.wanted.contains(&SensitiveData::Card) && maximum.is_none_or(|max| max >= CARD_NUMBER_MIN);
-    let may_be_pin = masker.name(name.unwrap_or("pin")) >= Some(Name::Password);
+    let may_be_pin = masker.name(name.unwrap_or("pin")) >= Some(NameHint::Password);
     for (keyword, value) in schema {
         match (keyword.as_str(), value) {
             ("type", types) if may_be_card || may_be_pin => {

@@ -6,8 +6,8 @@ use regex::{Captures, Regex};
 use serde_json::Value;
 use troupe_protocol::server::names_credential;
 
-use super::mask::{Masker, Purpose};
-use super::named::{Name, is_placeholder, without_scheme};
+use super::mask::{MaskPurpose, Masker};
+use super::named::{NameHint, is_placeholder, without_scheme};
 
 /// Stands for a credential in a setting.
 pub const MASKED_CREDENTIAL: &str = "[masked credential]";
@@ -72,7 +72,7 @@ fn is_literal(value: &str) -> bool {
 fn is_credential(name: &str, value: &str) -> bool {
     // `--max-tokens 100` is a number.
     let is_suspected = names_credential(name) && value.parse::<u32>().is_err();
-    is_literal(value) && (is_suspected || Name::of(name, true) == Some(Name::Certain))
+    is_literal(value) && (is_suspected || NameHint::of(name, true) == Some(NameHint::Certain))
 }
 
 fn masked_text(field: &str, text: &str) -> String {
@@ -80,7 +80,7 @@ fn masked_text(field: &str, text: &str) -> String {
         return text.to_owned();
     }
     let (parent, name) = field.rsplit_once('.').unwrap_or(("", field));
-    let is_named = Name::of(name, false).is_some_and(|name| name.hides(without_scheme(text), true));
+    let is_named = NameHint::of(name, false).is_some_and(|name| name.hides(without_scheme(text), true));
     if (is_named || parent.ends_with("openapi.security")) && is_literal(text) {
         return MASKED_CREDENTIAL.to_owned();
     }
@@ -91,7 +91,7 @@ fn masked_text(field: &str, text: &str) -> String {
     for (number, reference) in references.iter().enumerate() {
         masked = masked.replace(reference, &format!("${{{number}}}"));
     }
-    if let Some(found) = Masker::of_secrets(Purpose::Guard(&[])).text(&masked) {
+    if let Some(found) = Masker::of_secrets(MaskPurpose::Guard(&[])).text(&masked) {
         masked = found.replace("[masked secret]", MASKED_CREDENTIAL);
     }
     if name == "args" {

@@ -10,7 +10,7 @@ use super::*;
 
 const ALL: Masker<'static> = Masker {
     wanted: SensitiveData::VARIANTS,
-    purpose: Purpose::Guard(b"key"),
+    purpose: MaskPurpose::Guard(b"key"),
     spared: &["nextCursor"],
 };
 
@@ -187,7 +187,7 @@ fn ordinary_text_and_code_stay() {
         "key": "0b9e6c1e-5d1a-4c57-9a55-0c6f6a3c2f10", "password": { "type": "string", "title": "Password" },
         "nextCursor": STANDARD.encode("after ana@example.com"), "data": format!("{}AKIAIOSFODNN7EXAMPLE/abc", "+/ab".repeat(300)),
     });
-    assert_eq!(ALL.json(&ordinary.to_string()), Found::default());
+    assert_eq!(ALL.json(&ordinary.to_string()), MaskFindings::default());
 }
 
 #[test]

@@ -22,9 +22,9 @@ use troupe_store::replicated::RecordChange;
 use troupe_store::{Change, Store, StoreError};
 use zeroize::Zeroizing;
 
-use super::cipher::{self, Derivation, MasterKey, Sealed};
+use super::cipher::{self, KeyDerivation, MasterKey, SealedBytes};
 use super::key::{KEY_FILE_PREFIX, PASSPHRASE_CHARS_MIN, WRAPPED_NAME};
-use super::ring::{Keys, VaultKey};
+use super::ring::{MasterKeys, VaultKey};
 use super::state::{SECRET_PREFIX, VaultMeta, VaultRecord};
 use super::{VAULT_SCHEMA, VAULT_TREE, VaultError, VaultHandle};
 
@@ -37,8 +37,8 @@ const REMOVALS_AT_ONCE: usize = 512;
 /// The vault's key, sealed with a passphrase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrappedKey {
-    derivation: Derivation,
-    sealed: Sealed,
+    derivation: KeyDerivation,
+    sealed: SealedBytes,
 }
 
 /// What encrypts a backup with a passphrase. Never shown.
@@ -58,7 +58,7 @@ pub enum BackupKey {
     /// The key of the old cluster.
     Cluster(MasterKey),
     /// The keys of the old vault.
-    Vault(Keys),
+    Vault(MasterKeys),
 }
 
 impl BackupKey {
@@ -69,7 +69,7 @@ impl BackupKey {
             cluster_key: String,
         }
         if let Some(key) = text.trim().strip_prefix(KEY_FILE_PREFIX) {
-            return Keys::from_text(key).map(Self::Vault);
+            return MasterKeys::from_text(key).map(Self::Vault);
         }
         let identity: Identity = serde_json::from_str(text).ok()?;
         let key = Zeroizing::new(identity.cluster_key);
@@ -98,7 +98,7 @@ impl BackupKey {
         if let Some(key) = text.strip_prefix(CLUSTER_KEY_PREFIX) {
             return MasterKey::from_text(key).map(Self::Cluster);
         }
-        Keys::from_text(text.strip_prefix(KEY_FILE_PREFIX)?).map(Self::Vault)
+        MasterKeys::from_text(text.strip_prefix(KEY_FILE_PREFIX)?).map(Self::Vault)
     }
 }
 
@@ -147,7 +147,11 @@ impl SealedVault {
     ///
     /// # Errors
     /// When the cryptography fails.
-    pub fn open(&self, wrapped: Option<&WrappedKey>, keys: &[BackupKey]) -> Result<Option<Keys>, VaultError> {
+    pub fn open(
+        &self,
+        wrapped: Option<&WrappedKey>,
+        keys: &[BackupKey],
+    ) -> Result<Option<MasterKeys>, VaultError> {
         for key in keys {
             let found = match key {
                 BackupKey::Vault(keys) => Some(keys.clone()),
@@ -168,9 +172,9 @@ impl SealedVault {
         &self,
         wrapped: Option<&WrappedKey>,
         passphrase: &SecretString,
-    ) -> Result<Option<Keys>, VaultError> {
+    ) -> Result<Option<MasterKeys>, VaultError> {
         if let Some(derivation) = &self.0.derivation {
-            let derived = Keys::from(MasterKey::derive(passphrase, derivation)?);
+            let derived = MasterKeys::from(MasterKey::derive(passphrase, derivation)?);
             if derived.current(&self.0).is_some() {
                 return Ok(Some(derived));
             }
@@ -183,9 +187,9 @@ impl SealedVault {
     }
 }
 
-fn unwrap(key: &MasterKey, name: &str, sealed: &Sealed) -> Option<Keys> {
+fn unwrap(key: &MasterKey, name: &str, sealed: &SealedBytes) -> Option<MasterKeys> {
     let text = cipher::open(key, name, sealed).ok()?;
-    Keys::from_text(&text)
+    MasterKeys::from_text(&text)
 }
 
 /// How a restore treats the secrets of a backup.
@@ -231,7 +235,7 @@ pub async fn remove_secrets(store: &Store) -> Result<Vec<String>, VaultError> {
 
 /// Seals the secrets of a backup with the key of this vault.
 pub struct Resealer {
-    from: Keys,
+    from: MasterKeys,
     to: VaultKey,
 }
 
@@ -257,7 +261,7 @@ impl Resealer {
 
 impl VaultHandle {
     /// Seals secrets that another vault sealed with these keys.
-    pub fn resealer(&self, from: Keys) -> Resealer {
+    pub fn resealer(&self, from: MasterKeys) -> Resealer {
         let to = self.key().clone();
         Resealer { from, to }
     }
@@ -274,7 +278,7 @@ impl VaultHandle {
         }
         Ok(Some(match keys.count() {
             1 => SecretsRestore::Unchanged,
-            _ => SecretsRestore::Resealed(self.resealer(Keys::clone(&keys))),
+            _ => SecretsRestore::Resealed(self.resealer(MasterKeys::clone(&keys))),
         }))
     }
 
@@ -287,7 +291,7 @@ impl VaultHandle {
     ///
     /// # Errors
     /// When this node still lacks the current key.
-    pub async fn recover_key(&self, keys: Option<&Keys>) -> Result<(), VaultError> {
+    pub async fn recover_key(&self, keys: Option<&MasterKeys>) -> Result<(), VaultError> {
         if let Some(keys) = keys {
             self.key().exchange(&keys.to_text()).await?;
         }
@@ -299,7 +303,7 @@ impl VaultHandle {
     /// # Errors
     /// When this node lacks the current key.
     pub fn backup_key(&self) -> Result<BackupKey, VaultError> {
-        Ok(BackupKey::Vault(Keys::clone(&self.key().current()?.keys)))
+        Ok(BackupKey::Vault(MasterKeys::clone(&self.key().current()?.keys)))
     }
 
     /// What encrypts a backup with this passphrase. Blocks for a good part of a second.
@@ -310,7 +314,7 @@ impl VaultHandle {
         if passphrase.expose_secret().chars().count() < PASSPHRASE_CHARS_MIN {
             return Err(VaultError::PassphraseShort);
         }
-        let derivation = Derivation::new()?;
+        let derivation = KeyDerivation::new()?;
         let key = MasterKey::derive(passphrase, &derivation)?;
         let current = self.key().current()?;
         let sealed = cipher::seal(&key, WRAPPED_FOR_BACKUP, current.keys.to_text().as_bytes())?;

@@ -25,7 +25,7 @@ pub struct MasterKey(Zeroizing<[u8; KEY_BYTES]>);
 
 /// How a key was derived from a passphrase: written down, so that the same can be done again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Derivation {
+pub(super) struct KeyDerivation {
     salt: String,
     memory_kib: u32,
     passes: u32,
@@ -34,7 +34,7 @@ pub(super) struct Derivation {
 
 /// Sealed bytes as they are kept; both in base64.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Sealed {
+pub(super) struct SealedBytes {
     pub nonce: String,
     text: String,
 }
@@ -62,7 +62,7 @@ impl MasterKey {
     }
 
     /// The key that a passphrase stands for. Takes a good part of a second and 64 MiB, so that guessing does too.
-    pub(super) fn derive(passphrase: &SecretString, derivation: &Derivation) -> Result<Self, VaultError> {
+    pub(super) fn derive(passphrase: &SecretString, derivation: &KeyDerivation) -> Result<Self, VaultError> {
         let failed = |reason: String| VaultError::Crypto {
             doing: "derive the key from the passphrase",
             reason,
@@ -70,7 +70,7 @@ impl MasterKey {
         let salt = URL_SAFE_NO_PAD
             .decode(&derivation.salt)
             .map_err(|error| failed(error.to_string()))?;
-        let Derivation {
+        let KeyDerivation {
             memory_kib,
             passes,
             lanes,
@@ -93,7 +93,7 @@ impl MasterKey {
     }
 }
 
-impl Derivation {
+impl KeyDerivation {
     /// With a new salt and today's costs.
     pub(super) fn new() -> Result<Self, VaultError> {
         let salt: [u8; SALT_BYTES] = random()?;
@@ -107,7 +107,7 @@ impl Derivation {
 }
 
 /// Seals bytes under a name; they open only under the same.
-pub(super) fn seal(key: &MasterKey, name: &str, clear: &[u8]) -> Result<Sealed, VaultError> {
+pub(super) fn seal(key: &MasterKey, name: &str, clear: &[u8]) -> Result<SealedBytes, VaultError> {
     let nonce: [u8; NONCE_BYTES] = random()?;
     let payload = Payload {
         msg: clear,
@@ -118,14 +118,18 @@ pub(super) fn seal(key: &MasterKey, name: &str, clear: &[u8]) -> Result<Sealed, 
         doing: "encrypt the secret",
         reason: error.to_string(),
     })?;
-    Ok(Sealed {
+    Ok(SealedBytes {
         nonce: URL_SAFE_NO_PAD.encode(nonce),
         text: URL_SAFE_NO_PAD.encode(text),
     })
 }
 
 /// Opens what was sealed under this name; wiped when dropped.
-pub(super) fn open(key: &MasterKey, name: &str, sealed: &Sealed) -> Result<Zeroizing<String>, VaultError> {
+pub(super) fn open(
+    key: &MasterKey,
+    name: &str,
+    sealed: &SealedBytes,
+) -> Result<Zeroizing<String>, VaultError> {
     let tampered = || VaultError::Tampered {
         name: name.to_owned(),
     };
@@ -191,9 +195,9 @@ mod tests {
 
     #[test]
     fn a_passphrase_gives_the_same_key_again_and_another_does_not() {
-        let derivation = Derivation {
+        let derivation = KeyDerivation {
             memory_kib: 64,
-            ..Derivation::new().unwrap()
+            ..KeyDerivation::new().unwrap()
         };
         let passphrase = SecretString::from("correct horse");
         let sealed = seal(

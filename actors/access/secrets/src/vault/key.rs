@@ -14,7 +14,7 @@ use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
 use zeroize::Zeroizing;
 
-use super::cipher::{self, Derivation, MasterKey, Sealed};
+use super::cipher::{self, KeyDerivation, MasterKey, SealedBytes};
 use super::error::VaultError;
 use super::state::{META_KEY, VaultMeta, VaultRecord};
 use super::{VAULT_SCHEMA, VAULT_TREE};
@@ -68,14 +68,14 @@ pub(super) struct FirstKey {
 }
 
 /// The vault's record `meta`, as it was read.
-struct Meta {
+struct MetaRecord {
     tree: ReplicatedTree<VaultRecord>,
     known: Option<VaultMeta>,
     version: Option<RecordVersion>,
     store: Store,
 }
 
-impl Meta {
+impl MetaRecord {
     fn read(store: &Store) -> Result<Self, VaultError> {
         // Without this record a second key would be made.
         let tree = store
@@ -115,7 +115,7 @@ impl FirstKey {
     pub(super) async fn open(store: &Store, source: KeySource) -> Result<Self, VaultError> {
         let path = store.folder().join(KEY_FILE);
         for _ in 0..ATTEMPTS_MAX {
-            let meta = Meta::read(store)?;
+            let meta = MetaRecord::read(store)?;
             let opened = match &source {
                 KeySource::File => Self::open_with_file(meta, &path).await,
                 KeySource::Cluster(key) => Self::open_with_cluster(meta, key, &path).await,
@@ -132,7 +132,7 @@ impl FirstKey {
         Err(VaultError::KeyContended)
     }
 
-    async fn open_with_file(meta: Meta, path: &Path) -> Result<Self, VaultError> {
+    async fn open_with_file(meta: MetaRecord, path: &Path) -> Result<Self, VaultError> {
         let master = match &meta.known {
             Some(_) => key_in_file(&meta, path)?,
             None => match read_key(path)? {
@@ -147,7 +147,11 @@ impl FirstKey {
         Ok(key)
     }
 
-    async fn open_with_cluster(meta: Meta, cluster: &ClusterKey, path: &Path) -> Result<Self, VaultError> {
+    async fn open_with_cluster(
+        meta: MetaRecord,
+        cluster: &ClusterKey,
+        path: &Path,
+    ) -> Result<Self, VaultError> {
         let wrapped = meta.known.as_ref().and_then(|meta| meta.wrapped_key.as_ref());
         if let Some(wrapped) = wrapped {
             let text = cipher::open(&cluster.0, WRAPPED_NAME, wrapped);
@@ -171,13 +175,13 @@ impl FirstKey {
         Ok(key)
     }
 
-    async fn open_with_passphrase(meta: Meta, passphrase: SecretString) -> Result<Self, VaultError> {
+    async fn open_with_passphrase(meta: MetaRecord, passphrase: SecretString) -> Result<Self, VaultError> {
         if passphrase.expose_secret().chars().count() < PASSPHRASE_CHARS_MIN {
             return Err(VaultError::PassphraseShort);
         }
         let derivation = match &meta.known {
             Some(meta) => meta.derivation.clone().ok_or(VaultError::PassphraseUnneeded)?,
-            None => Derivation::new()?,
+            None => KeyDerivation::new()?,
         };
         let costs = derivation.clone();
         let derived = blocking(move || MasterKey::derive(&passphrase, &costs)).await;
@@ -207,8 +211,8 @@ impl FirstKey {
 
     fn meta(
         &self,
-        derivation: Option<Derivation>,
-        wrapped_key: Option<Sealed>,
+        derivation: Option<KeyDerivation>,
+        wrapped_key: Option<SealedBytes>,
     ) -> Result<VaultMeta, VaultError> {
         Ok(VaultMeta {
             derivation,
@@ -225,12 +229,12 @@ fn fits(meta: &VaultMeta, master: &MasterKey) -> bool {
 }
 
 /// What [`fits`] compares a key with.
-pub(super) fn check(master: &MasterKey) -> Result<Sealed, VaultError> {
+pub(super) fn check(master: &MasterKey) -> Result<SealedBytes, VaultError> {
     cipher::seal(master, CHECK_NAME, CHECK_TEXT.as_bytes())
 }
 
 /// The key in the file, for a vault that was made with one.
-fn key_in_file(meta: &Meta, path: &Path) -> Result<MasterKey, VaultError> {
+fn key_in_file(meta: &MetaRecord, path: &Path) -> Result<MasterKey, VaultError> {
     let known = meta.known.as_ref();
     if known.is_some_and(|meta| meta.derivation.is_some()) {
         return Err(VaultError::PassphraseNeeded);

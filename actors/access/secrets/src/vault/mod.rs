@@ -52,7 +52,7 @@ pub use messages::{VaultHandle, VaultMessage};
 pub use ring::{KeyPeers, VaultKey};
 pub use state::SECRET_PREFIX;
 
-use state::{Usage, VaultRecord, VaultState};
+use state::{SecretUsage, VaultRecord, VaultState};
 
 const MAILBOX_MESSAGES_MAX: u32 = 1024;
 /// How often last use is written down, when there was any.
@@ -96,7 +96,7 @@ const LIFE_CYCLE: LifeCycle = LifeCycle::new(
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA, LIFE_CYCLE);
     store
-        .tree::<Usage>(USAGE_TREE, USAGE_SCHEMA, PersonalData::Retained)
+        .tree::<SecretUsage>(USAGE_TREE, USAGE_SCHEMA, PersonalData::Retained)
         .map(drop)
 }
 
@@ -112,12 +112,12 @@ pub fn actor(
     secrets_max: usize,
 ) -> Result<(VaultHandle, ChildSpec), VaultError> {
     let secrets = store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA, LIFE_CYCLE);
-    let usage = store.tree::<Usage>(USAGE_TREE, USAGE_SCHEMA, PersonalData::Retained)?;
+    let usage = store.tree::<SecretUsage>(USAGE_TREE, USAGE_SCHEMA, PersonalData::Retained)?;
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let view = Arc::new(ArcSwap::from_pointee(load(&secrets, &usage)?.list()));
     let handle = VaultHandle::new(mailbox.clone(), Arc::clone(&view), secrets.clone(), key.clone());
     let store = store.clone();
-    let factory = move || Vault {
+    let factory = move || VaultActor {
         feed: store.follow(TREES),
         store: store.clone(),
         secrets: secrets.clone(),
@@ -131,7 +131,10 @@ pub fn actor(
     Ok((handle, ChildSpec::actor(mailbox, factory)))
 }
 
-fn load(secrets: &ReplicatedTree<VaultRecord>, usage: &TypedTree<Usage>) -> Result<VaultState, StoreError> {
+fn load(
+    secrets: &ReplicatedTree<VaultRecord>,
+    usage: &TypedTree<SecretUsage>,
+) -> Result<VaultState, StoreError> {
     let mut state = VaultState::default();
     for record in secrets.scan_prefix(state::SECRET_PREFIX) {
         if let (_, VaultRecord::Secret(secret)) = record? {
@@ -142,11 +145,11 @@ fn load(secrets: &ReplicatedTree<VaultRecord>, usage: &TypedTree<Usage>) -> Resu
     Ok(state)
 }
 
-struct Vault {
+struct VaultActor {
     store: Store,
     feed: TreeFeed,
     secrets: ReplicatedTree<VaultRecord>,
-    usage: TypedTree<Usage>,
+    usage: TypedTree<SecretUsage>,
     key: VaultKey,
     view: Arc<ArcSwap<Vec<SecretInfo>>>,
     state: VaultState,
@@ -155,7 +158,7 @@ struct Vault {
     writes_usage: bool,
 }
 
-impl Actor for Vault {
+impl Actor for VaultActor {
     type Message = VaultMessage;
     const KIND: &'static str = "vault";
 
@@ -264,7 +267,7 @@ impl Actor for Vault {
     }
 }
 
-impl Vault {
+impl VaultActor {
     /// Writes outside of the actor, so that other requests do not wait for a majority.
     fn write(
         &self,

@@ -23,7 +23,7 @@ use troupe_runtime::blocking;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
 use zeroize::Zeroizing;
 
-use super::cipher::{self, MasterKey, Sealed};
+use super::cipher::{self, MasterKey, SealedBytes};
 use super::key::{ATTEMPTS_MAX, CHECK_NAME, FirstKey, KEY_FILE_PREFIX, KeySource};
 use super::state::{META_KEY, SealedSecret, VaultMeta, VaultRecord, append};
 use super::{VAULT_SCHEMA, VAULT_TREE, VaultError};
@@ -44,15 +44,15 @@ pub trait KeyPeers: Send + Sync {
 
 /// Keys of one vault. Never shown.
 #[derive(Clone)]
-pub struct Keys(Vec<Arc<MasterKey>>);
+pub struct MasterKeys(Vec<Arc<MasterKey>>);
 
-impl From<MasterKey> for Keys {
+impl From<MasterKey> for MasterKeys {
     fn from(key: MasterKey) -> Self {
         Self(vec![Arc::new(key)])
     }
 }
 
-impl Keys {
+impl MasterKeys {
     pub(super) fn from_text(text: &str) -> Option<Self> {
         let mut keys = Vec::new();
         for key in text.split(',') {
@@ -90,7 +90,7 @@ impl Keys {
             .cloned()
     }
 
-    fn decrypt(&self, name: &str, sealed: &Sealed) -> Result<Zeroizing<String>, VaultError> {
+    fn decrypt(&self, name: &str, sealed: &SealedBytes) -> Result<Zeroizing<String>, VaultError> {
         let mut keys = self.0.iter().rev();
         let clear = keys.find_map(|key| cipher::open(key, name, sealed).ok());
         clear.ok_or_else(|| VaultError::Tampered {
@@ -115,26 +115,26 @@ impl Keys {
 }
 
 /// The keys of this node, and their file.
-struct Ring {
-    keys: ArcSwap<Keys>,
+struct KeyRing {
+    keys: ArcSwap<MasterKeys>,
     /// Locked while the file is written.
     path: Mutex<PathBuf>,
     /// Seals the file of a vault with a passphrase, whose data folder must not be enough to read the secrets.
     file_key: Option<Arc<MasterKey>>,
 }
 
-impl Ring {
+impl KeyRing {
     fn read(path: PathBuf, first: Arc<MasterKey>, is_sealed: bool) -> Result<Self, VaultError> {
-        let mut keys = Keys(vec![Arc::clone(&first)]);
+        let mut keys = MasterKeys(vec![Arc::clone(&first)]);
         if let Some(text) = files::read_private(&path)?.map(Zeroizing::new) {
             let stored = if is_sealed {
-                let sealed = serde_json::from_str::<Sealed>(&text).ok();
+                let sealed = serde_json::from_str::<SealedBytes>(&text).ok();
                 let clear = sealed.and_then(|sealed| cipher::open(&first, KEYS_NAME, &sealed).ok());
-                clear.and_then(|clear| Keys::from_text(&clear))
+                clear.and_then(|clear| MasterKeys::from_text(&clear))
             } else {
                 text.trim()
                     .strip_prefix(KEY_FILE_PREFIX)
-                    .and_then(Keys::from_text)
+                    .and_then(MasterKeys::from_text)
             };
             keys = keys.with(stored.ok_or_else(|| VaultError::KeysUnreadable { path: path.clone() })?);
         }
@@ -146,7 +146,7 @@ impl Ring {
     }
 
     /// Blocks. A key is neither used nor passed on before it is durable.
-    fn add(&self, keys: Keys) -> Result<(), VaultError> {
+    fn add(&self, keys: MasterKeys) -> Result<(), VaultError> {
         let path = self.path.lock();
         let known = self.keys.load_full();
         let all = known.with(keys);
@@ -165,10 +165,10 @@ impl Ring {
 }
 
 /// The key with which secrets are encrypted now.
-pub(super) struct Current {
+pub(super) struct CurrentKey {
     pub key: Arc<MasterKey>,
     /// With all earlier keys.
-    pub keys: Arc<Keys>,
+    pub keys: Arc<MasterKeys>,
     pub meta: VaultMeta,
     /// Fails after a rotation, so that a node that lags behind writes nothing with a former key.
     pub batch: RecordBatch,
@@ -177,7 +177,7 @@ pub(super) struct Current {
 /// The keys of a vault, verified. Never shown. Cheap to clone.
 #[derive(Clone)]
 pub struct VaultKey {
-    ring: Arc<Ring>,
+    ring: Arc<KeyRing>,
     tree: ReplicatedTree<VaultRecord>,
     source: &'static str,
     pub(super) store: Store,
@@ -194,7 +194,7 @@ impl VaultKey {
     pub async fn open(store: &Store, source: KeySource) -> Result<Self, VaultError> {
         let has_passphrase = matches!(source, KeySource::Passphrase(_));
         let first = FirstKey::open(store, source).await?;
-        let ring = Ring::read(store.folder().join(KEYS_FILE), first.master, has_passphrase)?;
+        let ring = KeyRing::read(store.folder().join(KEYS_FILE), first.master, has_passphrase)?;
         Ok(Self {
             ring: Arc::new(ring),
             tree: store
@@ -219,7 +219,8 @@ impl VaultKey {
     /// When the keys cannot be stored.
     pub async fn exchange(&self, offered: &str) -> Result<SecretString, VaultError> {
         if !offered.is_empty() {
-            let keys = Keys::from_text(offered).ok_or_else(|| not_stored("they are malformed".to_owned()))?;
+            let keys =
+                MasterKeys::from_text(offered).ok_or_else(|| not_stored("they are malformed".to_owned()))?;
             let ring = Arc::clone(&self.ring);
             let added = blocking(move || ring.add(keys)).await;
             added.map_err(|error| not_stored(error.to_string()))??;
@@ -232,7 +233,7 @@ impl VaultKey {
         self.source
     }
 
-    pub(super) fn current(&self) -> Result<Current, VaultError> {
+    pub(super) fn current(&self) -> Result<CurrentKey, VaultError> {
         let record = self.tree.get_versioned(META_KEY)?.ok_or(VaultError::KeyAbsent)?;
         let VaultRecord::Meta(meta) = record.value else {
             return Err(VaultError::KeyAbsent);
@@ -241,7 +242,7 @@ impl VaultKey {
         let key = keys.current(&meta).ok_or(VaultError::KeyAbsent)?;
         let mut batch = RecordBatch::default();
         self.tree.guard_into(&mut batch, META_KEY, Some(record.version));
-        Ok(Current {
+        Ok(CurrentKey {
             key,
             keys,
             meta,
@@ -249,7 +250,7 @@ impl VaultKey {
         })
     }
 
-    pub(super) fn decrypt(&self, name: &str, sealed: &Sealed) -> Result<Zeroizing<String>, VaultError> {
+    pub(super) fn decrypt(&self, name: &str, sealed: &SealedBytes) -> Result<Zeroizing<String>, VaultError> {
         let clear = self.ring.keys.load().decrypt(name, sealed);
         // Only a node that has the current key knows that the text is damaged.
         clear.or_else(|_| self.current()?.keys.decrypt(name, sealed))

@@ -9,7 +9,7 @@ use troupe_protocol::time::Timestamp;
 use zeroize::Zeroizing;
 
 use super::VaultError;
-use super::cipher::{Derivation, Sealed};
+use super::cipher::{KeyDerivation, SealedBytes};
 use crate::secret_sources::SECRET_BYTES_MAX;
 
 /// Users of a secret that are remembered.
@@ -41,15 +41,15 @@ pub(super) enum VaultRecord {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct VaultMeta {
     /// Only when it comes from a passphrase.
-    pub derivation: Option<Derivation>,
+    pub derivation: Option<KeyDerivation>,
     /// A known text, sealed.
-    pub check: Sealed,
+    pub check: SealedBytes,
     /// The vault's key, sealed with the cluster's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wrapped_key: Option<Sealed>,
+    pub wrapped_key: Option<SealedBytes>,
     /// After a rotation: the known text, sealed with the current key. The other fields stay those of the first key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rotated_check: Option<Sealed>,
+    pub rotated_check: Option<SealedBytes>,
 }
 
 /// A secret as it is kept.
@@ -58,7 +58,7 @@ pub(super) struct SealedSecret {
     pub name: SecretName,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
-    pub sealed: Sealed,
+    pub sealed: SealedBytes,
     /// If the value was encrypted again with another key: its first nonce, by which the audit log knows that it is the same value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_nonce: Option<String>,
@@ -66,31 +66,31 @@ pub(super) struct SealedSecret {
 
 /// When and by whom a secret was used.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Usage {
+pub(super) struct SecretUsage {
     pub last_used_at: Option<Timestamp>,
     /// The most recent first.
     pub used_by: Vec<String>,
 }
 
-struct Entry {
+struct VaultEntry {
     secret: SealedSecret,
-    usage: Usage,
+    usage: SecretUsage,
     usage_is_fresh: bool,
 }
 
 #[derive(Default)]
 pub(super) struct VaultState {
-    secrets: BTreeMap<SecretName, Entry>,
+    secrets: BTreeMap<SecretName, VaultEntry>,
     resolved: u64,
     missed: u64,
 }
 
 impl VaultState {
     /// Takes back what was kept.
-    pub(super) fn restore(&mut self, secret: SealedSecret, usage: Usage) {
+    pub(super) fn restore(&mut self, secret: SealedSecret, usage: SecretUsage) {
         self.secrets.insert(
             secret.name.clone(),
-            Entry {
+            VaultEntry {
                 secret,
                 usage,
                 usage_is_fresh: false,
@@ -121,7 +121,7 @@ impl VaultState {
     }
 
     /// The record of a secret that is about to be put.
-    pub(super) fn next_secret(&self, name: SecretName, sealed: Sealed, now: Timestamp) -> SealedSecret {
+    pub(super) fn next_secret(&self, name: SecretName, sealed: SealedBytes, now: Timestamp) -> SealedSecret {
         let created_at = self
             .secrets
             .get(&name)
@@ -139,7 +139,7 @@ impl VaultState {
     pub(super) fn put(&mut self, secret: SealedSecret) {
         match self.secrets.get_mut(&secret.name) {
             Some(entry) => entry.secret = secret,
-            None => self.restore(secret, Usage::default()),
+            None => self.restore(secret, SecretUsage::default()),
         }
     }
 
@@ -150,7 +150,7 @@ impl VaultState {
 
     /// The public part of a secret.
     pub(super) fn info(&self, name: &SecretName) -> Option<SecretInfo> {
-        self.secrets.get(name).map(Entry::info)
+        self.secrets.get(name).map(VaultEntry::info)
     }
 
     pub(super) fn contains(&self, name: &SecretName) -> bool {
@@ -170,13 +170,13 @@ impl VaultState {
     }
 
     pub(super) fn list(&self) -> Vec<SecretInfo> {
-        self.secrets.values().map(Entry::info).collect()
+        self.secrets.values().map(VaultEntry::info).collect()
     }
 
     /// Fills in a template and notes who used what.
     pub(super) fn resolve(
         &mut self,
-        decrypt: impl Fn(&str, &Sealed) -> Result<Zeroizing<String>, VaultError>,
+        decrypt: impl Fn(&str, &SealedBytes) -> Result<Zeroizing<String>, VaultError>,
         template: &SecretTemplate,
         user: &str,
         now: Timestamp,
@@ -194,7 +194,7 @@ impl VaultState {
 
     fn open(
         &mut self,
-        decrypt: impl Fn(&str, &Sealed) -> Result<Zeroizing<String>, VaultError>,
+        decrypt: impl Fn(&str, &SealedBytes) -> Result<Zeroizing<String>, VaultError>,
         name: &SecretName,
         user: &str,
         now: Timestamp,
@@ -213,7 +213,7 @@ impl VaultState {
     }
 
     /// The usage that is not written down yet; from now on it counts as written.
-    pub(super) fn take_fresh_usage(&mut self) -> Vec<(SecretName, Usage)> {
+    pub(super) fn take_fresh_usage(&mut self) -> Vec<(SecretName, SecretUsage)> {
         let fresh = self.secrets.iter_mut().filter(|(_, entry)| entry.usage_is_fresh);
         fresh
             .map(|(name, entry)| {
@@ -224,7 +224,7 @@ impl VaultState {
     }
 }
 
-impl Entry {
+impl VaultEntry {
     fn info(&self) -> SecretInfo {
         SecretInfo {
             name: self.secret.name.clone(),

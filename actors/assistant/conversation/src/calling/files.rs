@@ -14,7 +14,7 @@ use troupe_protocol::document::Attachment;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::text::shortened;
 
-use troupe_documents::attachments::{FileKeeper, ProducedFile};
+use troupe_documents::attachments::{ProducedFile, ResultFileStore};
 use troupe_tools::SERVER_NAME;
 
 /// Files of one result.
@@ -28,7 +28,7 @@ const SHOWING_TOOLS: [&str; 2] = ["look_at_picture", "look_at_screen"];
 
 /// Stores the files of a result. If some are not stored, the result gains a text with the reasons.
 pub(crate) async fn keep_files(
-    keeper: &dyn FileKeeper,
+    keeper: &dyn ResultFileStore,
     result: &mut Value,
     call: &ToolCall,
     conversation: ConversationId,
@@ -74,7 +74,7 @@ pub(crate) async fn keep_files(
 
 /// The stored file, or a note with the reason why it is not stored.
 async fn keep_part(
-    keeper: &dyn FileKeeper,
+    keeper: &dyn ResultFileStore,
     part: &Value,
     stem: String,
     conversation: ConversationId,

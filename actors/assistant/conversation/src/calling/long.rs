@@ -3,7 +3,7 @@
 use troupe_protocol::conversation::Turn;
 use troupe_protocol::id::ConversationId;
 
-use crate::keeper::KeeperMessage;
+use crate::keeper::ReconcilerMessage;
 use crate::shared::ConversationContext;
 use crate::state::ConversationState;
 use troupe_tool_calls::long;
@@ -44,7 +44,7 @@ impl ConversationContext {
                 && !call.is_over()
             {
                 // A refused message becomes a dead letter; the call then stays in the list of running calls.
-                let _ = self.keeper.tell(KeeperMessage::CancelLongCall(id));
+                let _ = self.keeper.tell(ReconcilerMessage::CancelLongCall(id));
             }
         }
     }

@@ -12,8 +12,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::WriteError;
 use ulid::Ulid;
 
-use super::urls::{self, Schemes};
-use crate::storage::contents::{ContentName, Contents};
+use super::urls::{self, UrlSchemes};
+use crate::storage::contents::{ContentName, ContentStore};
 use troupe_tools::{SERVER_NAME, ToolDocument};
 
 const READ_RESOURCE: &str = "read_resource";
@@ -76,22 +76,22 @@ impl ReceivedData {
     /// Whether the call could send data in a URL that the person did not type.
     pub fn may_leave_by_url(&self, tool: &ToolDocument, arguments: &Value) -> bool {
         let schemes = match (&*tool.server, tool.name.as_str()) {
-            (SERVER_NAME, READ_RESOURCE) => Schemes::Web,
+            (SERVER_NAME, READ_RESOURCE) => UrlSchemes::Web,
             // They open no URL, and each call of a script is judged by itself.
             (SERVER_NAME, _) => return false,
-            _ => Schemes::All,
+            _ => UrlSchemes::All,
         };
         !self.reads.is_empty() && urls::has_untyped(arguments, schemes, &self.messages)
     }
 }
 
-pub(crate) fn stored_reads(contents: &Contents, id: ConversationId) -> Vec<EarlierRead> {
+pub(crate) fn stored_reads(contents: &ContentStore, id: ConversationId) -> Vec<EarlierRead> {
     contents.get(&key_of(id)).unwrap_or_default()
 }
 
 /// Writes only if a server is new.
 pub(crate) async fn store_reads(
-    contents: &Contents,
+    contents: &ContentStore,
     id: ConversationId,
     reads: Vec<EarlierRead>,
 ) -> Result<(), WriteError> {
@@ -109,5 +109,5 @@ pub(crate) async fn store_reads(
 }
 
 fn key_of(id: ConversationId) -> String {
-    Contents::key(id, TurnId::from_ulid(Ulid::nil()), ContentName::Reads)
+    ContentStore::key(id, TurnId::from_ulid(Ulid::nil()), ContentName::Reads)
 }

@@ -37,9 +37,9 @@ pub fn within(
         return (router.clone(), Arc::clone(caller));
     };
     let server = virtual_servers.get(name.as_str());
-    let part = Arc::new(Part {
+    let part = Arc::new(VirtualTools {
         shares_name: router.is_registered(name),
-        ..Part::of(server.as_deref())
+        ..VirtualTools::of(server.as_deref())
     });
     let caller = Arc::new(CallerThrough {
         part: Arc::clone(&part),
@@ -49,7 +49,7 @@ pub fn within(
 }
 
 /// The tools of a virtual server.
-struct Part {
+struct VirtualTools {
     /// By server, then by tool. `None` for a tool with items that differ: the index has it once, so it is unknown which is meant.
     items: HashMap<String, HashMap<String, Option<VirtualItem>>>,
     /// The name of the virtual server, unless it is gone.
@@ -58,7 +58,7 @@ struct Part {
     shares_name: bool,
 }
 
-impl Part {
+impl VirtualTools {
     fn of(server: Option<&VirtualServer>) -> Self {
         let mut items: HashMap<String, HashMap<String, Option<VirtualItem>>> = HashMap::new();
         for item in server
@@ -97,7 +97,7 @@ fn are_called_alike(one: &VirtualItem, other: &VirtualItem) -> bool {
     (&one.fixed, &one.hidden, one.timeout_ms) == (&other.fixed, &other.hidden, other.timeout_ms)
 }
 
-impl ToolLens for Part {
+impl ToolLens for VirtualTools {
     fn includes(&self, tool: &ToolDocument) -> bool {
         self.item(&tool.server, &tool.name).is_some()
     }
@@ -130,7 +130,7 @@ impl ToolLens for Part {
 
 /// Calls the tools of a virtual server as it says, and no others.
 struct CallerThrough {
-    part: Arc<Part>,
+    part: Arc<VirtualTools>,
     caller: Arc<dyn ToolCaller>,
 }
 
@@ -236,14 +236,14 @@ mod tests {
         }
     }
 
-    fn part(items: Value) -> Arc<Part> {
+    fn part(items: Value) -> Arc<VirtualTools> {
         let server = VirtualServer {
             name: "v".parse().unwrap(),
             definition: serde_json::from_value(json!({ "items": items })).unwrap(),
             updated_at: Timestamp::from_unix_ms(0),
             updated_by: "ada".to_owned(),
         };
-        Arc::new(Part::of(Some(&server)))
+        Arc::new(VirtualTools::of(Some(&server)))
     }
 
     fn tool(server: &str, name: &str) -> Arc<ToolDocument> {
@@ -317,6 +317,9 @@ mod tests {
         ]));
         assert!(!part.includes(&tool("mail", "send")));
         assert!(part.includes(&tool("mail", "read")));
-        assert!(!Part::of(None).includes(&tool("mail", "read")), "it is gone");
+        assert!(
+            !VirtualTools::of(None).includes(&tool("mail", "read")),
+            "it is gone"
+        );
     }
 }

@@ -39,7 +39,7 @@ const DIVERGED: &str = "the script made other calls when it continued, so it was
 
 /// What one stage has learnt.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Stage {
+pub(crate) struct ScriptStage {
     /// Only the first stage of a script has it.
     pub start: Option<ScriptStart>,
     /// The outcomes that no earlier stage has, each with the checksum of its call.
@@ -49,10 +49,10 @@ pub(crate) struct Stage {
 }
 
 #[derive(Default)]
-struct Progress {
+struct ScriptProgress {
     /// The outcomes of earlier stages that the script has not reached yet.
     known: VecDeque<(u32, ScriptOutcome)>,
-    stage: Stage,
+    stage: ScriptStage,
     planned: Vec<PlannedCall>,
     has_diverged: bool,
     /// The size of the results that the stage has read.
@@ -60,7 +60,7 @@ struct Progress {
 }
 
 /// How a script's call is made.
-enum Plan {
+enum ScriptCallPlan {
     Refused(String),
     Read(Arc<ToolDocument>),
     Change(Arc<ToolDocument>),
@@ -71,12 +71,12 @@ pub(crate) struct StageHost {
     tools: TurnTools,
     by_name: Toolset,
     start: ScriptStart,
-    progress: Mutex<Progress>,
+    progress: Mutex<ScriptProgress>,
 }
 
 impl StageHost {
     /// `stages` are the earlier ones, oldest first. `made` are the script's calls in the turn, with their whole results.
-    pub fn new(tools: TurnTools, mut stages: Vec<Stage>, made: &[ToolCall]) -> Self {
+    pub fn new(tools: TurnTools, mut stages: Vec<ScriptStage>, made: &[ToolCall]) -> Self {
         let first_start = stages.first().and_then(|stage| stage.start);
         let start = first_start.unwrap_or_else(|| ScriptStart {
             seed: fastrand::u32(..),
@@ -85,14 +85,14 @@ impl StageHost {
         let wanted = stages.last_mut().map(|stage| std::mem::take(&mut stage.wanted));
         let outcomes = outcomes_of(&wanted.unwrap_or_default(), made);
         let earlier = stages.into_iter().flat_map(|stage| stage.outcomes);
-        let progress = Progress {
+        let progress = ScriptProgress {
             known: earlier.chain(outcomes.clone()).collect(),
-            stage: Stage {
+            stage: ScriptStage {
                 start: first_start.is_none().then_some(start),
                 outcomes,
                 wanted: Vec::new(),
             },
-            ..Progress::default()
+            ..ScriptProgress::default()
         };
         Self {
             by_name: Toolset::of(tools.tools().to_vec()),
@@ -110,7 +110,10 @@ impl StageHost {
     ///
     /// # Errors
     /// When the script did not repeat the calls of its earlier stages.
-    pub fn suspension(&self, result: &Value) -> Result<Option<(Stage, Vec<PlannedCall>)>, Box<CallFailure>> {
+    pub fn suspension(
+        &self,
+        result: &Value,
+    ) -> Result<Option<(ScriptStage, Vec<PlannedCall>)>, Box<CallFailure>> {
         let progress = std::mem::take(&mut *self.progress.lock());
         if progress.has_diverged {
             return Err(Box::new(CallFailure::not_done(Code::CallCancelled, DIVERGED)));
@@ -126,10 +129,10 @@ impl StageHost {
         Ok((!progress.planned.is_empty()).then_some((progress.stage, progress.planned)))
     }
 
-    fn plan(&self, call: &ScriptCall) -> Plan {
+    fn plan(&self, call: &ScriptCall) -> ScriptCallPlan {
         let Some(tool) = self.by_name.get(&call.name).cloned() else {
             let reason = format!("no tool that you may use has this name ({})", Code::ToolNotFound);
-            return Plan::Refused(reason);
+            return ScriptCallPlan::Refused(reason);
         };
         let faults = schema::faults(&tool.input_schema.read(), &call.arguments);
         // Only a call of the turn extends its time limit, outlives its node, or gives the person a file.
@@ -141,17 +144,19 @@ impl StageHost {
         };
         match self.tools.policy.of(&tool) {
             _ if is_script(&tool.server, &tool.name) => {
-                Plan::Refused("a script cannot run a script".to_owned())
+                ScriptCallPlan::Refused("a script cannot run a script".to_owned())
             }
-            Approval::Deny => Plan::Refused(format!("{FORBIDDEN} ({})", Code::CallForbidden)),
+            Approval::Deny => ScriptCallPlan::Refused(format!("{FORBIDDEN} ({})", Code::CallForbidden)),
             _ if !faults.is_empty() => {
-                Plan::Refused(format!("{} ({})", faults.join("; "), Code::ArgumentsInvalid))
+                ScriptCallPlan::Refused(format!("{} ({})", faults.join("; "), Code::ArgumentsInvalid))
             }
-            Approval::Auto if !may_change_something(&tool) && !needs_turn && !is_asked() => Plan::Read(tool),
-            _ if bytes_of(call) > ARGUMENTS_BYTES_MAX => Plan::Refused(format!(
+            Approval::Auto if !may_change_something(&tool) && !needs_turn && !is_asked() => {
+                ScriptCallPlan::Read(tool)
+            }
+            _ if bytes_of(call) > ARGUMENTS_BYTES_MAX => ScriptCallPlan::Refused(format!(
                 "the arguments of a call that may change something may have {ARGUMENTS_BYTES_MAX} bytes; make smaller calls"
             )),
-            _ => Plan::Change(tool),
+            _ => ScriptCallPlan::Change(tool),
         }
     }
 
@@ -162,9 +167,9 @@ impl StageHost {
         let result = match self.plan(call) {
             // The script ends at this limit once it has the outcomes.
             _ if is_full => Err("the results of the script are too large".to_owned()),
-            Plan::Refused(reason) => Err(reason),
-            Plan::Change(_) => Err("the call now requires an approval; make it again".to_owned()),
-            Plan::Read(tool) => {
+            ScriptCallPlan::Refused(reason) => Err(reason),
+            ScriptCallPlan::Change(_) => Err("the call now requires an approval; make it again".to_owned()),
+            ScriptCallPlan::Read(tool) => {
                 let TurnTools { caller, deadline, .. } = &self.tools;
                 let principal = &self.tools.calling_principal();
                 let extras = CallExtras {
@@ -216,7 +221,7 @@ impl StageHost {
         let mut bytes = 0;
         for call in calls.into_iter().take(CHANGES_AT_ONCE) {
             bytes += bytes_of(&call);
-            let Plan::Change(tool) = self.plan(&call) else {
+            let ScriptCallPlan::Change(tool) = self.plan(&call) else {
                 break;
             };
             if bytes > CHANGES_BYTES_MAX && !progress.planned.is_empty() {
@@ -265,7 +270,7 @@ impl ScriptHost for StageHost {
         Box::pin(async move {
             let mut calls = VecDeque::from(calls);
             let mut outcomes = self.replay(&mut calls)?;
-            let is_read = |call: &&ScriptCall| !matches!(self.plan(call), Plan::Change(_));
+            let is_read = |call: &&ScriptCall| !matches!(self.plan(call), ScriptCallPlan::Change(_));
             let count = calls.iter().take_while(is_read).count();
             let made: Vec<_> = calls.drain(..count).collect();
             let reads: Vec<_> = made.iter().map(|call| self.read(call)).collect();

@@ -4,14 +4,14 @@ use serde_json::Value;
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::routing::{ArgumentSource, Route};
 
-use troupe_router::responder::{Ending, PlannedCall, Response, Toolbox};
+use troupe_router::responder::{PlannedCall, Response, Toolbox, TurnEnding};
 use troupe_tools::form;
-use troupe_tools::form::Submission;
+use troupe_tools::form::FormSubmission;
 use troupe_tools::schema;
 
 /// The call, or the form again if a value is invalid. Without such a tool, the message is an ordinary one.
-pub(crate) fn response(submitted: &Submission, tools: &dyn Toolbox) -> Response {
-    let Submission {
+pub(crate) fn response(submitted: &FormSubmission, tools: &dyn Toolbox) -> Response {
+    let FormSubmission {
         server,
         tool,
         arguments,
@@ -40,7 +40,7 @@ pub(crate) fn response(submitted: &Submission, tools: &dyn Toolbox) -> Response 
     }
     let offer = form::of(&known, arguments, 1.0);
     let text = format!("Please correct the invalid values ({}).", faults.join("; "));
-    Response::Ended(Box::new(Ending {
+    Response::Ended(Box::new(TurnEnding {
         route: Some(route),
         missing: [
             schema::faulty_arguments(&input_schema, arguments),
@@ -48,6 +48,6 @@ pub(crate) fn response(submitted: &Submission, tools: &dyn Toolbox) -> Response 
         ]
         .concat(),
         offers: vec![offer],
-        ..Ending::new(TurnStatus::ArgumentNeeded, text)
+        ..TurnEnding::new(TurnStatus::ArgumentNeeded, text)
     }))
 }

@@ -15,8 +15,8 @@ use super::approval::ApprovalPolicy;
 use super::received::ReceivedData;
 use troupe_multimodal::reranking::Reranker;
 use troupe_router::RouterHandle;
-use troupe_router::responder::{Read, Toolbox};
-use troupe_router::selection::Ranked;
+use troupe_router::responder::{ReadCall, Toolbox};
+use troupe_router::selection::RankedTool;
 use troupe_runtime::Deadline;
 use troupe_tool_calls::{CallExtras, FormAsker, ToolCaller};
 use troupe_tools::effect::may_change_something;
@@ -62,17 +62,17 @@ pub(crate) struct TurnTools {
     services: ToolboxServices,
     pub deadline: Deadline,
     all: OnceLock<Vec<Arc<ToolDocument>>>,
-    reads: Mutex<Reads>,
+    reads: Mutex<ToolReads>,
     running: Semaphore,
     /// Whether a read has counted for limits. How many files are searched must not decide how many questions a person can ask.
     has_counted: tokio::sync::Mutex<bool>,
 }
 
 #[derive(Default)]
-struct Reads {
+struct ToolReads {
     begun: usize,
     bytes: usize,
-    by_call: HashMap<String, Result<Read, Problem>>,
+    by_call: HashMap<String, Result<ReadCall, Problem>>,
 }
 
 impl TurnTools {
@@ -122,7 +122,7 @@ impl TurnTools {
         self.policy.confirms_urls_of(tool) && self.received.lock().may_leave_by_url(tool, arguments)
     }
 
-    async fn call(&self, tool: &ToolDocument, arguments: Arguments) -> Result<Read, Problem> {
+    async fn call(&self, tool: &ToolDocument, arguments: Arguments) -> Result<ReadCall, Problem> {
         let _permit = self.running.acquire().await;
         // The others wait for the first call, which a limit can refuse.
         let mut has_counted = self.has_counted.lock().await;
@@ -149,7 +149,7 @@ impl TurnTools {
             *has_counted = outcome.is_ok();
             outcome
         };
-        Ok(Read {
+        Ok(ReadCall {
             server: tool.server.to_string(),
             tool: tool.name.clone(),
             arguments,
@@ -172,7 +172,7 @@ impl Toolbox for TurnTools {
         &'a self,
         text: &'a str,
         is_left_out: fn(&ToolDocument) -> bool,
-    ) -> BoxFuture<'a, Vec<Ranked>> {
+    ) -> BoxFuture<'a, Vec<RankedTool>> {
         let router = self.router.without(is_left_out);
         Box::pin(async move { router.choices(text, &self.principal, self.deadline).await })
     }
@@ -193,7 +193,7 @@ impl Toolbox for TurnTools {
         &'a self,
         tool: &'a ToolDocument,
         arguments: Arguments,
-    ) -> BoxFuture<'a, Result<Read, Problem>> {
+    ) -> BoxFuture<'a, Result<ReadCall, Problem>> {
         Box::pin(async move {
             if may_change_something(tool)
                 || self.policy.of(tool) != Approval::Auto
@@ -228,10 +228,10 @@ impl Toolbox for TurnTools {
         })
     }
 
-    fn calculate<'a>(&'a self, expression: &'a str) -> BoxFuture<'a, Read> {
+    fn calculate<'a>(&'a self, expression: &'a str) -> BoxFuture<'a, ReadCall> {
         Box::pin(async move {
             let began = Instant::now();
-            Read {
+            ReadCall {
                 server: SERVER_NAME.to_owned(),
                 tool: "calculate".to_owned(),
                 arguments: Arguments::from_iter([("expression".to_owned(), expression.into())]),

@@ -6,13 +6,13 @@ use serde_json::Value;
 const WEB_SCHEMES: [&str; 5] = ["http", "https", "ws", "wss", "ftp"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Schemes {
+pub(super) enum UrlSchemes {
     All,
     /// For the addresses of resources, whose schemes each server makes up.
     Web,
 }
 
-pub(super) fn has_untyped(value: &Value, schemes: Schemes, messages: &[String]) -> bool {
+pub(super) fn has_untyped(value: &Value, schemes: UrlSchemes, messages: &[String]) -> bool {
     let is_untyped = |text: &str| {
         url_in(text, schemes).is_some_and(|url| !messages.iter().any(|message| is_typed(&url, message)))
     };
@@ -27,7 +27,7 @@ pub(super) fn has_untyped(value: &Value, schemes: Schemes, messages: &[String]) 
 }
 
 /// The text from its first URL on. Parsers skip line breaks in a URL, and encode its spaces, so neither ends it.
-fn url_in(text: &str, schemes: Schemes) -> Option<String> {
+fn url_in(text: &str, schemes: UrlSchemes) -> Option<String> {
     let text = text.replace(['\t', '\r', '\n'], "");
     if begins_with_host(text.trim()) {
         return Some(text.trim().to_owned());
@@ -41,7 +41,7 @@ fn url_in(text: &str, schemes: Schemes) -> Option<String> {
         let is_web = WEB_SCHEMES.contains(&scheme.as_str())
             && rest.starts_with(|letter: char| !letter.is_whitespace());
         let has_host = rest.starts_with("//") && !rest.starts_with("///");
-        if is_web || (has_host && schemes == Schemes::All) {
+        if is_web || (has_host && schemes == UrlSchemes::All) {
             return Some(text[start..].trim_end().to_owned());
         }
     }
@@ -96,11 +96,11 @@ mod tests {
             ("für postgres://secret.example.org", true),
         ] {
             assert_eq!(
-                has_untyped(&json!({ "pages": [text] }), Schemes::All, &messages),
+                has_untyped(&json!({ "pages": [text] }), UrlSchemes::All, &messages),
                 is_untyped,
                 "{text}"
             );
         }
-        assert!(!has_untyped(&json!("notes://board"), Schemes::Web, &messages));
+        assert!(!has_untyped(&json!("notes://board"), UrlSchemes::Web, &messages));
     }
 }

@@ -12,8 +12,8 @@ use troupe_runtime::blocking;
 
 use super::ResultError;
 use crate::state::{RESULT_BYTES_KEY, RESULT_BYTES_MAX};
-use crate::storage::contents::{ContentName, Contents, PreparedContent};
-use crate::thinking::{Reading, ResultId, beginning};
+use crate::storage::contents::{ContentName, ContentStore, PreparedContent};
+use crate::thinking::{ResultId, ResultReader, beginning};
 use crate::work::stored;
 use troupe_tools::results::table::TableText;
 use troupe_tools::results::{is_error, value_of};
@@ -31,29 +31,29 @@ const TABLE_ROWS_MIN: usize = 2;
 #[derive(Serialize, Deserialize)]
 struct StoredResult {
     #[serde(flatten)]
-    reading: Reading,
+    reading: ResultReader,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     result: Option<Value>,
 }
 
 /// What is stored of a result.
 #[derive(Debug, PartialEq)]
-pub enum KeptResult {
+pub enum ConversationResult {
     /// A `CallToolResult`.
     Whole(Value),
     /// The beginning of its text, which says that it is cut.
     Part(String),
 }
 
-impl KeptResult {
+impl ConversationResult {
     /// `of_step` is the result as its step has it. Blocks.
     pub(crate) fn load(
-        contents: &Contents,
+        contents: &ContentStore,
         conversation: ConversationId,
         id: ResultId,
         of_step: Value,
     ) -> Self {
-        let key = Contents::key(conversation, id.turn, ContentName::Result(id.call));
+        let key = ContentStore::key(conversation, id.turn, ContentName::Result(id.call));
         Self::of(contents.get(&key), of_step)
     }
 
@@ -64,7 +64,7 @@ impl KeptResult {
             }) => return Self::Whole(result),
             _ if of_step["_meta"][RESULT_BYTES_KEY].is_null() => return Self::Whole(of_step),
             Some(stored) => stored.reading,
-            None => return Self::Part(Reading::of_step(&of_step).text),
+            None => return Self::Part(ResultReader::of_step(&of_step).text),
         };
         if reading.text.len() > TEXT_BYTES_MAX {
             return Self::Part(reading.text);
@@ -88,26 +88,26 @@ impl KeptResult {
     /// The text that a model reads. Blocks.
     pub fn into_text(self) -> String {
         match self {
-            Self::Whole(result) => Reading::of_step(&result).text,
+            Self::Whole(result) => ResultReader::of_step(&result).text,
             Self::Part(text) => text,
         }
     }
 }
 
 /// Keeps the result of one call.
-pub(crate) struct Keeping {
-    pub contents: Contents,
+pub(crate) struct ResultWriter {
+    pub contents: ContentStore,
     pub conversation: ConversationId,
     pub id: ResultId,
     /// What the turn has kept so far.
     pub kept_bytes: Arc<AtomicUsize>,
 }
 
-impl Keeping {
+impl ResultWriter {
     /// The content, if the step cannot hold the result or if it has pictures; and the result as a table, if it has rows.
     pub async fn keep(self, result: &Value) -> (Option<PreparedContent>, Option<ResultTable>) {
         let id = self.id;
-        if !Reading::has_pictures(result) && result.to_string().len() <= RESULT_BYTES_MAX {
+        if !ResultReader::has_pictures(result) && result.to_string().len() <= RESULT_BYTES_MAX {
             return (None, table_of(result, &value_of(result), id));
         }
         let result = result.clone();
@@ -115,8 +115,8 @@ impl Keeping {
             let value = value_of(&result);
             let table = table_of(&result, &value, id);
             let result = without_repetition(result, &value);
-            let reading = Reading {
-                text: beginning(&Reading::of_step(&result).text, BEGINNING_BYTES),
+            let reading = ResultReader {
+                text: beginning(&ResultReader::of_step(&result).text, BEGINNING_BYTES),
                 pictures: Vec::new(),
             };
             let bytes = result.to_string().len();
@@ -129,7 +129,7 @@ impl Keeping {
         if self.kept_bytes.fetch_add(bytes, Ordering::Relaxed) > KEPT_BYTES_MAX {
             return (None, None);
         }
-        let key = Contents::key(self.conversation, id.turn, ContentName::Result(id.call));
+        let key = ContentStore::key(self.conversation, id.turn, ContentName::Result(id.call));
         match stored(&self.contents, key, &result).await {
             Some(content) => (Some(content), table),
             None => (None, None),
@@ -158,13 +158,13 @@ fn without_repetition(mut result: Value, value: &Value) -> Value {
 
 /// The call with its whole result, for a script. A script never gets a part of a result.
 pub(crate) fn with_whole_result(
-    contents: &Contents,
+    contents: &ContentStore,
     conversation: ConversationId,
     id: ResultId,
     mut call: ToolCall,
 ) -> ToolCall {
     if let Some(of_step) = call.result.take() {
-        match KeptResult::load(contents, conversation, id, of_step).whole(&id.to_string()) {
+        match ConversationResult::load(contents, conversation, id, of_step).whole(&id.to_string()) {
             Ok(result) => call.result = Some(result),
             Err(error) => call.problem = Some(Problem::new(error.code(), error.to_string())),
         }
@@ -183,7 +183,7 @@ mod tests {
             json!({ "content": [{ "type": "text", "text": "a,b" }], "_meta": { RESULT_BYTES_KEY: 99_999 } });
         let kept = |text: Option<&str>| {
             let stored = text.map(|text| serde_json::from_value(json!({ "text": text })).unwrap());
-            KeptResult::of(stored, of_step.clone())
+            ConversationResult::of(stored, of_step.clone())
         };
         assert_eq!(value_of(&kept(Some("[1]")).whole("r").unwrap()), json!([1]));
         let cut = beginning(&"a".repeat(TEXT_BYTES_MAX + 1), TEXT_BYTES_MAX);

@@ -10,9 +10,9 @@ use troupe_runtime::blocking;
 use troupe_store::{StoreError, WriteError};
 
 use super::ConversationsHandle;
-use super::storage::record::{ConversationKind, Owner};
+use super::storage::record::{ConversationKind, ConversationOwner};
 use super::thinking::{ResultId, ResultName};
-use keeping::KeptResult;
+use keeping::ConversationResult;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ResultError {
@@ -54,7 +54,11 @@ impl ConversationsHandle {
     ///
     /// # Errors
     /// When there is no such result, or the store cannot be read.
-    pub async fn kept_result(&self, name: &str, principal: &Principal) -> Result<KeptResult, ResultError> {
+    pub async fn kept_result(
+        &self,
+        name: &str,
+        principal: &Principal,
+    ) -> Result<ConversationResult, ResultError> {
         let not_found = || ResultError::NotFound(name.to_owned());
         let wanted = ResultName::read(name).ok_or_else(not_found)?;
         let find = || {
@@ -83,10 +87,10 @@ impl ConversationsHandle {
         &self,
         name: &ResultName,
         principal: &Principal,
-    ) -> Result<Option<KeptResult>, StoreError> {
+    ) -> Result<Option<ConversationResult>, StoreError> {
         let trees = &self.shared.trees;
         let mut own = Vec::new();
-        for owner in Owner::all_of(principal) {
+        for owner in ConversationOwner::all_of(principal) {
             for kind in ConversationKind::ALL {
                 for record in trees.index.of_owner(&owner, kind) {
                     let summary = record?.summary;
@@ -106,8 +110,13 @@ impl ConversationsHandle {
                 if let FlowStep::McpResponseReady { call, result, .. } = event.step
                     && call == name.call
                 {
-                    match KeptResult::load(&trees.contents, conversation, ResultId { turn, call }, result) {
-                        whole @ KeptResult::Whole(_) => return Ok(Some(whole)),
+                    match ConversationResult::load(
+                        &trees.contents,
+                        conversation,
+                        ResultId { turn, call },
+                        result,
+                    ) {
+                        whole @ ConversationResult::Whole(_) => return Ok(Some(whole)),
                         beginning => part = Some(beginning),
                     }
                 }

@@ -9,10 +9,10 @@ use troupe_protocol::routing::Route;
 use troupe_protocol::text::escape_markdown;
 use troupe_protocol::time::Timestamp;
 
-use super::effect::Outcome;
+use super::effect::CallOutcome;
 use super::wording;
-use super::{ConversationState, Effect, Running, RunningCall};
-use troupe_router::responder::{Ending, PlannedCall};
+use super::{ConversationState, RunningCall, RunningTurn, TurnEffect};
+use troupe_router::responder::{PlannedCall, TurnEnding};
 use troupe_tools::general::{is_script, is_wait};
 
 /// A longer message says more than yes or no.
@@ -20,7 +20,7 @@ const REPLY_CHARS_MAX: usize = 200;
 
 /// What the person has decided on the calls that wait.
 #[derive(Debug, Clone, Copy)]
-pub enum Decision<'a> {
+pub enum UserDecision<'a> {
     /// All calls are approved, except those at these positions.
     Approve {
         rejected: &'a [u32],
@@ -28,7 +28,7 @@ pub enum Decision<'a> {
     Reject,
 }
 
-impl Decision<'_> {
+impl UserDecision<'_> {
     pub(super) fn of(is_approved: bool) -> Self {
         if is_approved {
             Self::Approve { rejected: &[] }
@@ -40,16 +40,16 @@ impl Decision<'_> {
 
 /// A paused turn.
 #[derive(Debug, Clone)]
-pub(super) struct Waiting {
+pub(super) struct PausedTurn {
     pub request: ApprovalRequest,
     pub routes: Vec<Route>,
     /// The script that waits for the calls, and the calls that wait for the script.
     pub unfinished: Vec<ProposedCall>,
-    pub paused: Running,
+    pub paused: RunningTurn,
 }
 
-impl Waiting {
-    pub fn after(turn: &Turn, paused: Running) -> Option<Self> {
+impl PausedTurn {
+    pub fn after(turn: &Turn, paused: RunningTurn) -> Option<Self> {
         let mut unfinished = Vec::new();
         for (call, state) in turn.calls.iter().zip(&paused.calls) {
             if !call.is_over() {
@@ -72,7 +72,7 @@ impl Waiting {
     }
 }
 
-impl Running {
+impl RunningTurn {
     pub(super) fn note_replaced<'a>(&mut self, calls: impl IntoIterator<Item = &'a ProposedCall>) {
         for replaced in calls.into_iter().flat_map(|call| &call.replaces) {
             self.note(wording::of_replaced(replaced));
@@ -87,7 +87,7 @@ impl RunningCall {
         Self {
             is_mistake: is(Code::ArgumentsInvalid) || is(Code::ToolNotFound),
             in_script: call.in_script,
-            outcome: Some(Outcome {
+            outcome: Some(CallOutcome {
                 text: wording::of_refusal(call, problem),
                 is_result: false,
                 // Who says no has been understood.
@@ -102,32 +102,32 @@ impl RunningCall {
 
 impl ConversationState {
     /// The state of a turn that begins with this message. Unless the message decides on the calls that wait, the answer names them.
-    pub(super) fn begun_by(&self, text: &str) -> Running {
-        let Some(Waiting { request, .. }) = self.waiting.as_ref() else {
-            return Running::default();
+    pub(super) fn begun_by(&self, text: &str) -> RunningTurn {
+        let Some(PausedTurn { request, .. }) = self.waiting.as_ref() else {
+            return RunningTurn::default();
         };
         if self.submission(text).is_some() {
-            return Running::default();
+            return RunningTurn::default();
         }
         let calls = request.calls.iter().filter(|call| call.needs_approval);
         let names = calls.map(|call| format!("{}/{}", call.server, escape_markdown(&call.tool)));
         let names: Vec<String> = names.collect();
-        Running {
+        RunningTurn {
             undecided: Some(format!(
                 "I did not call {}, because you did not reply yes",
                 names.join(", ")
             )),
-            ..Running::default()
+            ..RunningTurn::default()
         }
     }
 
     /// What follows from a message that may decide on the calls that wait. `yes` and `no` are part of the API.
-    pub(super) fn decision(&self, text: &str, at: Timestamp) -> Option<Vec<Effect>> {
+    pub(super) fn decision(&self, text: &str, at: Timestamp) -> Option<Vec<TurnEffect>> {
         let waiting = self.waiting.as_ref()?;
         let is_new = self.running.as_ref().is_some_and(|running| running.replies == 0);
         match text.to_lowercase().trim_end_matches('.') {
             word @ ("yes" | "no") => Some(self.decided_by_message(waiting, word == "yes", at)),
-            _ => (is_new && text.chars().count() <= REPLY_CHARS_MAX).then(|| vec![Effect::Judge]),
+            _ => (is_new && text.chars().count() <= REPLY_CHARS_MAX).then(|| vec![TurnEffect::Judge]),
         }
     }
 
@@ -159,20 +159,20 @@ impl ConversationState {
     }
 
     /// The person has decided, and the paused turn continues. Only when no turn is running.
-    pub fn continued(&mut self, decision: Decision<'_>, at: Timestamp) -> Vec<Effect> {
+    pub fn continued(&mut self, decision: UserDecision<'_>, at: Timestamp) -> Vec<TurnEffect> {
         self.running = self.unpaused();
         let Some(waiting) = &self.waiting else {
             return Vec::new();
         };
-        let mut effects = vec![Effect::Write(FlowStep::ApprovalDecided)];
+        let mut effects = vec![TurnEffect::Write(FlowStep::ApprovalDecided)];
         effects.extend(self.decided(&waiting.request, decision, at));
         effects
     }
 
     /// The state in which the paused turn continues.
-    pub(super) fn unpaused(&self) -> Option<Running> {
+    pub(super) fn unpaused(&self) -> Option<RunningTurn> {
         let paused = self.waiting.as_ref()?.paused.clone();
-        Some(Running {
+        Some(RunningTurn {
             steps_before: paused.steps,
             calls_before: paused.calls.len(),
             replies: 0,
@@ -183,7 +183,7 @@ impl ConversationState {
     }
 
     /// Makes the calls if all may be made unasked; asks for all if not, because their order may matter.
-    pub(super) fn propose(&self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<Effect> {
+    pub(super) fn propose(&self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<TurnEffect> {
         let mut allowed = Vec::new();
         let mut refused = Vec::new();
         for call in planned {
@@ -221,14 +221,14 @@ impl ConversationState {
         &self,
         made: Vec<ProposedCall>,
         refused: Vec<(ProposedCall, Problem)>,
-    ) -> Vec<Effect> {
+    ) -> Vec<TurnEffect> {
         let mut effects = start(made);
         effects.extend(refuse(refused));
-        effects.push(Effect::GoOn);
+        effects.push(TurnEffect::GoOn);
         effects
     }
 
-    fn ask(&self, calls: Vec<ProposedCall>, at: Timestamp) -> [Effect; 2] {
+    fn ask(&self, calls: Vec<ProposedCall>, at: Timestamp) -> [TurnEffect; 2] {
         let mut asking = self.running.clone().unwrap_or_default();
         if self
             .waiting
@@ -238,11 +238,11 @@ impl ConversationState {
             asking.undecided = None;
         }
         asking.note_replaced(&calls);
-        let ending = Ending::new(TurnStatus::ApprovalNeeded, wording::of_approval(&calls));
+        let ending = TurnEnding::new(TurnStatus::ApprovalNeeded, wording::of_approval(&calls));
         let expires_ms = self.limits.approval_expires_after.as_millis() as i64;
         let expires_at = Timestamp::from_unix_ms(at.unix_ms() + expires_ms);
         [
-            Effect::Write(FlowStep::ApprovalRequested { calls, expires_at }),
+            TurnEffect::Write(FlowStep::ApprovalRequested { calls, expires_at }),
             asking.end_with(ending),
         ]
     }
@@ -250,24 +250,29 @@ impl ConversationState {
     /// A message has approved or rejected the calls. Its turn takes over what the paused turn has not finished.
     pub(super) fn decided_by_message(
         &self,
-        waiting: &Waiting,
+        waiting: &PausedTurn,
         is_approved: bool,
         at: Timestamp,
-    ) -> Vec<Effect> {
-        let route = |route: &Route| Effect::Write(FlowStep::RouteChosen { route: route.clone() });
-        let mut effects: Vec<Effect> = waiting.routes.iter().map(route).collect();
+    ) -> Vec<TurnEffect> {
+        let route = |route: &Route| TurnEffect::Write(FlowStep::RouteChosen { route: route.clone() });
+        let mut effects: Vec<TurnEffect> = waiting.routes.iter().map(route).collect();
         effects.extend(start(waiting.unfinished.clone()));
-        effects.extend(self.decided(&waiting.request, Decision::of(is_approved), at));
+        effects.extend(self.decided(&waiting.request, UserDecision::of(is_approved), at));
         effects
     }
 
-    fn decided(&self, request: &ApprovalRequest, decision: Decision<'_>, at: Timestamp) -> Vec<Effect> {
+    fn decided(
+        &self,
+        request: &ApprovalRequest,
+        decision: UserDecision<'_>,
+        at: Timestamp,
+    ) -> Vec<TurnEffect> {
         let mut made = Vec::new();
         let mut denied = Vec::new();
         for (place, call) in (0..).zip(request.calls.iter().cloned()) {
             let is_rejected = match decision {
-                Decision::Approve { rejected } => rejected.contains(&place),
-                Decision::Reject => call.needs_approval || call.may_change,
+                UserDecision::Approve { rejected } => rejected.contains(&place),
+                UserDecision::Reject => call.needs_approval || call.may_change,
             };
             if is_rejected {
                 denied.push((call, Problem::new(Code::CallDenied, "the call was not approved")))
@@ -282,14 +287,14 @@ impl ConversationState {
     }
 }
 
-fn start(calls: Vec<ProposedCall>) -> Vec<Effect> {
+fn start(calls: Vec<ProposedCall>) -> Vec<TurnEffect> {
     // A read after a change or a wait must come after it. A call for which an operator requires an approval counts as a change.
     let may_change = |call: &ProposedCall| call.may_change || call.needs_approval;
     let is_ordered = calls.iter().any(|call| {
         may_change(call) || is_script(&call.server, &call.tool) || is_wait(&call.server, &call.tool)
     });
     let started = calls.into_iter().enumerate().map(|(place, call)| {
-        Effect::Write(FlowStep::McpCallStarted {
+        TurnEffect::Write(FlowStep::McpCallStarted {
             may_change: Some(may_change(&call)),
             server: call.server,
             tool: call.tool,
@@ -303,9 +308,9 @@ fn start(calls: Vec<ProposedCall>) -> Vec<Effect> {
     started.collect()
 }
 
-fn refuse(refused: Vec<(ProposedCall, Problem)>) -> Vec<Effect> {
+fn refuse(refused: Vec<(ProposedCall, Problem)>) -> Vec<TurnEffect> {
     refused
         .into_iter()
-        .map(|(call, problem)| Effect::Write(FlowStep::McpCallRefused { call, problem }))
+        .map(|(call, problem)| TurnEffect::Write(FlowStep::McpCallRefused { call, problem }))
         .collect()
 }

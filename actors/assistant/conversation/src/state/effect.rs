@@ -5,20 +5,20 @@ use troupe_policy::guards::CHANGED_KEY;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
 
-use super::sight::Glance;
-use troupe_tools::form::Submission;
+use super::sight::ScreenRequest;
+use troupe_tools::form::FormSubmission;
 use troupe_tools::results;
 
 /// What is to be done, in order.
 #[derive(Debug, Clone, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "most effects are steps")]
-pub enum Effect {
+pub enum TurnEffect {
     /// Write this step down, then apply it.
     Write(FlowStep),
     /// Read the caller's screen.
-    Look(Glance),
+    Look(ScreenRequest),
     /// Call the tool of a form that was filled in.
-    Run(Box<Submission>),
+    Run(Box<FormSubmission>),
     /// Have the responder go on.
     Think {
         /// Whether it may call tools, or has to answer with what is there.
@@ -37,7 +37,7 @@ pub enum Effect {
     Abort,
 }
 
-impl Effect {
+impl TurnEffect {
     /// The step, if it is to be written.
     pub fn into_step(self) -> Option<FlowStep> {
         match self {
@@ -49,7 +49,7 @@ impl Effect {
 
 /// What came of a call.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Outcome {
+pub(super) struct CallOutcome {
     pub text: String,
     /// Whether the call was made as planned, and has succeeded.
     pub is_result: bool,
@@ -59,7 +59,7 @@ pub(super) struct Outcome {
     pub problem: Option<Problem>,
 }
 
-impl Outcome {
+impl CallOutcome {
     pub fn has_code(&self, code: Code) -> bool {
         self.problem
             .as_ref()

@@ -5,16 +5,16 @@ use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::TurnId;
 
-use super::{ConversationState, Effect, Running};
-use troupe_router::responder::Ending;
+use super::{ConversationState, RunningTurn, TurnEffect};
+use troupe_router::responder::TurnEnding;
 use troupe_tools::results;
 
 /// Longest text that a record has room for beside the notes, in bytes of JSON.
 const STEP_TEXT_BYTES_MAX: usize = 88 * 1024;
 
-impl Running {
+impl RunningTurn {
     /// The end of the turn. The text comes after what a model has written already, and before what people should know.
-    pub(super) fn end_with(&self, ending: Ending) -> Effect {
+    pub(super) fn end_with(&self, ending: TurnEnding) -> TurnEffect {
         let notes = self
             .undecided
             .iter()
@@ -28,7 +28,7 @@ impl Running {
             results::cut(ending.text)
         };
         let parts = [self.said.clone(), text].into_iter().chain(notes);
-        Effect::Write(FlowStep::AnswerReady {
+        TurnEffect::Write(FlowStep::AnswerReady {
             status: ending.status,
             text: parts
                 .filter(|part| !part.is_empty())
@@ -42,19 +42,19 @@ impl Running {
 }
 
 impl ConversationState {
-    pub(super) fn finish(&self, status: TurnStatus, text: String, problem: Option<Problem>) -> Effect {
-        let ending = Ending {
+    pub(super) fn finish(&self, status: TurnStatus, text: String, problem: Option<Problem>) -> TurnEffect {
+        let ending = TurnEnding {
             problem,
-            ..Ending::new(status, text)
+            ..TurnEnding::new(status, text)
         };
         self.running
             .as_ref()
-            .unwrap_or(&Running::default())
+            .unwrap_or(&RunningTurn::default())
             .end_with(ending)
     }
 
     /// The answer made of what came of the calls.
-    pub(super) fn finish_with_outcomes(&self) -> Effect {
+    pub(super) fn finish_with_outcomes(&self) -> TurnEffect {
         let Some(running) = &self.running else {
             return self.finish(TurnStatus::Failed, String::new(), None);
         };
@@ -95,19 +95,19 @@ impl ConversationState {
     }
 
     /// The work of the turn panicked.
-    pub fn work_panicked(&mut self) -> Vec<Effect> {
+    pub fn work_panicked(&mut self) -> Vec<TurnEffect> {
         let problem = Problem::new(Code::Internal, "an internal error interrupted the answer");
         let text = "An internal error interrupted the answer. Please ask again. Operators can find the cause in the trace of this question.";
         self.break_off(TurnStatus::Failed, text, Some(problem))
     }
 
     /// The turn is cancelled.
-    pub fn cancelled(&mut self) -> Vec<Effect> {
+    pub fn cancelled(&mut self) -> Vec<TurnEffect> {
         self.break_off(TurnStatus::Cancelled, "Cancelled.", None)
     }
 
     /// The turn has exceeded its time limit.
-    pub fn timed_out(&mut self) -> Vec<Effect> {
+    pub fn timed_out(&mut self) -> Vec<TurnEffect> {
         let detail = "the answer took longer than the time limit (conversation.turn_timeout_ms)";
         let problem = Problem::new(Code::TurnBudgetSpent, detail);
         self.break_off(
@@ -119,7 +119,7 @@ impl ConversationState {
     }
 
     /// A server's form was not answered in time.
-    pub fn form_expired(&mut self) -> Vec<Effect> {
+    pub fn form_expired(&mut self) -> Vec<TurnEffect> {
         let detail = "a form was not answered within the time limit (conversation.turn_timeout_ms)";
         let problem = Problem::new(Code::TurnBudgetSpent, detail);
         let text = "The form was not answered within the time limit, so I stopped.";
@@ -148,7 +148,7 @@ impl ConversationState {
     }
 
     /// Ends the turn whatever it is doing, and says what that may have been.
-    fn break_off(&self, status: TurnStatus, text: &str, problem: Option<Problem>) -> Vec<Effect> {
+    fn break_off(&self, status: TurnStatus, text: &str, problem: Option<Problem>) -> Vec<TurnEffect> {
         let Some(running) = &self.running else {
             return Vec::new();
         };
@@ -159,6 +159,6 @@ impl ConversationState {
         let warning =
             " A running call was cancelled, but may have changed data. Check the data before you ask again.";
         let text = format!("{text}{}", if is_unsure { warning } else { "" });
-        vec![Effect::Abort, self.finish(status, text, problem)]
+        vec![TurnEffect::Abort, self.finish(status, text, problem)]
     }
 }

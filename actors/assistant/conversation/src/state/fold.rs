@@ -11,12 +11,12 @@ use troupe_protocol::id::{CorrelationId, TurnId};
 use troupe_protocol::routing::Route;
 use troupe_protocol::time::Timestamp;
 
-use super::approval::Waiting;
-use super::effect::Outcome;
-use super::sight::{Glance, Sight};
+use super::approval::PausedTurn;
+use super::effect::CallOutcome;
+use super::sight::{ScreenRequest, ScreenState};
 use super::wording;
-use super::{ConversationState, Running, RunningCall};
-use troupe_glazyr::Want;
+use super::{ConversationState, RunningCall, RunningTurn};
+use troupe_glazyr::WantedParts;
 use troupe_tools::{SERVER_NAME, results};
 
 impl ConversationState {
@@ -139,7 +139,7 @@ impl ConversationState {
                 self.waiting = self
                     .running
                     .take()
-                    .and_then(|paused| Waiting::after(turn, paused));
+                    .and_then(|paused| PausedTurn::after(turn, paused));
             }
             FlowStep::GlazyrContextRequested { .. }
             | FlowStep::ContextReady(_)
@@ -152,7 +152,7 @@ impl ConversationState {
 }
 
 /// What a model's reply or a request for approval changes.
-fn apply_to_replies(step: FlowStep, turn: &mut Turn, running: Option<&mut Running>) {
+fn apply_to_replies(step: FlowStep, turn: &mut Turn, running: Option<&mut RunningTurn>) {
     let Some(running) = running else {
         return;
     };
@@ -188,15 +188,15 @@ fn apply_to_replies(step: FlowStep, turn: &mut Turn, running: Option<&mut Runnin
 }
 
 /// What a step of reading the screen changes.
-fn apply_to_sight(step: FlowStep, turn: &mut Turn, running: Option<&mut Running>) {
+fn apply_to_sight(step: FlowStep, turn: &mut Turn, running: Option<&mut RunningTurn>) {
     let Some(running) = running else {
         return;
     };
-    running.sight = Sight::Had;
+    running.sight = ScreenState::Had;
     match step {
         FlowStep::GlazyrContextRequested { want, max_age_ms } => {
-            running.sight = Sight::Wanted(Glance {
-                want: Want::named(&want),
+            running.sight = ScreenState::Wanted(ScreenRequest {
+                want: WantedParts::named(&want),
                 age_max: Duration::from_millis(max_age_ms),
             });
         }
@@ -213,7 +213,7 @@ fn running_script(turn: &Turn) -> Option<u32> {
 }
 
 /// What a step of a call changes.
-fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Option<&mut Running>) {
+fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Option<&mut RunningTurn>) {
     let may_change = step.starts_change();
     match step {
         FlowStep::McpCallRefused { call, problem } => {
@@ -263,7 +263,7 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             files,
             table,
         } => {
-            let outcome = Outcome::of_result(&result);
+            let outcome = CallOutcome::of_result(&result);
             if let Some(confidence) = results::confidence(&result) {
                 rate_search(turn, number, confidence);
             }
@@ -298,7 +298,10 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
                 call.may_change &=
                     may_have_had_effects || (was_started && state.is_some_and(|state| state.safe_to_repeat));
                 if let Some(running) = running {
-                    running.end(number, Outcome::of_failure(call, problem, may_have_had_effects));
+                    running.end(
+                        number,
+                        CallOutcome::of_failure(call, problem, may_have_had_effects),
+                    );
                 }
             }
         }
@@ -328,7 +331,7 @@ fn remove_replaced(steps: &mut Vec<FlowEvent>, first: TurnId) {
     steps.retain(|event| event.turn_id < first || with_changes.contains(&event.turn_id));
 }
 
-impl Outcome {
+impl CallOutcome {
     pub fn of_failure(call: &ToolCall, problem: Problem, is_unsure: bool) -> Self {
         Self {
             text: wording::of_failure(&call.server, &call.tool, &problem, is_unsure),
@@ -341,7 +344,7 @@ impl Outcome {
 }
 
 /// The call that waited for an approval, if this step makes or refuses it.
-fn decided<'a>(step: &FlowStep, waiting: Option<&'a Waiting>) -> Option<&'a ProposedCall> {
+fn decided<'a>(step: &FlowStep, waiting: Option<&'a PausedTurn>) -> Option<&'a ProposedCall> {
     let decided = match step {
         FlowStep::McpCallStarted {
             server,

@@ -2,7 +2,7 @@
 //!
 //! The seven steps: `UserInput` → `UserQueryReceived` → (`GlazyrContextRequested` → `ContextReady` or `ContextFailed`) →
 //! `RouteChosen` → `McpCallStarted` → `McpResponseReady` or `McpCallFailed` → `AnswerReady`. Several calls may run at the
-//! same time, and a language model may request further ones after it has read the results. Each [`Effect::Write`] must be on the
+//! same time, and a language model may request further ones after it has read the results. Each [`TurnEffect::Write`] must be on the
 //! disk before a later effect changes anything. Turns are the fold of their steps, so reading the steps gives the same state as
 //! performing them.
 //!
@@ -40,17 +40,17 @@ use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::CorrelationId;
 use troupe_protocol::time::Timestamp;
 
-pub use approval::Decision as ApprovalChoice;
-use approval::Waiting;
-pub use effect::Effect;
-use effect::Outcome;
+use approval::PausedTurn;
+pub use approval::UserDecision as ApprovalChoice;
+use effect::CallOutcome;
+pub use effect::TurnEffect;
 pub(super) use fold::standing;
 pub use response::ModelReply;
-use sight::Sight;
-pub use sight::{Glance, ScreenResult};
+use sight::ScreenState;
+pub use sight::{ScreenRequest, ScreenResult};
 use troupe_router::responder::PlannedCall;
 use troupe_tool_calls::CallFailure;
-use troupe_tools::form::Submission;
+use troupe_tools::form::FormSubmission;
 use troupe_tools::results;
 
 /// Most turns of a conversation. A further message is refused.
@@ -93,7 +93,7 @@ pub struct CallResult {
 }
 
 #[derive(Debug, Clone, Default)]
-struct Running {
+struct RunningTurn {
     /// How many steps are written.
     steps: usize,
     /// How many steps and calls precede the last pause. The limits of a turn count from there.
@@ -112,7 +112,7 @@ struct Running {
     notes: Vec<String>,
     /// The note that calls were not approved, until the message turns out to be a decision on them.
     undecided: Option<String>,
-    sight: Sight,
+    sight: ScreenState,
 }
 
 #[derive(Debug, Clone)]
@@ -122,7 +122,7 @@ struct RunningCall {
     in_turn: bool,
     is_begun: bool,
     attempts: u32,
-    outcome: Option<Outcome>,
+    outcome: Option<CallOutcome>,
     /// Whether a language model asked for something that cannot be called.
     is_mistake: bool,
     in_script: bool,
@@ -142,10 +142,16 @@ impl RunningCall {
     }
 
     /// Ends it without a result, and has that written down.
-    fn fail(&mut self, number: u32, call: &ToolCall, problem: Problem, may_have_had_effects: bool) -> Effect {
-        let outcome = Outcome::of_failure(call, problem.clone(), may_have_had_effects);
+    fn fail(
+        &mut self,
+        number: u32,
+        call: &ToolCall,
+        problem: Problem,
+        may_have_had_effects: bool,
+    ) -> TurnEffect {
+        let outcome = CallOutcome::of_failure(call, problem.clone(), may_have_had_effects);
         self.outcome.get_or_insert(outcome);
-        Effect::Write(FlowStep::McpCallFailed {
+        TurnEffect::Write(FlowStep::McpCallFailed {
             call: number,
             problem,
             may_have_had_effects,
@@ -153,9 +159,9 @@ impl RunningCall {
     }
 }
 
-impl Running {
+impl RunningTurn {
     /// What came of a call; what is known already stays.
-    fn end(&mut self, number: u32, outcome: Outcome) {
+    fn end(&mut self, number: u32, outcome: CallOutcome) {
         if let Some(call) = self.calls.get_mut(number as usize) {
             call.outcome.get_or_insert(outcome);
         }
@@ -197,9 +203,9 @@ impl Running {
 #[derive(Debug, Clone, Default)]
 pub struct ConversationState {
     turns: VecDeque<Turn>,
-    running: Option<Running>,
+    running: Option<RunningTurn>,
     /// The calls that the next message may approve.
-    waiting: Option<Waiting>,
+    waiting: Option<PausedTurn>,
     /// The request that continued a paused turn last, and the number of that pause.
     decided_by: Option<(CorrelationId, Option<u32>)>,
     limits: TurnLimits,
@@ -258,38 +264,38 @@ impl ConversationState {
     }
 
     /// A person sends a message. Only when no turn is running.
-    pub fn said(&mut self, text: &str, attachments: Vec<Attachment>, at: Timestamp) -> Vec<Effect> {
+    pub fn said(&mut self, text: &str, attachments: Vec<Attachment>, at: Timestamp) -> Vec<TurnEffect> {
         self.running = Some(self.begun_by(text));
-        let mut effects = vec![Effect::Write(FlowStep::UserQueryReceived {
+        let mut effects = vec![TurnEffect::Write(FlowStep::UserQueryReceived {
             text: text.to_owned(),
             replaces: None,
             client: None,
         })];
         if !attachments.is_empty() {
-            effects.push(Effect::Write(FlowStep::DocumentsAttached { attachments }));
+            effects.push(TurnEffect::Write(FlowStep::DocumentsAttached { attachments }));
         }
         effects.extend(self.begin(text, at));
         effects
     }
 
     /// The first thing to do for a message.
-    fn begin(&self, text: &str, at: Timestamp) -> Vec<Effect> {
+    fn begin(&self, text: &str, at: Timestamp) -> Vec<TurnEffect> {
         match self.submission(text) {
-            Some(submission) => vec![Effect::Run(Box::new(submission))],
+            Some(submission) => vec![TurnEffect::Run(Box::new(submission))],
             None => self.decision(text, at).unwrap_or_else(|| vec![self.think()]),
         }
     }
 
     /// The form that a message submits, if it does.
-    fn submission(&self, text: &str) -> Option<Submission> {
+    fn submission(&self, text: &str) -> Option<FormSubmission> {
         let offers = || self.turns.iter().flat_map(|turn| &turn.offers);
-        Submission::read(text, |server, tool| {
+        FormSubmission::read(text, |server, tool| {
             offers().any(|offer| offer.server == server && offer.tool == tool)
         })
     }
 
     /// What the person has asked for with a form: the question for which it was offered, or else the message itself.
-    pub fn request_behind(&self, form: &Submission) -> &str {
+    pub fn request_behind(&self, form: &FormSubmission) -> &str {
         let is_it = |offer: &ToolOffer| offer.server == form.server && offer.tool == form.tool;
         let offering = self.turns.iter().rfind(|turn| turn.offers.iter().any(is_it));
         offering.or(self.turns.back()).map_or("", |turn| &turn.question)
@@ -323,7 +329,7 @@ impl ConversationState {
     }
 
     /// A call brought a result.
-    pub fn call_answered(&mut self, number: u32, result: CallResult, duration_ms: u64) -> Vec<Effect> {
+    pub fn call_answered(&mut self, number: u32, result: CallResult, duration_ms: u64) -> Vec<TurnEffect> {
         let CallResult { result, files, table } = result;
         let Some(running) = self.running.as_mut() else {
             return Vec::new();
@@ -331,11 +337,11 @@ impl ConversationState {
         let Some(turn) = self.turns.back() else {
             return Vec::new();
         };
-        let outcome = Outcome::of_result(&result);
+        let outcome = CallOutcome::of_result(&result);
         let seen = sight::in_result(turn.calls.get(number as usize), &result);
         let result = kept(result, &outcome.text);
         running.end(number, outcome);
-        let mut effects = vec![Effect::Write(FlowStep::McpResponseReady {
+        let mut effects = vec![TurnEffect::Write(FlowStep::McpResponseReady {
             call: number,
             result,
             duration_ms,
@@ -348,7 +354,7 @@ impl ConversationState {
     }
 
     /// A script waits for these calls. It runs again once they have ended.
-    pub fn script_waits(&mut self, number: u32, planned: &[PlannedCall], at: Timestamp) -> Vec<Effect> {
+    pub fn script_waits(&mut self, number: u32, planned: &[PlannedCall], at: Timestamp) -> Vec<TurnEffect> {
         let Some(script) = self
             .running
             .as_mut()
@@ -364,7 +370,7 @@ impl ConversationState {
     }
 
     /// A call brought no result. It is made once more where that is safe.
-    pub fn call_failed(&mut self, number: u32, failure: CallFailure) -> Vec<Effect> {
+    pub fn call_failed(&mut self, number: u32, failure: CallFailure) -> Vec<TurnEffect> {
         let Some(running) = self.running.as_mut() else {
             return Vec::new();
         };
@@ -381,7 +387,7 @@ impl ConversationState {
         let is_safe = state.safe_to_repeat || !failure.may_have_had_effects;
         if failure.is_retryable && is_safe && state.attempts == 0 {
             state.attempts += 1;
-            return vec![Effect::Call { number }];
+            return vec![TurnEffect::Call { number }];
         }
         let may_have_had_effects = failure.may_have_had_effects && !state.safe_to_repeat;
         let mut effects = vec![state.fail(number, call, failure.problem, may_have_had_effects)];
@@ -390,7 +396,7 @@ impl ConversationState {
     }
 
     /// Makes the calls whose turn has come; once all have ended, what follows from their outcomes.
-    pub fn go_on(&mut self) -> Vec<Effect> {
+    pub fn go_on(&mut self) -> Vec<TurnEffect> {
         let mut effects = self.due();
         let Some(running) = self.running.as_ref().filter(|running| !running.is_calling()) else {
             return effects;
@@ -399,7 +405,7 @@ impl ConversationState {
         let mut outcomes = running.calls[running.calls_before..]
             .iter()
             .flat_map(|call| &call.outcome);
-        let has_died = |outcome: &Outcome| {
+        let has_died = |outcome: &CallOutcome| {
             outcome.has_code(Code::UpstreamDied) || outcome.has_code(Code::CallOutcomeUnknown)
         };
         let is_lost = outcomes.any(|outcome| outcome.is_unsure && has_died(outcome));
@@ -412,7 +418,7 @@ impl ConversationState {
     }
 
     /// Makes the calls whose turn has come: most wait for no other. What was to come after one that failed is not made.
-    fn due(&mut self) -> Vec<Effect> {
+    fn due(&mut self) -> Vec<TurnEffect> {
         let Some(running) = self.running.as_mut() else {
             return Vec::new();
         };
@@ -437,7 +443,7 @@ impl ConversationState {
             };
             effects.push(if went_well {
                 state.is_begun = true;
-                Effect::Call { number }
+                TurnEffect::Call { number }
             } else {
                 let problem = Problem::new(
                     Code::CallCancelled,
@@ -453,7 +459,7 @@ impl ConversationState {
                 .iter()
                 .all(|call| !call.in_script || call.outcome.is_some())
         {
-            effects.push(Effect::GoOn);
+            effects.push(TurnEffect::GoOn);
         }
         effects
     }

@@ -5,8 +5,8 @@ use troupe_protocol::event::FlowStep;
 use troupe_protocol::routing::Route;
 use troupe_protocol::text::shortened;
 
-use super::{Effect, RESULT_BYTES_KEY, Running};
-use troupe_router::responder::{Ending, Read};
+use super::{RESULT_BYTES_KEY, RunningTurn, TurnEffect};
+use troupe_router::responder::{ReadCall, TurnEnding};
 
 /// Most such calls of a turn.
 const CALLS_MAX: usize = 5;
@@ -15,9 +15,9 @@ const BYTES_MAX: usize = 40 * 1024;
 /// The beginning that is kept of a result that does not fit, in characters.
 const BEGINNING_CHARS: usize = 500;
 
-impl Running {
+impl RunningTurn {
     /// The sources, the route and the end of the turn.
-    pub(super) fn ended(&self, mut ending: Ending) -> Vec<Effect> {
+    pub(super) fn ended(&self, mut ending: TurnEnding) -> Vec<TurnEffect> {
         let route = ending
             .route
             .take()
@@ -61,13 +61,13 @@ impl Running {
         steps.extend(route.map(|route| FlowStep::RouteChosen { route }));
         steps
             .into_iter()
-            .map(Effect::Write)
+            .map(TurnEffect::Write)
             .chain([self.end_with(ending)])
             .collect()
     }
 }
 
-fn route(read: &Read, confidence: f32) -> Route {
+fn route(read: &ReadCall, confidence: f32) -> Route {
     let why = "The result of this tool has the answer.".to_owned();
     Route {
         confidence,

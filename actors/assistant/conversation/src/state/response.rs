@@ -6,7 +6,7 @@ use troupe_protocol::event::FlowStep;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::time::Timestamp;
 
-use super::{ConversationState, Effect, sight, wording};
+use super::{ConversationState, TurnEffect, sight, wording};
 use troupe_router::responder::{PlannedCall, Response};
 
 /// A reply of a language model.
@@ -28,15 +28,15 @@ impl ConversationState {
         self.has_model && !is_without_model
     }
 
-    pub(super) fn think(&self) -> Effect {
+    pub(super) fn think(&self) -> TurnEffect {
         if !self.thinks() {
             let mut calls = self.running.iter().flat_map(|running| &running.calls);
-            return Effect::Think {
+            return TurnEffect::Think {
                 may_call: calls.all(|call| call.is_mistake),
             };
         }
         let may_call = self.limit_reached().is_none();
-        Effect::Think { may_call }
+        TurnEffect::Think { may_call }
     }
 
     /// What the model has written of the answer, which watchers have heard: what is added comes after it.
@@ -47,7 +47,12 @@ impl ConversationState {
     }
 
     /// A responder has answered, or wants something.
-    pub fn responded(&mut self, response: Response, model: Option<ModelReply>, at: Timestamp) -> Vec<Effect> {
+    pub fn responded(
+        &mut self,
+        response: Response,
+        model: Option<ModelReply>,
+        at: Timestamp,
+    ) -> Vec<TurnEffect> {
         let has_calls = matches!(response, Response::Calls { .. });
         let Some(ModelReply { usage, mut notes }) = model else {
             return self.follow(response, false, at);
@@ -68,12 +73,12 @@ impl ConversationState {
                 usage,
                 notes,
             };
-            effects.insert(0, Effect::Write(replied));
+            effects.insert(0, TurnEffect::Write(replied));
         }
         effects
     }
 
-    fn follow(&mut self, response: Response, is_of_model: bool, at: Timestamp) -> Vec<Effect> {
+    fn follow(&mut self, response: Response, is_of_model: bool, at: Timestamp) -> Vec<TurnEffect> {
         let Some(running) = self.running.as_mut() else {
             return Vec::new();
         };
@@ -111,7 +116,7 @@ impl ConversationState {
                 };
                 let routes = planned.iter().take(explained).map(|call| call.route.clone());
                 let mut effects: Vec<_> = routes
-                    .map(|route| Effect::Write(FlowStep::RouteChosen { route }))
+                    .map(|route| TurnEffect::Write(FlowStep::RouteChosen { route }))
                     .collect();
                 if is_of_model {
                     running.said = said;
@@ -151,7 +156,7 @@ impl ConversationState {
     }
 
     /// The phrasebook takes over. It words the results of the calls, or answers if none was made.
-    fn go_on_without_model(&mut self, said: &str) -> Vec<Effect> {
+    fn go_on_without_model(&mut self, said: &str) -> Vec<TurnEffect> {
         if let Some(running) = self.running.as_mut() {
             running.is_without_model = true;
             said.trim_end().clone_into(&mut running.said);

@@ -2,8 +2,8 @@
 
 use troupe_protocol::conversation::ToolCall;
 
-use super::sight::Sight;
-use super::{ConversationState, Effect, RunningCall};
+use super::sight::ScreenState;
+use super::{ConversationState, RunningCall, TurnEffect};
 use troupe_tool_calls::CallFailure;
 
 const WITHOUT_MODEL: &str =
@@ -20,7 +20,7 @@ impl ConversationState {
 
     /// The node stopped in the middle of a turn: continues where that is safe, and otherwise reports the interruption.
     /// `waits_for_approval` is true for a call that still waited for an approver. The call was not made, so it is made now.
-    pub fn resume(&mut self, waits_for_approval: impl Fn(&ToolCall) -> bool) -> Vec<Effect> {
+    pub fn resume(&mut self, waits_for_approval: impl Fn(&ToolCall) -> bool) -> Vec<TurnEffect> {
         let Some(running) = self.running.as_mut() else {
             return Vec::new();
         };
@@ -30,8 +30,8 @@ impl ConversationState {
         if turn.usage.is_some() && !self.has_model {
             running.note(WITHOUT_MODEL.to_owned());
         }
-        if let Sight::Wanted(glance) = running.sight {
-            return vec![Effect::Look(glance)];
+        if let ScreenState::Wanted(glance) = running.sight {
+            return vec![TurnEffect::Look(glance)];
         }
         if running.calls.is_empty() {
             let question = turn.question.clone();

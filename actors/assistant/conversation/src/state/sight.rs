@@ -8,8 +8,8 @@ use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::screen::ScreenContext;
 
-use super::{ConversationState, Effect};
-use troupe_glazyr::Want;
+use super::{ConversationState, TurnEffect};
+use troupe_glazyr::WantedParts;
 use troupe_tools::SERVER_NAME;
 
 /// The oldest that would do.
@@ -17,12 +17,12 @@ const AGE_MAX: Duration = Duration::from_secs(1);
 
 /// What a turn knows of the screen.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) enum Sight {
+pub(super) enum ScreenState {
     /// It is not about that.
     #[default]
     NotNeeded,
     /// It is being looked at.
-    Wanted(Glance),
+    Wanted(ScreenRequest),
     /// It was, or it could not be.
     Had,
 }
@@ -32,46 +32,46 @@ pub type ScreenResult = Result<Box<ScreenContext>, Problem>;
 
 /// What is wanted of a screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Glance {
-    pub want: Want,
+pub struct ScreenRequest {
+    pub want: WantedParts,
     /// The oldest that would do.
     pub age_max: Duration,
 }
 
 /// Asks for the words on the screen.
-pub(super) fn look() -> Vec<Effect> {
-    let glance = Glance {
-        want: Want::WORDS,
+pub(super) fn look() -> Vec<TurnEffect> {
+    let glance = ScreenRequest {
+        want: WantedParts::WORDS,
         age_max: AGE_MAX,
     };
     let requested = FlowStep::GlazyrContextRequested {
         want: glance.want.names(),
         max_age_ms: glance.age_max.as_millis() as u64,
     };
-    vec![Effect::Write(requested), Effect::Look(glance)]
+    vec![TurnEffect::Write(requested), TurnEffect::Look(glance)]
 }
 
 /// The screen that a model has asked for, which clients show with the turn.
-pub(super) fn in_result(call: Option<&ToolCall>, result: &Value) -> Option<Effect> {
+pub(super) fn in_result(call: Option<&ToolCall>, result: &Value) -> Option<TurnEffect> {
     call.filter(|call| call.server == SERVER_NAME && call.tool == "look_at_screen")?;
     let context = serde_json::from_value(result["_meta"].get("troupe/screen")?.clone()).ok()?;
-    Some(Effect::Write(FlowStep::ContextReady(context)))
+    Some(TurnEffect::Write(FlowStep::ContextReady(context)))
 }
 
 impl ConversationState {
     /// The turn continues with the content of the screen, or without it if it could not be read.
-    pub fn seen(&self, seen: ScreenResult) -> Vec<Effect> {
+    pub fn seen(&self, seen: ScreenResult) -> Vec<TurnEffect> {
         let step = seen.map_or_else(
             |problem| FlowStep::ContextFailed { problem },
             FlowStep::ContextReady,
         );
-        vec![Effect::Write(step), self.think()]
+        vec![TurnEffect::Write(step), self.think()]
     }
 
     /// Whether the turn has tried to read the screen.
     pub fn has_looked(&self) -> bool {
         self.running
             .as_ref()
-            .is_some_and(|running| running.sight == Sight::Had)
+            .is_some_and(|running| running.sight == ScreenState::Had)
     }
 }

@@ -24,7 +24,7 @@ const HELD_BYTES_MAX: usize = 32 * 1024;
 
 /// Steps that are applied, but neither stored nor published.
 #[derive(Default)]
-pub(crate) struct Held {
+pub(crate) struct BufferedSteps {
     /// Each with the turn as it stood after the step.
     pub steps: Vec<(FlowEvent, Turn)>,
     /// What is stored together with them.
@@ -33,7 +33,7 @@ pub(crate) struct Held {
     timer: Option<TimerHandle>,
 }
 
-impl Held {
+impl BufferedSteps {
     /// Whether the question itself is among them.
     pub fn has_question(&self) -> bool {
         let first = self.steps.first();

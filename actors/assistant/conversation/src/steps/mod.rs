@@ -14,7 +14,7 @@ use troupe_store::WriteError;
 use super::actor::ConversationActor;
 use super::state::wording;
 use super::storage::contents::PreparedContent;
-use super::storage::record::{ConversationRecord, Unfinished};
+use super::storage::record::{ConversationRecord, UnfinishedTurn};
 
 impl ConversationActor {
     /// Stores these steps after those that are held, applies them, and publishes all to watchers.
@@ -25,7 +25,7 @@ impl ConversationActor {
         let held = self.held.steps.iter().map(|(event, _)| event);
         let events: Vec<FlowEvent> = held.chain(&new).cloned().collect();
         let first = events.first().filter(|event| event.step.starts_work());
-        let begun = first.map(|event| Unfinished {
+        let begun = first.map(|event| UnfinishedTurn {
             turn_id: event.turn_id,
             principal: current.principal.clone(),
             since: event.at,

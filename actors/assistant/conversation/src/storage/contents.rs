@@ -25,7 +25,7 @@ const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::Era
 /// A stored value, or a part of one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Content {
+pub enum StoredContent {
     Text(String),
     /// The text is in the records `PREFIX/0000` and so on.
     Parts {
@@ -38,7 +38,7 @@ pub enum Content {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreparedContent {
     key: String,
-    content: Content,
+    content: StoredContent,
 }
 
 /// What a value is, within its turn.
@@ -57,12 +57,12 @@ pub(crate) enum ContentName {
 }
 
 #[derive(Clone)]
-pub(crate) struct Contents {
+pub(crate) struct ContentStore {
     store: Store,
-    pub tree: ReplicatedTree<Content>,
+    pub tree: ReplicatedTree<StoredContent>,
 }
 
-impl Contents {
+impl ContentStore {
     pub fn open(store: &Store) -> Self {
         Self {
             store: store.clone(),
@@ -88,7 +88,7 @@ impl Contents {
     ) -> Result<PreparedContent, WriteError> {
         let text = serde_json::to_string(value).unwrap_or_default();
         if text.len() <= SHORT_BYTES_MAX {
-            let content = Content::Text(text);
+            let content = StoredContent::Text(text);
             return Ok(PreparedContent { key, content });
         }
         let prefix = format!("{key}/{}", Ulid::generate());
@@ -99,7 +99,7 @@ impl Contents {
             for _ in 0..PARTS_PER_WRITE {
                 let (part, after) = rest.split_at(rest.floor_char_boundary(PART_BYTES_MAX));
                 if !part.is_empty() {
-                    let part = Content::Text(part.to_owned());
+                    let part = StoredContent::Text(part.to_owned());
                     self.tree
                         .put_into(&mut batch, &format!("{prefix}/{count:04}"), &part)?;
                     rest = after;
@@ -110,7 +110,7 @@ impl Contents {
                 .write_records(batch, Deadline::within(WRITE_WITHIN))
                 .await?;
         }
-        let content = Content::Parts { prefix, count };
+        let content = StoredContent::Parts { prefix, count };
         Ok(PreparedContent { key, content })
     }
 
@@ -136,11 +136,11 @@ impl Contents {
             _ => self.tree.get(key).ok().flatten(),
         };
         let text = match record(key)? {
-            Content::Text(text) => text,
-            Content::Parts { prefix, count } => {
+            StoredContent::Text(text) => text,
+            StoredContent::Parts { prefix, count } => {
                 let part = |number| match record(&format!("{prefix}/{number:04}"))? {
-                    Content::Text(text) => Some(text),
-                    Content::Parts { .. } => None,
+                    StoredContent::Text(text) => Some(text),
+                    StoredContent::Parts { .. } => None,
                 };
                 (0..count).map(part).collect::<Option<String>>()?
             }
@@ -176,10 +176,10 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_long_value_exists_only_with_its_record() {
         let folder = tempfile::tempdir().unwrap();
-        let contents = Contents::open(&Store::open(folder.path()).unwrap());
+        let contents = ContentStore::open(&Store::open(folder.path()).unwrap());
         let id = ConversationId::from_ulid(Ulid(1));
         let turn = TurnId::from_ulid(Ulid(2));
-        let key = Contents::key(id, turn, ContentName::Page(3));
+        let key = ContentStore::key(id, turn, ContentName::Page(3));
         let value = "\"\\".repeat(60_000) + &"日本".repeat(30_000);
         contents
             .prepare(key.clone(), &"stale".repeat(50_000))

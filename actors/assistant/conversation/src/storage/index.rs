@@ -4,14 +4,14 @@ use troupe_protocol::id::ConversationId;
 use troupe_store::replicated::Index;
 use troupe_store::{ReplicatedTree, StoreError};
 
-use super::record::{ConversationKind, ConversationRecord, Owner};
+use super::record::{ConversationKind, ConversationOwner, ConversationRecord};
 
 /// The prefix of conversations whose summary counts no turn.
 const WITHOUT_TURNS: &str = "empty/";
 /// Of the hash of an owner.
 const OWNER_DIGITS: usize = 32;
 
-type Found = Result<ConversationRecord, StoreError>;
+type IndexEntry = Result<ConversationRecord, StoreError>;
 
 #[derive(Clone)]
 pub struct ConversationIndex(Index<ConversationRecord>);
@@ -24,18 +24,18 @@ impl ConversationIndex {
     /// The owner's conversations of a kind, beginning with the one that was unused the longest.
     pub fn of_owner(
         &self,
-        owner: &Owner,
+        owner: &ConversationOwner,
         kind: ConversationKind,
-    ) -> impl DoubleEndedIterator<Item = Found> + use<'_> {
+    ) -> impl DoubleEndedIterator<Item = IndexEntry> + use<'_> {
         self.0.scan(&owner_prefix(owner, kind))
     }
 
-    pub fn count(&self, owner: &Owner, kind: ConversationKind) -> Result<usize, StoreError> {
+    pub fn count(&self, owner: &ConversationOwner, kind: ConversationKind) -> Result<usize, StoreError> {
         self.0.count(&owner_prefix(owner, kind))
     }
 
     /// The conversations of a kind, of all owners.
-    pub fn of_kind(&self, kind: ConversationKind) -> impl Iterator<Item = Found> + use<'_> {
+    pub fn of_kind(&self, kind: ConversationKind) -> impl Iterator<Item = IndexEntry> + use<'_> {
         self.0.scan(kind_prefix(kind))
     }
 
@@ -62,6 +62,6 @@ fn kind_prefix(kind: ConversationKind) -> &'static str {
     }
 }
 
-fn owner_prefix(owner: &Owner, kind: ConversationKind) -> String {
+fn owner_prefix(owner: &ConversationOwner, kind: ConversationKind) -> String {
     format!("{}{:.OWNER_DIGITS$}/", kind_prefix(kind), owner.key())
 }

@@ -21,9 +21,9 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
-use contents::{Contents, PreparedContent};
+use contents::{ContentStore, PreparedContent};
 use index::ConversationIndex;
-use record::{ConversationRecord, InstructionsRecord, LastSaved, Owner, Unfinished};
+use record::{ConversationOwner, ConversationRecord, InstructionsRecord, LastSaved, UnfinishedTurn};
 
 const CONVERSATIONS_TREE: &str = "conversations";
 const STEPS_TREE: &str = "conversation.steps";
@@ -69,8 +69,8 @@ pub struct ConversationTrees {
     instructions: ReplicatedTree<InstructionsRecord>,
     conversations: ReplicatedTree<ConversationRecord>,
     steps: ReplicatedTree<StepsRecord>,
-    unfinished: ReplicatedTree<Unfinished>,
-    pub(super) contents: Contents,
+    unfinished: ReplicatedTree<UnfinishedTurn>,
+    pub(super) contents: ContentStore,
     pub(super) index: ConversationIndex,
 }
 
@@ -81,7 +81,7 @@ impl ConversationTrees {
         Ok(Self {
             store: store.clone(),
             unstored: Arc::default(),
-            contents: Contents::open(store),
+            contents: ContentStore::open(store),
             index: ConversationIndex::open(&conversations)?,
             conversations,
             steps: store.replicated(STEPS_TREE, SCHEMA_VERSION, STEPS_LIFE_CYCLE),
@@ -179,7 +179,7 @@ impl ConversationTrees {
 
     /// A principal's own instructions, or else those of a user that was linked to it.
     pub fn instructions_of(&self, principal: &Principal) -> Result<Option<String>, StoreError> {
-        for owner in Owner::all_of(principal) {
+        for owner in ConversationOwner::all_of(principal) {
             if let Some(record) = self.instructions.get(&owner.key())? {
                 return Ok(Some(record.text));
             }
@@ -189,12 +189,12 @@ impl ConversationTrees {
 
     /// Replaces all these instructions; an empty text removes them.
     pub async fn put_instructions(&self, principal: &Principal, text: &str) -> Result<(), WriteError> {
-        let own = Owner::of(principal);
+        let own = ConversationOwner::of(principal);
         let mut batch = RecordBatch::default();
         let record = InstructionsRecord {
             text: text.to_owned(),
         };
-        for owner in Owner::all_of(principal) {
+        for owner in ConversationOwner::all_of(principal) {
             if owner == own && !text.is_empty() {
                 self.instructions.put_into(&mut batch, &owner.key(), &record)?;
             } else {
@@ -205,7 +205,7 @@ impl ConversationTrees {
     }
 
     /// The conversation that this owner saved last.
-    pub fn last_saved(&self, owner: &Owner) -> Result<Option<Versioned<LastSaved>>, StoreError> {
+    pub fn last_saved(&self, owner: &ConversationOwner) -> Result<Option<Versioned<LastSaved>>, StoreError> {
         self.last_saved.get_versioned(&owner.key())
     }
 
@@ -305,7 +305,7 @@ impl ConversationTrees {
         &self,
         number: usize,
         steps: &[FlowEvent],
-        begun: Option<&Unfinished>,
+        begun: Option<&UnfinishedTurn>,
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
         self.put_steps_with(number, steps, begun, None, summarise).await
@@ -316,7 +316,7 @@ impl ConversationTrees {
         &self,
         number: usize,
         steps: &[FlowEvent],
-        begun: Option<&Unfinished>,
+        begun: Option<&UnfinishedTurn>,
         content: Option<PreparedContent>,
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
@@ -355,7 +355,7 @@ impl ConversationTrees {
     }
 
     /// The conversations with an unfinished turn.
-    pub fn unfinished(&self) -> Result<Vec<(ConversationId, Unfinished)>, StoreError> {
+    pub fn unfinished(&self) -> Result<Vec<(ConversationId, UnfinishedTurn)>, StoreError> {
         let entries = self.unfinished.scan_prefix("");
         let readable = entries.filter_map(|entry| match entry {
             Ok((key, unfinished)) => Some(Ok((key.parse().ok()?, unfinished))),
@@ -365,7 +365,7 @@ impl ConversationTrees {
     }
 
     /// The unfinished turn of a conversation.
-    pub fn unfinished_of(&self, id: ConversationId) -> Result<Option<Unfinished>, StoreError> {
+    pub fn unfinished_of(&self, id: ConversationId) -> Result<Option<UnfinishedTurn>, StoreError> {
         self.unfinished.get(&id.to_string())
     }
 
@@ -446,7 +446,7 @@ mod tests {
             model: None,
             allowed_tools: Vec::new(),
         };
-        let owner = Owner::of(&Principal::anonymous());
+        let owner = ConversationOwner::of(&Principal::anonymous());
         let record = ConversationRecord {
             owner,
             summary,

@@ -15,9 +15,9 @@ const ANSWERS_MAX: usize = 16;
 /// The owner of a conversation: an account or a key, otherwise a name.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Owner(String);
+pub struct ConversationOwner(String);
 
-impl Owner {
+impl ConversationOwner {
     /// The owner that this principal is. All keys, accounts and sessions of a user are one owner: the account that the user
     /// is, or would be. A restricted key is an owner of its own, because any conversation may hold results that it cannot get.
     pub fn of(principal: &Principal) -> Self {
@@ -54,7 +54,7 @@ impl Owner {
 /// A conversation without its turns.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ConversationRecord {
-    pub owner: Owner,
+    pub owner: ConversationOwner,
     /// Its entry in lists.
     pub summary: ConversationSummary,
     /// Present if the conversation is in no list, and expires some time after its last turn.
@@ -164,7 +164,7 @@ impl ThreadKey {
 
 /// A turn that has not ended, and the principal for whom it runs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Unfinished {
+pub struct UnfinishedTurn {
     pub turn_id: TurnId,
     pub principal: Principal,
     pub since: Timestamp,
@@ -204,26 +204,35 @@ mod tests {
         let account = "000102030405060708090a0b0c0d0e0f";
         let user = UserId::of_account(account).unwrap();
         let invited = Principal::of_user("ada", Role::User, user);
-        assert_eq!(Owner::of(&invited), Owner(format!("account/{account}")));
+        assert_eq!(
+            ConversationOwner::of(&invited),
+            ConversationOwner(format!("account/{account}"))
+        );
         let key: KeyId = "01MADG78CQQYEX79Z77JMKCE42".parse().unwrap();
         let with_key = Principal {
             key_id: Some(key),
             ..invited.clone()
         };
-        assert_eq!(Owner::of(&with_key), Owner::of(&invited));
+        assert_eq!(ConversationOwner::of(&with_key), ConversationOwner::of(&invited));
         let key_alone = Principal {
             user: None,
             ..with_key
         };
-        assert_eq!(Owner::of(&key_alone), Owner(format!("key/{key}")));
+        assert_eq!(
+            ConversationOwner::of(&key_alone),
+            ConversationOwner(format!("key/{key}"))
+        );
         let before = UserId::of_account("1").unwrap();
         let linked = Principal {
             linked: vec![before],
             ..invited.clone()
         };
         assert_eq!(
-            Owner::all_of(&linked),
-            [Owner::of(&invited), Owner::of_user(before)]
+            ConversationOwner::all_of(&linked),
+            [
+                ConversationOwner::of(&invited),
+                ConversationOwner::of_user(before)
+            ]
         );
     }
 }

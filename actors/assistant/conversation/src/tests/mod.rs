@@ -172,7 +172,7 @@ async fn node_with(
         store: store.clone(),
         router: router.clone(),
         caller,
-        eyes: Arc::new(troupe_glazyr::Blind),
+        eyes: Arc::new(troupe_glazyr::NoScreen),
         settings,
         virtual_servers,
         cluster,

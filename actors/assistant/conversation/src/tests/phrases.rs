@@ -3,14 +3,14 @@
 use troupe_protocol::routing::{Decision, PlannerKind, Route};
 
 use super::*;
-use troupe_router::responder::{Ending, PlannedCall, Request, Responder, Response, Step};
+use troupe_router::responder::{PlannedCall, Responder, ResponderRequest, Response, TurnEnding, TurnStep};
 use troupe_tools::form;
 use troupe_words::places;
 
 pub struct Phrases;
 
 impl Responder for Phrases {
-    fn respond<'a>(&'a self, request: Request<'a>) -> BoxFuture<'a, Step> {
+    fn respond<'a>(&'a self, request: ResponderRequest<'a>) -> BoxFuture<'a, TurnStep> {
         Box::pin(async move {
             let question = request.turns.last().unwrap().question.as_str();
             let said = String::new();
@@ -35,26 +35,26 @@ impl Responder for Phrases {
                     }
                     .into();
                 }
-                "send a mail message" => Ending {
+                "send a mail message" => TurnEnding {
                     offers: vec![form::of(&mail, &Arguments::new(), 1.0)],
-                    ..Ending::new(TurnStatus::ArgumentNeeded, "To whom?".to_owned())
+                    ..TurnEnding::new(TurnStatus::ArgumentNeeded, "To whom?".to_owned())
                 },
-                "again" => Ending::new(TurnStatus::Answered, json!(request.memo).to_string()),
+                "again" => TurnEnding::new(TurnStatus::Answered, json!(request.memo).to_string()),
                 "read twice" => {
                     let time = request.tools.tool("s", "get_current_time").unwrap();
                     let mut sources = Vec::new();
                     for tool in [&time, &time, &mail] {
                         sources.extend(request.tools.read(tool, Arguments::new()).await);
                     }
-                    Ending {
+                    TurnEnding {
                         sources,
-                        ..Ending::new(TurnStatus::Answered, "Read.".to_owned())
+                        ..TurnEnding::new(TurnStatus::Answered, "Read.".to_owned())
                     }
                 }
-                "hello there" => Ending::new(TurnStatus::Answered, "Hello.".to_owned()),
-                _ => Ending::new(TurnStatus::NothingFits, "Not understood.".to_owned()),
+                "hello there" => TurnEnding::new(TurnStatus::Answered, "Hello.".to_owned()),
+                _ => TurnEnding::new(TurnStatus::NothingFits, "Not understood.".to_owned()),
             };
-            Step {
+            TurnStep {
                 response: Response::Ended(Box::new(ending)),
                 memo: Some(json!(question)),
             }
@@ -66,7 +66,7 @@ impl Responder for Phrases {
     }
 }
 
-fn call(request: Request<'_>, tool: &str, arguments: Value) -> Option<PlannedCall> {
+fn call(request: ResponderRequest<'_>, tool: &str, arguments: Value) -> Option<PlannedCall> {
     let route = Route {
         server: "s".to_owned(),
         tool: tool.to_owned(),

@@ -9,7 +9,7 @@ use troupe_store::TreeChange;
 
 use super::*;
 use crate::storage::ConversationTrees;
-use crate::storage::record::{ConversationRecord, Owner, Unfinished};
+use crate::storage::record::{ConversationOwner, ConversationRecord, UnfinishedTurn};
 
 const QUESTION: &str = "what time is it in Tokyo?";
 
@@ -158,7 +158,7 @@ async fn a_summary_that_was_not_written_is_repaired_at_start() {
     let summary =
         json!({ "id": id, "title": "", "pinned": false, "created_at": at, "updated_at": at, "turns": 0 });
     let record = ConversationRecord {
-        owner: Owner::of(&ada()),
+        owner: ConversationOwner::of(&ada()),
         summary: serde_json::from_value(summary).unwrap(),
         passing: None,
     };
@@ -184,7 +184,7 @@ async fn a_summary_that_was_not_written_is_repaired_at_start() {
             offers: Vec::new(),
         }),
     ];
-    let begun: Option<&Unfinished> = None;
+    let begun: Option<&UnfinishedTurn> = None;
     trees.put_steps(0, &steps, begun, |_| ()).await.unwrap();
 
     let node = node(&store, &scripted(Vec::new())).await;

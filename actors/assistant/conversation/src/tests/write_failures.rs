@@ -3,11 +3,11 @@
 use troupe_protocol::conversation::Conversation;
 use troupe_protocol::id::CorrelationId;
 use troupe_runtime::clock;
-use troupe_store::replicated::testkit::{Together, join, part};
+use troupe_store::replicated::testkit::{TestLog, join, part};
 
 use super::*;
 use crate::storage::ConversationTrees;
-use crate::storage::record::Unfinished;
+use crate::storage::record::UnfinishedTurn;
 
 const QUESTION: &str = "what time is it in Tokyo?";
 
@@ -15,7 +15,7 @@ fn nothing_heard() -> WriteError {
     WriteError::OutcomeUnknown
 }
 
-fn joined(store: &Store) -> Arc<Together> {
+fn joined(store: &Store) -> Arc<TestLog> {
     join(std::slice::from_ref(store))
 }
 
@@ -120,7 +120,7 @@ async fn an_expired_turn_ends_without_calls() {
             client: None,
         },
     };
-    let begun = Unfinished {
+    let begun = UnfinishedTurn {
         model: None,
         turn_id: event.turn_id,
         principal: ada(),

@@ -18,11 +18,11 @@ const SUMMARY_BYTES_MAX: usize = 12_000;
 
 /// The size of a request, in bytes of text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Budget {
+pub struct RequestBudget {
     pub bytes: usize,
 }
 
-impl Budget {
+impl RequestBudget {
     /// `halved` counts the refusals of requests that seemed to fit.
     pub fn of(context_tokens: Option<u32>, tokens_max: usize, halved: u32) -> Self {
         let context = context_tokens.unwrap_or(CONTEXT_TOKENS_DEFAULT) as usize;
@@ -108,9 +108,12 @@ mod tests {
 
     #[test]
     fn the_budget_follows_the_context_and_the_setting() {
-        assert_eq!(Budget::of(Some(4_096), usize::MAX, 0).bytes, 3_072 * 3);
-        assert_eq!(Budget::of(Some(200_000), usize::MAX, 1).bytes, 183_616 * 3 / 2);
-        assert_eq!(Budget::of(Some(200_000), 16_000, 0).bytes, 48_000);
+        assert_eq!(RequestBudget::of(Some(4_096), usize::MAX, 0).bytes, 3_072 * 3);
+        assert_eq!(
+            RequestBudget::of(Some(200_000), usize::MAX, 1).bytes,
+            183_616 * 3 / 2
+        );
+        assert_eq!(RequestBudget::of(Some(200_000), 16_000, 0).bytes, 48_000);
     }
 
     #[test]

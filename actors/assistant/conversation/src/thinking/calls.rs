@@ -7,8 +7,8 @@ use troupe_protocol::routing::{PlannerKind, Route};
 
 use super::budget::beginning;
 use super::offer::{FIND_TOOLS, function_name};
-use super::transcript::Call;
-use super::{Attempt, Thinking};
+use super::transcript::TranscriptCall;
+use super::{ModelAttempt, ModelTurn};
 use troupe_providers::FunctionCall;
 use troupe_router::responder::{PlannedCall, Response};
 use troupe_tools::document::ToolDocument;
@@ -21,14 +21,14 @@ const RANKED_MAX: usize = 200;
 /// The arguments of one reply are stored with one write.
 pub(crate) const ARGUMENTS_BYTES_MAX: usize = 60 * 1024;
 
-impl Thinking {
+impl ModelTurn {
     /// The calls for the transcript, and what the turn does about them. `fault` is why the arguments could not be read.
     pub(super) async fn wanted(
         &self,
         functions: Vec<FunctionCall>,
         fault: Option<String>,
-        attempt: &mut Attempt<'_>,
-    ) -> (Vec<Call>, Response) {
+        attempt: &mut ModelAttempt<'_>,
+    ) -> (Vec<TranscriptCall>, Response) {
         let mut calls = Vec::new();
         let mut planned = Vec::new();
         let mut refused = Vec::new();
@@ -77,7 +77,7 @@ impl Thinking {
                 refused.push(refusal("", &name, values, problem));
                 None
             };
-            calls.push(Call {
+            calls.push(TranscriptCall {
                 id,
                 name,
                 arguments,
@@ -100,7 +100,7 @@ impl Thinking {
         &self,
         text: &str,
         count: usize,
-        attempt: &mut Attempt<'_>,
+        attempt: &mut ModelAttempt<'_>,
     ) -> Vec<String> {
         let ranked = self
             .router
@@ -117,7 +117,7 @@ impl Thinking {
         names.filter(|name| attempt.tools.get(name).is_some()).collect()
     }
 
-    async fn find_tools(&self, arguments: &Arguments, attempt: &mut Attempt<'_>) -> String {
+    async fn find_tools(&self, arguments: &Arguments, attempt: &mut ModelAttempt<'_>) -> String {
         let text = |name: &str| arguments.get(name).and_then(Value::as_str).unwrap_or_default();
         let at_server = attempt.tools.names_at(text("server"));
         let mut found = self.best_tools(text("query"), RANKED_MAX, attempt).await;
@@ -163,7 +163,7 @@ impl Thinking {
     }
 }
 
-fn route(tool: &ToolDocument, arguments: Value, attempt: &Attempt<'_>) -> Route {
+fn route(tool: &ToolDocument, arguments: Value, attempt: &ModelAttempt<'_>) -> Route {
     let mut candidates = attempt.candidates.iter();
     let candidate =
         candidates.find(|candidate| candidate.server == *tool.server && candidate.tool == tool.name);

@@ -8,14 +8,14 @@ use troupe_protocol::conversation::{ToolCall, Turn, TurnStatus};
 use troupe_protocol::error::Code;
 use troupe_runtime::blocking;
 
-use super::Thinking;
-use super::budget::{Budget, beginning, fair_share};
+use super::ModelTurn;
+use super::budget::{RequestBudget, beginning, fair_share};
 use super::offer::{Toolset, function_name};
-use super::presenting::{Label, Shape};
-use super::reading::{Reading, ResultId};
-use super::system_text::Briefing;
-use super::transcript::{Call, Entry, Position, Reply, Transcript};
-use crate::KeptResult;
+use super::presenting::{ResultLabel, ResultShape};
+use super::reading::{ResultId, ResultReader};
+use super::system_text::SystemPromptInput;
+use super::transcript::{Transcript, TranscriptCall, TranscriptEntry, TranscriptPosition, TranscriptReply};
+use crate::ConversationResult;
 use crate::state::ConversationState;
 use troupe_tools::SERVER_NAME;
 use troupe_tools::general::{RUN_SCRIPT, is_script};
@@ -34,11 +34,11 @@ const REPLACES: &str = "\n\n[This message replaces the previous one. The calls t
 const CHANGE_BYTES_MAX: usize = 300;
 
 /// The outcome of a call, before its text is cut.
-struct Outcome {
-    reading: Reading,
+struct UncutOutcome {
+    reading: ResultReader,
     is_error: bool,
     /// Nothing if there is no result.
-    label: Option<Label>,
+    label: Option<ResultLabel>,
     /// Whether only the beginning of the result is stored.
     is_part: bool,
     /// Those of its server, if the model has not read them yet.
@@ -46,10 +46,10 @@ struct Outcome {
 }
 
 /// Pairs the calls of the last reply with their outcomes.
-struct Pairing<'a> {
+struct CallPairing<'a> {
     transcript: &'a mut Transcript,
-    open: Vec<(Call, Option<Outcome>)>,
-    budget: Budget,
+    open: Vec<(TranscriptCall, Option<UncutOutcome>)>,
+    budget: RequestBudget,
     tools: &'a Toolset,
     /// The changes of a script whose result does not report them.
     unreported: Vec<String>,
@@ -57,14 +57,14 @@ struct Pairing<'a> {
     has_open_script: bool,
 }
 
-impl Thinking {
+impl ModelTurn {
     /// Returns notes for the person.
     pub(super) async fn catch_up(
         &self,
         transcript: &mut Transcript,
         tools: &Toolset,
-        briefing: &Briefing,
-        budget: Budget,
+        briefing: &SystemPromptInput,
+        budget: RequestBudget,
     ) -> Vec<String> {
         let mut notes = Vec::new();
         let position = transcript.position;
@@ -72,7 +72,7 @@ impl Thinking {
             let same = self.turns.iter().position(|turn| turn.id == position.turn);
             same.unwrap_or_else(|| self.turns.partition_point(|turn| turn.id < position.turn))
         });
-        let mut pairing = Pairing::new(transcript, budget, tools);
+        let mut pairing = CallPairing::new(transcript, budget, tools);
         let called = pairing
             .transcript
             .answered_calls()
@@ -84,7 +84,7 @@ impl Thinking {
             if known.is_none() && !(awaits_approval && pairing.is_decided_by(turn)) {
                 pairing.close(awaits_approval);
                 let message = self.opening(&self.turns[..place], turn, budget).await;
-                pairing.transcript.entries.push(Entry::Person(message));
+                pairing.transcript.entries.push(TranscriptEntry::Person(message));
             }
             for (number, call) in (0..).zip(&turn.calls).skip(known.map_or(0, |known| known.calls)) {
                 if !is_in_transcript(turn, call) {
@@ -112,7 +112,7 @@ impl Thinking {
             if turn.status.is_final() && !awaits_approval {
                 pairing.answer(if turn.is_replaced { WITHDRAWN } else { &turn.answer });
             }
-            pairing.transcript.position = Some(Position {
+            pairing.transcript.position = Some(TranscriptPosition {
                 turn: turn.id,
                 calls: turn.calls.len(),
             });
@@ -123,7 +123,7 @@ impl Thinking {
     }
 
     /// The person's message with its attachments. The time is here, because the system text has to stay the same.
-    async fn opening(&self, before: &[Turn], turn: &Turn, budget: Budget) -> Reading {
+    async fn opening(&self, before: &[Turn], turn: &Turn, budget: RequestBudget) -> ResultReader {
         let mut text = turn.question.clone();
         let mut pictures = Vec::new();
         let bytes_max = budget.results_bytes() / turn.attachments.len().max(1);
@@ -148,12 +148,12 @@ impl Thinking {
             .strftime("%A, %Y-%m-%d %H:%M %:z (%Q)")
             .to_string();
         text += &format!("\n\n<sent by={:?} at={at:?}/>", self.principal.name);
-        Reading { text, pictures }
+        ResultReader { text, pictures }
     }
 
-    async fn outcome(&self, call: &ToolCall, id: ResultId, tools: &Toolset) -> Outcome {
+    async fn outcome(&self, call: &ToolCall, id: ResultId, tools: &Toolset) -> UncutOutcome {
         let Some(result) = &call.result else {
-            return Outcome::said(
+            return UncutOutcome::said(
                 match &call.problem {
                     Some(problem) if problem.code == Code::CallDenied.to_string() => NOT_APPROVED.to_owned(),
                     Some(problem) if call.may_change => format!(
@@ -169,30 +169,33 @@ impl Thinking {
         let contents = self.contents.clone();
         let conversation = self.conversation;
         let of_step = result.clone();
-        let kept = blocking(move || KeptResult::load(&contents, conversation, id, of_step)).await;
-        let kept = kept.unwrap_or_else(|_| KeptResult::Part(Reading::of_step(result).text));
-        let is_part = matches!(kept, KeptResult::Part(_));
+        let kept = blocking(move || ConversationResult::load(&contents, conversation, id, of_step)).await;
+        let kept = kept.unwrap_or_else(|_| ConversationResult::Part(ResultReader::of_step(result).text));
+        let is_part = matches!(kept, ConversationResult::Part(_));
         let mut shape = None;
         let reading = match kept {
-            KeptResult::Part(text) => Reading {
+            ConversationResult::Part(text) => ResultReader {
                 text,
                 pictures: Vec::new(),
             },
-            KeptResult::Whole(result) => {
+            ConversationResult::Whole(result) => {
                 let result = Arc::new(result);
-                let reading = Reading::of(Arc::clone(&result)).await;
-                if Shape::may_replace(call, &reading.text, tools) {
+                let reading = ResultReader::of(Arc::clone(&result)).await;
+                if ResultShape::may_replace(call, &reading.text, tools) {
                     let bytes = reading.text.len();
-                    shape = blocking(move || Shape::of(&result, bytes)).await.ok().flatten();
+                    shape = blocking(move || ResultShape::of(&result, bytes))
+                        .await
+                        .ok()
+                        .flatten();
                 }
                 reading
             }
         };
         let files = call.files.clone();
-        Outcome {
+        UncutOutcome {
             reading,
             is_error: call.failed,
-            label: Some(Label { id, shape, files }),
+            label: Some(ResultLabel { id, shape, files }),
             is_part,
             instructions: None,
         }
@@ -208,7 +211,7 @@ fn is_in_transcript(turn: &Turn, call: &ToolCall) -> bool {
     call.script.is_none() && (call.is_over() || turn.status != TurnStatus::ApprovalNeeded)
 }
 
-impl Outcome {
+impl UncutOutcome {
     fn wanted_bytes(&self) -> usize {
         let text = &self.reading.text;
         self.label
@@ -219,7 +222,7 @@ impl Outcome {
     fn said(text: String, is_error: bool) -> Self {
         let pictures = Vec::new();
         Self {
-            reading: Reading { text, pictures },
+            reading: ResultReader { text, pictures },
             is_error,
             label: None,
             is_part: false,
@@ -228,16 +231,16 @@ impl Outcome {
     }
 }
 
-impl<'a> Pairing<'a> {
-    fn new(transcript: &'a mut Transcript, budget: Budget, tools: &'a Toolset) -> Self {
+impl<'a> CallPairing<'a> {
+    fn new(transcript: &'a mut Transcript, budget: RequestBudget, tools: &'a Toolset) -> Self {
         let calls = match transcript.entries.last() {
-            Some(Entry::Reply(reply)) => reply.calls.as_slice(),
+            Some(TranscriptEntry::Reply(reply)) => reply.calls.as_slice(),
             _ => &[],
         };
         let open = calls.iter().map(|call| {
             (
                 call.clone(),
-                call.answer.clone().map(|text| Outcome::said(text, false)),
+                call.answer.clone().map(|text| UncutOutcome::said(text, false)),
             )
         });
         Self {
@@ -288,7 +291,7 @@ impl<'a> Pairing<'a> {
         }
     }
 
-    fn add(&mut self, call: &ToolCall, id: ResultId, outcome: Outcome) {
+    fn add(&mut self, call: &ToolCall, id: ResultId, outcome: UncutOutcome) {
         if is_script(&call.server, &call.tool) && call.result.is_some() {
             self.unreported.clear();
         }
@@ -298,27 +301,31 @@ impl<'a> Pairing<'a> {
         }
         // A form or the rules made this call.
         self.close(false);
-        let call = Call {
+        let call = TranscriptCall {
             id: format!("call_{id}"),
             name: function_name(&call.server, &call.tool),
             arguments: call.arguments.as_object().cloned().unwrap_or_default(),
             answer: None,
         };
-        self.transcript.entries.push(Entry::Reply(Reply {
-            calls: vec![call.clone()],
-            ..Reply::default()
-        }));
+        self.transcript
+            .entries
+            .push(TranscriptEntry::Reply(TranscriptReply {
+                calls: vec![call.clone()],
+                ..TranscriptReply::default()
+            }));
         self.open.push((call, Some(outcome)));
     }
 
     /// Ends a turn with its answer, unless the model wrote that itself.
     fn answer(&mut self, text: &str) {
         self.close(false);
-        if !matches!(self.transcript.entries.last(), Some(Entry::Reply(_))) {
-            self.transcript.entries.push(Entry::Reply(Reply {
-                text: text.to_owned(),
-                ..Reply::default()
-            }));
+        if !matches!(self.transcript.entries.last(), Some(TranscriptEntry::Reply(_))) {
+            self.transcript
+                .entries
+                .push(TranscriptEntry::Reply(TranscriptReply {
+                    text: text.to_owned(),
+                    ..TranscriptReply::default()
+                }));
         }
     }
 
@@ -334,13 +341,13 @@ impl<'a> Pairing<'a> {
         for (call, outcome) in self.open.drain(..) {
             let has_run = has_open_script && call.name == function_name(SERVER_NAME, RUN_SCRIPT);
             let missing = if has_run { SCRIPT_STOPPED } else { missing };
-            let Outcome {
+            let UncutOutcome {
                 mut reading,
                 is_error,
                 label,
                 instructions,
                 ..
-            } = outcome.unwrap_or_else(|| Outcome::said(missing.to_owned(), true));
+            } = outcome.unwrap_or_else(|| UncutOutcome::said(missing.to_owned(), true));
             if let Some(label) = label {
                 label.apply(&mut reading.text, bytes_max, self.tools);
             }
@@ -348,7 +355,9 @@ impl<'a> Pairing<'a> {
                 let instructions = beginning(&instructions, self.budget.servers_bytes());
                 reading.text += &format!("\n\n[What this server says about its tools:]\n{instructions}");
             }
-            self.transcript.entries.push(Entry::Result { reading, is_error });
+            self.transcript
+                .entries
+                .push(TranscriptEntry::Result { reading, is_error });
         }
         if !self.unreported.is_empty() {
             let changes = std::mem::take(&mut self.unreported).join("\n");

@@ -7,12 +7,12 @@ use troupe_protocol::trace::{MODEL_STEP, Outcome};
 use troupe_runtime::trace;
 
 use super::budget::bytes_of;
-use super::{Failure, Thinking};
+use super::{ModelFailure, ModelTurn};
 use troupe_providers::{ChatClient, ChatReply, ChatRequest, EndpointError, FunctionTool};
 
 /// Counts an estimate when it is dropped, unless the request has ended in order.
-struct Running<'a> {
-    thinking: &'a Thinking,
+struct MeteredRequest<'a> {
+    thinking: &'a ModelTurn,
     model: &'a ChatClient,
     request: &'a ChatRequest,
     answered_bytes: usize,
@@ -21,7 +21,7 @@ struct Running<'a> {
     is_settled: bool,
 }
 
-impl Drop for Running<'_> {
+impl Drop for MeteredRequest<'_> {
     fn drop(&mut self) {
         if self.is_settled {
             return;
@@ -37,19 +37,19 @@ impl Drop for Running<'_> {
     }
 }
 
-impl Thinking {
+impl ModelTurn {
     pub(super) async fn ask(
         &self,
         model: &ChatClient,
         request: &ChatRequest,
         on_text: &mut (dyn FnMut(&str) + Send),
-    ) -> Result<ChatReply, Failure> {
+    ) -> Result<ChatReply, ModelFailure> {
         let meter = self.services.meter.as_ref();
         if let Some(meter) = meter {
             let admitted = meter.admit(&self.principal, model.name(), self.deadline).await;
-            admitted.map_err(|problem| Failure::Limited(Box::new(problem)))?;
+            admitted.map_err(|problem| ModelFailure::Limited(Box::new(problem)))?;
         }
-        let mut running = Running {
+        let mut running = MeteredRequest {
             thinking: self,
             model,
             request,

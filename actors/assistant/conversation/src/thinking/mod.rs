@@ -37,23 +37,23 @@ use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::routing::Candidate;
 
 use super::state::ModelReply;
-use super::storage::contents::Contents;
+use super::storage::contents::ContentStore;
 pub(super) use answer_stream::AnswerStream;
-use budget::Budget;
+use budget::RequestBudget;
 pub(super) use budget::beginning;
 pub(super) use calls::ARGUMENTS_BYTES_MAX;
 use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL};
 pub(super) use offer::{Toolset, function_name};
-pub(super) use reading::{Reading, ResultId, ResultName};
-use services::{Introduction, ModelServices};
-use system_text::Briefing;
-pub(super) use transcript::{Entry, Page, Reply, Transcript};
+pub(super) use reading::{ResultId, ResultName, ResultReader};
+use services::{ModelServices, ServerIntroduction};
+use system_text::SystemPromptInput;
+pub(super) use transcript::{Transcript, TranscriptEntry, TranscriptPage, TranscriptReply};
 use troupe_providers::{
-    ChatClient, ChatMessage, ChatReply, ChatRequest, Ending, EndpointError, FunctionCall, FunctionTool,
+    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FinishReason, FunctionCall, FunctionTool,
     ToolChoice,
 };
 use troupe_router::RouterHandle;
-use troupe_router::responder::{Request, Responder, Response, Step};
+use troupe_router::responder::{Responder, ResponderRequest, Response, TurnStep};
 use troupe_runtime::{ActorPath, Deadline, System};
 use troupe_tools::Arguments;
 
@@ -70,7 +70,7 @@ const SUMMARISED: &str =
     "this conversation exceeds the context of the language model, which now reads a summary of its beginning";
 
 /// What a language model needs to go on with a turn.
-pub(super) struct Thinking {
+pub(super) struct ModelTurn {
     /// In the order in which they are tried.
     pub models: Vec<Arc<ChatClient>>,
     pub services: ModelServices,
@@ -80,7 +80,7 @@ pub(super) struct Thinking {
     /// With the path of the conversation's actor, for the trace.
     pub system: System,
     pub path: ActorPath,
-    pub contents: Contents,
+    pub contents: ContentStore,
     /// The last one is running.
     pub turns: Arc<[Turn]>,
     pub instructions: Vec<String>,
@@ -94,14 +94,14 @@ pub(super) struct Thinking {
     /// What the requests have taken so far.
     pub usage: Mutex<Option<ModelUsage>>,
     /// What the step adds to the transcript.
-    pub page: Mutex<Option<Page>>,
+    pub page: Mutex<Option<TranscriptPage>>,
     pub deadline: Deadline,
 }
 
 /// The step as one model takes it.
-struct Attempt<'a> {
+struct ModelAttempt<'a> {
     model: &'a ChatClient,
-    budget: Budget,
+    budget: RequestBudget,
     tools: &'a Toolset,
     transcript: Transcript,
     /// How many of its last entries no model has read yet.
@@ -112,7 +112,7 @@ struct Attempt<'a> {
     notes: Vec<String>,
 }
 
-impl Attempt<'_> {
+impl ModelAttempt<'_> {
     /// Keeps what a content filter has refused out of later requests.
     fn withhold(&mut self) {
         self.transcript.withhold(self.new_entries);
@@ -120,9 +120,9 @@ impl Attempt<'_> {
     }
 
     /// Notes what the person has written, and the model does not get in full.
-    fn note_cuts(&mut self, briefing: &Briefing) {
+    fn note_cuts(&mut self, briefing: &SystemPromptInput) {
         let bytes_max = self.budget.message_bytes();
-        if matches!(self.transcript.entries.last(), Some(Entry::Person(message)) if message.text.len() > bytes_max)
+        if matches!(self.transcript.entries.last(), Some(TranscriptEntry::Person(message)) if message.text.len() > bytes_max)
         {
             self.notes.push(format!(
                 "the language model read only the first {bytes_max} bytes of your message"
@@ -139,20 +139,20 @@ impl Attempt<'_> {
 
 /// Why a model took no step.
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+enum ModelFailure {
     #[error(transparent)]
     Endpoint(#[from] EndpointError),
     #[error("returned an empty answer")]
     Empty,
     #[error("returned no answer ({0})")]
-    Incomplete(Ending),
+    Incomplete(FinishReason),
     /// The person has reached a limit.
     #[error("may not be asked")]
     Limited(Box<Problem>),
 }
 
-impl Responder for Thinking {
-    fn respond<'a>(&'a self, request: Request<'a>) -> BoxFuture<'a, Step> {
+impl Responder for ModelTurn {
+    fn respond<'a>(&'a self, request: ResponderRequest<'a>) -> BoxFuture<'a, TurnStep> {
         Box::pin(async move { self.think(request).await.into() })
     }
 
@@ -161,9 +161,9 @@ impl Responder for Thinking {
     }
 }
 
-impl Thinking {
+impl ModelTurn {
     /// What the step adds to the transcript, and to the turn.
-    pub fn into_parts(self) -> (Option<Page>, ModelReply) {
+    pub fn into_parts(self) -> (Option<TranscriptPage>, ModelReply) {
         let reply = ModelReply {
             usage: self.usage.into_inner().map(Box::new),
             notes: self.notes.into_inner(),
@@ -171,7 +171,7 @@ impl Thinking {
         (self.page.into_inner(), reply)
     }
 
-    async fn think(&self, Request { tools, may_call, .. }: Request<'_>) -> Response {
+    async fn think(&self, ResponderRequest { tools, may_call, .. }: ResponderRequest<'_>) -> Response {
         // The pages of a replaced turn may still be stored.
         let counts = |id| self.turns.iter().any(|turn| turn.id == id && !turn.is_replaced);
         let stored = Transcript::load(&self.contents, self.conversation, counts);
@@ -183,8 +183,8 @@ impl Thinking {
             let streamed_bytes = self.answer.bytes();
             for shortened in 0..=SHORTENED_MAX {
                 // The first refusal corrects the context. What is too long again has more tokens than it seems.
-                let budget = Budget::of(context_tokens, self.tokens_max, shortened.saturating_sub(1));
-                let mut attempt = Attempt {
+                let budget = RequestBudget::of(context_tokens, self.tokens_max, shortened.saturating_sub(1));
+                let mut attempt = ModelAttempt {
                     model,
                     budget,
                     tools: &tools,
@@ -196,13 +196,13 @@ impl Thinking {
                 let response = match self.step(&mut attempt, &briefing, may_call).await {
                     Ok(response) => response,
                     // Neither another model nor the rules get what a filter has refused.
-                    Err(Failure::Endpoint(EndpointError::Filtered)) => {
+                    Err(ModelFailure::Endpoint(EndpointError::Filtered)) => {
                         attempt.withhold();
                         let problem = Problem::new(Code::ContentFiltered, FILTERED);
                         let said = self.answer.said();
                         Response::Limited { said, problem }
                     }
-                    Err(Failure::Endpoint(EndpointError::TooLong { tokens_max }))
+                    Err(ModelFailure::Endpoint(EndpointError::TooLong { tokens_max }))
                         if shortened < SHORTENED_MAX =>
                     {
                         context_tokens = Some(tokens_max.min(model.context_tokens().unwrap_or(u32::MAX)));
@@ -231,11 +231,13 @@ impl Thinking {
         let mut failures = Vec::new();
         for model in &self.models {
             match self.ask(model, &request, &mut |_| ()).await {
-                Ok(reply) if reply.ending == Ending::Complete => {
+                Ok(reply) if reply.ending == FinishReason::Complete => {
                     return Response::Judged(consent::read(&reply.text));
                 }
                 // "APPROVE" may have been the beginning of another answer.
-                Ok(_) | Err(Failure::Endpoint(EndpointError::Filtered)) => return Response::Judged(None),
+                Ok(_) | Err(ModelFailure::Endpoint(EndpointError::Filtered)) => {
+                    return Response::Judged(None);
+                }
                 Err(failure) => failures.push((model.name(), failure)),
             }
         }
@@ -246,10 +248,10 @@ impl Thinking {
         self.turns.last().map_or("", |turn| &turn.question)
     }
 
-    fn briefing(&self, tools: &Toolset) -> Briefing {
+    fn briefing(&self, tools: &Toolset) -> SystemPromptInput {
         let introduced = |server: &str| {
             let lookup = self.services.introduction.as_ref();
-            let mut introduction = lookup.map_or_else(Introduction::default, |lookup| lookup(server));
+            let mut introduction = lookup.map_or_else(ServerIntroduction::default, |lookup| lookup(server));
             // The registry's default description says nothing.
             if introduction.description == format!("MCP server {server}") {
                 introduction.description = format!("Tools: {}", tools.examples_at(server));
@@ -259,7 +261,7 @@ impl Thinking {
             }
             (server.to_owned(), introduction)
         };
-        Briefing {
+        SystemPromptInput {
             servers: tools.servers().into_iter().map(introduced).collect(),
             instructions: self.instructions.clone(),
         }
@@ -267,13 +269,13 @@ impl Thinking {
 
     async fn step(
         &self,
-        attempt: &mut Attempt<'_>,
-        briefing: &Briefing,
+        attempt: &mut ModelAttempt<'_>,
+        briefing: &SystemPromptInput,
         may_call: bool,
-    ) -> Result<Response, Failure> {
+    ) -> Result<Response, ModelFailure> {
         let known_entries = attempt.transcript.entries.len();
         let of_last_reply = match attempt.transcript.entries.last() {
-            Some(Entry::Reply(reply)) => reply.note.clone(),
+            Some(TranscriptEntry::Reply(reply)) => reply.note.clone(),
             _ => None,
         };
         let notes = self
@@ -314,7 +316,7 @@ impl Thinking {
         let (reply, fault) = match self.ask(attempt.model, &request, &mut tell).await {
             Ok(reply) => (reply, None),
             // The model may correct the call if it gets the error.
-            Err(Failure::Endpoint(EndpointError::Arguments { function, detail })) if may_call => {
+            Err(ModelFailure::Endpoint(EndpointError::Arguments { function, detail })) if may_call => {
                 let call = FunctionCall {
                     id: format!("invalid_{}", attempt.transcript.entries.len()),
                     name: function,
@@ -330,13 +332,15 @@ impl Thinking {
                 )
             }
             // A partial answer is more useful than none.
-            Err(Failure::Endpoint(EndpointError::Late)) if !begins && self.deadline.remaining().is_zero() => {
+            Err(ModelFailure::Endpoint(EndpointError::Late))
+                if !begins && self.deadline.remaining().is_zero() =>
+            {
                 let said = incomplete(&self.answer.said(), "the language model took too long");
                 return Ok(Response::Answered { said });
             }
             Err(failure) => return Err(failure),
         };
-        if reply.began_with_thoughts || reply.ending == Ending::Repetition {
+        if reply.began_with_thoughts || reply.ending == FinishReason::Repetition {
             self.answer.replace_end(streamed_bytes, &reply.text);
         }
         self.replied(reply, fault, may_call, attempt).await
@@ -347,24 +351,27 @@ impl Thinking {
         reply: ChatReply,
         fault: Option<String>,
         may_call: bool,
-        attempt: &mut Attempt<'_>,
-    ) -> Result<Response, Failure> {
+        attempt: &mut ModelAttempt<'_>,
+    ) -> Result<Response, ModelFailure> {
         let said = self.answer.said();
         let ending = reply.ending;
         attempt.notes.extend(reply.notes);
-        if ending == Ending::Filtered {
+        if ending == FinishReason::Filtered {
             attempt.withhold();
             let said = incomplete(&said, &ending.to_string());
             return Ok(Response::Answered { said });
         }
-        let is_whole = ending == Ending::Complete;
+        let is_whole = ending == FinishReason::Complete;
         // Signatures cover the calls, so they go with calls that are ignored.
         let native = if may_call || reply.calls.is_empty() {
             reply.native
         } else {
             None
         };
-        let has_results = matches!(attempt.transcript.entries.last(), Some(Entry::Result { .. }));
+        let has_results = matches!(
+            attempt.transcript.entries.last(),
+            Some(TranscriptEntry::Result { .. })
+        );
         let (calls, thought) = if may_call && !reply.calls.is_empty() {
             if !is_whole {
                 attempt
@@ -374,9 +381,9 @@ impl Thinking {
             self.wanted(reply.calls, fault, attempt).await
         } else if reply.text.trim().is_empty() {
             return match (is_whole, has_results) {
-                (false, _) => Err(Failure::Incomplete(ending)),
+                (false, _) => Err(ModelFailure::Incomplete(ending)),
                 (true, true) => Ok(Response::Silent { said }),
-                (true, false) => Err(Failure::Empty),
+                (true, false) => Err(ModelFailure::Empty),
             };
         } else if is_whole {
             (Vec::new(), Response::Answered { said })
@@ -393,19 +400,22 @@ impl Thinking {
             ))
         };
         let tokens = reply.usage.input_tokens + reply.usage.output_tokens;
-        attempt.transcript.entries.push(Entry::Reply(Reply {
-            text: reply.text,
-            calls,
-            native,
-            tokens: (tokens > 0 && !reply.usage.is_estimate).then_some(tokens),
-            note,
-        }));
+        attempt
+            .transcript
+            .entries
+            .push(TranscriptEntry::Reply(TranscriptReply {
+                text: reply.text,
+                calls,
+                native,
+                tokens: (tokens > 0 && !reply.usage.is_estimate).then_some(tokens),
+                note,
+            }));
         Ok(thought)
     }
 
     /// Chooses the tools for the first request. Tools come first in a request, so later only the model adds any: each addition
     /// discards the provider's prompt cache.
-    async fn offer(&self, attempt: &mut Attempt<'_>) {
+    async fn offer(&self, attempt: &mut ModelAttempt<'_>) {
         let tools = attempt.tools;
         let budget = attempt.budget;
         if let Some(all) = tools.all_within(budget) {
@@ -429,11 +439,11 @@ impl Thinking {
     /// Has the model summarise the oldest part of the transcript until the request fits. `start` has the system text and the tools.
     async fn make_room(
         &self,
-        attempt: &mut Attempt<'_>,
+        attempt: &mut ModelAttempt<'_>,
         start: &ChatRequest,
         fixed_bytes: usize,
-    ) -> Result<(), Failure> {
-        let Attempt {
+    ) -> Result<(), ModelFailure> {
+        let ModelAttempt {
             model,
             budget,
             transcript,
@@ -456,12 +466,12 @@ impl Thinking {
             )));
             let reply = match self.ask(model, &request, &mut |_| ()).await {
                 // The filter would refuse this part at each later message.
-                Err(Failure::Endpoint(EndpointError::Filtered)) => ChatReply::default(),
+                Err(ModelFailure::Endpoint(EndpointError::Filtered)) => ChatReply::default(),
                 replied => replied?,
             };
             notes.push(SUMMARISED.to_owned());
             let mut summary = beginning(reply.text.trim(), budget.summary_bytes());
-            if summary.is_empty() || reply.ending != Ending::Complete {
+            if summary.is_empty() || reply.ending != FinishReason::Complete {
                 summary.push_str("\n[The summary is incomplete. Ask the person for what you need to know.]");
                 notes.push(SUMMARY_INCOMPLETE.to_owned());
             }
@@ -470,13 +480,13 @@ impl Thinking {
         Ok(())
     }
 
-    fn failed(&self, failures: Vec<(&str, Failure)>) -> Response {
+    fn failed(&self, failures: Vec<(&str, ModelFailure)>) -> Response {
         let said = self.answer.said();
         let is_one = failures.len() == 1;
         let mut causes = Vec::new();
         for (model, failure) in failures {
             causes.push(match failure {
-                Failure::Limited(problem) => {
+                ModelFailure::Limited(problem) => {
                     return Response::Limited {
                         said,
                         problem: *problem,

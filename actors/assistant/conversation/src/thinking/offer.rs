@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::json;
 use troupe_protocol::mcp::names::listed_tool_name;
 
-use super::budget::Budget;
+use super::budget::RequestBudget;
 use troupe_providers::FunctionTool;
 use troupe_tools::SERVER_NAME;
 use troupe_tools::document::ToolDocument;
@@ -110,7 +110,7 @@ impl Toolset {
     }
 
     /// All names, if the tools fit into the budget.
-    pub fn all_within(&self, budget: Budget) -> Option<Vec<String>> {
+    pub fn all_within(&self, budget: RequestBudget) -> Option<Vec<String>> {
         let fits = self.0.len() < FUNCTIONS_MAX && self.bytes(self.0.keys()) <= budget.tools_bytes();
         fits.then(|| self.0.keys().cloned().collect())
     }
@@ -141,12 +141,12 @@ impl Toolset {
     }
 
     /// Adds tools that may be useful, as far as there is room.
-    pub fn suggest(&self, offered: &mut Vec<String>, names: &[String], budget: Budget) {
+    pub fn suggest(&self, offered: &mut Vec<String>, names: &[String], budget: RequestBudget) {
         self.add_within(offered, names, (budget.tools_bytes(), FUNCTIONS_MAX * 2 / 3));
     }
 
     /// Adds tools that the model needs. Only if there is no room, those that were offered first make way.
-    pub fn require(&self, offered: &mut Vec<String>, names: &[String], budget: Budget) {
+    pub fn require(&self, offered: &mut Vec<String>, names: &[String], budget: RequestBudget) {
         let room = (budget.tools_bytes() * 3 / 2, FUNCTIONS_MAX);
         self.add_within(offered, names, (usize::MAX, usize::MAX));
         if offered.len() <= room.1 && self.bytes(&*offered) <= room.0 {
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     /// Room for about ten tools.
-    const BUDGET: Budget = Budget { bytes: 30_000 };
+    const BUDGET: RequestBudget = RequestBudget { bytes: 30_000 };
 
     fn toolset(count: usize) -> Toolset {
         let tool = |number| ToolDocument {

@@ -26,13 +26,13 @@ const RANGE_CHARS_MAX: usize = 100_000;
 const DATA_TOOLS: [&str; 3] = [QUERY_TABLES, RUN_SCRIPT, "troupe__read_resource"];
 
 /// What a large table or JSON value looks like.
-pub struct Shape {
+pub struct ResultShape {
     /// Rows, columns and notes, if it is a table.
     table: Option<String>,
     structure: String,
 }
 
-impl Shape {
+impl ResultShape {
     /// Whether the model may get less of this call's text than fits. It must be able to read the rest.
     pub fn may_replace(call: &ToolCall, text: &str, tools: &Toolset) -> bool {
         let name = function_name(&call.server, &call.tool);
@@ -92,13 +92,13 @@ fn described(text: &TableText) -> Option<String> {
 }
 
 /// What Troupe adds to the text of a result.
-pub struct Label {
+pub struct ResultLabel {
     pub id: ResultId,
-    pub shape: Option<Shape>,
+    pub shape: Option<ResultShape>,
     pub files: Vec<Attachment>,
 }
 
-impl Label {
+impl ResultLabel {
     /// How much of a text the model gets if there is room.
     pub fn wanted_bytes(&self, text: &str) -> usize {
         match self.shape {
@@ -157,8 +157,8 @@ mod tests {
 
     use super::*;
 
-    fn shape(text: &str) -> Option<Shape> {
-        Shape::of(
+    fn shape(text: &str) -> Option<ResultShape> {
+        ResultShape::of(
             &json!({ "content": [{ "type": "text", "text": text }] }),
             text.len(),
         )
@@ -181,7 +181,7 @@ mod tests {
     #[test]
     fn a_cut_counts_characters() {
         let turn = "01MADG79WQXVGB229PDVSYM3CG".parse().unwrap();
-        let label = Label {
+        let label = ResultLabel {
             id: ResultId { turn, call: 2 },
             shape: None,
             files: Vec::new(),

@@ -23,7 +23,7 @@ const COMPARED_VALUES_MAX: usize = 1_000;
 const TURN_CHARS: usize = 6;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reading {
+pub struct ResultReader {
     pub text: String,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pictures: Vec<Picture>,
@@ -77,7 +77,7 @@ impl ResultName {
     }
 }
 
-impl Reading {
+impl ResultReader {
     /// A `CallToolResult` as it came from its server.
     pub async fn of(result: Arc<Value>) -> Self {
         let mut pictures = Vec::new();
@@ -200,13 +200,13 @@ mod tests {
         let read = |text: &str, structured: Value| {
             let result =
                 json!({"content": [{"type": "text", "text": text}], "structuredContent": structured});
-            Reading::of_step(&result).text
+            ResultReader::of_step(&result).text
         };
         assert_eq!(read("{ \"n\": 1.50 }", json!({"n": 1.5})), "{ \"n\": 1.50 }");
         assert_eq!(read("a\n\"b\"", json!({"content": "a\n\"b\""})), "a\n\"b\"");
         assert_eq!(read("Done.", json!({"id": 7})), "Done.\n{\"id\":7}");
         assert_eq!(
-            Reading::of_step(&json!({"structuredContent": {"rows": []}})).text,
+            ResultReader::of_step(&json!({"structuredContent": {"rows": []}})).text,
             "{\"rows\":[]}"
         );
     }
@@ -220,7 +220,7 @@ mod tests {
         ]});
         let expected = "{\"type\":\"audio\",\"mimeType\":\"audio/wav\"}\nfile:///a.txt:\none\n\
             [Pictures of this result that cannot be shown: 1]";
-        assert_eq!(Reading::of(Arc::new(result)).await.text, expected);
+        assert_eq!(ResultReader::of(Arc::new(result)).await.text, expected);
     }
 
     #[test]

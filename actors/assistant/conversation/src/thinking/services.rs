@@ -17,11 +17,11 @@ pub struct ModelServices {
 }
 
 /// What the server of this name says about itself.
-pub type IntroductionLookup = Arc<dyn Fn(&str) -> Introduction + Send + Sync>;
+pub type IntroductionLookup = Arc<dyn Fn(&str) -> ServerIntroduction + Send + Sync>;
 
 /// A server's description and instructions. Both may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Introduction {
+pub struct ServerIntroduction {
     pub description: String,
     pub instructions: String,
 }

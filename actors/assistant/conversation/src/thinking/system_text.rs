@@ -1,7 +1,7 @@
 //! The system text. It has nothing that changes from one request to the next, so that prompt caches work. Pure.
 
-use super::budget::{Budget, beginning, fair_share};
-use super::services::Introduction;
+use super::budget::{RequestBudget, beginning, fair_share};
+use super::services::ServerIntroduction;
 use crate::handle::INSTRUCTIONS_BYTES_MAX;
 use troupe_protocol::text::shortened;
 
@@ -16,22 +16,22 @@ const DESCRIPTION_CHARS_MAX: usize = 300;
 
 /// What the system text says beside Troupe's own words.
 #[derive(Default)]
-pub struct Briefing {
+pub struct SystemPromptInput {
     /// By name.
-    pub servers: Vec<(String, Introduction)>,
+    pub servers: Vec<(String, ServerIntroduction)>,
     /// The instructions of the administrator, of the virtual server and of the person's program.
     pub instructions: Vec<String>,
 }
 
-impl Briefing {
-    pub fn text(&self, budget: Budget) -> String {
+impl SystemPromptInput {
+    pub fn text(&self, budget: RequestBudget) -> String {
         let mut text = OWN.to_owned();
         if !self.servers.is_empty() {
             text += "\n\n# Servers\n\nThe name of a tool begins with the name of its server.\n";
             text += &self.list(budget.servers_bytes() / 2);
         }
         let share = self.share(budget);
-        for (name, Introduction { instructions, .. }) in &self.servers {
+        for (name, ServerIntroduction { instructions, .. }) in &self.servers {
             if !instructions.is_empty() && instructions.len() <= share {
                 text += &format!("\n\n## What the server {name} says about its tools\n\n{instructions}");
             }
@@ -50,7 +50,7 @@ impl Briefing {
     }
 
     /// Whether the text has only the beginning of some instructions.
-    pub fn cuts_instructions(&self, budget: Budget) -> bool {
+    pub fn cuts_instructions(&self, budget: RequestBudget) -> bool {
         let lengths = || self.instructions.iter().map(String::len);
         // A program's instructions are longer than their limit only by the mark of the cut.
         lengths().sum::<usize>() > budget.instructions_bytes()
@@ -58,12 +58,12 @@ impl Briefing {
     }
 
     /// The instructions of a server that have no room in the text. The model gets them with the first result of that server.
-    pub fn left_out(&self, server: &str, budget: Budget) -> Option<&str> {
+    pub fn left_out(&self, server: &str, budget: RequestBudget) -> Option<&str> {
         let (_, introduction) = self.servers.iter().find(|(name, _)| name == server)?;
         Some(introduction.instructions.as_str()).filter(|text| text.len() > self.share(budget))
     }
 
-    fn share(&self, budget: Budget) -> usize {
+    fn share(&self, budget: RequestBudget) -> usize {
         let lengths = self.servers.iter().map(|(_, server)| server.instructions.len());
         fair_share(lengths, budget.servers_bytes() / 2)
     }
@@ -103,15 +103,15 @@ mod tests {
     #[test]
     fn the_text_stays_within_its_budget() {
         let server = |number: usize| {
-            let introduction = Introduction {
+            let introduction = ServerIntroduction {
                 description: "Tracks parcels. ".repeat(40),
                 instructions: "i".repeat(number * 10),
             };
             (format!("server{number}"), introduction)
         };
-        let budget = Budget { bytes: 40_000 };
+        let budget = RequestBudget { bytes: 40_000 };
         for count in [3, 2_000] {
-            let briefing = Briefing {
+            let briefing = SystemPromptInput {
                 servers: (1..=count).map(server).collect(),
                 instructions: vec!["ä".repeat(50_000), " Answer in French.\n".to_owned()],
             };

@@ -24,13 +24,13 @@ pub struct RetrievalFigures {
 
 /// The metrics of one ranking.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Judged {
+pub(super) struct RankingMetrics {
     pub ndcg: f64,
     pub recall: f64,
     pub reciprocal_rank: f64,
 }
 
-impl Judged {
+impl RankingMetrics {
     /// A ranking of documents, best first, by how relevant each is; those that are not named are not.
     pub fn of(ranked: &[usize], relevant: &HashMap<usize, u32>) -> Self {
         let found = ranked.iter().take(PLACES).enumerate();
@@ -58,8 +58,10 @@ fn gain(relevances: impl Iterator<Item = (usize, u32)>) -> f64 {
 }
 
 impl RetrievalFigures {
-    pub(super) fn of(queries: &[Judged], search: TimeFigures) -> Self {
-        let mean = |of: fn(&Judged) -> f64| queries.iter().map(of).sum::<f64>() / queries.len().max(1) as f64;
+    pub(super) fn of(queries: &[RankingMetrics], search: TimeFigures) -> Self {
+        let mean = |of: fn(&RankingMetrics) -> f64| {
+            queries.iter().map(of).sum::<f64>() / queries.len().max(1) as f64
+        };
         Self {
             ndcg_at_10: mean(|judged| judged.ndcg),
             recall_at_10: mean(|judged| judged.recall),
@@ -76,13 +78,13 @@ mod tests {
     #[test]
     fn what_is_more_relevant_gains_more_the_further_up_it_is() {
         let relevant = HashMap::from([(7, 2), (8, 1)]);
-        let best = Judged::of(&[7, 8, 1], &relevant);
+        let best = RankingMetrics::of(&[7, 8, 1], &relevant);
         assert!((best.ndcg - 1.0).abs() < 1e-9 && (best.recall - 1.0).abs() < 1e-9);
         // (1 + 2/log2(3)) of (2 + 1/log2(3)).
-        let turned = Judged::of(&[8, 7], &relevant);
+        let turned = RankingMetrics::of(&[8, 7], &relevant);
         assert!((turned.ndcg - 0.859_7).abs() < 1e-3, "{turned:?}");
         // 2/log2(4) of the same; one of two.
-        let late = Judged::of(&[1, 2, 7], &relevant);
+        let late = RankingMetrics::of(&[1, 2, 7], &relevant);
         assert!((late.ndcg - 0.380_1).abs() < 1e-3, "{late:?}");
         assert!((late.recall - 0.5).abs() < 1e-9 && (late.reciprocal_rank - 1.0 / 3.0).abs() < 1e-9);
     }
@@ -90,7 +92,7 @@ mod tests {
     #[test]
     fn what_comes_after_ten_places_does_not_count() {
         let ranked: Vec<usize> = (0..20).collect();
-        let judged = Judged::of(&ranked, &HashMap::from([(10, 1)]));
+        let judged = RankingMetrics::of(&ranked, &HashMap::from([(10, 1)]));
         assert_eq!(
             (judged.ndcg, judged.recall, judged.reciprocal_rank),
             (0.0, 0.0, 0.0)

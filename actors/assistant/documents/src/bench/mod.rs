@@ -26,12 +26,12 @@ use serde::Serialize;
 pub use figures::RetrievalFigures;
 pub use rows::{RowsError, RowsFile};
 
-use super::index::{PassageMatch, SearchQuery, Segment, Vectors, indexed, named, search};
+use super::index::{IndexSegment, PassageMatch, PassageVectors, SearchQuery, indexed, named, search};
 use super::passages::DocumentText;
 use super::quoting::{candidates, statements};
 use super::rerank::{self, READ_AGAIN};
-use figures::{Judged, PLACES};
-use rows::{Collection, CorpusRow};
+use figures::{PLACES, RankingMetrics};
+use rows::{CorpusRow, TestCollection};
 use troupe_multimodal::reranking::CrossEncoder;
 use troupe_reading::Kind;
 use troupe_router::bench::{Embed, TimeFigures};
@@ -78,8 +78,8 @@ pub fn run(
     model: Option<&mut dyn Embed>,
     reader: Option<&mut CrossEncoder>,
 ) -> Result<RetrievalReport, RetrievalError> {
-    let collection = Collection::of(corpus, queries, judgements)?;
-    let (mut segments, passages): (Vec<Segment>, Vec<Vec<String>>) =
+    let collection = TestCollection::of(corpus, queries, judgements)?;
+    let (mut segments, passages): (Vec<IndexSegment>, Vec<Vec<String>>) =
         collection.corpus.iter().map(cut).unzip();
     let mut report = RetrievalReport {
         documents: segments.len(),
@@ -123,7 +123,7 @@ pub fn run(
 }
 
 /// A text with its title as a heading, as a Markdown file would have it.
-fn cut(row: &CorpusRow) -> (Segment, Vec<String>) {
+fn cut(row: &CorpusRow) -> (IndexSegment, Vec<String>) {
     let title = row.title.split_whitespace().collect::<Vec<_>>().join(" ");
     let (text, kind) = if title.is_empty() {
         (row.text.clone(), Kind::Text)
@@ -139,10 +139,10 @@ fn cut(row: &CorpusRow) -> (Segment, Vec<String>) {
 }
 
 fn with_vectors(
-    segments: Vec<Segment>,
+    segments: Vec<IndexSegment>,
     passages: &[Vec<String>],
     model: &mut dyn Embed,
-) -> Result<Vec<Segment>, RetrievalError> {
+) -> Result<Vec<IndexSegment>, RetrievalError> {
     // The model fills up what goes through it together to the longest text: those of about the same length cost least.
     let mut by_length: Vec<(usize, usize)> = passages
         .iter()
@@ -161,21 +161,21 @@ fn with_vectors(
         .collect();
     placed.sort_by_key(|(place, _)| *place);
     let mut vectors = placed.into_iter().map(|(_, vector)| vector);
-    let with_own = |segment: Segment| {
+    let with_own = |segment: IndexSegment| {
         let own: Vec<Vec<i16>> = vectors.by_ref().take(segment.len()).collect();
-        segment.with_vectors(Vectors::of(&own).unwrap_or_default())
+        segment.with_vectors(PassageVectors::of(&own).unwrap_or_default())
     };
     Ok(segments.into_iter().map(with_own).collect())
 }
 
 /// Searches for all questions. `order` may rerank the results of each, best first.
 fn put(
-    collection: &Collection,
-    segments: &[Segment],
+    collection: &TestCollection,
+    segments: &[IndexSegment],
     questions: &[SearchQuery],
     mut order: impl FnMut(&str, &mut [PassageMatch]) -> Result<(), RetrievalError>,
 ) -> Result<RetrievalFigures, RetrievalError> {
-    let segments: Vec<&Segment> = segments.iter().collect();
+    let segments: Vec<&IndexSegment> = segments.iter().collect();
     let mut judged = Vec::new();
     let mut times = Vec::new();
     for (query, question) in collection.queries.iter().zip(questions) {
@@ -184,7 +184,7 @@ fn put(
         named::promote(&mut found, &segments, question);
         order(&query.text, &mut found)?;
         times.push(began.elapsed());
-        judged.push(Judged::of(&first_documents(&found), &query.relevant));
+        judged.push(RankingMetrics::of(&first_documents(&found), &query.relevant));
     }
     Ok(RetrievalFigures::of(&judged, TimeFigures::of(times)))
 }

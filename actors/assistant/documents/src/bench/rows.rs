@@ -87,7 +87,7 @@ impl RowsFile {
 
 /// Texts and questions with known answers.
 #[derive(Debug)]
-pub(super) struct Collection {
+pub(super) struct TestCollection {
     pub corpus: Vec<CorpusRow>,
     /// The questions that have a relevant text.
     pub queries: Vec<JudgedQuery>,
@@ -101,7 +101,7 @@ pub(super) struct JudgedQuery {
     pub relevant: HashMap<usize, u32>,
 }
 
-impl Collection {
+impl TestCollection {
     pub fn of(corpus: &RowsFile, queries: &RowsFile, judgements: &RowsFile) -> Result<Self, RowsError> {
         let texts: Vec<(usize, CorpusRow)> = corpus.rows()?;
         let documents = numbers(corpus, texts.iter().map(|(line, row)| (*line, row.id.as_str())))?;

@@ -5,8 +5,12 @@ use troupe_cluster::testkit::Net;
 use super::*;
 
 /// The first of two nodes. `answer` says what the other one returns.
-fn files(store: &Store, net: &Net, answer: impl Fn() -> Option<Bytes> + Send + Sync + 'static) -> Files {
-    Files {
+fn files(
+    store: &Store,
+    net: &Net,
+    answer: impl Fn() -> Option<Bytes> + Send + Sync + 'static,
+) -> DocumentFiles {
+    DocumentFiles {
         blobs: service_with(store, net.node(0), move |_, _| answer()),
         cluster: net.node(0),
     }

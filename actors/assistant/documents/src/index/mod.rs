@@ -1,6 +1,6 @@
 //! Finding passages: by their words and by their meaning, exactly, in memory. Pure.
 //!
-//! Each document has a [`Segment`]: made once, never changed, kept as a blob, the same on every node. A search goes through the
+//! Each document has a [`IndexSegment`]: made once, never changed, kept as a blob, the same on every node. A search goes through the
 //! segments of the documents that the asker may see, and nothing else has a part in the ranking. All are
 //! compared, so there is no approximate index that would have to be kept up; `troupe bench documents` says what that takes.
 //!
@@ -17,6 +17,6 @@ mod vectors;
 pub mod whole;
 mod words;
 
-pub use search::{CANDIDATES, Near, PassageMatch, SearchQuery, Worded, search};
-pub use segment::{PassageText, Segment, indexed};
-pub use vectors::Vectors;
+pub use search::{CANDIDATES, LexicalScores, PassageMatch, PassageSimilarity, SearchQuery, search};
+pub use segment::{IndexSegment, PassageText, indexed};
+pub use vectors::PassageVectors;

@@ -7,8 +7,8 @@
 use rayon::prelude::*;
 
 use super::search::{PassageMatch, SearchQuery, search};
-use super::segment::Segment;
-use super::words::{Term, terms};
+use super::segment::IndexSegment;
+use super::words::{TermHash, terms};
 use troupe_router::index::bm25;
 
 /// Words of a question that are looked at.
@@ -26,7 +26,7 @@ const LONG_TERMS: usize = 1_000;
 
 /// Words of a question that a passage is surely about, so that its statements may be quoted as if they had them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Subject {
+pub struct SubjectWords {
     /// Which of the segments.
     pub segment: usize,
     /// Which of its passages.
@@ -35,39 +35,43 @@ pub struct Subject {
 }
 
 /// A word of a question. A stop word has no terms, and is nowhere.
-struct Word<'a> {
+struct QuestionWord<'a> {
     written: &'a str,
-    terms: Vec<Term>,
+    terms: Vec<TermHash>,
 }
 
-impl Word<'_> {
-    fn is_in(&self, segment: &Segment) -> bool {
-        let is_there = |term: &Term| !segment.words.postings_of(*term).is_empty();
+impl QuestionWord<'_> {
+    fn is_in(&self, segment: &IndexSegment) -> bool {
+        let is_there = |term: &TermHash| !segment.words.postings_of(*term).is_empty();
         !self.terms.is_empty() && self.terms.iter().all(is_there)
     }
 
-    fn is_at(&self, segment: &Segment, passage: u32) -> bool {
+    fn is_at(&self, segment: &IndexSegment, passage: u32) -> bool {
         !self.terms.is_empty() && self.terms.iter().all(|term| segment.words.has(passage, *term))
     }
 }
 
 /// How a question names a document.
-struct Naming<'a> {
+struct DocumentNaming<'a> {
     /// The passage that has the name.
     passage: u32,
-    name: Vec<&'a Word<'a>>,
+    name: Vec<&'a QuestionWord<'a>>,
     /// The question without the name.
     rest: SearchQuery,
 }
 
 /// Moves up the passages that answer the rest of a question in the documents that it names. `found`: the best passages of these segments,
 /// best first. Uses all processors; blocks.
-pub fn promote(found: &mut Vec<PassageMatch>, segments: &[&Segment], question: &SearchQuery) -> Vec<Subject> {
+pub fn promote(
+    found: &mut Vec<PassageMatch>,
+    segments: &[&IndexSegment],
+    question: &SearchQuery,
+) -> Vec<SubjectWords> {
     let written = question.text.split(|letter: char| !letter.is_alphanumeric());
     let mut words = Vec::new();
     for written in written.filter(|written| !written.is_empty()).take(WORDS_MAX) {
         let terms = terms(written).collect();
-        words.push(Word { written, terms });
+        words.push(QuestionWord { written, terms });
     }
     let documents = best_documents(segments, &words);
     let top = found.first().map_or(0.0, |first| first.score);
@@ -79,7 +83,7 @@ pub fn promote(found: &mut Vec<PassageMatch>, segments: &[&Segment], question: &
             continue;
         }
         let similar = similar_to(at, segments);
-        let Some(naming) = Naming::of(segment, &similar, &words) else {
+        let Some(naming) = DocumentNaming::of(segment, &similar, &words) else {
             continue;
         };
         named_share = share;
@@ -91,7 +95,7 @@ pub fn promote(found: &mut Vec<PassageMatch>, segments: &[&Segment], question: &
             let score = share * (top + (1.0 - top) * (one.score - with_name));
             raise(found, at, one.passage, score.max(0.0));
             if naming.is_subject_of(one.passage, segment, &similar) {
-                subjects.push(Subject {
+                subjects.push(SubjectWords {
                     segment: at,
                     passage: one.passage,
                     words: joined(&naming.name),
@@ -104,7 +108,7 @@ pub fn promote(found: &mut Vec<PassageMatch>, segments: &[&Segment], question: &
 }
 
 /// The documents with the most and the rarest of these words in any of their passages, each with its share of what the first has.
-fn best_documents(segments: &[&Segment], words: &[Word<'_>]) -> Vec<(usize, f32)> {
+fn best_documents(segments: &[&IndexSegment], words: &[QuestionWord<'_>]) -> Vec<(usize, f32)> {
     let mut weights = vec![0.0_f32; segments.len()];
     for word in words {
         let with_it: Vec<usize> = (0..segments.len())
@@ -124,11 +128,11 @@ fn best_documents(segments: &[&Segment], words: &[Word<'_>]) -> Vec<(usize, f32)
 }
 
 /// The other documents that have mostly the same words as this one.
-fn similar_to<'a>(at: usize, segments: &[&'a Segment]) -> Vec<&'a Segment> {
+fn similar_to<'a>(at: usize, segments: &[&'a IndexSegment]) -> Vec<&'a IndexSegment> {
     let own = sample(segments[at]);
     let length = segments[at].words.terms.len().min(LONG_TERMS) as f32 / LONG_TERMS as f32;
     let shared_min = SHARED_SHORT_MIN + (SHARED_LONG_MIN - SHARED_SHORT_MIN) * length;
-    let if_similar = |(number, other): (usize, &&'a Segment)| {
+    let if_similar = |(number, other): (usize, &&'a IndexSegment)| {
         let theirs = sample(other);
         let is_similar = count_shared(own, theirs) as f32 >= shared_min * own.len().max(theirs.len()) as f32;
         (is_similar && number != at).then_some(*other)
@@ -137,7 +141,7 @@ fn similar_to<'a>(at: usize, segments: &[&'a Segment]) -> Vec<&'a Segment> {
 }
 
 /// The terms that two sorted lists have in common. One pass, because a search compares with every document.
-fn count_shared(one: &[Term], other: &[Term]) -> usize {
+fn count_shared(one: &[TermHash], other: &[TermHash]) -> usize {
     let mut shared = 0;
     let mut in_one = 0;
     let mut in_other = 0;
@@ -151,14 +155,14 @@ fn count_shared(one: &[Term], other: &[Term]) -> usize {
     shared
 }
 
-fn sample(segment: &Segment) -> &[Term] {
+fn sample(segment: &IndexSegment) -> &[TermHash] {
     let terms = &segment.words.terms;
     &terms[..terms.len().min(SAMPLE_TERMS)]
 }
 
-impl<'a> Naming<'a> {
+impl<'a> DocumentNaming<'a> {
     /// The name is made of the words that most similar documents lack, and of those beside them: "Ember Ltd".
-    fn of(segment: &Segment, similar: &[&Segment], words: &'a [Word<'a>]) -> Option<Self> {
+    fn of(segment: &IndexSegment, similar: &[&IndexSegment], words: &'a [QuestionWord<'a>]) -> Option<Self> {
         let mut telling = Vec::new();
         for word in words {
             let with_it = similar.iter().filter(|other| word.is_in(other)).count();
@@ -174,8 +178,9 @@ impl<'a> Naming<'a> {
         };
         // Backwards, so that the first of equal passages is taken.
         let passage = (0..segment.len() as u32).rev().max_by_key(count_at)?;
-        let is_there = |word: &Word<'_>| word.is_at(segment, passage);
-        let tells = |word: &Word<'_>| is_there(word) && telling.iter().any(|one| one.terms == word.terms);
+        let is_there = |word: &QuestionWord<'_>| word.is_at(segment, passage);
+        let tells =
+            |word: &QuestionWord<'_>| is_there(word) && telling.iter().any(|one| one.terms == word.terms);
         let mut name = Vec::new();
         let mut rest = Vec::new();
         for phrase in words.chunk_by(|one, next| is_there(one) && is_there(next)) {
@@ -194,9 +199,9 @@ impl<'a> Naming<'a> {
 
     /// A name further down may be a mere mention, and a file may hold several contracts. So only this document may begin with the name,
     /// and only this passage may have its words of the rest.
-    fn is_subject_of(&self, passage: u32, segment: &Segment, similar: &[&Segment]) -> bool {
-        let begins_with_name = |other: &&Segment| self.name.iter().all(|word| word.is_at(other, 0));
-        let own: Vec<Term> = self
+    fn is_subject_of(&self, passage: u32, segment: &IndexSegment, similar: &[&IndexSegment]) -> bool {
+        let begins_with_name = |other: &&IndexSegment| self.name.iter().all(|word| word.is_at(other, 0));
+        let own: Vec<TermHash> = self
             .rest
             .sought()
             .filter(|term| segment.words.has(passage, *term))
@@ -209,7 +214,7 @@ impl<'a> Naming<'a> {
     }
 }
 
-fn joined(words: &[&Word<'_>]) -> String {
+fn joined(words: &[&QuestionWord<'_>]) -> String {
     let written: Vec<&str> = words.iter().map(|word| word.written).collect();
     written.join(" ")
 }

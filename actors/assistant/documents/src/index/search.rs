@@ -8,8 +8,8 @@ use std::collections::BinaryHeap;
 
 use rayon::prelude::*;
 
-use super::segment::Segment;
-use super::words::{Posting, Term, of_analysed, terms};
+use super::segment::IndexSegment;
+use super::words::{Posting, TermHash, of_analysed, terms};
 use troupe_router::index::bm25;
 use troupe_router::index::dense::{exact, whole};
 use troupe_words::thesaurus;
@@ -32,19 +32,19 @@ const SYNONYM_WEIGHT: f32 = 0.25;
 #[derive(Debug, Clone, Default)]
 pub struct SearchQuery {
     pub(super) text: String,
-    terms: Vec<Term>,
-    synonyms: Vec<Term>,
+    terms: Vec<TermHash>,
+    synonyms: Vec<TermHash>,
     vector: Option<Vec<i16>>,
 }
 
 impl SearchQuery {
     /// A question, with its vector where there is a model.
     pub fn new(text: &str, vector: Option<&[f32]>) -> Self {
-        let mut terms: Vec<Term> = terms(text).collect();
+        let mut terms: Vec<TermHash> = terms(text).collect();
         terms.sort_unstable();
         terms.dedup();
         terms.truncate(TERMS_MAX);
-        let mut synonyms: Vec<Term> = of_analysed(thesaurus::search_terms(text, SYNONYMS_MAX)).collect();
+        let mut synonyms: Vec<TermHash> = of_analysed(thesaurus::search_terms(text, SYNONYMS_MAX)).collect();
         synonyms.retain(|term| !terms.contains(term));
         Self {
             text: text.to_owned(),
@@ -65,21 +65,21 @@ impl SearchQuery {
     }
 
     /// How many of its words a document has, and how many other words for these.
-    pub fn words_in(&self, segment: &Segment) -> (usize, usize) {
-        let is_there = |term: &&Term| !segment.words.postings_of(**term).is_empty();
-        let count = |terms: &[Term]| terms.iter().filter(is_there).count();
+    pub fn words_in(&self, segment: &IndexSegment) -> (usize, usize) {
+        let is_there = |term: &&TermHash| !segment.words.postings_of(**term).is_empty();
+        let count = |terms: &[TermHash]| terms.iter().filter(is_there).count();
         (count(&self.terms), count(&self.synonyms))
     }
 
     /// Those of its words that a document has.
-    pub(super) fn terms_in(&self, segment: &Segment) -> Vec<Term> {
+    pub(super) fn terms_in(&self, segment: &IndexSegment) -> Vec<TermHash> {
         let terms = self.terms.iter().copied();
-        let is_there = |term: &Term| !segment.words.postings_of(*term).is_empty();
+        let is_there = |term: &TermHash| !segment.words.postings_of(*term).is_empty();
         terms.filter(is_there).collect()
     }
 
     /// All terms that are looked for: first its own words, then the others.
-    pub(super) fn sought(&self) -> impl Iterator<Item = Term> {
+    pub(super) fn sought(&self) -> impl Iterator<Item = TermHash> {
         self.terms.iter().chain(&self.synonyms).copied()
     }
 
@@ -102,7 +102,7 @@ pub struct PassageMatch {
 
 /// A passage with its scores.
 #[derive(Debug, Clone, Copy)]
-struct Candidate {
+struct PassageCandidate {
     segment: u32,
     passage: u32,
     words: f32,
@@ -110,38 +110,42 @@ struct Candidate {
 }
 
 /// The best passages of these segments, best first. Uses all processors; blocks.
-pub fn search(segments: &[&Segment], question: &SearchQuery, limit: usize) -> Vec<PassageMatch> {
+pub fn search(segments: &[&IndexSegment], question: &SearchQuery, limit: usize) -> Vec<PassageMatch> {
     let (postings, weights) = weighed(segments, question);
     let best = segments
         .par_iter()
         .zip(&postings)
         .enumerate()
-        .fold(Best::default, |mut best, (number, (segment, postings))| {
-            let words = words(segment, postings, &weights);
-            best.offer_all(number, &words, segment, question.vector.as_deref());
-            best
-        })
-        .reduce(Best::default, Best::and);
+        .fold(
+            BestPassages::default,
+            |mut best, (number, (segment, postings))| {
+                let words = words(segment, postings, &weights);
+                best.offer_all(number, &words, segment, question.vector.as_deref());
+                best
+            },
+        )
+        .reduce(BestPassages::default, BestPassages::and);
     let candidates = best.by_words.into_candidates();
     let candidates = candidates.chain(best.by_meaning.into_candidates()).collect();
     fused(candidates, weights.score_max, question.vector.is_some(), limit)
 }
 
 /// The word scores of all passages, for searches in which a server computes the vector scores.
-pub struct Worded {
+pub struct LexicalScores {
     /// Of each segment's passages.
     scores: Vec<Vec<f32>>,
     score_max: f32,
-    best: Vec<Candidate>,
+    best: Vec<PassageCandidate>,
 }
 
-impl Worded {
+impl LexicalScores {
     /// Goes through these segments' words. Uses all processors; blocks.
-    pub fn of(segments: &[&Segment], question: &SearchQuery) -> Self {
+    pub fn of(segments: &[&IndexSegment], question: &SearchQuery) -> Self {
         let (postings, weights) = weighed(segments, question);
-        let score = |(segment, postings): (&&Segment, &Vec<&[Posting]>)| words(segment, postings, &weights);
+        let score =
+            |(segment, postings): (&&IndexSegment, &Vec<&[Posting]>)| words(segment, postings, &weights);
         let scores: Vec<Vec<f32>> = segments.par_iter().zip(&postings).map(score).collect();
-        let mut best = Top::default();
+        let mut best = TopCandidates::default();
         for (segment, scores) in scores.iter().enumerate() {
             for (passage, words) in scores
                 .iter()
@@ -167,8 +171,8 @@ impl Worded {
 
     /// The best by words and meaning, best first. `near` has the cosines that are known: those of the best by words, and of the
     /// best by meaning. Without `near`, only words count.
-    pub fn with(self, near: Option<&[Near]>, limit: usize) -> Vec<PassageMatch> {
-        let words_of = |near: &Near| {
+    pub fn with(self, near: Option<&[PassageSimilarity]>, limit: usize) -> Vec<PassageMatch> {
+        let words_of = |near: &PassageSimilarity| {
             let scores = self.scores.get(near.segment)?;
             scores.get(near.passage as usize).copied()
         };
@@ -184,7 +188,7 @@ impl Worded {
 
 /// How near a passage is to a question.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Near {
+pub struct PassageSimilarity {
     /// Which of the segments.
     pub segment: usize,
     /// Which of its passages.
@@ -193,8 +197,8 @@ pub struct Near {
     pub cosine: f32,
 }
 
-fn candidate(segment: usize, passage: usize, words: f32, cosine: f32) -> Candidate {
-    Candidate {
+fn candidate(segment: usize, passage: usize, words: f32, cosine: f32) -> PassageCandidate {
+    PassageCandidate {
         segment: segment as u32,
         passage: passage as u32,
         words,
@@ -203,7 +207,10 @@ fn candidate(segment: usize, passage: usize, words: f32, cosine: f32) -> Candida
 }
 
 /// The postings of the question's terms in each segment, and the weights of the terms.
-fn weighed<'a>(segments: &[&'a Segment], question: &SearchQuery) -> (Vec<Vec<&'a [Posting]>>, Weights) {
+fn weighed<'a>(
+    segments: &[&'a IndexSegment],
+    question: &SearchQuery,
+) -> (Vec<Vec<&'a [Posting]>>, TermWeights) {
     let postings: Vec<Vec<&[Posting]>> = segments
         .par_iter()
         .map(|segment| {
@@ -217,7 +224,7 @@ fn weighed<'a>(segments: &[&'a Segment], question: &SearchQuery) -> (Vec<Vec<&'a
     for rarity in rarities.iter_mut().skip(own) {
         *rarity *= SYNONYM_WEIGHT;
     }
-    let weights = Weights {
+    let weights = TermWeights {
         rarities,
         score_max,
         mean_length: mean_length(segments),
@@ -226,7 +233,7 @@ fn weighed<'a>(segments: &[&'a Segment], question: &SearchQuery) -> (Vec<Vec<&'a
 }
 
 /// The weights of a question's terms over all passages.
-struct Weights {
+struct TermWeights {
     /// How rare each term is; other words for those of the question count less.
     rarities: Vec<f32>,
     /// The score of a passage that repeats the whole question.
@@ -236,7 +243,7 @@ struct Weights {
 }
 
 /// How rare each term is among these passages (inverse document frequency).
-fn rarities(segments: &[&Segment], postings: &[Vec<&[Posting]>], terms: usize) -> Vec<f32> {
+fn rarities(segments: &[&IndexSegment], postings: &[Vec<&[Posting]>], terms: usize) -> Vec<f32> {
     let passages: usize = segments.iter().map(|segment| segment.len()).sum();
     let mut with_it = vec![0_usize; terms];
     for postings in postings {
@@ -248,7 +255,7 @@ fn rarities(segments: &[&Segment], postings: &[Vec<&[Posting]>], terms: usize) -
     with_it.into_iter().map(rarity).collect()
 }
 
-fn mean_length(segments: &[&Segment]) -> f32 {
+fn mean_length(segments: &[&IndexSegment]) -> f32 {
     let lengths = segments.iter().flat_map(|segment| &segment.words.lengths);
     let (count, sum) = lengths.fold((0_u64, 0_u64), |(count, sum), length| {
         (count + 1, sum + u64::from(*length))
@@ -257,7 +264,7 @@ fn mean_length(segments: &[&Segment]) -> f32 {
 }
 
 /// The word score of each passage.
-fn words(segment: &Segment, postings: &[&[Posting]], weights: &Weights) -> Vec<f32> {
+fn words(segment: &IndexSegment, postings: &[&[Posting]], weights: &TermWeights) -> Vec<f32> {
     let mut scores = vec![0.0; segment.len()];
     for (postings, rarity) in postings.iter().zip(&weights.rarities) {
         for posting in *postings {
@@ -275,7 +282,7 @@ fn words(segment: &Segment, postings: &[&[Posting]], weights: &Weights) -> Vec<f
 }
 
 fn fused(
-    mut candidates: Vec<Candidate>,
+    mut candidates: Vec<PassageCandidate>,
     score_max: f32,
     has_vector: bool,
     limit: usize,
@@ -285,7 +292,7 @@ fn fused(
     let dense_weight = if has_vector { DENSE_WEIGHT } else { 0.0 };
     candidates.sort_by_key(|candidate| (candidate.segment, candidate.passage));
     candidates.dedup_by_key(|candidate| (candidate.segment, candidate.passage));
-    let found = |candidate: Candidate| PassageMatch {
+    let found = |candidate: PassageCandidate| PassageMatch {
         segment: candidate.segment as usize,
         passage: candidate.passage,
         score: dense_weight * candidate.cosine.clamp(0.0, 1.0)
@@ -299,13 +306,13 @@ fn fused(
 
 /// The best of some segments.
 #[derive(Default)]
-struct Best {
-    by_words: Top,
-    by_meaning: Top,
+struct BestPassages {
+    by_words: TopCandidates,
+    by_meaning: TopCandidates,
 }
 
-impl Best {
-    fn offer_all(&mut self, segment: usize, words: &[f32], of: &Segment, question: Option<&[i16]>) {
+impl BestPassages {
+    fn offer_all(&mut self, segment: usize, words: &[f32], of: &IndexSegment, question: Option<&[i16]>) {
         let cosines = question.and_then(|question| of.vectors.cosines(question));
         let has_cosines = cosines.is_some();
         let cosines = cosines.into_iter().flatten().chain(std::iter::repeat(0.0));
@@ -330,16 +337,16 @@ impl Best {
 
 /// The best [`CANDIDATES`] of what is offered; of equals the first in the documents.
 #[derive(Default)]
-struct Top(BinaryHeap<Reverse<Scored>>);
+struct TopCandidates(BinaryHeap<Reverse<ScoredPassage>>);
 
-struct Scored(f32, Candidate);
+struct ScoredPassage(f32, PassageCandidate);
 
-impl Top {
-    fn offer(&mut self, score: f32, candidate: Candidate) {
-        self.take(Reverse(Scored(score, candidate)));
+impl TopCandidates {
+    fn offer(&mut self, score: f32, candidate: PassageCandidate) {
+        self.take(Reverse(ScoredPassage(score, candidate)));
     }
 
-    fn take(&mut self, offered: Reverse<Scored>) {
+    fn take(&mut self, offered: Reverse<ScoredPassage>) {
         if self.0.len() < CANDIDATES {
             self.0.push(offered);
         } else if self.0.peek().is_some_and(|worst| offered < *worst) {
@@ -353,26 +360,28 @@ impl Top {
         self
     }
 
-    fn into_candidates(self) -> impl Iterator<Item = Candidate> {
-        self.0.into_iter().map(|Reverse(Scored(_, candidate))| candidate)
+    fn into_candidates(self) -> impl Iterator<Item = PassageCandidate> {
+        self.0
+            .into_iter()
+            .map(|Reverse(ScoredPassage(_, candidate))| candidate)
     }
 }
 
-impl PartialEq for Scored {
+impl PartialEq for ScoredPassage {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other).is_eq()
     }
 }
 
-impl Eq for Scored {}
+impl Eq for ScoredPassage {}
 
-impl PartialOrd for Scored {
+impl PartialOrd for ScoredPassage {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Scored {
+impl Ord for ScoredPassage {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         let place = |scored: &Self| Reverse((scored.1.segment, scored.1.passage));
         self.0
@@ -401,7 +410,7 @@ mod tests {
             let pages = Vec::new();
             indexed(&DocumentText { text, pages }, Kind::Text).0
         });
-        let segments: Vec<&Segment> = segments.iter().collect();
+        let segments: Vec<&IndexSegment> = segments.iter().collect();
         let found = search(&segments, &SearchQuery::new("flat tyre", None), 10);
         let places: Vec<usize> = found.iter().map(|found| found.segment).collect();
         assert_eq!(places, [2, 1]);
@@ -423,7 +432,7 @@ mod tests {
             let pages = Vec::new();
             indexed(&DocumentText { text, pages }, Kind::Text).0
         });
-        let segments: Vec<&Segment> = segments.iter().collect();
+        let segments: Vec<&IndexSegment> = segments.iter().collect();
         let first = |query: &SearchQuery| search(&segments, query, 10).first().map(|found| found.segment);
         assert_eq!(first(&SearchQuery::new("celine", None)), Some(0));
         let others = in_english_letters("Jürgen");

@@ -2,8 +2,8 @@
 
 use sha2::{Digest, Sha256};
 
-use super::vectors::Vectors;
-use super::words::{Words, terms_of_all};
+use super::vectors::PassageVectors;
+use super::words::{InvertedIndex, terms_of_all};
 use crate::passages;
 use crate::passages::{DocumentText, PassageLocation};
 use troupe_reading::Kind;
@@ -40,26 +40,26 @@ impl PassageText {
 }
 
 /// A text cut into passages, indexed by their words.
-pub fn indexed(text: &DocumentText, kind: Kind) -> (Segment, Vec<PassageText>) {
+pub fn indexed(text: &DocumentText, kind: Kind) -> (IndexSegment, Vec<PassageText>) {
     let places = passages::cut(text, kind);
     let passages: Vec<PassageText> = places
         .iter()
         .map(|place| PassageText::of(place, &text.text))
         .collect();
-    let segment = Segment::build(text.pages.len() as u32, &places, &passages);
+    let segment = IndexSegment::build(text.pages.len() as u32, &places, &passages);
     (segment, passages)
 }
 
 /// The passages of one document. Immutable.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Segment {
+pub struct IndexSegment {
     /// Pages, slides or sheets; 0 for a text without.
     pub pages: u32,
     pub(super) places: Vec<StoredPlace>,
     pub(super) headings: Vec<String>,
     pub(super) digests: Vec<TextDigest>,
-    pub(super) words: Words,
-    pub(super) vectors: Vectors,
+    pub(super) words: InvertedIndex,
+    pub(super) vectors: PassageVectors,
     /// The image features of a picture; empty for other documents.
     pub(super) look: Vec<i16>,
 }
@@ -75,13 +75,13 @@ pub(super) struct StoredPlace {
     pub heading: u32,
 }
 
-impl Segment {
+impl IndexSegment {
     /// Indexes passages by their words; [`with_vectors`](Self::with_vectors) adds their meaning.
     pub fn build(pages: u32, places: &[PassageLocation], passages: &[PassageText]) -> Self {
         let mut segment = Self {
             pages,
             digests: passages.iter().map(PassageText::digest).collect(),
-            words: Words::build(terms_of_all(passages, |passage| passage.text.as_str())),
+            words: InvertedIndex::build(terms_of_all(passages, |passage| passage.text.as_str())),
             ..Self::default()
         };
         for place in places {
@@ -104,10 +104,10 @@ impl Segment {
 
     /// The same with vectors, one for each passage; without any when there are more or fewer.
     #[must_use]
-    pub fn with_vectors(self, vectors: Vectors) -> Self {
+    pub fn with_vectors(self, vectors: PassageVectors) -> Self {
         let fits = vectors.len() == self.places.len();
         Self {
-            vectors: if fits { vectors } else { Vectors::default() },
+            vectors: if fits { vectors } else { PassageVectors::default() },
             ..self
         }
     }
@@ -115,10 +115,10 @@ impl Segment {
     /// The same without vectors, for nodes that compare vectors on a server.
     #[must_use]
     pub fn without_vectors(self) -> Self {
-        self.with_vectors(Vectors::default())
+        self.with_vectors(PassageVectors::default())
     }
 
-    /// The same with a picture's features: [`Picture::look`](troupe_multimodal::vision::Picture::look).
+    /// The same with a picture's features: [`Picture::look`](troupe_multimodal::vision::PictureAnalysis::look).
     #[must_use]
     pub fn with_look(self, look: &[f32]) -> Self {
         let look = whole(look);

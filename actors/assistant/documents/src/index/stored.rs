@@ -1,14 +1,14 @@
 //! A segment as bytes: a mark, the length of each list, then the lists, little end first; last, for pictures, what they look like.
 //! Reading one is little more than copying it, so that a node with many documents starts fast.
 
-use super::segment::{Segment, StoredPlace};
-use super::vectors::Vectors;
-use super::words::{Posting, Words};
+use super::segment::{IndexSegment, StoredPlace};
+use super::vectors::PassageVectors;
+use super::words::{InvertedIndex, Posting};
 
 /// The mark, and the version of what follows.
 const MARK: &[u8; 8] = b"passage1";
 
-impl Segment {
+impl IndexSegment {
     /// The segment as bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
         let headings = self.headings.join("\n");
@@ -57,7 +57,7 @@ impl Segment {
 
     /// The segment in these bytes; nothing if they are damaged or of another version.
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        let mut rest = Rest(bytes.strip_prefix(MARK)?);
+        let mut rest = ByteCursor(bytes.strip_prefix(MARK)?);
         let counts = rest.list(7, u32::from_le_bytes)?;
         let [pages, places, headings, terms, postings, dimensions, numbers] =
             <[u32; 7]>::try_from(counts).ok()?.map(|count| count as usize);
@@ -76,7 +76,7 @@ impl Segment {
             places: rest.list(places, place)?,
             headings: rest.lines(headings)?,
             digests: rest.list(places, u64::from_le_bytes)?,
-            words: Words {
+            words: InvertedIndex {
                 terms: rest.list(terms, u32::from_le_bytes)?,
                 begins: rest.list(terms + 1, u32::from_le_bytes)?,
                 postings: rest.list(postings, |[low, high, count]| Posting {
@@ -85,7 +85,7 @@ impl Segment {
                 })?,
                 lengths: rest.list(places, u16::from_le_bytes)?,
             },
-            vectors: Vectors {
+            vectors: PassageVectors {
                 dimensions,
                 numbers: rest.list(numbers, i16::from_le_bytes)?,
             },
@@ -96,9 +96,9 @@ impl Segment {
     }
 }
 
-struct Rest<'a>(&'a [u8]);
+struct ByteCursor<'a>(&'a [u8]);
 
-impl Rest<'_> {
+impl ByteCursor<'_> {
     fn take(&mut self, length: usize) -> Option<&[u8]> {
         let (taken, rest) = self.0.split_at_checked(length)?;
         self.0 = rest;
@@ -134,7 +134,7 @@ mod tests {
     use crate::passages::{DocumentText, cut};
     use troupe_reading::Kind;
 
-    fn segment(vectors: bool) -> Segment {
+    fn segment(vectors: bool) -> IndexSegment {
         let text = "# One\n\nA first text.\n\n# Two\n\nA second text.\n".repeat(40);
         let pages = vec![0, 900];
         let document = DocumentText { text, pages };
@@ -143,10 +143,10 @@ mod tests {
             .iter()
             .map(|place| PassageText::of(place, &document.text))
             .collect();
-        let segment = Segment::build(2, &places, &passages);
+        let segment = IndexSegment::build(2, &places, &passages);
         if vectors {
             let vectors = vec![vec![1, 2, 3]; places.len()];
-            segment.with_vectors(Vectors::of(&vectors).unwrap())
+            segment.with_vectors(PassageVectors::of(&vectors).unwrap())
         } else {
             segment
         }
@@ -154,14 +154,14 @@ mod tests {
 
     #[test]
     fn segment_is_read_as_it_was_written() {
-        let picture = Segment::build(0, &[], &[]).with_look(&[1.0, -2.0, 1.0]);
+        let picture = IndexSegment::build(0, &[], &[]).with_look(&[1.0, -2.0, 1.0]);
         for segment in [
             segment(false),
             segment(true),
-            Segment::build(0, &[], &[]),
+            IndexSegment::build(0, &[], &[]),
             picture,
         ] {
-            assert_eq!(Segment::from_bytes(&segment.to_bytes()), Some(segment));
+            assert_eq!(IndexSegment::from_bytes(&segment.to_bytes()), Some(segment));
         }
         assert!(segment(true).has_vectors() && !segment(false).has_vectors());
     }
@@ -184,12 +184,12 @@ mod tests {
             if let Some(damaged) = bytes.get_mut(at) {
                 *damaged = byte;
             }
-            if let Some(segment) = Segment::from_bytes(&bytes) {
+            if let Some(segment) = IndexSegment::from_bytes(&bytes) {
                 let question = super::super::SearchQuery::new("first text", Some(&[1.0, 0.0, 0.0]));
                 super::super::search(&[&segment], &question, 5);
             }
             bytes.truncate(cut);
-            let _ = Segment::from_bytes(&bytes);
+            let _ = IndexSegment::from_bytes(&bytes);
         }
     }
 }

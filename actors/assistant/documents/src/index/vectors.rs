@@ -4,12 +4,12 @@ use troupe_router::index::dense::{ONE, dot};
 
 /// Vectors of length 1, all with as many numbers; there may be none at all.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Vectors {
+pub struct PassageVectors {
     pub(super) dimensions: usize,
     pub(super) numbers: Vec<i16>,
 }
 
-impl Vectors {
+impl PassageVectors {
     /// These vectors; nothing if they are not of one length.
     pub fn of(vectors: &[Vec<i16>]) -> Option<Self> {
         let dimensions = vectors.first().map_or(0, Vec::len);
@@ -61,19 +61,19 @@ mod tests {
         let b: Vec<f32> = (0..37).map(|n| (n as f32 * 0.3).cos()).collect();
         let length = |v: &[f32]| v.iter().map(|x| x * x).sum::<f32>().sqrt();
         let exact = a.iter().zip(&b).map(|(a, b)| a * b).sum::<f32>() / (length(&a) * length(&b));
-        let vectors = Vectors::of(&[whole(&a), whole(&b)]).unwrap();
+        let vectors = PassageVectors::of(&[whole(&a), whole(&b)]).unwrap();
         let found: Vec<f32> = vectors.cosines(&whole(&b)).unwrap().collect();
         assert!((found[0] - exact).abs() < 1e-4);
         assert!((found[1] - 1.0).abs() < 1e-3);
         assert!(vectors.cosines(&[1, 2]).is_none());
-        assert_eq!(Vectors::of(&[vec![1], vec![1, 2]]), None);
-        assert_eq!(Vectors::default().len(), 0);
+        assert_eq!(PassageVectors::of(&[vec![1], vec![1, 2]]), None);
+        assert_eq!(PassageVectors::default().len(), 0);
     }
 
     #[test]
     fn the_largest_vector_does_not_overflow() {
         let one = whole(&[1.0, 0.0, 0.0]);
-        let same = Vectors::of(std::slice::from_ref(&one)).unwrap();
+        let same = PassageVectors::of(std::slice::from_ref(&one)).unwrap();
         assert_eq!(same.cosines(&one).unwrap().next(), Some(1.0));
     }
 }

@@ -2,8 +2,8 @@
 //! sextant, and another passage of it has the dates. Pure.
 
 use super::search::{PassageMatch, SearchQuery};
-use super::segment::Segment;
-use super::words::Term;
+use super::segment::IndexSegment;
+use super::words::TermHash;
 
 /// The longest document whose other passages are added, in passages.
 const PASSAGES_MAX: usize = 12;
@@ -16,10 +16,10 @@ pub fn add_others<'s>(
     found: &mut Vec<PassageMatch>,
     count: usize,
     question: &SearchQuery,
-    segment: impl Fn(usize) -> Option<&'s Segment>,
+    segment: impl Fn(usize) -> Option<&'s IndexSegment>,
 ) -> usize {
     let best = found.get(..found.len().min(count)).unwrap_or_default();
-    let mut documents: Vec<(usize, &Segment, Vec<Term>)> = Vec::new();
+    let mut documents: Vec<(usize, &IndexSegment, Vec<TermHash>)> = Vec::new();
     for found in best {
         if documents.iter().all(|(at, ..)| *at != found.segment)
             && let Some(segment) = segment(found.segment)
@@ -27,11 +27,11 @@ pub fn add_others<'s>(
             documents.push((found.segment, segment, question.terms_in(segment)));
         }
     }
-    let is_elsewhere = |at: usize, term: &Term| {
+    let is_elsewhere = |at: usize, term: &TermHash| {
         let mut others = documents.iter().filter(|(other, ..)| *other != at);
         others.any(|(.., terms)| terms.contains(term))
     };
-    let mut named: Option<(usize, usize, &Segment)> = None;
+    let mut named: Option<(usize, usize, &IndexSegment)> = None;
     for (at, segment, terms) in &documents {
         let own = terms.iter().filter(|term| !is_elsewhere(*at, term)).count();
         if own > named.map_or(0, |(most, ..)| most) {
@@ -79,7 +79,7 @@ mod tests {
             let pages = Vec::new();
             indexed(&DocumentText { text, pages }, Kind::Text).0
         });
-        let all: Vec<&Segment> = segments.iter().collect();
+        let all: Vec<&IndexSegment> = segments.iter().collect();
         let last = segments[0].len() as u32 - 1;
         assert!(last > 0, "the loan has one passage only");
         let found = |question: &str| {

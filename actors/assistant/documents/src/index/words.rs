@@ -8,7 +8,7 @@ use troupe_words::letters::in_english_letters;
 
 /// A term: the CRC-32 of its text, the same wherever it is computed. That two of a document's some thousand terms have the
 /// same is so rare that a ranking does not show it.
-pub type Term = u32;
+pub type TermHash = u32;
 
 /// How often a passage has a term.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -19,8 +19,8 @@ pub struct Posting {
 
 /// An immutable inverted index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Words {
-    pub terms: Vec<Term>,
+pub struct InvertedIndex {
+    pub terms: Vec<TermHash>,
     /// For each term, and one beyond: where its postings begin.
     pub begins: Vec<u32>,
     /// Term by term, ascending by passage.
@@ -33,18 +33,18 @@ pub struct Words {
 const PASSAGES_TOGETHER: usize = 4_096;
 
 /// The terms of a text, with repetitions.
-pub fn terms(text: &str) -> impl Iterator<Item = Term> {
+pub fn terms(text: &str) -> impl Iterator<Item = TermHash> {
     of_analysed(analysis::index_terms(text))
 }
 
 /// The terms of words that were analysed.
-pub fn of_analysed(analysed: Vec<String>) -> impl Iterator<Item = Term> {
+pub fn of_analysed(analysed: Vec<String>) -> impl Iterator<Item = TermHash> {
     let analysed = analysed.into_iter();
     analysed.map(|word| crc32fast::hash(word.as_bytes()))
 }
 
 /// The terms of each of these texts, also without accents: people type "celine" for "Céline". Repeated words are analysed once.
-pub fn terms_of_all<'a, T>(texts: &'a [T], text: fn(&T) -> &str) -> impl Iterator<Item = Vec<Term>> + 'a {
+pub fn terms_of_all<'a, T>(texts: &'a [T], text: fn(&T) -> &str) -> impl Iterator<Item = Vec<TermHash>> + 'a {
     texts.chunks(PASSAGES_TOGETHER).flat_map(move |texts| {
         let mut words = RepeatedWords::default();
         texts.iter().map(move |passage| {
@@ -56,10 +56,10 @@ pub fn terms_of_all<'a, T>(texts: &'a [T], text: fn(&T) -> &str) -> impl Iterato
     })
 }
 
-impl Words {
+impl InvertedIndex {
     /// Indexes passages; their positions are their numbers.
-    pub fn build(passages: impl Iterator<Item = Vec<Term>>) -> Self {
-        let mut by_term: HashMap<Term, Vec<Posting>> = HashMap::new();
+    pub fn build(passages: impl Iterator<Item = Vec<TermHash>>) -> Self {
+        let mut by_term: HashMap<TermHash, Vec<Posting>> = HashMap::new();
         let mut lengths = Vec::new();
         for (number, terms) in passages.enumerate() {
             lengths.push(u16::try_from(terms.len()).unwrap_or(u16::MAX));
@@ -77,7 +77,7 @@ impl Words {
                 }
             }
         }
-        let mut sorted: Vec<(Term, Vec<Posting>)> = by_term.into_iter().collect();
+        let mut sorted: Vec<(TermHash, Vec<Posting>)> = by_term.into_iter().collect();
         sorted.sort_unstable_by_key(|(term, _)| *term);
         let mut words = Self {
             begins: vec![0],
@@ -93,7 +93,7 @@ impl Words {
     }
 
     /// The passages that have a term.
-    pub fn postings_of(&self, term: Term) -> &[Posting] {
+    pub fn postings_of(&self, term: TermHash) -> &[Posting] {
         let bounds = self.position(term).and_then(|at| {
             let begin = *self.begins.get(at)?;
             let end = *self.begins.get(at + 1)?;
@@ -103,7 +103,7 @@ impl Words {
     }
 
     /// Whether a passage has a term.
-    pub fn has(&self, passage: u32, term: Term) -> bool {
+    pub fn has(&self, passage: u32, term: TermHash) -> bool {
         let number = |posting: &Posting| u32::from(posting.passage);
         self.postings_of(term)
             .binary_search_by_key(&passage, number)
@@ -112,8 +112,8 @@ impl Words {
 
     /// The position of a term. Terms are checksums and evenly distributed, so the interpolated position is at most some dozen
     /// steps off, within the same cache lines. A binary search would wait for memory at each step.
-    fn position(&self, term: Term) -> Option<usize> {
-        let expected = (u64::from(term) * self.terms.len() as u64) >> Term::BITS;
+    fn position(&self, term: TermHash) -> Option<usize> {
+        let expected = (u64::from(term) * self.terms.len() as u64) >> TermHash::BITS;
         let (before, after) = self.terms.split_at_checked(expected as usize)?;
         let back = before.iter().rev().take_while(|other| **other >= term).count();
         let on = after.iter().take_while(|other| **other < term).count();

@@ -1,7 +1,7 @@
 //! Comparison of a question's vector with those of passages: by each node in memory, or by a Qdrant server for all nodes.
 //!
 //! # Layout
-//! - here: the trait, and [`Exact`], the node itself
+//! - here: the trait, and [`ExactSearch`], the node itself
 //! - [`qdrant`]: the server
 //!
 //! The segments stay authoritative: one node keeps the Qdrant collection equal to them and checks it every half
@@ -17,25 +17,25 @@ use troupe_runtime::blocking;
 
 pub use qdrant::QdrantSettings;
 
-use super::index::{PassageMatch, SearchQuery, Segment, search};
+use super::index::{IndexSegment, PassageMatch, SearchQuery, search};
 use qdrant::QdrantIndex;
 use troupe_store::BlobId;
 
 /// A segment that is searched, and the blob that it was read from.
 #[derive(Clone)]
-pub(super) struct Searched {
+pub(super) struct SearchedSegment {
     pub id: BlobId,
-    pub segment: Arc<Segment>,
+    pub segment: Arc<IndexSegment>,
 }
 
 pub(super) trait PassageIndex: Send + Sync {
     /// The segment in the form in which the node holds it in memory.
-    fn held(&self, segment: Segment) -> Segment;
+    fn held(&self, segment: IndexSegment) -> IndexSegment;
 
     /// The passages of these segments that fit a question best, best first.
     fn search(
         self: Arc<Self>,
-        segments: Vec<Searched>,
+        segments: Vec<SearchedSegment>,
         question: SearchQuery,
         limit: usize,
     ) -> BoxFuture<'static, Vec<PassageMatch>>;
@@ -53,7 +53,7 @@ pub struct PassageSearch(pub(super) Arc<dyn PassageIndex>);
 impl PassageSearch {
     /// A search in the memory of this node.
     pub fn here() -> Self {
-        Self(Arc::new(Exact))
+        Self(Arc::new(ExactSearch))
     }
 
     /// A Qdrant server. The server may still be starting.
@@ -67,16 +67,16 @@ impl PassageSearch {
 }
 
 /// Compares all vectors in memory.
-struct Exact;
+struct ExactSearch;
 
-impl PassageIndex for Exact {
-    fn held(&self, segment: Segment) -> Segment {
+impl PassageIndex for ExactSearch {
+    fn held(&self, segment: IndexSegment) -> IndexSegment {
         segment
     }
 
     fn search(
         self: Arc<Self>,
-        segments: Vec<Searched>,
+        segments: Vec<SearchedSegment>,
         question: SearchQuery,
         limit: usize,
     ) -> BoxFuture<'static, Vec<PassageMatch>> {
@@ -87,18 +87,18 @@ impl PassageIndex for Exact {
     }
 }
 
-fn all(segments: &[Searched]) -> Vec<&Segment> {
+fn all(segments: &[SearchedSegment]) -> Vec<&IndexSegment> {
     segments.iter().map(|searched| &*searched.segment).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::index::{Near, PassageText, Vectors, Worded};
+    use super::super::index::{LexicalScores, PassageSimilarity, PassageText, PassageVectors};
     use super::super::passages::PassageLocation;
     use super::*;
     use troupe_router::index::dense::whole;
 
-    fn segment(texts: &[&str], vectors: &[[f32; 2]]) -> Segment {
+    fn segment(texts: &[&str], vectors: &[[f32; 2]]) -> IndexSegment {
         let passage = |text: &&str| PassageText {
             text: (*text).to_owned(),
         };
@@ -110,8 +110,8 @@ mod tests {
             heading: None,
         };
         let vectors: Vec<Vec<i16>> = vectors.iter().map(|vector| whole(vector)).collect();
-        let segment = Segment::build(0, &vec![place; texts.len()], &passages);
-        segment.with_vectors(Vectors::of(&vectors).unwrap_or_default())
+        let segment = IndexSegment::build(0, &vec![place; texts.len()], &passages);
+        segment.with_vectors(PassageVectors::of(&vectors).unwrap_or_default())
     }
 
     #[test]
@@ -129,7 +129,7 @@ mod tests {
         let cosine = |segment: usize, passage: u32| {
             let known = segments[segment].vector(passage as usize).unwrap_or_default();
             let cosine = known.iter().zip(&vector).map(|(a, b)| a * b).sum();
-            Near {
+            PassageSimilarity {
                 segment,
                 passage,
                 cosine,
@@ -137,7 +137,7 @@ mod tests {
         };
         let near =
             [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1)].map(|(segment, passage)| cosine(segment, passage));
-        let told = Worded::of(&segments, &question).with(Some(&near), 3);
+        let told = LexicalScores::of(&segments, &question).with(Some(&near), 3);
         let places = |found: &[PassageMatch]| -> Vec<(usize, u32)> {
             found.iter().map(|found| (found.segment, found.passage)).collect()
         };
@@ -145,7 +145,7 @@ mod tests {
         let differs = |(told, exact): (&PassageMatch, &PassageMatch)| (told.score - exact.score).abs() > 1e-3;
         assert!(!told.iter().zip(&exact).any(differs), "{told:?} {exact:?}");
 
-        let by_words = Worded::of(&segments, &question).with(None, 3);
+        let by_words = LexicalScores::of(&segments, &question).with(None, 3);
         assert_eq!(places(&by_words), [(1, 0), (0, 0)]);
     }
 }

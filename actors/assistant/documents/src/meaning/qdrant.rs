@@ -29,8 +29,8 @@ use troupe_store::BlobId;
 use url::Url;
 use uuid::Uuid;
 
-use super::{PassageIndex, Searched, all};
-use crate::index::{CANDIDATES, Near, PassageMatch, SearchQuery, Segment, Worded};
+use super::{PassageIndex, SearchedSegment, all};
+use crate::index::{CANDIDATES, IndexSegment, LexicalScores, PassageMatch, PassageSimilarity, SearchQuery};
 
 /// Longest time for anything but a search.
 const REQUEST_WITHIN: Duration = Duration::from_secs(30);
@@ -63,7 +63,7 @@ pub(crate) enum CollectionError {
 }
 
 /// An existing collection.
-struct Collection {
+struct QdrantCollection {
     /// Numbers in each vector; nothing for named vectors.
     dimensions: Option<u64>,
     /// The fingerprint of the cluster that has created it.
@@ -180,7 +180,7 @@ impl QdrantIndex {
     }
 
     /// Creates the collection for vectors of this segment's size, and replaces the one that this cluster created for another model.
-    pub async fn prepare(&self, like: &Segment, cluster: &str) -> Result<(), CollectionError> {
+    pub async fn prepare(&self, like: &IndexSegment, cluster: &str) -> Result<(), CollectionError> {
         let dimensions = like.vector(0).map_or(0, |vector| vector.len() as u64);
         let existing = self.existing(cluster).await?;
         if existing
@@ -210,7 +210,7 @@ impl QdrantIndex {
     }
 
     /// The collection, if it exists. That of another cluster is refused: each cluster would remove the other's passages.
-    async fn existing(&self, cluster: &str) -> Result<Option<Collection>, CollectionError> {
+    async fn existing(&self, cluster: &str) -> Result<Option<QdrantCollection>, CollectionError> {
         if !self.client.collection_exists(&self.collection).await? {
             return Ok(None);
         }
@@ -231,7 +231,7 @@ impl QdrantIndex {
             _ => None,
         };
         let creator = creator.map(str::to_owned);
-        Ok(Some(Collection { dimensions, creator }))
+        Ok(Some(QdrantCollection { dimensions, creator }))
     }
 
     fn foreign(&self, why: &'static str) -> CollectionError {
@@ -239,7 +239,7 @@ impl QdrantIndex {
     }
 
     /// Writes all passages of a segment, the first one last.
-    pub async fn put(&self, key: SegmentKey, segment: &Segment) -> Result<(), QdrantError> {
+    pub async fn put(&self, key: SegmentKey, segment: &IndexSegment) -> Result<(), QdrantError> {
         let last = segment.len().saturating_sub(1);
         let point = |number: usize| {
             let mut payload = Payload::new();
@@ -271,9 +271,9 @@ impl QdrantIndex {
     async fn near(
         &self,
         asked: Vec<f32>,
-        searched: &[Searched],
-        worded: &Worded,
-    ) -> Result<Vec<Near>, QdrantError> {
+        searched: &[SearchedSegment],
+        worded: &LexicalScores,
+    ) -> Result<Vec<PassageSimilarity>, QdrantError> {
         let keys: Vec<SegmentKey> = searched.iter().map(|one| SegmentKey::of(&one.id)).collect();
         // Two documents with the same text have one segment.
         let mut numbers: HashMap<SegmentKey, Vec<usize>> = HashMap::new();
@@ -303,7 +303,7 @@ impl QdrantIndex {
         let near = points.filter_map(|point| {
             let (key, passage) = SegmentKey::read(point.id?)?;
             let cosine = point.score;
-            let near = move |segment: &usize| Near {
+            let near = move |segment: &usize| PassageSimilarity {
                 segment: *segment,
                 passage,
                 cosine,
@@ -317,9 +317,9 @@ impl QdrantIndex {
     async fn near_in_time(
         &self,
         asked: Option<Vec<f32>>,
-        searched: &[Searched],
-        worded: &Worded,
-    ) -> Option<Vec<Near>> {
+        searched: &[SearchedSegment],
+        worded: &LexicalScores,
+    ) -> Option<Vec<PassageSimilarity>> {
         if Instant::now() < *self.searches_from.lock() {
             return None;
         }
@@ -341,20 +341,20 @@ impl QdrantIndex {
 }
 
 impl PassageIndex for QdrantIndex {
-    fn held(&self, segment: Segment) -> Segment {
+    fn held(&self, segment: IndexSegment) -> IndexSegment {
         segment.without_vectors()
     }
 
     fn search(
         self: Arc<Self>,
-        segments: Vec<Searched>,
+        segments: Vec<SearchedSegment>,
         question: SearchQuery,
         limit: usize,
     ) -> BoxFuture<'static, Vec<PassageMatch>> {
         Box::pin(async move {
             let asked = question.vector();
             let by_words = blocking(move || {
-                let worded = Worded::of(&all(&segments), &question);
+                let worded = LexicalScores::of(&all(&segments), &question);
                 (segments, worded)
             });
             let Ok((segments, worded)) = by_words.await else {
@@ -421,7 +421,7 @@ mod tests {
             timeout: REQUEST_WITHIN,
         })
         .unwrap();
-        let worded = Worded::of(&[], &SearchQuery::new("harbour", None));
+        let worded = LexicalScores::of(&[], &SearchQuery::new("harbour", None));
         for _ in 0..2 {
             assert!(index.near_in_time(Some(vec![1.0]), &[], &worded).await.is_none());
         }

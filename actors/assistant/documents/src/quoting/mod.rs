@@ -17,8 +17,8 @@ use troupe_protocol::text::{escape_markdown, shortened_between_words};
 use troupe_reading::tables::remarks::HIDDEN_SHEET;
 
 use super::passages::{BETWEEN_HEADINGS, without_groups};
-pub use statements::{Shape, Statement, rows, statements};
-pub use terms::{Stems, Term, terms};
+pub use statements::{Statement, StatementShape, rows, statements};
+pub use terms::{QuestionTerm, Stems, terms};
 
 pub const NOTHING_FOUND: &str = "I found nothing about this in your documents.";
 /// What precedes a quotation with a confidence below [`SURE_MIN`].
@@ -42,9 +42,9 @@ const FILLERS: [&str; 10] = [
 
 /// A statement beside a question.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Candidate {
+pub struct QuoteCandidate {
     pub statement: Statement,
-    /// For each term, [`Term::place_in`] its text …
+    /// For each term, [`QuestionTerm::place_in`] its text …
     pub own: Vec<f32>,
     /// … and its headings and context.
     pub around: Vec<f32>,
@@ -52,7 +52,7 @@ pub struct Candidate {
     pub logit: Option<f32>,
 }
 
-impl Candidate {
+impl QuoteCandidate {
     fn places(&self) -> impl Iterator<Item = f32> {
         self.own
             .iter()
@@ -91,7 +91,7 @@ impl Candidate {
 }
 
 /// Whether a statement is on a hidden sheet that a question does not name.
-pub fn is_concealed(statement: &Statement, question: &[Term]) -> bool {
+pub fn is_concealed(statement: &Statement, question: &[QuestionTerm]) -> bool {
     let is_named = |sheet: &str| {
         let asked: Vec<&str> = question.iter().map(|term| term.written.as_str()).collect();
         let asked = Stems::of(&asked.join(" "));
@@ -106,7 +106,7 @@ pub fn is_concealed(statement: &Statement, question: &[Term]) -> bool {
 }
 
 /// Statements with the places of a question's terms, in their order.
-pub fn weighed(terms: &[Term], statements: Vec<Statement>) -> Vec<Candidate> {
+pub fn weighed(terms: &[QuestionTerm], statements: Vec<Statement>) -> Vec<QuoteCandidate> {
     let places = |text: &str| -> Vec<f32> {
         let stems = Stems::of(text);
         terms.iter().map(|term| term.place_in(&stems)).collect()
@@ -115,7 +115,7 @@ pub fn weighed(terms: &[Term], statements: Vec<Statement>) -> Vec<Candidate> {
     let candidate = |statement: Statement| {
         let around = format!("{} {}", statement.context, statement.headings.join(" "));
         let around = known.entry(around).or_insert_with_key(|around| places(around));
-        Candidate {
+        QuoteCandidate {
             own: places(&statement.text),
             around: around.clone(),
             logit: None,
@@ -136,16 +136,17 @@ pub fn statements_of(passages: &[FoundPassage]) -> Vec<Statement> {
 
 /// The statements to judge: those with most terms of the question, from each source in turn, so that a long table displaces no other
 /// passage.
-pub fn candidates(question: &str, mut statements: Vec<Statement>) -> Vec<Candidate> {
+pub fn candidates(question: &str, mut statements: Vec<Statement>) -> Vec<QuoteCandidate> {
     let mut terms = terms(question);
     terms.retain(|term| !FILLERS.contains(&term.written.to_lowercase().as_str()));
     // A heading says something by itself only with a value: "Project lead: Ada Berg".
-    statements.retain(|statement| statement.shape != Shape::Heading || statement.text.contains(": "));
+    statements
+        .retain(|statement| statement.shape != StatementShape::Heading || statement.text.contains(": "));
     statements.retain(|statement| !is_concealed(statement, &terms));
     let mut all = weighed(&terms, statements);
     all.sort_by(|one, other| other.share().total_cmp(&one.share()));
     let mut taken: HashMap<usize, usize> = HashMap::new();
-    let in_turn = |candidate: Candidate| {
+    let in_turn = |candidate: QuoteCandidate| {
         let turn = taken.entry(candidate.statement.source).or_default();
         *turn += 1;
         (*turn, candidate)
@@ -157,13 +158,13 @@ pub fn candidates(question: &str, mut statements: Vec<Statement>) -> Vec<Candida
 }
 
 /// The first of the best candidates.
-pub fn best<'a>(candidates: impl Iterator<Item = &'a Candidate>) -> Option<&'a Candidate> {
+pub fn best<'a>(candidates: impl Iterator<Item = &'a QuoteCandidate>) -> Option<&'a QuoteCandidate> {
     let related = candidates.filter(|candidate| candidate.is_related());
     related.min_by(|one, other| other.merit().total_cmp(&one.merit()))
 }
 
 /// A statement of the first passage as an answer, and the confidence in it.
-pub fn answer(passages: &[FoundPassage], best: Option<&Candidate>) -> (String, f32) {
+pub fn answer(passages: &[FoundPassage], best: Option<&QuoteCandidate>) -> (String, f32) {
     let Some((found, best)) = passages.first().zip(best) else {
         return (NOTHING_FOUND.to_owned(), 0.0);
     };
@@ -179,8 +180,8 @@ pub fn answer(passages: &[FoundPassage], best: Option<&Candidate>) -> (String, f
 /// The first sentences of the passage with which a document begins, cited by this number.
 pub fn beginning(number: usize, first: &FoundPassage) -> String {
     let mut said = statements_of(std::slice::from_ref(first));
-    if said.iter().any(|line| line.shape != Shape::Heading) {
-        said.retain(|line| line.shape != Shape::Heading);
+    if said.iter().any(|line| line.shape != StatementShape::Heading) {
+        said.retain(|line| line.shape != StatementShape::Heading);
     }
     let doubts = said.last().map(Statement::doubts).unwrap_or_default();
     let texts: Vec<String> = said.into_iter().map(|line| line.text).collect();

@@ -16,7 +16,7 @@ const NARROW_CHARS_MIN: usize = 25;
 const LABEL_WORDS_MAX: usize = 3;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Shape {
+pub enum StatementShape {
     #[default]
     Sentence,
     Item,
@@ -30,7 +30,7 @@ pub struct Statement {
     pub source: usize,
     /// Without Markdown.
     pub text: String,
-    pub shape: Shape,
+    pub shape: StatementShape,
     /// The headings above it, from the outermost.
     pub headings: Vec<String>,
     /// What else says what it is about, such as the name of its file.
@@ -56,7 +56,7 @@ impl Statement {
         });
         Self {
             text: named.collect::<Vec<_>>().join(", "),
-            shape: Shape::Row,
+            shape: StatementShape::Row,
             fields,
             ..self.clone()
         }
@@ -95,7 +95,7 @@ pub fn statements(source: usize, name: &str, above: Option<&str>, text: &str) ->
     let text = with_raised(&without_struck(text));
     let text = &*troupe_reading::tables::raised_cents::in_sentences(&text);
     let above = above.into_iter().flat_map(|above| above.split(BETWEEN_HEADINGS));
-    let mut reader = Reader::default();
+    let mut reader = StatementReader::default();
     reader.next.source = source;
     name.clone_into(&mut reader.next.context);
     reader.next.headings = above.map(str::to_owned).collect();
@@ -164,7 +164,7 @@ pub fn rows(source: usize, name: &str, text: &str) -> Vec<Statement> {
 }
 
 #[derive(Default)]
-struct Reader {
+struct StatementReader {
     found: Vec<Statement>,
     /// The line that is being read, with those that were wrapped into it.
     next: Statement,
@@ -174,7 +174,7 @@ struct Reader {
     width: usize,
 }
 
-impl Reader {
+impl StatementReader {
     fn heading(&mut self, level: usize, words: String) {
         self.end_block();
         let mut above = self.levels.iter().zip(&self.next.headings);
@@ -182,7 +182,7 @@ impl Reader {
         let kept = ended.unwrap_or(self.levels.len());
         self.levels.truncate(kept);
         self.next.headings.truncate(kept);
-        self.add(&words, Shape::Heading);
+        self.add(&words, StatementShape::Heading);
         self.levels.push(level);
         self.next.headings.push(words);
     }
@@ -208,7 +208,7 @@ impl Reader {
             self.end_line();
         }
         if item.is_some() || is_step {
-            self.next.shape = Shape::Item;
+            self.next.shape = StatementShape::Item;
         }
         if !self.next.text.is_empty() {
             self.next.text.push(' ');
@@ -220,13 +220,13 @@ impl Reader {
     fn end_line(&mut self) {
         let line = std::mem::take(&mut self.next.text);
         let parts = match self.next.shape {
-            Shape::Item => vec![line.as_str()],
+            StatementShape::Item => vec![line.as_str()],
             _ => sentences(&line),
         };
         for text in parts {
             self.add(text, self.next.shape);
         }
-        self.next.shape = Shape::Sentence;
+        self.next.shape = StatementShape::Sentence;
         self.width = 0;
     }
 
@@ -235,7 +235,7 @@ impl Reader {
         self.next.block += 1;
     }
 
-    fn add(&mut self, text: &str, shape: Shape) {
+    fn add(&mut self, text: &str, shape: StatementShape) {
         let mut statement = self.next.clone();
         statement.text = text.to_owned();
         statement.shape = shape;

@@ -15,7 +15,7 @@ const MISTYPED: f32 = 0.7;
 
 /// A word of a question that is no stop word.
 #[derive(Debug, Clone)]
-pub struct Term {
+pub struct QuestionTerm {
     pub written: String,
     /// Its bytes in the question.
     pub span: Range<usize>,
@@ -51,7 +51,7 @@ impl Stems {
     }
 }
 
-pub fn terms(question: &str) -> Vec<Term> {
+pub fn terms(question: &str) -> Vec<QuestionTerm> {
     let phrases = thesaurus::other_phrases(question);
     let term = |(span, stem): (Range<usize>, String)| {
         let written = question.get(span.clone())?;
@@ -69,7 +69,7 @@ pub fn terms(question: &str) -> Vec<Term> {
             .iter()
             .map(|synonym| vec![synonym.clone()]);
         let unaccented = analysis::terms(&letters::in_english_letters(written).join(" "));
-        Some(Term {
+        Some(QuestionTerm {
             written: written.to_owned(),
             others: others.map(analysis::terms).chain(synonyms).collect(),
             may_be_mistyped: written.chars().count() >= MISTYPED_CHARS_MIN
@@ -87,7 +87,7 @@ pub fn terms(question: &str) -> Vec<Term> {
         .collect()
 }
 
-impl Term {
+impl QuestionTerm {
     /// How surely a text has it: 1 for the word itself, and at least 0.7 for another word or spelling.
     pub fn place_in(&self, Stems(said): &Stems) -> f32 {
         let any_pair = |are_alike: fn(&str, &str) -> bool| {

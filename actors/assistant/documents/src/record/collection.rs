@@ -7,14 +7,14 @@ use troupe_policy::{PinnedCaller, Policy};
 use troupe_protocol::access::{InvalidCaller, Principal, Role, RuleCaller};
 use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
 
-use super::Giver;
+use super::Uploader;
 
 /// Readers and writers of one collection. An audit entry has room for about so many.
 const RIGHTS_MAX: usize = 32;
 
 /// What a principal may do with the documents of a collection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Right {
+pub enum CollectionRight {
     Nothing,
     Read,
     Write,
@@ -43,7 +43,7 @@ pub enum RightsFault {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CollectionRecord {
     pub name: CollectionName,
-    pub owner: Giver,
+    pub owner: Uploader,
     /// Whether `everyone` is a reader.
     pub shared: bool,
     /// The other readers.
@@ -60,7 +60,7 @@ pub struct CollectionRecord {
 }
 
 impl CollectionRecord {
-    pub fn private(name: CollectionName, owner: Giver) -> Self {
+    pub fn private(name: CollectionName, owner: Uploader) -> Self {
         Self {
             name,
             owner,
@@ -82,7 +82,7 @@ impl CollectionRecord {
     }
 
     /// No role makes a reader, but an administrator who reads may also write.
-    pub fn right_of(&self, principal: &Principal, policy: &Policy) -> Right {
+    pub fn right_of(&self, principal: &Principal, policy: &Policy) -> CollectionRight {
         let caller = policy.caller(principal);
         let is_writer = policy.is_among(&caller, &self.writers);
         let is_reader = is_writer
@@ -95,11 +95,11 @@ impl CollectionRecord {
             is_writer || (is_reader && principal.may(Role::Admin))
         };
         if writes || self.owner.is(principal) {
-            Right::Write
+            CollectionRight::Write
         } else if is_reader {
-            Right::Read
+            CollectionRight::Read
         } else {
-            Right::Nothing
+            CollectionRight::Nothing
         }
     }
 
@@ -114,7 +114,7 @@ impl CollectionRecord {
         if principal.is_restricted && !principal.calls_document_tool {
             return self.owner.is(principal);
         }
-        self.is_managed_by(principal) || self.right_of(principal, policy) >= Right::Read
+        self.is_managed_by(principal) || self.right_of(principal, policy) >= CollectionRight::Read
     }
 
     /// Gives readers and writers their present names, and forgets those that have been removed.
@@ -145,9 +145,9 @@ impl CollectionRecord {
             self.shared = shared;
         }
         let changes = [
-            (&patch.remove, Right::Nothing),
-            (&patch.add_readers, Right::Read),
-            (&patch.add_writers, Right::Write),
+            (&patch.remove, CollectionRight::Nothing),
+            (&patch.add_readers, CollectionRight::Read),
+            (&patch.add_writers, CollectionRight::Write),
         ];
         for (callers, right) in changes {
             for caller in callers {
@@ -161,19 +161,24 @@ impl CollectionRecord {
         Ok(())
     }
 
-    fn set(&mut self, caller: RuleCaller, right: Right, policy: &Policy) -> Result<(), RightsFault> {
+    fn set(
+        &mut self,
+        caller: RuleCaller,
+        right: CollectionRight,
+        policy: &Policy,
+    ) -> Result<(), RightsFault> {
         let was_held = self.withdraw(&caller);
         match (right, policy.pin(caller.clone())) {
-            (Right::Nothing, _) if was_held => {}
-            (Right::Nothing, _) => return Err(RightsFault::NotHeld(caller)),
+            (CollectionRight::Nothing, _) if was_held => {}
+            (CollectionRight::Nothing, _) => return Err(RightsFault::NotHeld(caller)),
             (_, None) => return Err(RightsFault::Unknown(caller)),
-            (Right::Read, _) if caller == RuleCaller::Everyone => self.shared = true,
+            (CollectionRight::Read, _) if caller == RuleCaller::Everyone => self.shared = true,
             _ if self.readers.len() + self.writers.len() >= RIGHTS_MAX => return Err(RightsFault::TooMany),
-            (Right::Read, Some(pinned)) => self.readers.push(pinned),
-            (Right::Write, Some(pinned)) if policy.is_restricted(&pinned) => {
+            (CollectionRight::Read, Some(pinned)) => self.readers.push(pinned),
+            (CollectionRight::Write, Some(pinned)) if policy.is_restricted(&pinned) => {
                 return Err(RightsFault::Restricted(caller));
             }
-            (Right::Write, Some(pinned)) => self.writers.push(pinned),
+            (CollectionRight::Write, Some(pinned)) => self.writers.push(pinned),
         }
         Ok(())
     }
@@ -209,7 +214,7 @@ impl CollectionRecord {
             shared: self.shared || self.writers.iter().any(is_everyone),
             readers,
             writers,
-            may_write: self.right_of(principal, policy) == Right::Write,
+            may_write: self.right_of(principal, policy) == CollectionRight::Write,
             may_manage,
             documents,
         }

@@ -14,8 +14,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_reading::Kind;
 use troupe_store::BlobId;
 
-pub use collection::{CollectionRecord, Right, RightsFault};
-pub use trees::{Changed, DOCUMENTS_TREE, DocumentTrees};
+pub use collection::{CollectionRecord, CollectionRight, RightsFault};
+pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
 pub const TEXT_VERSION: u32 = 5;
@@ -24,7 +24,7 @@ pub const CHARSET: &str = "; charset=";
 const OPEN_DOCUMENT_SHEET: &str = "application/vnd.oasis.opendocument.spreadsheet";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Giver {
+pub struct Uploader {
     /// The identity of the principal: its key or its name.
     identity: String,
     /// The name that people see.
@@ -34,7 +34,7 @@ pub struct Giver {
     confined_key: Option<KeyId>,
 }
 
-impl Giver {
+impl Uploader {
     pub fn of(principal: &Principal) -> Self {
         Self {
             identity: principal.identity(),
@@ -60,7 +60,7 @@ impl Giver {
 /// The processing stage of a document.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "stage", rename_all = "snake_case")]
-pub enum Stage {
+pub enum ProcessingStage {
     /// A tool produced the file. It is read when a request first needs its content.
     Unread,
     /// The file is being read, or waits for it.
@@ -77,7 +77,7 @@ pub enum Stage {
         text: Option<BlobId>,
     },
     /// The document can be searched.
-    Ready(Derived),
+    Ready(DerivedFiles),
     /// The file cannot be read.
     Failed {
         problem: Problem,
@@ -89,7 +89,7 @@ pub enum Stage {
 
 /// The text and index of a file. Documents with the same file share them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Derived {
+pub struct DerivedFiles {
     pub text: BlobId,
     /// The index of its passages.
     pub segment: BlobId,
@@ -114,7 +114,7 @@ pub struct Derived {
     pub notes: Vec<String>,
 }
 
-impl Stage {
+impl ProcessingStage {
     pub fn failed(problem: Problem) -> Self {
         let text_version = TEXT_VERSION;
         Self::Failed {
@@ -133,7 +133,7 @@ fn own_kind() -> String {
     OwnModel::English.name().to_owned()
 }
 
-impl Derived {
+impl DerivedFiles {
     /// Whether its passages can be compared with vectors of this kind.
     pub fn has_vectors_of(&self, kind: &str) -> bool {
         self.has_vectors && self.vector_kind == kind
@@ -147,10 +147,10 @@ pub struct DocumentRecord {
     pub media_type: String,
     pub size_bytes: u64,
     pub collection: CollectionName,
-    pub giver: Giver,
+    pub giver: Uploader,
     pub created_at: Timestamp,
     pub file: BlobId,
-    pub stage: Stage,
+    pub stage: ProcessingStage,
     /// When the document expires, if it is the attachment of a single question. Until then, only requests that name it find it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passing_until: Option<Timestamp>,
@@ -160,7 +160,7 @@ pub struct DocumentRecord {
     pub conversations: Vec<ConversationId>,
     /// Present if the document has a path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub version: Option<Version>,
+    pub version: Option<PathVersion>,
     /// Whether the giver has only the collection's rights to the document, because the collection is another's. Documents that
     /// release 0.3 could have added stay open to their givers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -169,7 +169,7 @@ pub struct DocumentRecord {
 
 /// The place of a document among those with its path.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Version {
+pub struct PathVersion {
     pub path: String,
     /// The key of the record that lists the versions.
     pub key: String,
@@ -186,7 +186,7 @@ impl DocumentRecord {
         let derived = self.derived().into_iter();
         let derived = derived.flat_map(|derived| [&derived.text, &derived.segment]);
         let early = match &self.stage {
-            Stage::Indexing { text, .. } => text.as_ref(),
+            ProcessingStage::Indexing { text, .. } => text.as_ref(),
             _ => None,
         };
         std::iter::once(&self.file).chain(derived).chain(early)
@@ -228,7 +228,8 @@ impl DocumentRecord {
 
     /// Whether an earlier release read the file, or failed to. The file is read again, except a picture: only models read that.
     pub fn is_outdated(&self) -> bool {
-        let (Stage::Ready(Derived { text_version, .. }) | Stage::Failed { text_version, .. }) = &self.stage
+        let (ProcessingStage::Ready(DerivedFiles { text_version, .. })
+        | ProcessingStage::Failed { text_version, .. }) = &self.stage
         else {
             return false;
         };
@@ -238,7 +239,10 @@ impl DocumentRecord {
 
     /// Whether the document has no result yet.
     pub fn is_awaited(&self) -> bool {
-        matches!(self.stage, Stage::Reading { .. } | Stage::Indexing { .. })
+        matches!(
+            self.stage,
+            ProcessingStage::Reading { .. } | ProcessingStage::Indexing { .. }
+        )
     }
 
     /// The encoding that the upload named.
@@ -252,9 +256,9 @@ impl DocumentRecord {
     }
 
     /// The text and index, once the document is ready.
-    pub fn derived(&self) -> Option<&Derived> {
+    pub fn derived(&self) -> Option<&DerivedFiles> {
         match &self.stage {
-            Stage::Ready(derived) => Some(derived),
+            ProcessingStage::Ready(derived) => Some(derived),
             _ => None,
         }
     }
@@ -262,16 +266,16 @@ impl DocumentRecord {
     /// As people see it, without the user: only the access policy knows the users. `is_loaded`: whether this node can search it.
     pub fn shown(&self, is_loaded: bool) -> Document {
         let (status, progress) = match &self.stage {
-            Stage::Unread => (DocumentStatus::Reading, 0.0),
+            ProcessingStage::Unread => (DocumentStatus::Reading, 0.0),
             // The first half of the work, and the second.
-            Stage::Reading { progress } => (DocumentStatus::Reading, progress / 2.0),
-            Stage::Indexing { progress, .. } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),
-            Stage::Ready(_) if !is_loaded && self.is_present() => (DocumentStatus::Indexing, 0.99),
-            Stage::Ready(_) => (DocumentStatus::Ready, 1.0),
-            Stage::Failed { .. } => (DocumentStatus::Failed, 1.0),
+            ProcessingStage::Reading { progress } => (DocumentStatus::Reading, progress / 2.0),
+            ProcessingStage::Indexing { progress, .. } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),
+            ProcessingStage::Ready(_) if !is_loaded && self.is_present() => (DocumentStatus::Indexing, 0.99),
+            ProcessingStage::Ready(_) => (DocumentStatus::Ready, 1.0),
+            ProcessingStage::Failed { .. } => (DocumentStatus::Failed, 1.0),
         };
         let problem = match &self.stage {
-            Stage::Failed { problem, .. } => Some(problem.clone()),
+            ProcessingStage::Failed { problem, .. } => Some(problem.clone()),
             _ => None,
         };
         Document {

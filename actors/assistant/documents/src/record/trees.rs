@@ -9,7 +9,7 @@ use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Rest
 use troupe_store::replicated::{RecordKey, WRITE_WITHIN};
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
-use super::{CollectionRecord, DocumentRecord, Stage, Version};
+use super::{CollectionRecord, DocumentRecord, PathVersion, ProcessingStage};
 use crate::error::DocumentError;
 
 pub const DOCUMENTS_TREE: &str = "documents";
@@ -37,7 +37,7 @@ const PATHS_LIFE_CYCLE: LifeCycle =
 
 /// A changed record: its key and its new value.
 #[expect(clippy::large_enum_variant, reason = "there is one at a time")]
-pub enum Changed {
+pub enum ChangedRecord {
     Document(Option<DocumentId>, Option<DocumentRecord>),
     Collection(Option<CollectionName>, Option<CollectionRecord>),
 }
@@ -72,12 +72,12 @@ impl DocumentTrees {
     ///
     /// # Errors
     /// When the record cannot be read.
-    pub fn changed(&self, key: &RecordKey) -> Result<Changed, StoreError> {
+    pub fn changed(&self, key: &RecordKey) -> Result<ChangedRecord, StoreError> {
         if key.tree == COLLECTIONS_TREE {
             let collection = self.collections.get(&key.key)?;
-            return Ok(Changed::Collection(key.key.parse().ok(), collection));
+            return Ok(ChangedRecord::Collection(key.key.parse().ok(), collection));
         }
-        Ok(Changed::Document(
+        Ok(ChangedRecord::Document(
             key.key.parse().ok(),
             self.documents.get(&key.key)?,
         ))
@@ -199,7 +199,7 @@ impl DocumentTrees {
     ///
     /// # Errors
     /// When the write fails.
-    pub async fn advance(&self, read: &DocumentRecord, stage: Stage) -> Result<bool, WriteError> {
+    pub async fn advance(&self, read: &DocumentRecord, stage: ProcessingStage) -> Result<bool, WriteError> {
         let advance = |record: &mut DocumentRecord| {
             if record.media_type == read.media_type {
                 record.stage = stage.clone();
@@ -215,7 +215,7 @@ impl DocumentTrees {
     pub async fn start_over(&self, id: DocumentId, media_type: &str) -> Result<bool, WriteError> {
         let start_over = |record: &mut DocumentRecord| {
             media_type.clone_into(&mut record.media_type);
-            record.stage = Stage::Reading { progress: 0.0 };
+            record.stage = ProcessingStage::Reading { progress: 0.0 };
         };
         self.change(id, start_over).await
     }
@@ -288,7 +288,7 @@ impl DocumentTrees {
     ///
     /// # Errors
     /// When the write fails.
-    pub async fn remove_replaced(&self, id: DocumentId, version: &Version) -> Result<(), WriteError> {
+    pub async fn remove_replaced(&self, id: DocumentId, version: &PathVersion) -> Result<(), WriteError> {
         let remove = |batch: &mut RecordBatch| -> Result<(), WriteError> {
             let mut ids = self.guarded_versions(batch, &version.key)?;
             if ids.contains(&id) {

@@ -1,11 +1,11 @@
 //! Attached documents, as a language model gets them.
 
 use super::*;
-use crate::attachments::{AttachmentReader, Presented};
-use crate::record::Changed;
+use crate::attachments::{AttachmentContent, AttachmentReader};
+use crate::record::ChangedRecord;
 
 impl Bed {
-    async fn present(&self, document: &Document, bytes_max: usize, to: &Principal) -> Presented {
+    async fn present(&self, document: &Document, bytes_max: usize, to: &Principal) -> AttachmentContent {
         let attachment = troupe_protocol::document::Attachment {
             id: document.id,
             name: document.name.clone(),
@@ -75,14 +75,17 @@ async fn a_sheet_is_queried_while_its_vectors_are_computed() {
         .add("fees.csv", b"Port,Fee\nKiel,12.50\nRiga,9.25\n", None, &ada)
         .await;
     bed.root.shutdown().await;
-    let mut view = View::clone(&bed.documents.view());
+    let mut view = DocumentsView::clone(&bed.documents.view());
     let mut record = view.documents[&fees.id].record.clone();
     let text = record.derived().unwrap().text.clone();
-    record.stage = Stage::Indexing {
+    record.stage = ProcessingStage::Indexing {
         progress: 0.0,
         text: Some(text.clone()),
     };
-    view.take(Changed::Document(Some(fees.id), Some(record)), &Segments::new());
+    view.take(
+        ChangedRecord::Document(Some(fees.id), Some(record)),
+        &LoadedSegments::new(),
+    );
     assert!(view.blobs().contains(&text));
     bed.documents.shared.publish(view);
 

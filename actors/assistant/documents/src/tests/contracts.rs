@@ -49,9 +49,9 @@ impl Bed {
 
     /// The document and the number of the first passage, and the answer if it is sure.
     async fn first(&self, question: &str) -> ((DocumentId, u32), Option<String>) {
-        let search = Search {
+        let search = SearchRequest {
             text: question.to_owned(),
-            ..Search::default()
+            ..SearchRequest::default()
         };
         let found = self
             .documents
@@ -121,7 +121,7 @@ async fn clause_of_the_named_contract_is_first_with_the_models() {
     embedder.settled().await;
     assert!(embedder.is_ready() && reranker.is_there());
     reranker.loaded().await.unwrap();
-    let read_picture: ReadPicture = Arc::new(|_| Box::pin(async { Ok(Picture::default()) }));
+    let read_picture: ReadPicture = Arc::new(|_| Box::pin(async { Ok(PictureAnalysis::default()) }));
     check_thirty_leases(bed_using(alone(), &store, embedder, reranker, read_picture).await).await;
 }
 

@@ -5,7 +5,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use super::*;
 use crate::index::indexed;
 use crate::passages::DocumentText;
-use crate::record::Derived;
+use crate::record::DerivedFiles;
 use troupe_protocol::error::{Code, Problem};
 use troupe_reading::Kind;
 
@@ -17,7 +17,7 @@ async fn store_earlier(store: &Store, name: &str, file: &[u8], text: Option<&str
     bed.root.shutdown().await;
     let tools = &bed.documents.shared.tools;
     let stage = match text {
-        None => Stage::Failed {
+        None => ProcessingStage::Failed {
             problem: Problem::new(Code::DocumentUnreadable, "the file is damaged"),
             text_version: 0,
         },
@@ -27,7 +27,7 @@ async fn store_earlier(store: &Store, name: &str, file: &[u8], text: Option<&str
                 pages: Vec::new(),
             };
             let (segment, _) = indexed(&text, Kind::Text);
-            Stage::Ready(Derived {
+            ProcessingStage::Ready(DerivedFiles {
                 text: tools.files.keep(text.text.into()).await.unwrap(),
                 segment: tools.files.keep(segment.to_bytes().into()).await.unwrap(),
                 text_version: 3,
@@ -50,9 +50,13 @@ async fn read_again(bed: Bed, id: DocumentId) -> (Document, String) {
     eventually(PATIENCE, is_read_again).await.unwrap();
     let ada = named("ada", Role::User);
     let deadline = Deadline::within(PATIENCE);
-    let read = bed
-        .documents
-        .read(id, Start::Offset(0), Length::Chars(10_000), &ada, deadline);
+    let read = bed.documents.read(
+        id,
+        ExcerptStart::Offset(0),
+        ExcerptLength::Chars(10_000),
+        &ada,
+        deadline,
+    );
     let text = read.await.unwrap().excerpt.text;
     let document = bed.documents.get(id, &ada).await.unwrap();
     bed.root.shutdown().await;

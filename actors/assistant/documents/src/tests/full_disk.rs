@@ -13,7 +13,7 @@ async fn another_node_reads_a_document_whose_file_the_assigned_node_cannot_store
     let net = Net::new(3, 3);
     let mut beds = Vec::new();
     for (number, store) in stores.iter().enumerate() {
-        let blind: ReadPicture = Arc::new(|_| Box::pin(async { Ok(Picture::default()) }));
+        let blind: ReadPicture = Arc::new(|_| Box::pin(async { Ok(PictureAnalysis::default()) }));
         let all = stores.clone();
         let blobs = service_with(store, net.node(number), move |_, id| {
             let mut paths = all.iter().map(|store| store.blobs().path(id));

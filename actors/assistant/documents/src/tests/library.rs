@@ -219,10 +219,10 @@ async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql(
     assert!(rows.as_markdown().contains("950"));
     let listed = documents.list_tables(&[old], &ada, deadline).await.unwrap();
     assert!(listed.text.unwrap().contains("950"));
-    let search = |ids: &[DocumentId]| Search {
+    let search = |ids: &[DocumentId]| SearchRequest {
         text: "rent".to_owned(),
         documents: ids.to_vec(),
-        ..Search::default()
+        ..SearchRequest::default()
     };
     assert_eq!(
         documents.search(&search(&[old, new]), &ada).await.unwrap(),

@@ -18,7 +18,7 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async_with_conf
 use tokio_util::task::AbortOnDropHandle;
 
 use super::super::source::SourceError;
-use super::frames::Frames;
+use super::frames::PageFrames;
 
 /// Commands that wait to be written.
 const COMMANDS_MAX: usize = 1_024;
@@ -29,26 +29,26 @@ const MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// An idle connection is closed after this time, because a connected browser does more work.
 const IDLE: Duration = Duration::from_secs(60);
 
-type Socket = WebSocketStream<MaybeTlsStream<TcpStream>>;
-type Answer = oneshot::Sender<Result<Value, String>>;
+type CdpSocket = WebSocketStream<MaybeTlsStream<TcpStream>>;
+type CdpResponse = oneshot::Sender<Result<Value, String>>;
 
-struct Command {
+struct CdpCommand {
     session: Option<Arc<str>>,
     method: &'static str,
     params: Value,
-    answer: Answer,
+    answer: CdpResponse,
 }
 
 /// A live connection to a browser.
-pub struct Connection {
-    commands: mpsc::Sender<Command>,
+pub struct CdpConnection {
+    commands: mpsc::Sender<CdpCommand>,
     /// The newest picture of each page that sends pictures.
-    pub frames: Arc<Frames>,
+    pub frames: Arc<PageFrames>,
     is_closed: Arc<AtomicBool>,
     _running: AbortOnDropHandle<()>,
 }
 
-impl Connection {
+impl CdpConnection {
     /// Connects to the DevTools of a browser at this WebSocket address.
     pub async fn open(address: &str) -> Result<Self, SourceError> {
         let config = WebSocketConfig::default()
@@ -60,9 +60,9 @@ impl Connection {
                 SourceError::Unreachable(format!("the browser did not accept the connection: {error}"))
             })?;
         let (commands, waiting) = mpsc::channel(COMMANDS_MAX);
-        let frames = Arc::new(Frames::default());
+        let frames = Arc::new(PageFrames::default());
         let is_closed = Arc::new(AtomicBool::new(false));
-        let running = Running {
+        let running = ConnectionTask {
             socket,
             waiting,
             unanswered: HashMap::new(),
@@ -97,7 +97,7 @@ impl Connection {
     ) -> Result<Value, SourceError> {
         let gone = || SourceError::Unreachable("the browser disconnected; retry".to_owned());
         let (answer, answered) = oneshot::channel();
-        let command = Command {
+        let command = CdpCommand {
             session: session.cloned(),
             method,
             params,
@@ -109,22 +109,22 @@ impl Connection {
     }
 }
 
-struct Running {
-    socket: Socket,
-    waiting: mpsc::Receiver<Command>,
-    unanswered: HashMap<u64, Answer>,
+struct ConnectionTask {
+    socket: CdpSocket,
+    waiting: mpsc::Receiver<CdpCommand>,
+    unanswered: HashMap<u64, CdpResponse>,
     last_id: u64,
-    frames: Arc<Frames>,
+    frames: Arc<PageFrames>,
     is_closed: Arc<AtomicBool>,
 }
 
-impl Drop for Running {
+impl Drop for ConnectionTask {
     fn drop(&mut self) {
         self.is_closed.store(true, Ordering::Release);
     }
 }
 
-impl Running {
+impl ConnectionTask {
     async fn run(mut self) {
         let mut last_used = tokio::time::Instant::now();
         loop {
@@ -144,7 +144,7 @@ impl Running {
         }
     }
 
-    async fn send(&mut self, command: Command) -> Result<(), ()> {
+    async fn send(&mut self, command: CdpCommand) -> Result<(), ()> {
         if self.unanswered.len() >= UNANSWERED_MAX {
             self.unanswered.retain(|_, answer| !answer.is_closed());
         }

@@ -13,7 +13,7 @@ use super::super::observation::Picture;
 
 /// The newest picture of each page, by session.
 #[derive(Default)]
-pub struct Frames(Mutex<HashMap<String, Frame>>);
+pub struct PageFrames(Mutex<HashMap<String, Frame>>);
 
 struct Frame {
     /// In Base64, because most pictures are never decoded.
@@ -21,7 +21,7 @@ struct Frame {
     at: Instant,
 }
 
-impl Frames {
+impl PageFrames {
     /// Stores the picture of a `Page.screencastFrame` event or of the answer to `Page.captureScreenshot`.
     pub fn put(&self, session: &str, mut params: Value) {
         if let Value::String(data) = params["data"].take() {

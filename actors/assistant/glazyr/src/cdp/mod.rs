@@ -24,9 +24,9 @@ use troupe_runtime::clock;
 use url::{Host, Url};
 
 use super::observation::{Observation, Picture};
-use super::source::{Look, Sighting, Source, SourceError};
-use connection::Connection;
-use page::{Layout, Page, Secrets};
+use super::source::{CaptureRequest, CaptureResult, CaptureSource, SourceError};
+use connection::CdpConnection;
+use page::{AccessibilityTree, PageLayout, SecretNodes};
 
 /// The name of this source.
 pub const NAME: &str = "cdp";
@@ -48,18 +48,18 @@ const FRAME_WIDTH_MAX: u32 = 1_600;
 const FRAME_HEIGHT_MAX: u32 = 1_600;
 
 /// Who may look through the browser.
-pub type Viewers = Arc<dyn Fn(&Look) -> bool + Send + Sync>;
+pub type Viewers = Arc<dyn Fn(&CaptureRequest) -> bool + Send + Sync>;
 
-pub struct Cdp {
+pub struct CdpSource {
     address: Url,
     /// CSS selectors of secret elements.
     redacted: Vec<String>,
     viewers: Viewers,
     client: reqwest::Client,
-    state: Mutex<State>,
+    state: Mutex<CdpState>,
 }
 
-struct State {
+struct CdpState {
     browser: Option<Arc<Browser>>,
     pause: Duration,
     /// When the next attempt may start, and why the last one failed.
@@ -67,25 +67,25 @@ struct State {
 }
 
 struct Browser {
-    connection: Connection,
+    connection: CdpConnection,
     /// The page that was looked at last.
-    page: Mutex<Option<Attached>>,
+    page: Mutex<Option<AttachedPage>>,
 }
 
 #[derive(Clone)]
-struct Attached {
+struct AttachedPage {
     target: String,
     session: Arc<str>,
     gives_frames: bool,
 }
 
 /// The page that was used last.
-struct Front {
+struct ActivePage {
     target: String,
     url: String,
 }
 
-impl Cdp {
+impl CdpSource {
     /// The browser whose DevTools are at this address, as `http://127.0.0.1:9222`.
     pub fn new(address: Url, redacted: Vec<String>, viewers: Viewers, client: reqwest::Client) -> Self {
         Self {
@@ -93,7 +93,7 @@ impl Cdp {
             redacted,
             viewers,
             client,
-            state: Mutex::new(State {
+            state: Mutex::new(CdpState {
                 browser: None,
                 pause: PAUSE_MIN,
                 failed: None,
@@ -144,7 +144,7 @@ impl Cdp {
         let address = self.by_number().await?;
         let host = address.host_str().unwrap_or("127.0.0.1");
         let port = address.port_or_known_default().unwrap_or(9222);
-        let connection = Connection::open(&format!("ws://{host}:{port}{}", offered.path())).await?;
+        let connection = CdpConnection::open(&format!("ws://{host}:{port}{}", offered.path())).await?;
         Ok(Browser {
             connection,
             page: Mutex::new(None),
@@ -202,7 +202,7 @@ impl Cdp {
     }
 
     /// The page that was used last: the browser lists them in this order.
-    async fn front(&self) -> Result<Front, SourceError> {
+    async fn front(&self) -> Result<ActivePage, SourceError> {
         let listed = self.get("json/list").await?;
         let mut pages = listed.as_array().into_iter().flatten().filter(|target| {
             let url = target["url"].as_str().unwrap_or_default();
@@ -212,13 +212,13 @@ impl Cdp {
             .next()
             .ok_or_else(|| SourceError::Nothing("the browser has no page open".to_owned()))?;
         let text = |name: &str| page[name].as_str().unwrap_or_default().to_owned();
-        Ok(Front {
+        Ok(ActivePage {
             target: text("id"),
             url: text("url"),
         })
     }
 
-    async fn see(&self, look: &Look) -> Result<Sighting, SourceError> {
+    async fn see(&self, look: &CaptureRequest) -> Result<CaptureResult, SourceError> {
         let browser = self.browser().await?;
         let front = self.front().await?;
         if !look.domains.allow(&front.url) {
@@ -240,7 +240,7 @@ impl Cdp {
         // The page may have navigated meanwhile.
         match seen.url.as_deref() {
             Some(url) if !look.domains.allow(url) => Err(SourceError::refused(url)),
-            _ => Ok(Sighting::New {
+            _ => Ok(CaptureResult::New {
                 source: NAME.to_owned(),
                 seen: Box::new(seen),
                 captured_at: captured_at.into(),
@@ -249,23 +249,23 @@ impl Cdp {
     }
 }
 
-impl Source for Cdp {
+impl CaptureSource for CdpSource {
     fn name(&self) -> &str {
         NAME
     }
 
-    fn serves(&self, look: &Look) -> bool {
+    fn serves(&self, look: &CaptureRequest) -> bool {
         (self.viewers)(look)
     }
 
-    fn look<'a>(&'a self, look: &'a Look) -> BoxFuture<'a, Result<Sighting, SourceError>> {
+    fn look<'a>(&'a self, look: &'a CaptureRequest) -> BoxFuture<'a, Result<CaptureResult, SourceError>> {
         Box::pin(self.see(look))
     }
 }
 
 impl Browser {
     /// The session of a page. The session of the previous page is closed.
-    async fn attach(&self, target: &str, wants_frame: bool) -> Result<Attached, SourceError> {
+    async fn attach(&self, target: &str, wants_frame: bool) -> Result<AttachedPage, SourceError> {
         let mut page = self.page.lock().await;
         let known = page.take().filter(|known| known.target == target);
         let mut attached = match known {
@@ -283,7 +283,7 @@ impl Browser {
                 for domain in ["Page.enable", "DOM.enable", "Accessibility.enable"] {
                     self.connection.command(Some(&session), domain, json!({})).await?;
                 }
-                Attached {
+                AttachedPage {
                     target: target.to_owned(),
                     session,
                     gives_frames: false,
@@ -303,9 +303,9 @@ impl Browser {
 
     async fn see(
         &self,
-        page: &Attached,
+        page: &AttachedPage,
         redacted: &[String],
-        look: &Look,
+        look: &CaptureRequest,
     ) -> Result<Observation, SourceError> {
         let ask = |method, params| self.connection.command(Some(&page.session), method, params);
         // Secret elements are read first, so that content that appears meanwhile is not mistaken for earlier content.
@@ -315,14 +315,14 @@ impl Browser {
             ask("DOMSnapshot.captureSnapshot", json!({ "computedStyles": [] })),
             ask("Page.getLayoutMetrics", json!({})),
         )?;
-        let layout = Layout::read(&snapshot, &metrics);
+        let layout = PageLayout::read(&snapshot, &metrics);
         let layout = layout
             .ok_or_else(|| SourceError::InvalidResponse("the layout of the page is missing".to_owned()))?;
-        let secrets = Secrets {
+        let secrets = SecretNodes {
             entered: layout.secret_fields.clone(),
             ..hidden
         };
-        let read = Page::read(&tree, &secrets);
+        let read = AccessibilityTree::read(&tree, &secrets);
         let read = read.ok_or_else(|| {
             SourceError::InvalidResponse("the accessibility tree of the page is missing".to_owned())
         })?;
@@ -335,7 +335,7 @@ impl Browser {
     }
 
     /// Waits until the page is loaded, because a loading page looks empty. After the timeout, the page is read as it is.
-    async fn wait_until_loaded(&self, page: &Attached) -> Result<(), SourceError> {
+    async fn wait_until_loaded(&self, page: &AttachedPage) -> Result<(), SourceError> {
         let question = json!({
             "expression": "document.readyState === 'complete' && location.href !== 'about:blank'",
             "returnByValue": true,
@@ -354,8 +354,8 @@ impl Browser {
     }
 
     /// The elements of the page that the operator declared secret.
-    async fn hidden(&self, page: &Attached, redacted: &[String]) -> Result<Secrets, SourceError> {
-        let mut secrets = Secrets::default();
+    async fn hidden(&self, page: &AttachedPage, redacted: &[String]) -> Result<SecretNodes, SourceError> {
+        let mut secrets = SecretNodes::default();
         if redacted.is_empty() {
             return Ok(secrets);
         }
@@ -390,7 +390,7 @@ impl Browser {
     }
 
     /// The newest picture that the page has sent or, if that is too old, a new screenshot.
-    async fn picture(&self, page: &Attached, age_max: Duration) -> Result<Picture, SourceError> {
+    async fn picture(&self, page: &AttachedPage, age_max: Duration) -> Result<Picture, SourceError> {
         let frames = &self.connection.frames;
         let until = Instant::now() + FIRST_FRAME_WITHIN;
         while !frames.has(&page.session) && Instant::now() < until {

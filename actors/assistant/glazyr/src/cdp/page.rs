@@ -6,7 +6,7 @@ use serde_json::Value;
 use troupe_protocol::screen::ScreenRect;
 
 use super::super::context::is_told;
-use super::super::observation::{Observation, Part};
+use super::super::observation::{Observation, ObservedPart};
 use super::super::redaction::{REDACTED, redact};
 
 /// Most nodes of a page that are read; the rest is left out.
@@ -17,7 +17,7 @@ pub type NodeNumber = i64;
 
 /// The secret nodes of a page.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Secrets {
+pub struct SecretNodes {
     /// Nodes whose value is secret, but not their name: password fields.
     pub entered: HashSet<NodeNumber>,
     /// Nodes whose whole content is secret.
@@ -26,7 +26,7 @@ pub struct Secrets {
     pub texts: Vec<String>,
 }
 
-impl Secrets {
+impl SecretNodes {
     /// Adds an element with all its descendants, from the answer to `DOM.describeNode`.
     pub fn hide(&mut self, node: &Value) {
         let mut waiting = vec![node];
@@ -44,15 +44,15 @@ impl Secrets {
 
 /// The accessibility tree of a page, without positions.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Page {
+pub struct AccessibilityTree {
     title: String,
     url: Option<String>,
-    parts: Vec<(Part, Option<NodeNumber>)>,
+    parts: Vec<(ObservedPart, Option<NodeNumber>)>,
     /// What secret fields hold.
     texts: Vec<String>,
 }
 
-struct Node<'a> {
+struct AccessibilityNode<'a> {
     value: &'a Value,
     is_hidden: bool,
     is_in_field: bool,
@@ -60,9 +60,9 @@ struct Node<'a> {
     message: Option<usize>,
 }
 
-impl Page {
+impl AccessibilityTree {
     /// Reads the answer to `Accessibility.getFullAXTree`.
-    pub fn read(tree: &Value, secrets: &Secrets) -> Option<Self> {
+    pub fn read(tree: &Value, secrets: &SecretNodes) -> Option<Self> {
         let nodes = tree["nodes"].as_array()?;
         let by_id: HashMap<&str, &Value> = nodes
             .iter()
@@ -76,7 +76,7 @@ impl Page {
             parts: Vec::new(),
             texts: Vec::new(),
         };
-        let mut waiting = vec![Node {
+        let mut waiting = vec![AccessibilityNode {
             value: root,
             is_hidden: false,
             is_in_field: false,
@@ -105,7 +105,7 @@ impl Page {
                 node.is_in_field || matches!(role.as_str(), "textbox" | "searchbox" | "spinbutton");
             let below = node.value["childIds"].as_array().into_iter().flatten().rev();
             let below = below.filter_map(|id| by_id.get(id.as_str()?).copied());
-            waiting.extend(below.map(|value| Node {
+            waiting.extend(below.map(|value| AccessibilityNode {
                 value,
                 is_hidden,
                 is_in_field,
@@ -145,7 +145,7 @@ impl Page {
         if node["ignored"] == true || !(is_told(role) || is_text) || (is_text && is_in_field) {
             return;
         }
-        let mut part = Part {
+        let mut part = ObservedPart {
             role: role.to_owned(),
             name: text(&node["name"]),
             value: Some(text(&node["value"])).filter(|value| !value.is_empty()),
@@ -171,8 +171,8 @@ impl Page {
     }
 
     /// All of it, without what is secret.
-    pub fn observed(self, layout: &Layout, secrets: &Secrets) -> Observation {
-        let placed = self.parts.into_iter().map(|(part, number)| Part {
+    pub fn observed(self, layout: &PageLayout, secrets: &SecretNodes) -> Observation {
+        let placed = self.parts.into_iter().map(|(part, number)| ObservedPart {
             rect: number.and_then(|number| layout.places.get(&number).copied()),
             ..part
         });
@@ -211,7 +211,7 @@ fn property<'a>(node: &'a Value, name: &str) -> Option<&'a Value> {
 
 /// Where the nodes of a page are, and how much of it can be seen at once.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Layout {
+pub struct PageLayout {
     /// The place of each node that has one.
     pub places: HashMap<NodeNumber, ScreenRect>,
     /// Width and height, in CSS pixels.
@@ -220,8 +220,8 @@ pub struct Layout {
     pub secret_fields: HashSet<NodeNumber>,
 }
 
-impl Layout {
-    /// Reads the answers to `DOMSnapshot.captureSnapshot` and `Page.getLayoutMetrics`.
+impl PageLayout {
+    /// Reads the answers to `DOMSnapshot.captureSnapshot` and `AccessibilityTree.getLayoutMetrics`.
     pub fn read(snapshot: &Value, metrics: &Value) -> Option<Self> {
         let size = |viewport: &str, name: &str| metrics[viewport][name].as_f64();
         let width = size("cssLayoutViewport", "clientWidth")?;
@@ -327,12 +327,14 @@ mod tests {
     #[test]
     fn page_is_read_with_positions_and_without_secrets() {
         let (tree, snapshot, metrics) = answers();
-        let layout = Layout::read(&snapshot, &metrics).unwrap();
+        let layout = PageLayout::read(&snapshot, &metrics).unwrap();
         assert_eq!(layout.viewport, (1000, 600));
-        let mut secrets = Secrets::default();
+        let mut secrets = SecretNodes::default();
         secrets.hide(&json!({"backendNodeId": 3, "children": [{"backendNodeId": 8, "nodeValue": "4711"}]}));
         secrets.entered.clone_from(&layout.secret_fields);
-        let seen = Page::read(&tree, &secrets).unwrap().observed(&layout, &secrets);
+        let seen = AccessibilityTree::read(&tree, &secrets)
+            .unwrap()
+            .observed(&layout, &secrets);
         let told: Vec<_> = seen
             .parts
             .iter()
@@ -367,9 +369,9 @@ mod tests {
             pointers(&all, String::new(), &mut places);
             let place = &places[at * places.len() / 30];
             *all.pointer_mut(place).unwrap() = with;
-            let layout = Layout::read(&all[1], &all[2]).unwrap_or_default();
-            if let Some(page) = Page::read(&all[0], &Secrets::default()) {
-                let _ = page.observed(&layout, &Secrets::default());
+            let layout = PageLayout::read(&all[1], &all[2]).unwrap_or_default();
+            if let Some(page) = AccessibilityTree::read(&all[0], &SecretNodes::default()) {
+                let _ = page.observed(&layout, &SecretNodes::default());
             }
         }
     }

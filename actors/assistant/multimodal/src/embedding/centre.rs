@@ -46,9 +46,9 @@ pub(super) const TEXTS: [&str; 32] = [
 
 /// The common direction of a model's vectors.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Centre(Vec<f32>);
+pub(super) struct MeanVector(Vec<f32>);
 
-impl Centre {
+impl MeanVector {
     /// The mean of these vectors, those of [`TEXTS`].
     pub fn of(vectors: &[Vector]) -> Self {
         let mut mean = vec![0.0; vectors.first().map_or(0, |vector| vector.len())];
@@ -89,7 +89,7 @@ mod tests {
             normalised(numbers)
         };
         let vectors: Vec<Vector> = (0..32).map(vector).collect();
-        let centre = Centre::of(&vectors);
+        let centre = MeanVector::of(&vectors);
         assert_eq!(centre.dimensions(), 33);
         let apart = |own: usize| centre.without(&vector(own));
         assert!(cosine(&vector(0), &vector(1)) > 0.6);

@@ -9,23 +9,23 @@ use tokio::sync::oneshot;
 use troupe_protocol::routing::ModelState;
 
 use super::model::{EmbeddingModel, OwnModel};
-use super::turns::{self, Job};
-use super::{EmbedError, JOBS_WAITING_MAX, Provider, Publisher, Purpose};
+use super::turns::{self, EmbeddingJob};
+use super::{EmbedError, EmbeddingBackend, EmbeddingPurpose, JOBS_WAITING_MAX, StatusPublisher};
 use crate::embedding::vector::Vector;
 
 /// How many numbers a vector has.
 const DIMENSIONS: usize = 384;
 
 /// The way to the thread.
-pub(super) struct Embedded {
+pub(super) struct LocalEmbedder {
     model: OwnModel,
-    jobs: SyncSender<Job>,
+    jobs: SyncSender<EmbeddingJob>,
 }
 
-impl Embedded {
+impl LocalEmbedder {
     /// Begins to load the model from the first of these folders that has it; returns at once.
-    pub fn start(model: OwnModel, folders: Vec<PathBuf>, publisher: Publisher) -> Self {
-        let (jobs, waiting) = sync_channel::<Job>(JOBS_WAITING_MAX);
+    pub fn start(model: OwnModel, folders: Vec<PathBuf>, publisher: StatusPublisher) -> Self {
+        let (jobs, waiting) = sync_channel::<EmbeddingJob>(JOBS_WAITING_MAX);
         let publisher = Arc::new(publisher);
         let of_thread = Arc::clone(&publisher);
         let thread = std::thread::Builder::new().name("embedding".to_owned());
@@ -37,7 +37,7 @@ impl Embedded {
     }
 }
 
-impl Provider for Embedded {
+impl EmbeddingBackend for LocalEmbedder {
     fn model(&self) -> &str {
         self.model.name()
     }
@@ -46,13 +46,17 @@ impl Provider for Embedded {
         Some(DIMENSIONS)
     }
 
-    fn embed(&self, texts: Vec<String>, purpose: Purpose) -> BoxFuture<'_, Result<Vec<Vector>, EmbedError>> {
+    fn embed(
+        &self,
+        texts: Vec<String>,
+        purpose: EmbeddingPurpose,
+    ) -> BoxFuture<'_, Result<Vec<Vector>, EmbedError>> {
         Box::pin(async move {
             let ended = || EmbedError::NotReady("the model has stopped; restart the node".to_owned());
             let (reply, answer) = oneshot::channel();
-            let job = Job {
+            let job = EmbeddingJob {
                 texts,
-                is_question: purpose == Purpose::Question,
+                is_question: purpose == EmbeddingPurpose::Question,
                 reply,
             };
             self.jobs.try_send(job).map_err(|error| match error {
@@ -65,7 +69,7 @@ impl Provider for Embedded {
     }
 }
 
-fn work(model: OwnModel, folders: &[PathBuf], waiting: &Receiver<Job>, publisher: &Publisher) {
+fn work(model: OwnModel, folders: &[PathBuf], waiting: &Receiver<EmbeddingJob>, publisher: &StatusPublisher) {
     let by_words =
         |reason: String| format!("{reason}. Until the model is available, only keyword search works");
     let found = match model.wanted().find(folders) {

@@ -1,7 +1,7 @@
 //! An OpenAI-compatible endpoint makes the vectors. Source: OpenAI API reference, "Create embeddings".
 //!
 //! Tools and documents are embedded by the thousand, so an endpoint that fails is not asked by them again and again: it counts as
-//! away, and only [`Endpoint::look_after`] asks it until it answers.
+//! away, and only [`EmbeddingEndpoint::look_after`] asks it until it answers.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -13,11 +13,11 @@ use tokio::sync::{Notify, Semaphore};
 use troupe_protocol::retry::Backoff;
 use troupe_protocol::routing::ModelState;
 
-use super::centre::{self, Centre};
-use super::{EmbedError, Provider, Publisher, Purpose};
+use super::centre::{self, MeanVector};
+use super::{EmbedError, EmbeddingBackend, EmbeddingPurpose, StatusPublisher};
 use crate::embedding::vector::{Vector, normalised};
 use crate::endpoint::usage::EndpointTotals;
-use crate::endpoint::{Address, Caller, EndpointError};
+use crate::endpoint::{EndpointAddress, EndpointClient, EndpointError};
 
 /// Texts of one request: what the strictest servers take.
 const TEXTS_TOGETHER_MAX: usize = 32;
@@ -39,7 +39,7 @@ const BACKOFF: Backoff = Backoff {
 #[derive(Clone)]
 pub struct EndpointSettings {
     /// The base URL; `/embeddings` is added.
-    pub address: Address,
+    pub address: EndpointAddress,
     /// The model that makes the vectors.
     pub model: String,
     /// What the model needs before questions, such as `search_query: `.
@@ -58,19 +58,19 @@ impl EndpointSettings {
     }
 }
 
-pub(super) struct Endpoint {
+pub(super) struct EmbeddingEndpoint {
     model: String,
     query_prefix: String,
     document_prefix: String,
-    caller: Caller,
+    caller: EndpointClient,
     turns: Semaphore,
-    centre: OnceLock<Centre>,
-    publisher: Publisher,
+    centre: OnceLock<MeanVector>,
+    publisher: StatusPublisher,
     doubt: Notify,
 }
 
 #[derive(Deserialize)]
-struct Answer {
+struct EmbeddingResponse {
     data: Vec<Embedding>,
 }
 
@@ -82,14 +82,14 @@ struct Embedding {
     embedding: Vec<f32>,
 }
 
-impl Endpoint {
+impl EmbeddingEndpoint {
     /// Creates the endpoint. It becomes available once [`look_after`](Self::look_after) runs.
     ///
     /// # Errors
     /// When no HTTP client can be made.
-    pub fn new(settings: EndpointSettings, publisher: Publisher) -> Result<Self, EndpointError> {
+    pub fn new(settings: EndpointSettings, publisher: StatusPublisher) -> Result<Self, EndpointError> {
         Ok(Self {
-            caller: Caller::new(settings.address)?,
+            caller: EndpointClient::new(settings.address)?,
             model: settings.model,
             query_prefix: settings.query_prefix,
             document_prefix: settings.document_prefix,
@@ -139,8 +139,8 @@ impl Endpoint {
             Some(_) => &centre::TEXTS[..1],
             None => &centre::TEXTS,
         };
-        let vectors = self.vectors(texts, Purpose::Document).await?;
-        let centre = self.centre.get_or_init(|| Centre::of(&vectors));
+        let vectors = self.vectors(texts, EmbeddingPurpose::Document).await?;
+        let centre = self.centre.get_or_init(|| MeanVector::of(&vectors));
         let before = centre.dimensions();
         let now = vectors.first().map_or(0, |vector| vector.len());
         if before != now {
@@ -154,11 +154,11 @@ impl Endpoint {
     }
 
     /// One vector for each text.
-    async fn vectors(&self, texts: &[&str], purpose: Purpose) -> Result<Vec<Vector>, EndpointError> {
+    async fn vectors(&self, texts: &[&str], purpose: EmbeddingPurpose) -> Result<Vec<Vector>, EndpointError> {
         let prefix = match purpose {
-            Purpose::Question => self.query_prefix.as_str(),
-            Purpose::Document => self.document_prefix.as_str(),
-            Purpose::Client => "",
+            EmbeddingPurpose::Question => self.query_prefix.as_str(),
+            EmbeddingPurpose::Document => self.document_prefix.as_str(),
+            EmbeddingPurpose::Client => "",
         };
         let mut vectors = Vec::with_capacity(texts.len());
         for together in texts.chunks(TEXTS_TOGETHER_MAX) {
@@ -169,8 +169,10 @@ impl Endpoint {
             let request = || self.caller.post("/embeddings").json(&body);
             let answer = match purpose {
                 // A person waits; the search continues with words only.
-                Purpose::Question => self.caller.ask_once(request, ANSWER_BYTES_MAX).await?,
-                Purpose::Document | Purpose::Client => self.caller.ask(request, ANSWER_BYTES_MAX).await?,
+                EmbeddingPurpose::Question => self.caller.ask_once(request, ANSWER_BYTES_MAX).await?,
+                EmbeddingPurpose::Document | EmbeddingPurpose::Client => {
+                    self.caller.ask(request, ANSWER_BYTES_MAX).await?
+                }
             };
             vectors.extend(read(&answer, together.len())?);
         }
@@ -178,7 +180,11 @@ impl Endpoint {
     }
 
     /// One vector for each text, without what they all have in common.
-    async fn compared(&self, texts: &[&str], purpose: Purpose) -> Result<Vec<Vector>, EndpointError> {
+    async fn compared(
+        &self,
+        texts: &[&str],
+        purpose: EmbeddingPurpose,
+    ) -> Result<Vec<Vector>, EndpointError> {
         let vectors = self.vectors(texts, purpose).await?;
         let apart = |vector: &Vector| match self.centre.get() {
             Some(centre) => centre.without(vector),
@@ -190,7 +196,7 @@ impl Endpoint {
     /// The same for texts that may be refused: of one that is, only the beginning counts; if that is refused too, its vector is like
     /// no other. So the rest have theirs, and nothing is sent again and again.
     async fn compared_each(&self, texts: &[&str]) -> Result<Vec<Vector>, EndpointError> {
-        let refused = match self.compared(texts, Purpose::Document).await {
+        let refused = match self.compared(texts, EmbeddingPurpose::Document).await {
             Err(EndpointError::Refused(reason)) => reason,
             answer => return answer,
         };
@@ -242,7 +248,8 @@ impl Endpoint {
 fn read(answer: &[u8], count: usize) -> Result<Vec<Vector>, EndpointError> {
     let unusable =
         |reason: String| EndpointError::Refused(format!("invalid vectors in the response ({reason})"));
-    let mut answer: Answer = serde_json::from_slice(answer).map_err(|error| unusable(error.to_string()))?;
+    let mut answer: EmbeddingResponse =
+        serde_json::from_slice(answer).map_err(|error| unusable(error.to_string()))?;
     answer.data.sort_by_key(|embedding| embedding.index);
     let vectors: Vec<Vector> = answer
         .data
@@ -260,26 +267,30 @@ fn read(answer: &[u8], count: usize) -> Result<Vec<Vector>, EndpointError> {
     Ok(vectors)
 }
 
-impl Provider for Endpoint {
+impl EmbeddingBackend for EmbeddingEndpoint {
     fn model(&self) -> &str {
         &self.model
     }
 
     fn dimensions(&self) -> Option<usize> {
-        self.centre.get().map(Centre::dimensions)
+        self.centre.get().map(MeanVector::dimensions)
     }
 
-    fn embed(&self, texts: Vec<String>, purpose: Purpose) -> BoxFuture<'_, Result<Vec<Vector>, EmbedError>> {
+    fn embed(
+        &self,
+        texts: Vec<String>,
+        purpose: EmbeddingPurpose,
+    ) -> BoxFuture<'_, Result<Vec<Vector>, EmbedError>> {
         Box::pin(async move {
             let bytes_max = match purpose {
-                Purpose::Client => usize::MAX,
-                Purpose::Question | Purpose::Document => TEXT_BYTES_MAX,
+                EmbeddingPurpose::Client => usize::MAX,
+                EmbeddingPurpose::Question | EmbeddingPurpose::Document => TEXT_BYTES_MAX,
             };
             let texts: Vec<&str> = texts.iter().map(|text| beginning(text, bytes_max)).collect();
             Ok(match purpose {
-                Purpose::Client => self.vectors(&texts, purpose).await?,
-                Purpose::Question => self.compared(&texts, purpose).await?,
-                Purpose::Document => self.documents(&texts).await?,
+                EmbeddingPurpose::Client => self.vectors(&texts, purpose).await?,
+                EmbeddingPurpose::Question => self.compared(&texts, purpose).await?,
+                EmbeddingPurpose::Document => self.documents(&texts).await?,
             })
         })
     }

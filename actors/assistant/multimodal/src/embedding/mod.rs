@@ -36,7 +36,7 @@ use troupe_protocol::routing::{ModelState, ModelStatus};
 use crate::endpoint::EndpointError;
 use crate::endpoint::usage::EndpointTotals;
 use crate::onnx::ModelError;
-use endpoint::{Endpoint, EndpointSettings};
+use endpoint::{EmbeddingEndpoint, EndpointSettings};
 pub use model::OwnModel;
 pub use vector::{Embed, Vector};
 
@@ -83,7 +83,7 @@ impl EmbedError {
 
 /// The purpose of vectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Purpose {
+enum EmbeddingPurpose {
     /// To find something: a person waits.
     Question,
     Document,
@@ -92,7 +92,7 @@ enum Purpose {
 }
 
 /// A backend that computes vectors of length 1 and equal dimension.
-trait Provider: Send + Sync {
+trait EmbeddingBackend: Send + Sync {
     /// What makes them, as its users call it.
     fn model(&self) -> &str;
 
@@ -100,13 +100,17 @@ trait Provider: Send + Sync {
     fn dimensions(&self) -> Option<usize>;
 
     /// One for each text.
-    fn embed(&self, texts: Vec<String>, purpose: Purpose) -> BoxFuture<'_, Result<Vec<Vector>, EmbedError>>;
+    fn embed(
+        &self,
+        texts: Vec<String>,
+        purpose: EmbeddingPurpose,
+    ) -> BoxFuture<'_, Result<Vec<Vector>, EmbedError>>;
 }
 
 /// The handle to the backend, which ends with the last handle. Cheap to clone.
 #[derive(Clone)]
 pub struct Embedder {
-    provider: Arc<dyn Provider>,
+    provider: Arc<dyn EmbeddingBackend>,
     endpoint: Option<Arc<LookedAfter>>,
     kind: Arc<str>,
     status: Arc<ArcSwap<ModelStatus>>,
@@ -115,16 +119,16 @@ pub struct Embedder {
 
 /// An endpoint, with the task that checks it while it is unavailable.
 struct LookedAfter {
-    endpoint: Arc<Endpoint>,
+    endpoint: Arc<EmbeddingEndpoint>,
     _task: AbortOnDropHandle<()>,
 }
 
 impl Embedder {
     /// Begins to load this model from the first of these folders that has it; returns at once.
     pub fn start(model: OwnModel, folders: Vec<PathBuf>) -> Self {
-        let (publisher, status, state) = Publisher::new("looking for the embedding model");
+        let (publisher, status, state) = StatusPublisher::new("looking for the embedding model");
         Self {
-            provider: Arc::new(embedded::Embedded::start(model, folders, publisher)),
+            provider: Arc::new(embedded::LocalEmbedder::start(model, folders, publisher)),
             endpoint: None,
             kind: model.name().into(),
             status,
@@ -139,9 +143,9 @@ impl Embedder {
     /// When no HTTP client can be made.
     pub fn at_endpoint(settings: EndpointSettings) -> Result<Self, EndpointError> {
         let (publisher, status, state) =
-            Publisher::new("the embedding endpoint (embedding.url) has not responded yet");
+            StatusPublisher::new("the embedding endpoint (embedding.url) has not responded yet");
         let kind = settings.kind().into();
-        let endpoint = Arc::new(Endpoint::new(settings, publisher)?);
+        let endpoint = Arc::new(EmbeddingEndpoint::new(settings, publisher)?);
         let of_task = Arc::clone(&endpoint);
         #[expect(
             clippy::disallowed_methods,
@@ -149,7 +153,7 @@ impl Embedder {
         )]
         let task = tokio::spawn(async move { of_task.look_after().await });
         Ok(Self {
-            provider: Arc::clone(&endpoint) as Arc<dyn Provider>,
+            provider: Arc::clone(&endpoint) as Arc<dyn EmbeddingBackend>,
             endpoint: Some(Arc::new(LookedAfter {
                 endpoint,
                 _task: AbortOnDropHandle::new(task),
@@ -226,7 +230,7 @@ impl Embedder {
         texts: &[String],
         within: Duration,
     ) -> Result<Vec<Vector>, EmbedError> {
-        let asked = tokio::time::timeout(within, self.embed(texts.to_vec(), Purpose::Question));
+        let asked = tokio::time::timeout(within, self.embed(texts.to_vec(), EmbeddingPurpose::Question));
         let answer = asked.await.unwrap_or(Err(EmbedError::DeadlineExceeded));
         if let (Err(_), Some(looked_after)) = (&answer, &self.endpoint) {
             looked_after.endpoint.doubt();
@@ -236,14 +240,14 @@ impl Embedder {
 
     /// The vectors of texts as the model gives them: for others than the node.
     pub async fn embed_for_client(&self, texts: Vec<String>) -> Result<Vec<Vector>, EmbedError> {
-        self.embed(texts, Purpose::Client).await
+        self.embed(texts, EmbeddingPurpose::Client).await
     }
 
     /// The vectors of documents. Callers send a few, and more when these are back; it waits while too many others do, and for an
     /// endpoint that is away for a moment.
     pub async fn embed_patiently(&self, texts: &[String]) -> Result<Vec<Vector>, EmbedError> {
         loop {
-            match self.embed(texts.to_vec(), Purpose::Document).await {
+            match self.embed(texts.to_vec(), EmbeddingPurpose::Document).await {
                 Err(EmbedError::Overloaded) => tokio::time::sleep(BUSY_PAUSE).await,
                 Err(_) if self.is_back_in_time().await => {}
                 answer => return answer,
@@ -260,7 +264,7 @@ impl Embedder {
                 .is_ok_and(|back| back.is_ok())
     }
 
-    async fn embed(&self, texts: Vec<String>, purpose: Purpose) -> Result<Vec<Vector>, EmbedError> {
+    async fn embed(&self, texts: Vec<String>, purpose: EmbeddingPurpose) -> Result<Vec<Vector>, EmbedError> {
         if !self.is_ready() {
             let detail = self.status().detail.clone();
             return Err(match self.endpoint {
@@ -273,12 +277,12 @@ impl Embedder {
 }
 
 /// Publishes the status of the model to all handles.
-struct Publisher {
+struct StatusPublisher {
     status: Arc<ArcSwap<ModelStatus>>,
     state: watch::Sender<ModelState>,
 }
 
-impl Publisher {
+impl StatusPublisher {
     /// One that has said this, and what handles read.
     fn new(detail: &str) -> (Self, Arc<ArcSwap<ModelStatus>>, watch::Receiver<ModelState>) {
         let (sender, state) = watch::channel(ModelState::Loading);

@@ -11,7 +11,7 @@ use crate::embedding::vector::{Embed, Vector};
 use crate::files::{InstalledModel, MINILM, MULTILINGUAL_MINILM, ModelRequirement};
 use crate::network::ANY;
 use crate::network::bert::BertConfig;
-use crate::network::published::Published;
+use crate::network::published::PublishedModel;
 use crate::onnx::{ModelError, guarded, load, read};
 
 /// Most texts that go through the model together.
@@ -109,7 +109,7 @@ fn english(found: &InstalledModel) -> Result<UserDefinedEmbeddingModel, ModelErr
 }
 
 fn multilingual(found: &InstalledModel) -> Result<UserDefinedEmbeddingModel, ModelError> {
-    let published = Published::<BertConfig>::read(found)?;
+    let published = PublishedModel::<BertConfig>::read(found)?;
     let file = published.onnx_file(|network| {
         let tokens = network.bert(published.config)?;
         network.output("last_hidden_state", &tokens, &[ANY, ANY, ANY]);

@@ -12,7 +12,7 @@ use crate::onnx::ModelError;
 const BEGUN_MAX: usize = 16;
 
 /// A job: texts whose vectors are requested.
-pub(super) struct Job {
+pub(super) struct EmbeddingJob {
     pub texts: Vec<String>,
     /// Whether a person waits for the answer.
     pub is_question: bool,
@@ -20,13 +20,13 @@ pub(super) struct Job {
 }
 
 /// A job with the vectors that are there already.
-struct Begun {
-    job: Job,
+struct StartedJob {
+    job: EmbeddingJob,
     vectors: Vec<Vector>,
 }
 
-impl From<Job> for Begun {
-    fn from(job: Job) -> Self {
+impl From<EmbeddingJob> for StartedJob {
+    fn from(job: EmbeddingJob) -> Self {
         Self {
             vectors: Vec::with_capacity(job.texts.len()),
             job,
@@ -37,10 +37,10 @@ impl From<Job> for Begun {
 /// Processes jobs until all senders are gone. `embed` returns the vectors of the first texts of a list: as many as
 /// go through the model together.
 pub(super) fn serve(
-    waiting: &Receiver<Job>,
+    waiting: &Receiver<EmbeddingJob>,
     mut embed: impl FnMut(&[String]) -> Result<Vec<Vector>, ModelError>,
 ) {
-    let mut documents: VecDeque<Begun> = VecDeque::new();
+    let mut documents: VecDeque<StartedJob> = VecDeque::new();
     loop {
         let next = match documents.len() {
             0 => waiting.recv().map_err(|_| TryRecvError::Disconnected),
@@ -48,9 +48,9 @@ pub(super) fn serve(
             _ => waiting.try_recv(),
         };
         let turn = match next {
-            Ok(job) if job.is_question => Some(Begun::from(job)),
+            Ok(job) if job.is_question => Some(StartedJob::from(job)),
             Ok(job) => {
-                documents.push_back(Begun::from(job)); // a question may stand behind it
+                documents.push_back(StartedJob::from(job)); // a question may stand behind it
                 continue;
             }
             Err(_) => documents.pop_front(),
@@ -60,7 +60,7 @@ pub(super) fn serve(
     }
 }
 
-impl Begun {
+impl StartedJob {
     /// Embeds a question wholly, and the next batch of a document, which is given back while there is more of it.
     fn go_on(mut self, embed: &mut impl FnMut(&[String]) -> Result<Vec<Vector>, ModelError>) -> Option<Self> {
         while self.vectors.len() < self.job.texts.len() {
@@ -92,11 +92,11 @@ mod tests {
 
     type Answer = oneshot::Receiver<Result<Vec<Vector>, ModelError>>;
 
-    fn job(texts: &[&str], is_question: bool) -> (Job, Answer) {
+    fn job(texts: &[&str], is_question: bool) -> (EmbeddingJob, Answer) {
         let (reply, answer) = oneshot::channel();
         let texts = texts.iter().map(|text| (*text).to_owned()).collect();
         (
-            Job {
+            EmbeddingJob {
                 texts,
                 is_question,
                 reply,

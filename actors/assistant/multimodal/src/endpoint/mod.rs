@@ -14,7 +14,7 @@ use troupe_protocol::error::innermost;
 use troupe_protocol::retry::{Backoff, REQUESTED_MAX, retry_after};
 use url::Url;
 
-use usage::{Account, EndpointTotals, Prices, TokenUsage};
+use usage::{EndpointTotals, Prices, TokenUsage, UsageCounter};
 
 /// Attempts, where the endpoint says that it is busy or does not answer.
 const ATTEMPTS_MAX: u32 = 3;
@@ -40,7 +40,7 @@ pub enum EndpointError {
 
 /// Where the endpoint is.
 #[derive(Clone)]
-pub struct Address {
+pub struct EndpointAddress {
     /// The base, as `https://api.example.com/v1`; paths are added.
     pub base_url: Url,
     /// The key, sent as a bearer token.
@@ -51,10 +51,10 @@ pub struct Address {
     pub prices: Prices,
 }
 
-pub struct Caller {
-    address: Address,
+pub struct EndpointClient {
+    address: EndpointAddress,
     client: Client,
-    account: Account,
+    account: UsageCounter,
     /// The end of the pause that the endpoint has requested. It applies to all requests.
     paused_until: Mutex<Option<Instant>>,
 }
@@ -66,19 +66,19 @@ struct ReportedUsage {
     usage: Option<TokenUsage>,
 }
 
-impl Caller {
+impl EndpointClient {
     /// For this address.
     ///
     /// # Errors
     /// When no HTTP client can be made.
-    pub fn new(address: Address) -> Result<Self, EndpointError> {
+    pub fn new(address: EndpointAddress) -> Result<Self, EndpointError> {
         let client = http_client::builder_for(&address.base_url)
             .no_gzip()
             .timeout(address.timeout)
             .redirect(reqwest::redirect::Policy::none())
             .build()
             .map_err(failed)?;
-        let account = Account::default();
+        let account = UsageCounter::default();
         Ok(Self {
             address,
             client,
@@ -247,7 +247,9 @@ mod tests {
 
     /// An endpoint that refuses its first request with this `Retry-After`, and the times of its requests.
     #[expect(clippy::disallowed_methods, reason = "a peer of the test, which ends with it")]
-    async fn busy_for(seconds: &'static str) -> (Caller, Arc<Mutex<Vec<Instant>>>, AbortOnDropHandle<()>) {
+    async fn busy_for(
+        seconds: &'static str,
+    ) -> (EndpointClient, Arc<Mutex<Vec<Instant>>>, AbortOnDropHandle<()>) {
         let times = Arc::<Mutex<Vec<Instant>>>::default();
         let seen = Arc::clone(&times);
         let answer = move || {
@@ -259,7 +261,7 @@ mod tests {
             std::future::ready((status, [("retry-after", seconds)]))
         };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let caller = Caller::new(Address {
+        let caller = EndpointClient::new(EndpointAddress {
             base_url: format!("http://{}", listener.local_addr().unwrap())
                 .parse()
                 .unwrap(),

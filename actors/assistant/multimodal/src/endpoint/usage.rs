@@ -131,7 +131,7 @@ impl TokenUsage {
 
 /// Counts from any thread.
 #[derive(Debug, Default)]
-pub struct Account {
+pub struct UsageCounter {
     answered: AtomicU64,
     failed: AtomicU64,
     retries: AtomicU64,
@@ -141,7 +141,7 @@ pub struct Account {
     cost_billionths: AtomicU64,
 }
 
-impl Account {
+impl UsageCounter {
     /// A request was answered.
     pub fn add(&self, usage: TokenUsage, prices: Prices) {
         self.answered.fetch_add(1, Ordering::Relaxed);

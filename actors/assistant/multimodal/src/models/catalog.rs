@@ -20,14 +20,14 @@ const LIST_BYTES_MAX: u64 = 1024 * 1024;
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Catalog {
+pub struct ModelCatalog {
     /// In the order in which they are listed and fetched.
-    pub models: Vec<Model>,
+    pub models: Vec<CatalogModel>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Model {
+pub struct CatalogModel {
     /// Short and without spaces.
     pub name: String,
     pub purpose: String,
@@ -61,7 +61,7 @@ pub struct ModelFile {
     pub system: Option<String>,
 }
 
-impl Catalog {
+impl ModelCatalog {
     /// The models that Troupe knows.
     ///
     /// # Errors
@@ -121,7 +121,7 @@ impl Catalog {
     ///
     /// # Errors
     /// When there is none; says which there are.
-    pub fn model(&self, name: &str) -> Result<&Model, FetchError> {
+    pub fn model(&self, name: &str) -> Result<&CatalogModel, FetchError> {
         let found = self.models.iter().find(|model| model.name == name);
         found.ok_or_else(|| {
             let names: Vec<&str> = self.models.iter().map(|model| model.name.as_str()).collect();
@@ -137,7 +137,7 @@ fn is_within(path: &str) -> bool {
             .all(|part| matches!(part, Component::Normal(_)))
 }
 
-impl Model {
+impl CatalogModel {
     /// Its files on this system.
     pub fn files(&self) -> impl Iterator<Item = &ModelFile> {
         let system = format!("{}-{}", std::env::consts::OS, std::env::consts::ARCH);
@@ -202,7 +202,7 @@ mod tests {
 
     #[test]
     fn the_catalogue_has_every_file_that_the_models_need() {
-        let catalog = Catalog::built_in().unwrap();
+        let catalog = ModelCatalog::built_in().unwrap();
         for wanted in [
             HIBARI,
             KOKORO,
@@ -236,7 +236,7 @@ mod tests {
 
     #[test]
     fn mirror_has_the_paths_of_a_model_folder() {
-        let catalog = Catalog::built_in().unwrap();
+        let catalog = ModelCatalog::built_in().unwrap();
         let mirror = Url::parse("http://mirror.example/models/").unwrap();
         let source = |model: &str| {
             catalog.model(model).unwrap().files[0]
@@ -260,7 +260,7 @@ mod tests {
                     "files": [{{"path": "{file}", "sha256": "{digest}"}}]}}]}}"#
             )
         };
-        let known = Catalog::built_in().unwrap();
+        let known = ModelCatalog::built_in().unwrap();
         for (name, more) in [("ours", 1), ("hibari", 0)] {
             std::fs::write(&path, list(name, "ours/model.onnx")).unwrap();
             let catalog = known.clone().with_file(&path).unwrap();

@@ -34,16 +34,16 @@ const REDIRECTS_MAX: usize = 8;
 /// How much comes between two reports.
 const REPORTED_BYTES: u64 = 1024 * 1024;
 
-pub struct Fetcher(Client);
+pub struct ModelDownloader(Client);
 
 /// Why an attempt ended early.
-enum Cut {
+enum DownloadInterruption {
     /// A retry may succeed, after the pause that the server has requested.
     Again(String, Option<Duration>),
     Never(FetchError),
 }
 
-impl Fetcher {
+impl ModelDownloader {
     /// With a client of its own.
     ///
     /// # Errors
@@ -128,8 +128,8 @@ impl Fetcher {
             let before = length(part).await;
             let (reason, requested) = match self.attempt(file, url, part, before, tell).await {
                 Ok(()) => return Ok(()),
-                Err(Cut::Never(error)) => return Err(error),
-                Err(Cut::Again(reason, requested)) => (reason, requested),
+                Err(DownloadInterruption::Never(error)) => return Err(error),
+                Err(DownloadInterruption::Again(reason, requested)) => (reason, requested),
             };
             tracing::info!(%url, reason, "resuming a download");
             if length(part).await > before {
@@ -153,7 +153,7 @@ impl Fetcher {
         part: &Path,
         have: u64,
         tell: &mut (dyn FnMut(FetchStep) + Send),
-    ) -> Result<(), Cut> {
+    ) -> Result<(), DownloadInterruption> {
         if file.size_bytes == Some(have) {
             return Ok(());
         }
@@ -164,7 +164,7 @@ impl Fetcher {
         let mut response = request.send().await.map_err(cut)?;
         let refused = |reason: String| {
             let url = url.to_string();
-            Cut::Never(FetchError::Refused { url, reason })
+            DownloadInterruption::Never(FetchError::Refused { url, reason })
         };
         let mut here = match response.status() {
             StatusCode::PARTIAL_CONTENT if begins_at(&response, have) => have,
@@ -175,14 +175,14 @@ impl Fetcher {
                 let requested = retry_after(response.headers(), SystemTime::now());
                 let advice = requested.map(|pause| format!("; retry in {} s", pause.as_secs()));
                 let reason = format!("HTTP {status}{}", advice.unwrap_or_default());
-                return Err(Cut::Again(reason, requested));
+                return Err(DownloadInterruption::Again(reason, requested));
             }
             status => return Err(refused(format!("HTTP {status}"))),
         };
         let size_bytes = file
             .size_bytes
             .or_else(|| Some(here + response.content_length()?));
-        let unwritable = |error: std::io::Error| Cut::Never(FetchError::file(part, error));
+        let unwritable = |error: std::io::Error| DownloadInterruption::Never(FetchError::file(part, error));
         let mut written = open(part, here).await.map_err(unwritable)?;
         let mut reported = None;
         loop {
@@ -215,15 +215,18 @@ impl Fetcher {
         written.flush().await.map_err(unwritable)?;
         written.get_ref().sync_all().await.map_err(unwritable)?;
         match size_bytes {
-            Some(size) if here < size => Err(Cut::Again(format!("{here} of {size} bytes received"), None)),
+            Some(size) if here < size => Err(DownloadInterruption::Again(
+                format!("{here} of {size} bytes received"),
+                None,
+            )),
             _ => Ok(()),
         }
     }
 }
 
-fn cut(error: reqwest::Error) -> Cut {
+fn cut(error: reqwest::Error) -> DownloadInterruption {
     let error = error.without_url();
-    Cut::Again(troupe_protocol::error::innermost(&error).to_string(), None)
+    DownloadInterruption::Again(troupe_protocol::error::innermost(&error).to_string(), None)
 }
 
 /// Whether the server goes on where it was asked to.

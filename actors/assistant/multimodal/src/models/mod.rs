@@ -18,8 +18,8 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::model::{FetchStep, ModelShelf};
 use url::Url;
 
-use catalog::{Catalog, Model};
-use fetch::Fetcher;
+use catalog::{CatalogModel, ModelCatalog};
+use fetch::ModelDownloader;
 
 /// Errors of fetching a model.
 #[derive(Debug, thiserror::Error)]
@@ -119,7 +119,7 @@ impl Models {
     pub fn list(&self) -> Result<ModelShelf, FetchError> {
         let settings = &self.0.settings;
         let mirror = settings.mirror.as_ref();
-        let info = |model: &Model| model.info(&settings.folders, mirror);
+        let info = |model: &CatalogModel| model.info(&settings.folders, mirror);
         Ok(ModelShelf {
             folder: settings.target.display().to_string(),
             models: self.catalog()?.models.iter().map(info).collect(),
@@ -149,12 +149,12 @@ impl Models {
         if model.is_present(&settings.folders) {
             return Ok(());
         }
-        let _busy = Busy::begin(&self.0, name)?;
+        let _busy = DownloadGuard::begin(&self.0, name)?;
         if model.files().next().is_none() {
             let folder = settings.target.display().to_string();
             return Err(FetchError::NoAddress(name.to_owned(), folder));
         }
-        let fetcher = Fetcher::new()?;
+        let fetcher = ModelDownloader::new()?;
         for file in model.files() {
             fetcher
                 .fetch(file, settings.mirror.as_ref(), &settings.target, tell)
@@ -163,8 +163,8 @@ impl Models {
         Ok(())
     }
 
-    fn catalog(&self) -> Result<Catalog, FetchError> {
-        let catalog = Catalog::built_in()?;
+    fn catalog(&self) -> Result<ModelCatalog, FetchError> {
+        let catalog = ModelCatalog::built_in()?;
         match &self.0.settings.list {
             None => Ok(catalog),
             Some(path) => catalog.with_file(path),
@@ -173,9 +173,9 @@ impl Models {
 }
 
 /// Marks a model as being fetched, so that no other task writes its files.
-struct Busy<'a>(&'a ModelsState, &'a str);
+struct DownloadGuard<'a>(&'a ModelsState, &'a str);
 
-impl<'a> Busy<'a> {
+impl<'a> DownloadGuard<'a> {
     fn begin(shared: &'a ModelsState, name: &'a str) -> Result<Self, FetchError> {
         if shared.busy.lock().insert(name.to_owned()) {
             Ok(Self(shared, name))
@@ -185,7 +185,7 @@ impl<'a> Busy<'a> {
     }
 }
 
-impl Drop for Busy<'_> {
+impl Drop for DownloadGuard<'_> {
     fn drop(&mut self) {
         self.0.busy.lock().remove(self.1);
     }

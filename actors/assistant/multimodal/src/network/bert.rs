@@ -5,8 +5,8 @@ use std::io::Result;
 use serde::Deserialize;
 
 use super::format::DataType;
-use super::layers::Heads;
-use super::{ANY, Network, Value};
+use super::layers::AttentionHeads;
+use super::{ANY, GraphBuilder, Value};
 
 /// Added to how well a token fits that is none, only filling.
 const FILLING: f32 = -10_000.0;
@@ -22,7 +22,7 @@ pub struct BertConfig {
     layer_norm_eps: f32,
 }
 
-impl Network<'_> {
+impl GraphBuilder<'_> {
     /// What each token means where it stands: `[batch, sequence, hidden_size]`. Publishers put `bert.` before the names of
     /// weights, or nothing.
     pub fn bert(&mut self, config: BertConfig) -> Result<Value> {
@@ -66,7 +66,7 @@ impl Network<'_> {
     }
 
     fn bert_layer(&mut self, value: &Value, bias: &Value, layer: usize, config: BertConfig) -> Result<Value> {
-        let heads = Heads::of(config.num_attention_heads, config.hidden_size);
+        let heads = AttentionHeads::of(config.num_attention_heads, config.hidden_size);
         let prefix = self.bert_name(&format!("encoder.layer.{layer}."));
         let name = |part: &str| format!("{prefix}{part}");
         let weights = ["self.query", "self.key", "self.value", "output.dense"];

@@ -3,18 +3,18 @@
 use std::io::Result;
 
 use super::format::Attribute;
-use super::{Network, Value};
+use super::{GraphBuilder, Value};
 
 /// How attention is split.
 #[derive(Debug, Clone, Copy)]
-pub struct Heads {
+pub struct AttentionHeads {
     /// How many there are.
     pub count: usize,
     /// How many numbers each has.
     pub numbers: usize,
 }
 
-impl Heads {
+impl AttentionHeads {
     /// So many, for values of this many numbers.
     pub fn of(count: usize, numbers: usize) -> Self {
         let numbers = numbers / count.max(1);
@@ -22,7 +22,7 @@ impl Heads {
     }
 }
 
-impl Network<'_> {
+impl GraphBuilder<'_> {
     /// Layer normalisation with a publisher's weights.
     pub fn norm(&mut self, value: &Value, name: &str, epsilon: f32) -> Result<Value> {
         let scale = self.weight(&format!("{name}.weight"))?;
@@ -39,7 +39,7 @@ impl Network<'_> {
     }
 
     /// A linear layer's value, `[batch, sequence, numbers]`, as `[batch, heads, sequence, numbers of a head]`.
-    pub fn split(&mut self, value: &Value, name: &str, heads: Heads) -> Result<Value> {
+    pub fn split(&mut self, value: &Value, name: &str, heads: AttentionHeads) -> Result<Value> {
         let projected = self.linear(value, name)?;
         let shape = self.places([0, 0, heads.count as i64, heads.numbers as i64]);
         let split = self.add("Reshape", [&projected, &shape], []);
@@ -53,7 +53,7 @@ impl Network<'_> {
         value: &Value,
         weights: &[String; 4],
         bias: Option<&Value>,
-        heads: Heads,
+        heads: AttentionHeads,
     ) -> Result<Value> {
         let [queries, keys, values, found] = weights;
         let [queries, keys, values] = [queries, keys, values].map(|name| self.split(value, name, heads));
@@ -66,7 +66,7 @@ impl Network<'_> {
         &mut self,
         [queries, keys, values]: [&Value; 3],
         bias: Option<&Value>,
-        heads: Heads,
+        heads: AttentionHeads,
     ) -> Value {
         let keys = self.transpose(keys, [0, 1, 3, 2]);
         let scale = self.number((heads.numbers as f32).powf(-0.5));

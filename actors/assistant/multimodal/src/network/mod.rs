@@ -5,7 +5,7 @@
 //! the memory and less than half of the time; one number for each column says what they stand for.
 //!
 //! # Layout
-//! - here: [`Network`], to which nodes and weights are added; [`layers`]: what transformers are made of
+//! - here: [`GraphBuilder`], to which nodes and weights are added; [`layers`]: what transformers are made of
 //! - [`bert`]: an encoder of texts; [`format`]: the file that a network becomes
 //! - [`published`]: the files that all of it comes from; [`weights`]: the largest of them
 
@@ -33,22 +33,22 @@ pub struct Value(String);
 
 /// A value in eight bits, and what one of these stands for.
 #[derive(Clone)]
-struct Small {
+struct QuantizedValue {
     numbers: Value,
     unit: Value,
     zero: Value,
 }
 
 /// A network in the making.
-pub struct Network<'w> {
+pub struct GraphBuilder<'w> {
     weights: &'w Weights,
     graph: Graph,
     names: usize,
     /// Values that are there in eight bits already: several matrices are multiplied with the same.
-    small: HashMap<Value, Small>,
+    small: HashMap<Value, QuantizedValue>,
 }
 
-impl<'w> Network<'w> {
+impl<'w> GraphBuilder<'w> {
     /// One without nodes.
     pub fn new(weights: &'w Weights) -> Self {
         Self {
@@ -199,7 +199,7 @@ impl<'w> Network<'w> {
         self.add("Cast", [value], [Attribute::int("to", DataType::Float as i64)])
     }
 
-    fn small(&mut self, value: &Value) -> Small {
+    fn small(&mut self, value: &Value) -> QuantizedValue {
         if let Some(small) = self.small.get(value) {
             return small.clone();
         }
@@ -210,7 +210,7 @@ impl<'w> Network<'w> {
             &[&numbers, &unit, &zero],
             Vec::new(),
         );
-        let small = Small { numbers, unit, zero };
+        let small = QuantizedValue { numbers, unit, zero };
         self.small.insert(value.clone(), small.clone());
         small
     }

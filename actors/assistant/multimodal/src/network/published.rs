@@ -7,19 +7,19 @@ use ort::session::Session;
 use serde::de::DeserializeOwned;
 use tokenizers::Tokenizer;
 
-use super::Network;
+use super::GraphBuilder;
 use super::weights::Weights;
 use crate::files::{CONFIG, InstalledModel, TOKENIZER, WEIGHTS};
 use crate::onnx::{ModelError, guarded, load, read};
 
 /// What was read of its files.
-pub struct Published<Config> {
+pub struct PublishedModel<Config> {
     found: InstalledModel,
     /// What the weights are.
     pub config: Config,
 }
 
-impl<Config: DeserializeOwned> Published<Config> {
+impl<Config: DeserializeOwned> PublishedModel<Config> {
     /// Reads its configuration.
     pub fn read(found: &InstalledModel) -> Result<Self, ModelError> {
         let config = serde_json::from_slice(&read(&found.file(CONFIG))?);
@@ -50,11 +50,11 @@ impl<Config: DeserializeOwned> Published<Config> {
     /// The ONNX file of the network that is put together like this.
     pub fn onnx_file(
         &self,
-        put_together: impl FnOnce(&mut Network<'_>) -> io::Result<()>,
+        put_together: impl FnOnce(&mut GraphBuilder<'_>) -> io::Result<()>,
     ) -> Result<Vec<u8>, ModelError> {
         let file = guarded(|| {
             let weights = Weights::open(&self.found.file(WEIGHTS))?;
-            let mut network = Network::new(&weights);
+            let mut network = GraphBuilder::new(&weights);
             put_together(&mut network).map(|()| network.into_file())
         });
         file.map_err(|reason| unusable(&self.found, WEIGHTS, &reason))
@@ -63,7 +63,7 @@ impl<Config: DeserializeOwned> Published<Config> {
     /// The same network, ready to run.
     pub fn network(
         &self,
-        put_together: impl FnOnce(&mut Network<'_>) -> io::Result<()>,
+        put_together: impl FnOnce(&mut GraphBuilder<'_>) -> io::Result<()>,
     ) -> Result<Session, ModelError> {
         let file = self.onnx_file(put_together)?;
         load(&self.found.runtime, &self.found.file(WEIGHTS), |environment| {

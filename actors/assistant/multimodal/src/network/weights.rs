@@ -45,7 +45,7 @@ impl Weights {
     }
 
     /// The numbers of one of them, row by row.
-    pub fn numbers(&self, name: &str) -> Result<Numbers<'_>> {
+    pub fn numbers(&self, name: &str) -> Result<WeightReader<'_>> {
         let place = self
             .places
             .info(name)
@@ -58,14 +58,14 @@ impl Weights {
         }
         let mut file = &self.file;
         file.seek(SeekFrom::Start(self.begin + place.data_offsets.0 as u64))?;
-        Ok(Numbers(BufReader::with_capacity(PIECE_BYTES, file)))
+        Ok(WeightReader(BufReader::with_capacity(PIECE_BYTES, file)))
     }
 }
 
 /// Numbers that are being read.
-pub struct Numbers<'w>(BufReader<&'w File>);
+pub struct WeightReader<'w>(BufReader<&'w File>);
 
-impl Numbers<'_> {
+impl WeightReader<'_> {
     /// The next so many.
     pub fn next(&mut self, count: usize) -> Result<Vec<f32>> {
         let mut bytes = Vec::new();

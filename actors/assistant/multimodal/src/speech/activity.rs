@@ -1,7 +1,7 @@
 //! Silero: voice activity detection. Blocking.
 //!
 //! The model looks at frames of 32 ms, each with the end of the one before, and remembers in between. What it remembers is
-//! kept by the caller ([`Memory`]), so that one model serves all callers.
+//! kept by the caller ([`DetectorState`]), so that one model serves all callers.
 //!
 //! Source: `silero_vad` 6.2.3, `sequence_vad.py`.
 
@@ -24,13 +24,13 @@ const FRAMES_MAX: usize = 512;
 
 /// What the model remembers of a sound.
 #[derive(Debug, Clone)]
-pub struct Memory {
+pub struct DetectorState {
     hidden: Vec<f32>,
     cell: Vec<f32>,
     context: Vec<f32>,
 }
 
-impl Default for Memory {
+impl Default for DetectorState {
     fn default() -> Self {
         Self {
             hidden: vec![0.0; MEMORY],
@@ -41,15 +41,15 @@ impl Default for Memory {
 }
 
 /// The loaded model: 1.2 MB.
-pub struct Activity(Session);
+pub struct VoiceDetector(Session);
 
-impl Activity {
+impl VoiceDetector {
     pub fn load(found: &InstalledModel) -> Result<Self, ModelError> {
         session(&found.runtime, &found.file(SILERO.files[0])).map(Self)
     }
 
     /// How likely each frame is speech, 0 to 1. The last frame is filled up with silence.
-    pub fn look(&mut self, memory: &mut Memory, samples: &[f32]) -> Result<Vec<f32>, ModelError> {
+    pub fn look(&mut self, memory: &mut DetectorState, samples: &[f32]) -> Result<Vec<f32>, ModelError> {
         let mut found = Vec::with_capacity(samples.len().div_ceil(FRAME_SAMPLES));
         for block in samples.chunks(FRAMES_MAX * FRAME_SAMPLES) {
             let probabilities = self.run(memory, block);
@@ -58,7 +58,7 @@ impl Activity {
         Ok(found)
     }
 
-    fn run(&mut self, memory: &mut Memory, samples: &[f32]) -> Result<Vec<f32>, ort::Error> {
+    fn run(&mut self, memory: &mut DetectorState, samples: &[f32]) -> Result<Vec<f32>, ort::Error> {
         let _in_use = in_use();
         let frames = samples.len().div_ceil(FRAME_SAMPLES);
         let mut input = Vec::with_capacity(frames * (CONTEXT_SAMPLES + FRAME_SAMPLES));

@@ -7,16 +7,16 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use troupe_protocol::routing::{ModelState, ModelStatus};
 
-use super::activity::{Activity, FRAME_SAMPLES, Memory};
+use super::activity::{DetectorState, FRAME_SAMPLES, VoiceDetector};
 use super::hibari::Hibari;
 use super::kokoro::{Kokoro, Voice};
 use super::language::Language;
 use super::moonshine::Moonshine;
 use super::sound::HEARD_HZ;
-use super::whisper::{Whisper, Written};
+use super::whisper::{DecodedSpeech, Whisper};
 use super::{Priority, SaidPart, Speak, SpeechError, Transcribe, Transcript, pauses};
 use crate::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, SILERO, WHISPER};
-use crate::worker::{IsWanted, Worker};
+use crate::worker::{IsWanted, ModelWorker};
 
 /// Samples in which speech is looked for at a time: 16 s.
 const LOOKED_AT_SAMPLES: usize = 512 * FRAME_SAMPLES;
@@ -25,27 +25,27 @@ const GUESSED_SAMPLES_MIN: usize = 5 * HEARD_HZ as usize;
 /// Full scale is 1, which the peaks of a voice can exceed a little.
 const AMPLITUDE_MAX: f32 = 4.0;
 
-pub struct Embedded {
+pub struct LocalSpeech {
     folders: Vec<PathBuf>,
-    activity: Worker<Activity>,
-    moonshine: Worker<Moonshine>,
-    whisper: Worker<Whisper>,
-    hibari: Worker<Hibari>,
-    kokoro: Worker<Kokoro>,
+    activity: ModelWorker<VoiceDetector>,
+    moonshine: ModelWorker<Moonshine>,
+    whisper: ModelWorker<Whisper>,
+    hibari: ModelWorker<Hibari>,
+    kokoro: ModelWorker<Kokoro>,
     /// The default voice, once Kokoro is installed; hibari until then.
     usual: Option<Voice>,
 }
 
-impl Embedded {
+impl LocalSpeech {
     /// The models in these folders, of which the first with a model wins, and the default voice: hibari, unless it
     /// is stated. Nothing is loaded until it is needed.
     pub fn new(folders: Vec<PathBuf>, usual: Option<Voice>) -> Self {
         Self {
-            activity: Worker::of("voice detection", SILERO, &folders, Activity::load),
-            moonshine: Worker::of("speech to text", MOONSHINE, &folders, Moonshine::load),
-            whisper: Worker::of("speech to text", WHISPER, &folders, Whisper::load),
-            hibari: Worker::of("text to speech", HIBARI, &folders, Hibari::load),
-            kokoro: Worker::of("text to speech", KOKORO, &folders, Kokoro::load),
+            activity: ModelWorker::of("voice detection", SILERO, &folders, VoiceDetector::load),
+            moonshine: ModelWorker::of("speech to text", MOONSHINE, &folders, Moonshine::load),
+            whisper: ModelWorker::of("speech to text", WHISPER, &folders, Whisper::load),
+            hibari: ModelWorker::of("text to speech", HIBARI, &folders, Hibari::load),
+            kokoro: ModelWorker::of("text to speech", KOKORO, &folders, Kokoro::load),
             folders,
             usual,
         }
@@ -111,12 +111,12 @@ impl Embedded {
     /// When the model is missing or busy.
     pub async fn look(
         &self,
-        mut memory: Memory,
+        mut memory: DetectorState,
         samples: Vec<f32>,
         priority: Priority,
-    ) -> Result<(Vec<f32>, Memory), SpeechError> {
+    ) -> Result<(Vec<f32>, DetectorState), SpeechError> {
         SILERO.find(&self.folders)?;
-        let look = move |model: &mut Activity| Ok((model.look(&mut memory, &samples)?, memory));
+        let look = move |model: &mut VoiceDetector| Ok((model.look(&mut memory, &samples)?, memory));
         Ok(self.activity.run(priority, look).await?)
     }
 
@@ -160,7 +160,7 @@ impl Embedded {
 
     /// The parts with speech, split at pauses.
     async fn parts(&self, sound: &[f32], priority: Priority) -> Result<Vec<Range<usize>>, SpeechError> {
-        let mut memory = Memory::default();
+        let mut memory = DetectorState::default();
         let mut probabilities = Vec::new();
         for block in sound.chunks(LOOKED_AT_SAMPLES) {
             let (found, after) = self.look(memory, block.to_vec(), priority).await?;
@@ -177,7 +177,7 @@ impl Embedded {
         part: Range<usize>,
         language: Option<Language>,
         priority: Priority,
-    ) -> Result<Written, SpeechError> {
+    ) -> Result<DecodedSpeech, SpeechError> {
         if listener == WHISPER {
             let write_down = move |model: &mut Whisper, is_wanted: IsWanted<'_>| {
                 model.write_down(&sound[part], language.as_ref(), is_wanted)
@@ -187,11 +187,11 @@ impl Embedded {
         let write_down = move |model: &mut Moonshine| model.write_down(&sound[part]);
         let text = self.moonshine.run(priority, write_down).await?;
         let language = Some(Language::english());
-        Ok(Written { text, language })
+        Ok(DecodedSpeech { text, language })
     }
 }
 
-impl Transcribe for Embedded {
+impl Transcribe for LocalSpeech {
     fn transcribe(
         &self,
         sound: Arc<[f32]>,
@@ -202,7 +202,7 @@ impl Transcribe for Embedded {
     }
 }
 
-impl Speak for Embedded {
+impl Speak for LocalSpeech {
     fn say(
         &self,
         sentence: String,

@@ -14,7 +14,7 @@ use super::sound::decode::decode_at;
 use super::sound::{HEARD_HZ, SPOKEN_HZ, pcm};
 use super::{Priority, SECONDS_MAX, Speak, SpeechError, Transcribe, Transcript};
 use crate::endpoint::usage::EndpointTotals;
-use crate::endpoint::{Address, Caller, EndpointError};
+use crate::endpoint::{EndpointAddress, EndpointClient, EndpointError};
 
 const TEXT_BYTES_MAX: usize = 1024 * 1024;
 /// Longest sentence as sound: two minutes, one at 48 kHz.
@@ -24,7 +24,7 @@ const SOUND_BYTES_MAX: usize = 120 * SPOKEN_HZ as usize * 2;
 #[derive(Clone)]
 pub struct EndpointSettings {
     /// Where it is; `/audio/…` is added.
-    pub address: Address,
+    pub address: EndpointAddress,
     /// What listens; empty: the node's own model.
     pub transcription_model: String,
     /// What speaks; empty: the node's own model.
@@ -36,25 +36,25 @@ pub struct EndpointSettings {
     pub speech_price: f64,
 }
 
-pub struct Endpoint {
+pub struct SpeechEndpoint {
     settings: EndpointSettings,
-    caller: Caller,
+    caller: EndpointClient,
 }
 
 #[derive(Deserialize)]
-struct Written {
+struct TranscriptionResponse {
     text: String,
     #[serde(default)]
     language: Option<String>,
 }
 
-impl Endpoint {
+impl SpeechEndpoint {
     /// The endpoint with these settings.
     ///
     /// # Errors
     /// When no HTTP client can be made.
     pub fn new(settings: EndpointSettings) -> Result<Self, SpeechError> {
-        let caller = Caller::new(settings.address.clone())?;
+        let caller = EndpointClient::new(settings.address.clone())?;
         Ok(Self { settings, caller })
     }
 
@@ -74,7 +74,7 @@ impl Endpoint {
     }
 }
 
-impl Transcribe for Endpoint {
+impl Transcribe for SpeechEndpoint {
     fn transcribe(
         &self,
         sound: Arc<[f32]>,
@@ -96,7 +96,7 @@ impl Transcribe for Endpoint {
                 self.caller.post("/audio/transcriptions").multipart(form)
             };
             let answer = self.caller.ask(request, TEXT_BYTES_MAX).await?;
-            let written: Written = serde_json::from_slice(&answer)
+            let written: TranscriptionResponse = serde_json::from_slice(&answer)
                 .map_err(|error| EndpointError::Failed(format!("no transcript in the response ({error})")))?;
             let seconds = sound.len() as f32 / HEARD_HZ as f32;
             self.caller
@@ -111,7 +111,7 @@ impl Transcribe for Endpoint {
     }
 }
 
-impl Speak for Endpoint {
+impl Speak for SpeechEndpoint {
     fn say(
         &self,
         sentence: String,

@@ -3,7 +3,7 @@
 use troupe_protocol::error::{Code, Coded};
 
 use crate::endpoint::EndpointError;
-use crate::files::Missing;
+use crate::files::MissingFiles;
 use crate::onnx::ModelError;
 use crate::worker::WorkError;
 
@@ -12,7 +12,7 @@ use crate::worker::WorkError;
 pub enum SpeechError {
     /// Files of a model are not there.
     #[error(transparent)]
-    Missing(#[from] Missing),
+    Missing(#[from] MissingFiles),
     /// The file cannot be read as sound.
     #[error("cannot read the audio: {0}")]
     Unreadable(String),

@@ -12,7 +12,7 @@ use ort::session::Session;
 use ort::value::Tensor;
 use strum::{Display, EnumIter, EnumString, VariantNames};
 
-use super::phonemes::{Phonemes, between_silence};
+use super::phonemes::{Phonemizer, between_silence};
 use crate::files::{InstalledModel, KOKORO};
 use crate::onnx::{ModelError, in_use, read, session};
 
@@ -58,8 +58,8 @@ impl Voice {
 pub struct Kokoro {
     session: Session,
     found: InstalledModel,
-    american: Option<Phonemes>,
-    british: Option<Phonemes>,
+    american: Option<Phonemizer>,
+    british: Option<Phonemizer>,
 }
 
 impl Kokoro {
@@ -92,14 +92,14 @@ impl Kokoro {
         Ok(samples)
     }
 
-    fn reader(&mut self, accent: Language) -> Result<&Phonemes, ModelError> {
+    fn reader(&mut self, accent: Language) -> Result<&Phonemizer, ModelError> {
         let reader = match accent {
             Language::EnglishUS => &mut self.american,
             Language::EnglishGB => &mut self.british,
         };
         match reader {
             Some(reader) => Ok(reader),
-            none => Ok(none.insert(Phonemes::load(&self.found, accent)?)),
+            none => Ok(none.insert(Phonemizer::load(&self.found, accent)?)),
         }
     }
 

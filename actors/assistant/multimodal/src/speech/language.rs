@@ -12,7 +12,7 @@ pub struct Language(String);
 
 /// What is known of the spoken language.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Spoken {
+pub enum LanguageHint {
     /// What people here usually speak.
     #[default]
     Usual,

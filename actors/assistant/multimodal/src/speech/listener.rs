@@ -12,7 +12,7 @@ const FRAMES_MIN: u32 = 2;
 
 /// What is taken for speech.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Hearing {
+pub struct DetectionSettings {
     /// From which probability on a frame is speech, 0 to 1.
     pub threshold: f32,
     /// How much before speech belongs to it.
@@ -23,7 +23,7 @@ pub struct Hearing {
 
 /// Something that was heard.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Heard {
+pub enum SpeechEvent {
     /// Speech begins.
     Started {
         /// When, from the beginning of all sound.
@@ -39,7 +39,7 @@ pub enum Heard {
 
 /// Listens to one microphone.
 #[derive(Debug, Default)]
-pub struct Listener {
+pub struct UtteranceDetector {
     /// Sound of which nothing is known yet: less than a frame.
     rest: Vec<f32>,
     /// What may belong to speech.
@@ -53,7 +53,7 @@ pub struct Listener {
     speaks: bool,
 }
 
-impl Listener {
+impl UtteranceDetector {
     /// Takes sound in; answers the frames that the model is to look at.
     pub fn push(&mut self, samples: &[f32]) -> Vec<f32> {
         self.rest.extend_from_slice(samples);
@@ -68,7 +68,12 @@ impl Listener {
     }
 
     /// What follows from what the model says of these frames.
-    pub fn heard(&mut self, frames: &[f32], probabilities: &[f32], hearing: &Hearing) -> Vec<Heard> {
+    pub fn heard(
+        &mut self,
+        frames: &[f32],
+        probabilities: &[f32],
+        hearing: &DetectionSettings,
+    ) -> Vec<SpeechEvent> {
         let mut heard = Vec::new();
         for (frame, probability) in frames.chunks(FRAME_SAMPLES).zip(probabilities) {
             self.kept.extend_from_slice(frame);
@@ -85,7 +90,7 @@ impl Listener {
                 if self.likely >= FRAMES_MIN {
                     self.speaks = true;
                     self.silent = 0;
-                    heard.push(Heard::Started { at_ms: self.now_ms() });
+                    heard.push(SpeechEvent::Started { at_ms: self.now_ms() });
                 }
             }
         }
@@ -118,14 +123,14 @@ impl Listener {
     }
 
     /// Ends what is being said, as a silence would.
-    pub fn stop(&mut self) -> Heard {
+    pub fn stop(&mut self) -> SpeechEvent {
         let at_ms = self.now_ms();
         self.gone += self.kept.len() as u64;
         self.likely = 0;
         self.silent = 0;
         self.speaks = false;
         let sound = std::mem::take(&mut self.kept);
-        Heard::Stopped { at_ms, sound }
+        SpeechEvent::Stopped { at_ms, sound }
     }
 
     fn forget(&mut self, samples: usize) {
@@ -151,7 +156,7 @@ const fn frames_of(ms: u32) -> u32 {
 mod tests {
     use super::*;
 
-    const HEARING: Hearing = Hearing {
+    const HEARING: DetectionSettings = DetectionSettings {
         threshold: 0.5,
         before_ms: 320,
         silence_ms: 512,
@@ -159,7 +164,7 @@ mod tests {
 
     #[test]
     fn speech_is_returned_with_its_margins_and_silence_is_dropped() {
-        let mut listener = Listener::default();
+        let mut listener = UtteranceDetector::default();
         let mut hear = |probability: f32, frames: usize| {
             let sound = listener.push(&vec![probability; frames * FRAME_SAMPLES]);
             listener.heard(&sound, &vec![probability; frames], &HEARING)
@@ -168,11 +173,11 @@ mod tests {
         assert_eq!(hear(0.9, 1), [], "a click");
         assert_eq!(hear(0.1, 100), []);
         let started = hear(0.9, 40);
-        assert_eq!(started, [Heard::Started { at_ms: 1_103 * 32 }]);
+        assert_eq!(started, [SpeechEvent::Started { at_ms: 1_103 * 32 }]);
         assert_eq!(hear(0.1, 15), [], "a pause");
         assert_eq!(hear(0.9, 1), []);
         let stopped = hear(0.1, 30);
-        let [Heard::Stopped { at_ms, sound }] = stopped.as_slice() else {
+        let [SpeechEvent::Stopped { at_ms, sound }] = stopped.as_slice() else {
             panic!("{stopped:?}")
         };
         assert_eq!(*at_ms, (1_101 + 40 + 16 + 16) * 32);
@@ -182,7 +187,7 @@ mod tests {
 
     #[test]
     fn sound_comes_in_pieces_of_any_size() {
-        let mut listener = Listener::default();
+        let mut listener = UtteranceDetector::default();
         let looked_at: usize = (0..100).map(|_| listener.push(&[0.0; 333]).len()).sum();
         assert_eq!(looked_at, 33_300 / FRAME_SAMPLES * FRAME_SAMPLES);
         assert_eq!(listener.take().len(), 33_300 % FRAME_SAMPLES);

@@ -38,11 +38,11 @@ use troupe_runtime::blocking;
 
 use super::endpoint::usage::EndpointTotals;
 pub use super::worker::Priority;
-use embedded::Embedded;
-use endpoint::{Endpoint, EndpointSettings};
+use embedded::LocalSpeech;
+use endpoint::{EndpointSettings, SpeechEndpoint};
 pub use error::SpeechError;
 use kokoro::Voice;
-use language::{Language, Spoken};
+use language::{Language, LanguageHint};
 
 /// Longest sound that is listened to at once.
 pub const SECONDS_MAX: u32 = 1_200;
@@ -94,8 +94,8 @@ pub trait Speak: Send + Sync {
 /// The handle to all of it; cheap to clone.
 #[derive(Clone)]
 pub struct Speech {
-    embedded: Arc<Embedded>,
-    endpoint: Option<Arc<Endpoint>>,
+    embedded: Arc<LocalSpeech>,
+    endpoint: Option<Arc<SpeechEndpoint>>,
     /// What people here usually speak; it may be any, where none is stated.
     language: Option<Language>,
     files: Arc<Semaphore>,
@@ -114,23 +114,23 @@ impl Speech {
         language: Option<Language>,
     ) -> Result<Self, SpeechError> {
         Ok(Self {
-            embedded: Arc::new(Embedded::new(folders, usual)),
-            endpoint: endpoint.map(Endpoint::new).transpose()?.map(Arc::new),
+            embedded: Arc::new(LocalSpeech::new(folders, usual)),
+            endpoint: endpoint.map(SpeechEndpoint::new).transpose()?.map(Arc::new),
             language,
             files: Arc::new(Semaphore::new(FILES_AT_ONCE_MAX)),
         })
     }
 
-    fn language_of(&self, spoken: Spoken) -> Option<Language> {
+    fn language_of(&self, spoken: LanguageHint) -> Option<Language> {
         match spoken {
-            Spoken::Usual => self.language.clone(),
-            Spoken::Any => None,
-            Spoken::In(language) => Some(language),
+            LanguageHint::Usual => self.language.clone(),
+            LanguageHint::Any => None,
+            LanguageHint::In(language) => Some(language),
         }
     }
 
     /// Whether speech in this language can be transcribed, and if not, why.
-    pub fn hears(&self, spoken: Spoken) -> ModelStatus {
+    pub fn hears(&self, spoken: LanguageHint) -> ModelStatus {
         match self
             .endpoint
             .as_ref()
@@ -159,7 +159,7 @@ impl Speech {
     }
 
     /// The models of this node.
-    pub fn embedded(&self) -> &Arc<Embedded> {
+    pub fn embedded(&self) -> &Arc<LocalSpeech> {
         &self.embedded
     }
 
@@ -167,7 +167,11 @@ impl Speech {
     ///
     /// # Errors
     /// When the file is not a sound file or too long, or no model is available.
-    pub async fn transcribe_file(&self, file: Bytes, spoken: Spoken) -> Result<Transcript, SpeechError> {
+    pub async fn transcribe_file(
+        &self,
+        file: Bytes,
+        spoken: LanguageHint,
+    ) -> Result<Transcript, SpeechError> {
         let turn = Arc::clone(&self.files).acquire_owned().await;
         // Decoding continues after the caller is gone, so the permit is held until it ends.
         let decoding = blocking(move || (sound::decode::decode(file, SECONDS_MAX), turn));
@@ -184,10 +188,10 @@ impl Speech {
     pub async fn transcribe(
         &self,
         sound: Arc<[f32]>,
-        spoken: Spoken,
+        spoken: LanguageHint,
         priority: Priority,
     ) -> Result<Transcript, SpeechError> {
-        let is_any = spoken == Spoken::Any;
+        let is_any = spoken == LanguageHint::Any;
         let language = self.language_of(spoken);
         let endpoint = self
             .endpoint

@@ -18,13 +18,13 @@ use crate::onnx::{ModelError, guarded, in_use, read, session};
 const SILENCE: i64 = 0;
 
 /// Reads text aloud, silently.
-pub struct Phonemes {
+pub struct Phonemizer {
     dictionary: G2P,
     /// The voices' number of each phoneme.
     numbers: HashMap<char, i64>,
 }
 
-impl Phonemes {
+impl Phonemizer {
     /// Loads dictionary and model: some 0.2 s.
     pub fn load(found: &InstalledModel, accent: Language) -> Result<Self, ModelError> {
         let alphabet = found.file("vocab.json");

@@ -6,9 +6,9 @@ use troupe_protocol::text::is_sentence_end;
 const SENTENCE_BYTES_MAX: usize = 300;
 
 #[derive(Debug, Default)]
-pub struct Sentences(String);
+pub struct SentenceSplitter(String);
 
-impl Sentences {
+impl SentenceSplitter {
     /// Takes more text in; answers the sentences that are whole with it.
     pub fn push(&mut self, text: &str) -> Vec<String> {
         self.0.push_str(text);
@@ -29,7 +29,7 @@ impl Sentences {
 
 /// All sentences of a text.
 pub fn of(text: &str) -> Vec<String> {
-    let mut sentences = Sentences::default();
+    let mut sentences = SentenceSplitter::default();
     let mut all = sentences.push(text);
     all.extend(sentences.finish());
     all
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn sentence_is_returned_as_soon_as_it_is_complete() {
-        let mut sentences = Sentences::default();
+        let mut sentences = SentenceSplitter::default();
         assert!(sentences.push("It is 3.5 degr").is_empty());
         assert_eq!(
             sentences.push("ees. Dr. J. Who said \"no!\" and"),

@@ -84,12 +84,12 @@ fn word_errors_are_edit_distances() {
 async fn people_are_understood() {
     let speech = speech();
     let warm = speech
-        .transcribe_file(recording("beckett.wav"), Spoken::Usual)
+        .transcribe_file(recording("beckett.wav"), LanguageHint::Usual)
         .await
         .unwrap();
     let began = Instant::now();
     let read = speech
-        .transcribe_file(recording("two_cities.wav"), Spoken::Usual)
+        .transcribe_file(recording("two_cities.wav"), LanguageHint::Usual)
         .await
         .unwrap();
     let factor = began.elapsed().as_secs_f32() / read.seconds;
@@ -135,7 +135,7 @@ async fn round_trip(text: &str, voice: Option<Voice>) -> RoundTrip {
     assert!((0.1..1.5).contains(&loudest), "{loudest}");
     let wav = pcm::wav(SPOKEN_HZ, &said);
     let heard = speech
-        .transcribe_file(wav.into(), Spoken::Usual)
+        .transcribe_file(wav.into(), LanguageHint::Usual)
         .await
         .unwrap()
         .text;
@@ -166,9 +166,9 @@ async fn the_better_voice_is_understood_still_better() {
 async fn speech_is_transcribed_while_it_continues() {
     let speech = speech();
     let sound = decode(recording("beckett.wav"), SECONDS_MAX).unwrap();
-    let mut listener = listener::Listener::default();
-    let mut memory = activity::Memory::default();
-    let hearing = listener::Hearing {
+    let mut listener = listener::UtteranceDetector::default();
+    let mut memory = activity::DetectorState::default();
+    let hearing = listener::DetectionSettings {
         threshold: 0.5,
         before_ms: 300,
         silence_ms: 500,
@@ -191,11 +191,11 @@ async fn speech_is_transcribed_while_it_continues() {
     }
     let started = heard
         .iter()
-        .filter(|heard| matches!(heard, listener::Heard::Started { .. }))
+        .filter(|heard| matches!(heard, listener::SpeechEvent::Started { .. }))
         .count();
     let stopped = heard.iter().filter_map(|heard| match heard {
-        listener::Heard::Stopped { sound, .. } => Some(sound.clone()),
-        listener::Heard::Started { .. } => None,
+        listener::SpeechEvent::Stopped { sound, .. } => Some(sound.clone()),
+        listener::SpeechEvent::Started { .. } => None,
     });
     let utterances: Vec<Vec<f32>> = stopped.collect();
     assert!(started == utterances.len() && started > 0, "{started}");
@@ -203,7 +203,7 @@ async fn speech_is_transcribed_while_it_continues() {
     for utterance in utterances {
         text.push_str(
             &speech
-                .transcribe(utterance.into(), Spoken::Usual, Priority::Live)
+                .transcribe(utterance.into(), LanguageHint::Usual, Priority::Live)
                 .await
                 .unwrap()
                 .text,
@@ -221,7 +221,7 @@ async fn without_models_it_says_how_to_install_them() {
     let wav = pcm::wav(HEARD_HZ, &[0.1; 16_000]);
     for error in [
         speech
-            .transcribe_file(wav.into(), Spoken::Usual)
+            .transcribe_file(wav.into(), LanguageHint::Usual)
             .await
             .unwrap_err(),
         speech
@@ -318,7 +318,7 @@ async fn files_of_all_kinds_are_understood() {
     let speech = speech();
     for (kind, file) in QUESTION {
         let heard = speech
-            .transcribe_file(Bytes::from_static(file), Spoken::Usual)
+            .transcribe_file(Bytes::from_static(file), LanguageHint::Usual)
             .await
             .unwrap();
         assert_eq!(words(&heard.text).join(" "), "what time is it in tokyo", "{kind}");

@@ -12,10 +12,10 @@ use troupe_protocol::error::{Code, Coded};
 
 use crate::speech::sound::HEARD_HZ;
 use crate::speech::sound::decode::decode;
-use crate::vision::decode::{Bounds, decode_within};
+use crate::vision::decode::{PictureBounds, decode_within};
 
 const SECONDS_MAX: u32 = 2;
-const BOUNDS: Bounds = Bounds {
+const BOUNDS: PictureBounds = PictureBounds {
     pixels_max: 1 << 16,
     side_pixels_max: 4_096,
     decoder_bytes_max: 4 << 20,

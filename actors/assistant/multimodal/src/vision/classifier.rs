@@ -16,7 +16,7 @@ use ort::value::Tensor;
 use super::crop::straight;
 use super::{Label, vit};
 use crate::files::InstalledModel;
-use crate::network::published::Published;
+use crate::network::published::PublishedModel;
 use crate::onnx::{ModelError, in_use};
 
 /// The lowest probability of a reported label. Of 470 photographs, drawings, signs and pages, wrong labels seldom reach it.
@@ -36,17 +36,17 @@ pub struct Classifier {
 
 /// What it makes of a picture.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Guess {
+pub struct Classification {
     /// What the picture may show, the likeliest first; nothing where it is no photograph, or the model is not sure.
     pub labels: Vec<Label>,
-    /// What it looks like: [`Picture::look`](super::Picture::look).
+    /// What it looks like: [`Picture::look`](super::PictureAnalysis::look).
     pub look: Vec<f32>,
 }
 
 impl Classifier {
     /// Loads it: some 0.5 s.
     pub fn load(found: &InstalledModel) -> Result<Self, ModelError> {
-        let published = Published::<vit::Config>::read(found)?;
+        let published = PublishedModel::<vit::Config>::read(found)?;
         let kinds = LABELS.lines().count();
         Ok(Self {
             session: published.network(|network| vit::network(network, published.config, kinds))?,
@@ -55,7 +55,7 @@ impl Classifier {
     }
 
     /// What this picture may show, and what it looks like.
-    pub fn guess(&mut self, picture: &RgbImage) -> Result<Guess, ModelError> {
+    pub fn guess(&mut self, picture: &RgbImage) -> Result<Classification, ModelError> {
         let right = picture.width() as f32;
         let bottom = picture.height() as f32;
         let whole = [(0.0, 0.0), (right, 0.0), (right, bottom), (0.0, bottom)];
@@ -64,7 +64,7 @@ impl Classifier {
             .run(&planes)
             .map_err(|error| ModelError::Run(error.to_string()))?;
         let is_drawn = share_of_one_colour(&pixels(&planes)) > ONE_COLOUR_MAX;
-        Ok(Guess {
+        Ok(Classification {
             labels: if is_drawn {
                 Vec::new()
             } else {

@@ -14,7 +14,7 @@ pub const FILE_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub const PIXELS_MAX: u64 = 50_000_000;
 /// Longest side in pixels.
 pub const SIDE_PIXELS_MAX: u32 = 30_000;
-const BOUNDS: Bounds = Bounds {
+const BOUNDS: PictureBounds = PictureBounds {
     pixels_max: PIXELS_MAX,
     side_pixels_max: SIDE_PIXELS_MAX,
     decoder_bytes_max: 512 * 1024 * 1024,
@@ -22,14 +22,14 @@ const BOUNDS: Bounds = Bounds {
 
 /// How large a picture may be.
 #[derive(Debug, Clone, Copy)]
-pub struct Bounds {
+pub struct PictureBounds {
     pub pixels_max: u64,
     pub side_pixels_max: u32,
     /// Most that a decoder may hold, pixels included.
     pub decoder_bytes_max: u64,
 }
 
-impl Bounds {
+impl PictureBounds {
     fn check(self, (width, height): (u32, u32)) -> Result<(), VisionError> {
         let Self {
             pixels_max,
@@ -47,7 +47,7 @@ impl Bounds {
 
 /// A picture as its file has it.
 #[derive(Debug)]
-pub struct Decoded {
+pub struct DecodedPicture {
     pub pixels: DynamicImage,
     pub format: ImageFormat,
     /// Not applied to the pixels yet.
@@ -63,7 +63,7 @@ pub fn decode(file: &[u8]) -> Result<RgbImage, VisionError> {
         let text = format!("{} bytes; the limit is {FILE_BYTES_MAX}", file.len());
         return Err(VisionError::TooLarge(text));
     }
-    let Decoded {
+    let DecodedPicture {
         mut pixels,
         orientation,
         ..
@@ -80,12 +80,12 @@ pub fn decode(file: &[u8]) -> Result<RgbImage, VisionError> {
 ///
 /// # Errors
 /// As [`decode`].
-pub fn decode_within(bounds: Bounds, file: &[u8]) -> Result<Decoded, VisionError> {
+pub fn decode_within(bounds: PictureBounds, file: &[u8]) -> Result<DecodedPicture, VisionError> {
     let decoded = guarded(|| Ok::<_, String>(read(bounds, file)));
     decoded.map_err(|_| VisionError::Unreadable("the file is damaged".to_owned()))?
 }
 
-fn read(bounds: Bounds, file: &[u8]) -> Result<Decoded, VisionError> {
+fn read(bounds: PictureBounds, file: &[u8]) -> Result<DecodedPicture, VisionError> {
     let format = image::guess_format(file).map_err(|_| {
         VisionError::Unreadable("the file is not a PNG, JPEG, WebP, GIF, BMP or TIFF file".to_owned())
     })?;
@@ -116,7 +116,7 @@ fn read(bounds: Bounds, file: &[u8]) -> Result<Decoded, VisionError> {
         ImageFormat::WebP if !has_whole_chunks(file) => None,
         _ => decoder.orientation().ok(),
     };
-    Ok(Decoded {
+    Ok(DecodedPicture {
         pixels: DynamicImage::from_decoder(decoder).map_err(refused)?,
         format,
         orientation: orientation.unwrap_or(Orientation::NoTransforms),

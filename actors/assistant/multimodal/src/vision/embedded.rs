@@ -6,30 +6,30 @@ use std::sync::Arc;
 use image::RgbImage;
 use troupe_protocol::routing::ModelStatus;
 
-use super::classifier::{Classifier, Guess};
+use super::classifier::{Classification, Classifier};
 use super::ppocr::PpOcr;
 use super::{Line, Priority, VisionError, order};
 use crate::files::{PP_OCR, VIT};
 use crate::onnx::ModelError;
-use crate::worker::Worker;
+use crate::worker::ModelWorker;
 
 /// Lines that are read at a time.
 const LINES_AT_ONCE: usize = 8;
 /// How sure the letters of a line are at least; below that it is no text.
 const CONFIDENCE_MIN: f32 = 0.5;
 
-pub struct Embedded {
+pub struct LocalVision {
     folders: Vec<PathBuf>,
-    ppocr: Worker<PpOcr>,
-    classifier: Worker<Classifier>,
+    ppocr: ModelWorker<PpOcr>,
+    classifier: ModelWorker<Classifier>,
 }
 
-impl Embedded {
+impl LocalVision {
     /// The models in these folders, first come first served. Nothing is loaded until it is needed.
     pub fn new(folders: Vec<PathBuf>) -> Self {
         Self {
-            ppocr: Worker::of("text recognition", PP_OCR, &folders, PpOcr::load),
-            classifier: Worker::of("image recognition", VIT, &folders, Classifier::load),
+            ppocr: ModelWorker::of("text recognition", PP_OCR, &folders, PpOcr::load),
+            classifier: ModelWorker::of("image recognition", VIT, &folders, Classifier::load),
             folders,
         }
     }
@@ -87,7 +87,11 @@ impl Embedded {
     ///
     /// # Errors
     /// When the model is missing or busy.
-    pub async fn guess(&self, priority: Priority, picture: &Arc<RgbImage>) -> Result<Guess, VisionError> {
+    pub async fn guess(
+        &self,
+        priority: Priority,
+        picture: &Arc<RgbImage>,
+    ) -> Result<Classification, VisionError> {
         VIT.find(&self.folders)?;
         let own = Arc::clone(picture);
         let guess = move |model: &mut Classifier| model.guess(&own);

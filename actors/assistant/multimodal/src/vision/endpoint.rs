@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::endpoint::usage::EndpointTotals;
-use crate::endpoint::{Address, Caller, EndpointError};
+use crate::endpoint::{EndpointAddress, EndpointClient, EndpointError};
 
 /// Longest side of what is sent, in pixels: most models look at no more.
 const SENT_SIDE_PIXELS_MAX: u32 = 2_048;
@@ -26,16 +26,16 @@ const READ: &str = "Write down all text in this picture, line by line, in readin
 #[derive(Clone)]
 pub struct EndpointSettings {
     /// Where it is; `/chat/completions` is added.
-    pub address: Address,
+    pub address: EndpointAddress,
     /// The model that sees.
     pub model: String,
     /// Whether it also reads text, in place of the node's own model.
     pub reads: bool,
 }
 
-pub struct Endpoint {
+pub struct VisionEndpoint {
     settings: EndpointSettings,
-    caller: Caller,
+    caller: EndpointClient,
 }
 
 #[derive(Deserialize)]
@@ -53,13 +53,13 @@ struct Message {
     content: Option<String>,
 }
 
-impl Endpoint {
+impl VisionEndpoint {
     /// The endpoint with these settings.
     ///
     /// # Errors
     /// When no HTTP client can be made.
     pub fn new(settings: EndpointSettings) -> Result<Self, EndpointError> {
-        let caller = Caller::new(settings.address.clone())?;
+        let caller = EndpointClient::new(settings.address.clone())?;
         Ok(Self { settings, caller })
     }
 

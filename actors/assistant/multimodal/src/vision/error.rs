@@ -3,7 +3,7 @@
 use troupe_protocol::error::{Code, Coded};
 
 use crate::endpoint::EndpointError;
-use crate::files::Missing;
+use crate::files::MissingFiles;
 use crate::onnx::ModelError;
 use crate::worker::WorkError;
 
@@ -12,7 +12,7 @@ use crate::worker::WorkError;
 pub enum VisionError {
     /// Files of a model are not there. People who chat read this message, so only the status names files and commands.
     #[error("the model that reads text in images is not installed; an administrator can install it")]
-    Missing(#[from] Missing),
+    Missing(#[from] MissingFiles),
     /// The file is no picture that can be read.
     #[error("cannot read the image: {0}")]
     Unreadable(String),

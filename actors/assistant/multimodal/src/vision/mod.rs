@@ -34,8 +34,8 @@ use troupe_runtime::blocking;
 use super::endpoint::EndpointError;
 use super::endpoint::usage::EndpointTotals;
 pub use super::worker::Priority;
-use embedded::Embedded;
-use endpoint::{Endpoint, EndpointSettings};
+use embedded::LocalVision;
+use endpoint::{EndpointSettings, VisionEndpoint};
 pub use error::VisionError;
 
 /// Pictures of each priority that are in memory at the same time; others wait. Each may take 700 MB for a moment.
@@ -46,7 +46,7 @@ const PAGE_LETTERS_MIN: usize = 150;
 
 /// What was found in a picture. Places are in pixels of the picture as people see it, from its top left.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Picture {
+pub struct PictureAnalysis {
     pub width: u32,
     pub height: u32,
     /// Its text, in reading order.
@@ -78,7 +78,7 @@ pub struct Label {
     pub probability: f32,
 }
 
-impl Picture {
+impl PictureAnalysis {
     /// All its text in reading order: a row is a line, and what stands far apart in it, as in a table, is parted by a tab.
     pub fn text(&self) -> String {
         order::text(&self.lines)
@@ -107,8 +107,8 @@ impl Picture {
 /// The handle to all of it; cheap to clone.
 #[derive(Clone)]
 pub struct Vision {
-    embedded: Arc<Embedded>,
-    endpoint: Option<Arc<Endpoint>>,
+    embedded: Arc<LocalVision>,
+    endpoint: Option<Arc<VisionEndpoint>>,
     live: Arc<Semaphore>,
     batch: Arc<Semaphore>,
 }
@@ -117,7 +117,7 @@ impl Vision {
     /// With the models in these folders, first come first served. Nothing is loaded until it is needed.
     pub fn new(folders: Vec<PathBuf>) -> Self {
         Self {
-            embedded: Arc::new(Embedded::new(folders)),
+            embedded: Arc::new(LocalVision::new(folders)),
             endpoint: None,
             live: Arc::new(Semaphore::new(PICTURES_AT_ONCE_MAX)),
             batch: Arc::new(Semaphore::new(PICTURES_AT_ONCE_MAX)),
@@ -129,7 +129,7 @@ impl Vision {
     /// # Errors
     /// When no HTTP client can be made for it.
     pub fn with_endpoint(mut self, endpoint: EndpointSettings) -> Result<Self, EndpointError> {
-        self.endpoint = Some(Arc::new(Endpoint::new(endpoint)?));
+        self.endpoint = Some(Arc::new(VisionEndpoint::new(endpoint)?));
         Ok(self)
     }
 
@@ -159,7 +159,7 @@ impl Vision {
     ///
     /// # Errors
     /// When the file is not a picture or too large, or no model is available.
-    pub async fn read(&self, priority: Priority, picture: Bytes) -> Result<Picture, VisionError> {
+    pub async fn read(&self, priority: Priority, picture: Bytes) -> Result<PictureAnalysis, VisionError> {
         self.check()?;
         let (picture, _turn) = self.open(priority, picture).await?;
         self.text_in(priority, &picture).await
@@ -169,7 +169,7 @@ impl Vision {
     ///
     /// # Errors
     /// As [`Vision::read`]. A missing model for photographs is not an error.
-    pub async fn look(&self, priority: Priority, picture: Bytes) -> Result<Picture, VisionError> {
+    pub async fn look(&self, priority: Priority, picture: Bytes) -> Result<PictureAnalysis, VisionError> {
         self.check()?;
         let (picture, _turn) = self.open(priority, picture).await?;
         let mut seen = self.text_in(priority, &picture).await?;
@@ -192,7 +192,7 @@ impl Vision {
     }
 
     /// The endpoint, if it is the one that reads.
-    fn reader(&self) -> Option<&Endpoint> {
+    fn reader(&self) -> Option<&VisionEndpoint> {
         let endpoint = self.endpoint.as_deref();
         endpoint.filter(|endpoint| endpoint.reads() || !self.can_read())
     }
@@ -209,7 +209,11 @@ impl Vision {
         }
     }
 
-    async fn text_in(&self, priority: Priority, picture: &Arc<RgbImage>) -> Result<Picture, VisionError> {
+    async fn text_in(
+        &self,
+        priority: Priority,
+        picture: &Arc<RgbImage>,
+    ) -> Result<PictureAnalysis, VisionError> {
         let lines = match self.reader() {
             None => self.embedded.read(priority, picture).await?,
             Some(endpoint) => match read_by(endpoint, picture).await {
@@ -220,11 +224,11 @@ impl Vision {
                 lines => lines?,
             },
         };
-        Ok(Picture {
+        Ok(PictureAnalysis {
             width: picture.width(),
             height: picture.height(),
             lines,
-            ..Picture::default()
+            ..PictureAnalysis::default()
         })
     }
 
@@ -255,12 +259,12 @@ async fn jpeg(picture: &Arc<RgbImage>) -> Result<Vec<u8>, VisionError> {
     Ok(encoded?)
 }
 
-async fn describe_by(endpoint: &Endpoint, picture: &Arc<RgbImage>) -> Result<String, VisionError> {
+async fn describe_by(endpoint: &VisionEndpoint, picture: &Arc<RgbImage>) -> Result<String, VisionError> {
     Ok(endpoint.describe(&jpeg(picture).await?).await?)
 }
 
 /// What an endpoint reads. It does not say where, so its lines are spread over the picture.
-async fn read_by(endpoint: &Endpoint, picture: &Arc<RgbImage>) -> Result<Vec<Line>, VisionError> {
+async fn read_by(endpoint: &VisionEndpoint, picture: &Arc<RgbImage>) -> Result<Vec<Line>, VisionError> {
     let text = endpoint.read(&jpeg(picture).await?).await?;
     let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
     let right = picture.width() as f32;

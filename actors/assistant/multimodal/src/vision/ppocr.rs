@@ -36,7 +36,7 @@ pub struct PpOcr {
 }
 
 /// What a line says, and how sure that is, 0 to 1.
-pub type Read = (String, f32);
+pub type RecognizedLine = (String, f32);
 
 impl PpOcr {
     /// Loads both: some 0.3 s.
@@ -85,7 +85,11 @@ impl PpOcr {
 
     /// What the line within these corners says; the corners as it is read. Text that stands upright is tried both ways, and so is
     /// text that may stand on its head.
-    pub fn read(&mut self, picture: &RgbImage, corners: &Corners) -> Result<(Corners, Read), ModelError> {
+    pub fn read(
+        &mut self,
+        picture: &RgbImage,
+        corners: &Corners,
+    ) -> Result<(Corners, RecognizedLine), ModelError> {
         let [one, two, three, four] = *corners;
         let (long, high) = size(corners);
         let is_upright = high >= long * UPRIGHT_FROM;
@@ -106,7 +110,7 @@ impl PpOcr {
         })
     }
 
-    fn read_lying(&mut self, picture: &RgbImage, corners: &Corners) -> Result<Read, ModelError> {
+    fn read_lying(&mut self, picture: &RgbImage, corners: &Corners) -> Result<RecognizedLine, ModelError> {
         let (long, high) = size(corners);
         let length = (long / high.max(1.0) * LINE_PIXELS as f32) as usize;
         let length = length.clamp(LINE_LENGTHS.0, LINE_LENGTHS.1);
@@ -133,7 +137,7 @@ fn alphabet(letters: &Session) -> Option<Vec<String>> {
 }
 
 /// The likeliest letter of each step; the same one again is a second letter only after "no letter" (CTC).
-fn spell(alphabet: &[String], likely: &[f32]) -> Read {
+fn spell(alphabet: &[String], likely: &[f32]) -> RecognizedLine {
     let mut text = String::new();
     let mut sum = 0.0;
     let mut letters = 0;

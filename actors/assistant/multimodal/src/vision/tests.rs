@@ -16,7 +16,7 @@ use troupe_protocol::routing::ModelState;
 use url::Url;
 
 use super::*;
-use crate::endpoint::Address;
+use crate::endpoint::EndpointAddress;
 use crate::endpoint::usage::Prices;
 
 /// A page and what it says: rows as lines, cells parted by tabs.
@@ -192,9 +192,9 @@ fn what_a_picture_may_show_is_said_as_a_guess_before_its_text() {
         confidence: 1.0,
         corners: [(0.0, 0.0), (9.0, 0.0), (9.0, 4.0), (0.0, 4.0)],
     };
-    let mut picture = Picture {
+    let mut picture = PictureAnalysis {
         lines: vec![line],
-        ..Picture::default()
+        ..PictureAnalysis::default()
     };
     assert_eq!(picture.in_words(), "Rex");
     picture.labels = vec![label("dog"), label("beagle")];
@@ -222,7 +222,7 @@ async fn endpoint_that_says(said: &'static str) -> EndpointSettings {
     let app = axum::Router::new().route("/chat/completions", answer);
     tokio::spawn(async move { axum::serve(listener, app).await.unwrap() });
     EndpointSettings {
-        address: Address {
+        address: EndpointAddress {
             base_url,
             api_key: None,
             timeout: Duration::from_secs(60),

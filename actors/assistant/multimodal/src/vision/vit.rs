@@ -6,9 +6,9 @@ use std::io::{Error, Result};
 
 use serde::Deserialize;
 
-use crate::network::Network;
+use crate::network::GraphBuilder;
 use crate::network::format::{Attribute, DataType};
-use crate::network::layers::Heads;
+use crate::network::layers::AttentionHeads;
 
 /// What `config.json` says of a checkpoint.
 #[derive(Debug, Clone, Copy, Deserialize)]
@@ -24,7 +24,7 @@ pub struct Config {
 
 /// `picture` (`[1, 3, side, side]`: red, green, blue from −1 to 1) → what it looks like (`[1, 1, hidden_size]`), and how much it shows
 /// of each of so many kinds of things (`[1, 1, kinds]`, logits).
-pub fn network(network: &mut Network<'_>, config: Config, kinds: usize) -> Result<()> {
+pub fn network(network: &mut GraphBuilder<'_>, config: Config, kinds: usize) -> Result<()> {
     let known = network.shape("classifier.bias").unwrap_or_default();
     if known != [kinds] {
         return Err(Error::other(format!(
@@ -50,7 +50,7 @@ pub fn network(network: &mut Network<'_>, config: Config, kinds: usize) -> Resul
     let all = network.add("Concat", [&whole, &squares], [Attribute::int("axis", 1)]);
     let places = network.weight("vit.embeddings.position_embeddings")?;
     let mut value = network.add("Add", [&all, &places], []);
-    let heads = Heads::of(config.num_attention_heads, config.hidden_size);
+    let heads = AttentionHeads::of(config.num_attention_heads, config.hidden_size);
     for layer in 0..config.num_hidden_layers {
         let name = |part: &str| format!("vit.encoder.layer.{layer}.{part}");
         let normal = network.norm(&value, &name("layernorm_before"), config.layer_norm_eps)?;

@@ -2,7 +2,7 @@
 
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::text::escape_markdown;
-use troupe_router::responder::{Ending, PlannedCall, Response};
+use troupe_router::responder::{PlannedCall, Response, TurnEnding};
 use troupe_tools::results::of_parts;
 
 use super::follow_ups::FORMS;
@@ -66,7 +66,7 @@ pub async fn joined(parts: Vec<(&str, Option<Outcome>)>, memo: Memo, ask: &Ask<'
             Outcome::calls(calls.into_iter().flatten().collect()).noting(|own| own.question = memo.question),
         );
     }
-    let mut all = Ending::new(TurnStatus::Answered, String::new());
+    let mut all = TurnEnding::new(TurnStatus::Answered, String::new());
     let mut texts = Vec::new();
     for (question, outcome) in parts {
         let text = match outcome.response {
@@ -97,7 +97,7 @@ fn separately() -> String {
 }
 
 /// The results of calls in words; nothing unless all of them only read.
-async fn read(calls: &[PlannedCall], question: &str, all: &mut Ending, ask: &Ask<'_>) -> Option<String> {
+async fn read(calls: &[PlannedCall], question: &str, all: &mut TurnEnding, ask: &Ask<'_>) -> Option<String> {
     let mut texts = Vec::new();
     for PlannedCall { route, .. } in calls {
         let tool = ask.tools.node.tool(&route.server, &route.tool)?;

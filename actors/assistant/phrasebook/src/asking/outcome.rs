@@ -3,7 +3,7 @@
 use serde_json::Value;
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::routing::Route;
-use troupe_router::responder::{Ending, PlannedCall, Read, Response};
+use troupe_router::responder::{PlannedCall, ReadCall, Response, TurnEnding};
 use troupe_tools::{Arguments, ToolDocument, form};
 
 use super::memo::{Memo, Told};
@@ -24,25 +24,25 @@ impl Outcome {
     pub fn said(text: impl Into<String>) -> Self {
         Self {
             memo: Some(Memo::default()),
-            ..Ending::new(TurnStatus::Answered, text.into()).into()
+            ..TurnEnding::new(TurnStatus::Answered, text.into()).into()
         }
     }
 
     /// An answer after which follow-ups refer to what they did before: to "thanks", or to "at what time?"
     pub fn aside(text: impl Into<String>) -> Self {
-        Ending::new(TurnStatus::Answered, text.into()).into()
+        TurnEnding::new(TurnStatus::Answered, text.into()).into()
     }
 
     /// No answer, with the true reason.
     pub fn declined(reason: impl Into<String>) -> Self {
-        Ending::new(TurnStatus::NothingFits, reason.into()).into()
+        TurnEnding::new(TurnStatus::NothingFits, reason.into()).into()
     }
 
     /// A question back. The subject keeps in the memo what it needs for the reply.
     pub fn question(text: impl Into<String>) -> Self {
         Self {
             memo: Some(Memo::default()),
-            ..Ending::new(TurnStatus::ArgumentNeeded, text.into()).into()
+            ..TurnEnding::new(TurnStatus::ArgumentNeeded, text.into()).into()
         }
     }
 
@@ -63,18 +63,18 @@ impl Outcome {
     /// A tool as a form with the arguments that are known; nothing is called.
     pub fn form(text: impl Into<String>, tool: &ToolDocument, arguments: Arguments, subject: &str) -> Self {
         let offer = form::of(tool, &arguments, 1.0);
-        let ending = Ending {
+        let ending = TurnEnding {
             route: Some(route(tool, arguments, subject)),
             missing: offer.missing.clone(),
             offers: vec![offer],
-            ..Ending::new(TurnStatus::ArgumentNeeded, text.into())
+            ..TurnEnding::new(TurnStatus::ArgumentNeeded, text.into())
         };
         ending.into()
     }
 
     /// With the calls that have read what the answer says, and how well it fits the question.
     #[must_use]
-    pub fn with_sources(mut self, sources: impl IntoIterator<Item = Read>, confidence: f32) -> Self {
+    pub fn with_sources(mut self, sources: impl IntoIterator<Item = ReadCall>, confidence: f32) -> Self {
         if let Response::Ended(ending) = &mut self.response {
             ending.sources.extend(sources);
             ending.confidence = confidence;
@@ -101,7 +101,7 @@ impl Outcome {
         self
     }
 
-    pub fn ending(&self) -> Option<&Ending> {
+    pub fn ending(&self) -> Option<&TurnEnding> {
         match &self.response {
             Response::Ended(ending) => Some(ending),
             _ => None,
@@ -111,13 +111,13 @@ impl Outcome {
     /// Whether it makes calls, or answers without a doubt.
     pub fn is_sure(&self) -> bool {
         let is_answer =
-            |ending: &Ending| ending.status == TurnStatus::Answered && ending.confidence >= SURE_MIN;
+            |ending: &TurnEnding| ending.status == TurnStatus::Answered && ending.confidence >= SURE_MIN;
         self.ending().is_none_or(is_answer)
     }
 }
 
-impl From<Ending> for Outcome {
-    fn from(ending: Ending) -> Self {
+impl From<TurnEnding> for Outcome {
+    fn from(ending: TurnEnding) -> Self {
         Self {
             response: Response::Ended(Box::new(ending)),
             memo: None,
@@ -133,9 +133,9 @@ impl From<Unread> for Outcome {
             unread.source,
             unread.problem.detail.trim_end_matches('.')
         );
-        let ending = Ending {
+        let ending = TurnEnding {
             problem: Some(*unread.problem),
-            ..Ending::new(TurnStatus::Failed, text)
+            ..TurnEnding::new(TurnStatus::Failed, text)
         };
         Self::from(ending).noting(|_| ())
     }

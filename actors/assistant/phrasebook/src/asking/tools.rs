@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::text::{escape_markdown, shortened};
-use troupe_router::responder::{Read, Toolbox};
+use troupe_router::responder::{ReadCall, Toolbox};
 use troupe_tools::{SERVER_NAME, ToolDocument, results};
 
 use super::abilities::{self, Ability};
@@ -71,7 +71,7 @@ impl<'a> Tools<'a> {
     ///
     /// # Errors
     /// When the tool takes other arguments, needs an approval, or fails.
-    pub async fn read(&self, tool: &ToolDocument, values: &[(&[&str], Value)]) -> Result<Read, Unread> {
+    pub async fn read(&self, tool: &ToolDocument, values: &[(&[&str], Value)]) -> Result<ReadCall, Unread> {
         let unread = |problem, is_of_tool| Unread {
             source: format!("{}/{}", tool.server, escape_markdown(&tool.name)),
             problem: Box::new(problem),

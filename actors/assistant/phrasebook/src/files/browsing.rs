@@ -3,7 +3,7 @@
 use futures::future::join_all;
 use jiff::Timestamp;
 use troupe_protocol::text::{counted, shortened};
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 
 use super::folders::{self, File};
 use super::request::{Action, LINES_MAX, LISTED, Request, Stop, Tried, answered, bullets, fits, naming};
@@ -86,7 +86,7 @@ pub async fn list(request: &Request<'_>) -> Tried {
 }
 
 /// The size in bytes or the time of the last change in seconds, from lines such as `size: 1400`.
-fn detail(details: &Read, name: &str) -> Option<i64> {
+fn detail(details: &ReadCall, name: &str) -> Option<i64> {
     let mut fields = details.text().lines().filter_map(|line| line.split_once(": "));
     let (_, value) = fields.find(|(known, _)| known.trim().eq_ignore_ascii_case(name))?;
     let value = value.split(" (").next()?.trim().trim_end_matches(" bytes");

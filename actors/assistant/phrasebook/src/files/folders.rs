@@ -6,7 +6,7 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::text::escape_markdown;
-use troupe_router::responder::{PlannedCall, Read};
+use troupe_router::responder::{PlannedCall, ReadCall};
 use troupe_words::{analysis, letters};
 
 use crate::asking::abilities::{self, CONTENT, EDITS, PATH};
@@ -45,13 +45,13 @@ pub struct Listing {
     /// Why a server or a folder is missing. A file that is not listed may then exist.
     pub unread: Option<Unread>,
     /// The calls that have listed the roots.
-    pub sources: Vec<Read>,
+    pub sources: Vec<ReadCall>,
 }
 
 #[derive(Debug, Clone)]
 pub struct Text {
     pub file: File,
-    pub read: Read,
+    pub read: ReadCall,
 }
 
 impl File {
@@ -266,7 +266,7 @@ fn without_address(line: &str) -> &str {
 }
 
 /// What is directly in a folder.
-pub async fn entries(tools: &Tools<'_>, folder: &File) -> Result<(Vec<File>, Read), Unread> {
+pub async fn entries(tools: &Tools<'_>, folder: &File) -> Result<(Vec<File>, ReadCall), Unread> {
     let read = ask(tools, Ability::ListFolder, folder).await?;
     let is_marked = read.text().contains("[FILE]") || read.text().contains("[DIR]");
     let entry = |line: &str| {
@@ -284,7 +284,7 @@ pub async fn entries(tools: &Tools<'_>, folder: &File) -> Result<(Vec<File>, Rea
 }
 
 /// Calls the tool of a file's server that takes only the path.
-pub async fn ask(tools: &Tools<'_>, ability: Ability, file: &File) -> Result<Read, Unread> {
+pub async fn ask(tools: &Tools<'_>, ability: Ability, file: &File) -> Result<ReadCall, Unread> {
     let tool = tools.at(&file.server, ability).ok_or_else(|| Unread {
         source: file.shown(),
         problem: Problem::new(Code::ArgumentsInvalid, "its server has no tool for that").into(),

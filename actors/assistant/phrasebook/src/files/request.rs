@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use jiff::Zoned;
 use serde::Deserialize;
 use troupe_protocol::text::escape_markdown;
-use troupe_router::responder::{PlannedCall, Read};
+use troupe_router::responder::{PlannedCall, ReadCall};
 
 use super::folders::{self, File, Listing, Text};
 use crate::asking::{Ask, Outcome, Thing, ThingKind, Unread};
@@ -177,7 +177,7 @@ pub fn naming(outcome: Outcome, files: &[&File]) -> Outcome {
     outcome.noting(|memo| memo.things.extend(things))
 }
 
-pub fn answered(text: String, file: &File, read: &Read) -> Outcome {
+pub fn answered(text: String, file: &File, read: &ReadCall) -> Outcome {
     naming(Outcome::said(text).with_sources([read.clone()], 1.0), &[file])
 }
 

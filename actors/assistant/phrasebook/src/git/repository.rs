@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use troupe_router::responder::{PlannedCall, Read};
+use troupe_router::responder::{PlannedCall, ReadCall};
 
 use crate::asking::abilities::{self, REPOSITORY};
 use crate::asking::{Ability, Ask, Unread, call};
@@ -48,7 +48,11 @@ impl Repository<'_> {
     }
 
     /// Nothing if the server has no such tool.
-    pub async fn read(&self, ability: Ability, values: &[(&[&str], Value)]) -> Option<Result<Read, Unread>> {
+    pub async fn read(
+        &self,
+        ability: Ability,
+        values: &[(&[&str], Value)],
+    ) -> Option<Result<ReadCall, Unread>> {
         let values = [&[(REPOSITORY, json!(self.path))], values].concat();
         let tools = self.ask.tools;
         Some(tools.read(tools.at(self.server, ability)?, &values).await)

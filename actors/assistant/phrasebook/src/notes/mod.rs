@@ -6,7 +6,7 @@ mod records;
 mod tasks;
 
 use serde_json::json;
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 
 use crate::asking::{Ability, Ask, Outcome, Thing, Unread, abilities};
 use records::Action;
@@ -17,7 +17,7 @@ pub struct Text {
     pub text: String,
     /// The task, for `Memo::things`, so that "close it" can follow.
     pub thing: Option<Thing>,
-    pub read: Read,
+    pub read: ReadCall,
 }
 
 /// All notes and tasks, and why some of them are missing.

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::text::escape_markdown;
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 use troupe_words::{analysis, letters};
 
 use crate::asking::abilities::{QUERY, STATE, TASK, TITLE};
@@ -42,7 +42,7 @@ pub enum Action {
 /// A note, a relation between notes, or a task.
 pub struct Record {
     pub row: Value,
-    pub read: Read,
+    pub read: ReadCall,
 }
 
 impl Record {

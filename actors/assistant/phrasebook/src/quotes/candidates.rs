@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use troupe_documents::quoting;
-use troupe_documents::quoting::{Candidate, SURE_MIN, Shape, Statement, Stems, Term};
+use troupe_documents::quoting::{QuestionTerm, QuoteCandidate, SURE_MIN, Statement, StatementShape, Stems};
 use troupe_words::analysis;
 
 use super::question::{FORMS, Question, begins, contains, words};
@@ -13,7 +13,7 @@ use super::sources::Sources;
 const BEFORE_MAX: usize = 5;
 
 /// Those with most terms first.
-pub fn of(question: &Question, sources: &Sources) -> Vec<Candidate> {
+pub fn of(question: &Question, sources: &Sources) -> Vec<QuoteCandidate> {
     let mut all = quoting::weighed(&question.terms, sources.statements.clone());
     let names = named(question, sources);
     let cue = question.key("has");
@@ -40,12 +40,12 @@ pub fn of(question: &Question, sources: &Sources) -> Vec<Candidate> {
             found.push(one);
         }
     }
-    found.sort_by_key(|one| one.statement.shape == Shape::Heading);
+    found.sort_by_key(|one| one.statement.shape == StatementShape::Heading);
     found.sort_by(|one, other| other.share().total_cmp(&one.share()));
     found
 }
 
-pub fn has_own(candidate: &Candidate) -> bool {
+pub fn has_own(candidate: &QuoteCandidate) -> bool {
     candidate.own.iter().any(|place| *place >= SURE_MIN)
 }
 
@@ -68,15 +68,15 @@ fn named<'a>(question: &Question, sources: &'a Sources) -> Vec<&'a str> {
 }
 
 /// "It costs …" and "Phone: …" are about what the lines before name. "The south tower …" has a subject of its own.
-fn inherit(one: &mut Candidate, before: &[Candidate], terms: &[Term]) {
+fn inherit(one: &mut QuoteCandidate, before: &[QuoteCandidate], terms: &[QuestionTerm]) {
     let place = |said: &Statement| (said.source, said.block);
     let said = &one.statement;
     let before = before.iter().rev().take(BEFORE_MAX);
     let mut before: Vec<_> = before
         .take_while(|other| place(&other.statement) == place(said))
         .collect();
-    before.retain(|other| other.statement.shape == Shape::Sentence || said.text.contains(": "));
-    if said.shape == Shape::Row || !before.iter().any(|other| other.share() > 0.0) {
+    before.retain(|other| other.statement.shape == StatementShape::Sentence || said.text.contains(": "));
+    if said.shape == StatementShape::Row || !before.iter().any(|other| other.share() > 0.0) {
         return;
     }
     let subject = said
@@ -98,10 +98,12 @@ fn inherit(one: &mut Candidate, before: &[Candidate], terms: &[Term]) {
 
 /// A heading, "Present:" and "Kind regards" say something only with the lines below.
 fn with_following(first: &Statement, rest: &[Statement]) -> String {
-    let leads = first.shape == Shape::Heading
+    let leads = first.shape == StatementShape::Heading
         || first.text.ends_with(':')
         || FORMS.is("closing", &words(&first.text));
-    let block = rest.first().filter(|next| leads && next.shape != Shape::Heading);
+    let block = rest
+        .first()
+        .filter(|next| leads && next.shape != StatementShape::Heading);
     let block = block.map(|next| (first.source, next.block));
     let lines = rest
         .iter()

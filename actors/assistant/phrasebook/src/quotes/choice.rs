@@ -3,7 +3,7 @@
 use jiff::ToSpan;
 use jiff::civil::Date;
 use troupe_documents::quoting;
-use troupe_documents::quoting::{Candidate, SURE_MIN, Shape, Stems};
+use troupe_documents::quoting::{QuoteCandidate, SURE_MIN, StatementShape, Stems};
 use troupe_words::analysis;
 
 use super::candidates::has_own;
@@ -24,7 +24,11 @@ const REWORDED_LOGIT_MIN: f32 = 3.0;
 const CLOSE_LOGITS: [f32; 2] = [1.2, 0.3];
 
 /// The statements to quote, and whether they are the answer.
-pub async fn choose(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>) -> (Vec<Candidate>, bool) {
+pub async fn choose(
+    ask: &Ask<'_>,
+    question: &Question,
+    mut all: Vec<QuoteCandidate>,
+) -> (Vec<QuoteCandidate>, bool) {
     let show = question.key("show");
     let today = ask.sentence.now.date();
     if matches!(show, "" | "topic") {
@@ -35,16 +39,16 @@ pub async fn choose(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>)
     let chosen = match show {
         "next" | "last" | "until" => closest_day(&all, show == "last", today),
         "extreme" => {
-            all.retain(|one| one.statement.shape == Shape::Item || has_own(one));
-            all.retain(|one| !matches!(one.statement.shape, Shape::Row | Shape::Heading));
+            all.retain(|one| one.statement.shape == StatementShape::Item || has_own(one));
+            all.retain(|one| !matches!(one.statement.shape, StatementShape::Row | StatementShape::Heading));
             extreme(&all, question.key("which"))
         }
         "period" => {
             let period = moment(question.key("when"), &ask.sentence.now);
             let [first, last] = period.map_or([today; 2], |period| [period.first_day(), period.last_day()]);
-            let dates = |one: &Candidate| values::dates(&one.statement, first).into_iter();
-            let day = |one: &Candidate| dates(one).find(|date| (first..=last).contains(date));
-            all.retain(|one| one.statement.shape != Shape::Heading && day(one).is_some());
+            let dates = |one: &QuoteCandidate| values::dates(&one.statement, first).into_iter();
+            let day = |one: &QuoteCandidate| dates(one).find(|date| (first..=last).contains(date));
+            all.retain(|one| one.statement.shape != StatementShape::Heading && day(one).is_some());
             all.sort_by_cached_key(day);
             return (all, true);
         }
@@ -53,10 +57,15 @@ pub async fn choose(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>)
     chosen.map_or((all.clone(), false), |one| (vec![one.clone()], is_all))
 }
 
-async fn best(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>) -> (Vec<Candidate>, bool) {
+async fn best(
+    ask: &Ask<'_>,
+    question: &Question,
+    mut all: Vec<QuoteCandidate>,
+) -> (Vec<QuoteCandidate>, bool) {
     let kind = (0..2).find_map(|at| FORMS.entry("asks", &ask.sentence, at));
-    let has_kind =
-        |one: &Candidate| kind.is_none_or(|(kind, _)| values::has(kind, &one.statement, &question.terms));
+    let has_kind = |one: &QuoteCandidate| {
+        kind.is_none_or(|(kind, _)| values::has(kind, &one.statement, &question.terms))
+    };
     all.truncate(CHECKED_MAX);
     for one in &mut all {
         for (own, kind) in one.own.iter_mut().zip(&question.kinds) {
@@ -78,13 +87,13 @@ async fn best(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>) -> (V
     let Some(first) = all.first().cloned() else {
         return (Vec::from_iter(closest), false);
     };
-    let is_row = first.statement.shape == Shape::Row;
+    let is_row = first.statement.shape == StatementShape::Row;
     let close = CLOSE_LOGITS[usize::from(first.logit.is_none())];
     // The model cannot tell rows with the same words apart.
     all.retain(|one| first.merit() - one.merit() <= close || (is_row && one.share() >= first.share()));
     // A heading repeats its lines, and a signature the sender.
     all.dedup_by(
-        |Candidate { statement: one, .. }, Candidate { statement: other, .. }| {
+        |QuoteCandidate { statement: one, .. }, QuoteCandidate { statement: other, .. }| {
             let is_again = question.terms.is_empty() && one.source == other.source;
             is_again || one.text.contains(&other.text) || other.text.contains(&one.text)
         },
@@ -97,7 +106,7 @@ async fn best(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>) -> (V
 }
 
 /// Whether every word of the question has a place, and the statement says more than these.
-fn accounts_for(one: &Candidate, question: &Question, asks_for_value: bool) -> bool {
+fn accounts_for(one: &QuoteCandidate, question: &Question, asks_for_value: bool) -> bool {
     let missing = one.missing();
     let said = &one.statement;
     let terms = &question.terms;
@@ -112,13 +121,15 @@ fn accounts_for(one: &Candidate, question: &Question, asks_for_value: bool) -> b
     match said.shape {
         _ if !question.key("has").is_empty() => missing.is_empty(),
         _ if !is_literal && one.logit < Some(0.0) && !contains("foreign_filler", &said.text) => false,
-        Shape::Row => missing.is_empty() && terms.iter().any(|term| term.place_in(&cells) >= SURE_MIN),
+        StatementShape::Row => {
+            missing.is_empty() && terms.iter().any(|term| term.place_in(&cells) >= SURE_MIN)
+        }
         _ => (missing.is_empty() || is_reworded) && says_more && (has_own(one) || asks_for_value),
     }
 }
 
 /// The next date of a statement, or its last.
-pub fn day(one: &Candidate, is_past: bool, today: Date) -> Option<Date> {
+pub fn day(one: &QuoteCandidate, is_past: bool, today: Date) -> Option<Date> {
     let from = today.checked_sub((364 * i64::from(is_past)).days()).ok()?;
     let dates = values::dates(&one.statement, from).into_iter();
     if is_past {
@@ -128,16 +139,16 @@ pub fn day(one: &Candidate, is_past: bool, today: Date) -> Option<Date> {
     }
 }
 
-fn closest_day(all: &[Candidate], is_past: bool, today: Date) -> Option<&Candidate> {
+fn closest_day(all: &[QuoteCandidate], is_past: bool, today: Date) -> Option<&QuoteCandidate> {
     let distance = |one| Some((today.duration_until(day(one, is_past, today)?).abs(), one));
     let dated = all.iter().filter_map(distance);
     Some(dated.min_by_key(|(distance, one)| (*distance, !has_own(one)))?.1)
 }
 
 /// The only entry with the largest or the smallest amount, if each has one amount and all have the same unit.
-fn extreme<'a>(all: &'a [Candidate], which: &str) -> Option<&'a Candidate> {
+fn extreme<'a>(all: &'a [QuoteCandidate], which: &str) -> Option<&'a QuoteCandidate> {
     let (sign, kind) = which.split_at_checked(1)?;
-    let amount = |one: &'a Candidate| {
+    let amount = |one: &'a QuoteCandidate| {
         let mut amounts = values::amounts(&one.statement.text);
         let is_vague = amounts.iter().any(|(_, unit)| begins("range", unit));
         let is_year =

@@ -16,7 +16,7 @@ mod wording;
 use serde_json::json;
 use troupe_documents::quoting::{IN_DOUBT, weighed};
 use troupe_protocol::text::escape_markdown;
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 
 use crate::asking::{Ask, Outcome};
 use crate::talk;
@@ -104,6 +104,6 @@ async fn similar(ask: &Ask<'_>) -> Option<Outcome> {
     let picture = attached.rfind(|file| file.media_type.starts_with("image/"))?;
     let tool = ask.tools.built_in("find_similar_pictures")?;
     let read = ask.tools.read(&tool, &[(&["picture"], json!(picture.id))]).await;
-    let said = |read: Read| Outcome::said(escape_markdown(read.text())).with_sources([read], BY_FORM);
+    let said = |read: ReadCall| Outcome::said(escape_markdown(read.text())).with_sources([read], BY_FORM);
     Some(read.map_or_else(Outcome::from, said))
 }

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use jiff::Zoned;
 use troupe_documents::quoting;
-use troupe_documents::quoting::Term;
+use troupe_documents::quoting::QuestionTerm;
 
 use crate::matcher::{Forms, Found, Sentence, Word};
 
@@ -20,7 +20,7 @@ pub static FORMS: LazyLock<Forms<Recipe>> =
 
 #[derive(Default)]
 pub struct Question {
-    pub terms: Vec<Term>,
+    pub terms: Vec<QuestionTerm>,
     /// For each term, the kind of value that may stand for it …
     pub kinds: Vec<Option<&'static str>>,
     /// … and whether the question asks for something else without it.

@@ -3,9 +3,9 @@
 use serde::Deserialize;
 use serde_json::json;
 use troupe_documents::quoting;
-use troupe_documents::quoting::{Shape, Statement, Stems, Term};
+use troupe_documents::quoting::{QuestionTerm, Statement, StatementShape, Stems};
 use troupe_protocol::document::FoundPassage;
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 
 use super::question::begins;
 use crate::asking::{Ask, Thing, Unread};
@@ -20,7 +20,7 @@ const TITLE_BYTES_MAX: usize = 60;
 #[derive(Default)]
 pub struct Sources {
     /// The name of each text, the call that has read it, and its file. The first are the `passages`.
-    pub all: Vec<(String, Read, Option<Thing>)>,
+    pub all: Vec<(String, ReadCall, Option<Thing>)>,
     pub passages: Vec<FoundPassage>,
     pub statements: Vec<Statement>,
     pub unread: Option<Unread>,
@@ -55,7 +55,7 @@ impl Sources {
     }
 
     /// Adds files, first those with the terms in their names, and notes.
-    pub async fn add_others(&mut self, ask: &Ask<'_>, terms: &[Term]) {
+    pub async fn add_others(&mut self, ask: &Ask<'_>, terms: &[QuestionTerm]) {
         let listing = folders::list(ask.tools).await;
         let mut files: Vec<&File> = listing.files().filter(|file| file.is_text()).collect();
         let lacked = |name: Stems| terms.iter().filter(|term| term.place_in(&name) <= 0.0).count();
@@ -80,9 +80,11 @@ impl Sources {
         }
     }
 
-    fn add(&mut self, mut said: Vec<Statement>, source: (String, Read, Option<Thing>)) {
+    fn add(&mut self, mut said: Vec<Statement>, source: (String, ReadCall, Option<Thing>)) {
         // A short first line that stands alone says what the text is about.
-        let first = said.first().filter(|first| first.shape == Shape::Sentence);
+        let first = said
+            .first()
+            .filter(|first| first.shape == StatementShape::Sentence);
         let alone = first.filter(|first| said.get(1).is_some_and(|next| next.block != first.block));
         let title = alone.map(|first| first.text.clone());
         let title = title.filter(|text| text.len() <= TITLE_BYTES_MAX && !text.ends_with(['.', ',']));

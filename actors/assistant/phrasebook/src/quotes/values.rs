@@ -2,7 +2,7 @@
 
 use jiff::civil::Date;
 use jiff::{ToSpan, Zoned};
-use troupe_documents::quoting::{SURE_MIN, Shape, Statement, Stems, Term};
+use troupe_documents::quoting::{QuestionTerm, SURE_MIN, Statement, StatementShape, Stems};
 use troupe_words::analysis;
 
 use super::question::{begins, contains, words};
@@ -66,14 +66,14 @@ pub fn is_year(number: &str) -> bool {
 }
 
 /// Whether a statement has a value of a kind. Kinds that are not named here are rules.
-pub fn has(kind: &str, said: &Statement, terms: &[Term]) -> bool {
+pub fn has(kind: &str, said: &Statement, terms: &[QuestionTerm]) -> bool {
     let text = &said.shortened();
-    let is_row = said.shape == Shape::Row;
+    let is_row = said.shape == StatementShape::Row;
     let all: Vec<&str> = text.split_whitespace().collect();
-    let is_term = |term: &Term, word: &str| term.place_in(&Stems::of(word)) >= SURE_MIN;
+    let is_term = |term: &QuestionTerm, word: &str| term.place_in(&Stems::of(word)) >= SURE_MIN;
     let is_number = |word: &&str| number(word.trim_matches(|sign: char| !sign.is_alphanumeric())).is_some();
     // "28 days", or "Days: 28"
-    let is_counted = |term: &Term| {
+    let is_counted = |term: &QuestionTerm| {
         let is_field = |(column, cell): &(String, String)| is_term(term, column) && !amounts(cell).is_empty();
         let counts = |at: usize| {
             let is_label = all[at].ends_with(':') && all.get(at + 1).is_some_and(is_number);

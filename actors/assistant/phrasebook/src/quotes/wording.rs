@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use troupe_documents::quoting;
-use troupe_documents::quoting::{Candidate, IN_DOUBT, SURE_MIN, Stems, Term};
+use troupe_documents::quoting::{IN_DOUBT, QuestionTerm, QuoteCandidate, SURE_MIN, Stems};
 use troupe_protocol::text::escape_markdown;
 
 use super::choice::{self, LISTED_MAX};
@@ -38,7 +38,8 @@ pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
     let files = sources.all.iter().filter(|(name, read, file)| {
         let text = read.text();
         let title = read.text().lines().next().unwrap_or_default();
-        let has = |text, term: &Term| term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN;
+        let has =
+            |text, term: &QuestionTerm| term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN;
         let is_file = file.as_ref().is_some_and(|file| file.kind == ThingKind::File);
         let is_about = is_file && text.len() <= WHOLE_BYTES_MAX && has(title, subject);
         is_about && terms.iter().all(|term| has(text, term))
@@ -50,7 +51,13 @@ pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
 }
 
 /// `doubt`: what precedes statements that may not be the answer. With another text than [`IN_DOUBT`], the message is declined.
-pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sources, doubt: &str) -> Outcome {
+pub fn quoted(
+    ask: &Ask<'_>,
+    asked: &Question,
+    all: &[QuoteCandidate],
+    sources: &Sources,
+    doubt: &str,
+) -> Outcome {
     let mut cited = BTreeMap::new();
     let mut reads = Vec::new();
     let mut memo = Memo::default();

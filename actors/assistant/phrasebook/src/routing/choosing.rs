@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use jiff::Zoned;
 use troupe_router::selection;
-use troupe_router::selection::Ranked;
+use troupe_router::selection::RankedTool;
 use troupe_tools::{SERVER_NAME, ToolDocument, effect};
 
 use super::arguments::{Kind, Known, Question, Reading, synonyms};
@@ -40,7 +40,7 @@ const ONLY_COSINE_MIN: f32 = 0.25;
 
 pub(super) struct Candidate {
     /// With the fit as its score, and the confidence of this module.
-    pub ranked: Ranked,
+    pub ranked: RankedTool,
     pub reading: Reading,
     fit: f32,
     /// The part of the fit that does not come from the search.
@@ -90,7 +90,7 @@ pub(super) fn search_text(question: &Question<'_>, knows: &dyn Fn(&str) -> bool)
 }
 
 impl Candidate {
-    fn of(ranked: Ranked, best_score: f32, reading: Reading) -> Self {
+    fn of(ranked: RankedTool, best_score: f32, reading: Reading) -> Self {
         let count = |count: usize, max: usize| count.min(max) as f32;
         let flag = |flag: bool| f32::from(u8::from(flag));
         let is_deprecated = ranked.tool.description.to_lowercase().contains("deprecated");
@@ -177,9 +177,9 @@ impl Candidate {
 }
 
 impl Choice {
-    pub fn of(ranked: Vec<Ranked>, read: impl Fn(&Ranked) -> Reading) -> Self {
+    pub fn of(ranked: Vec<RankedTool>, read: impl Fn(&RankedTool) -> Reading) -> Self {
         let best_score = ranked.first().map_or(1.0, |first| first.score);
-        let candidate = |ranked: Ranked| {
+        let candidate = |ranked: RankedTool| {
             let reading = Some(read(&ranked)).filter(|reading| !reading.is_opposed)?;
             Some(Candidate::of(ranked, best_score, reading))
         };
@@ -240,7 +240,7 @@ impl Choice {
 pub fn called<Error>(
     message: &str,
     knows: &dyn Fn(&str) -> bool,
-    rank: impl FnOnce(&str) -> Result<Vec<Ranked>, Error>,
+    rank: impl FnOnce(&str) -> Result<Vec<RankedTool>, Error>,
 ) -> Result<Option<Arc<ToolDocument>>, Error> {
     let sentence = Sentence::read(message, &Zoned::now());
     let Some(question) = Question::read(&sentence) else {

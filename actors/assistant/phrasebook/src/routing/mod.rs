@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use troupe_protocol::routing::{Decision, PlannerKind};
-use troupe_router::selection::Ranked;
+use troupe_router::selection::RankedTool;
 use troupe_tools::{Arguments, SERVER_NAME, ToolDocument, form, results};
 use troupe_words::analysis;
 
@@ -72,7 +72,7 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
             .flat_map(|(_, pointed)| &pointed.about)
             .map(|term| format!(" {term}")),
     );
-    let read = |ranked: &Ranked| {
+    let read = |ranked: &RankedTool| {
         let pointed = pointed
             .as_ref()
             .filter(|(server, _)| **server == *ranked.tool.server);

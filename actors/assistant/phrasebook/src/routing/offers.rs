@@ -4,7 +4,7 @@ use serde_json::Value;
 use troupe_protocol::conversation::{ToolOffer, TurnStatus};
 use troupe_protocol::routing::{Decision, Route};
 use troupe_protocol::text::{escape_markdown, shortened};
-use troupe_router::responder::{Ending, PlannedCall};
+use troupe_router::responder::{PlannedCall, TurnEnding};
 use troupe_tools::{ToolDocument, form};
 
 use super::arguments::{Reading, ValueSource, ask_for, explained};
@@ -126,11 +126,11 @@ pub fn form(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
         ),
         None => ignored(reading) + &ask_for(&tool.input_schema.read(), &reading.missing),
     };
-    let ending = Ending {
+    let ending = TurnEnding {
         offers: vec![offer(tool, reading, route.confidence)],
         missing: reading.missing.clone(),
         route: Some(route),
-        ..Ending::new(TurnStatus::ArgumentNeeded, text)
+        ..TurnEnding::new(TurnStatus::ArgumentNeeded, text)
     };
     ending.into()
 }
@@ -172,10 +172,10 @@ pub fn choice(choice: &Choice, offered: &[&Candidate]) -> Option<Outcome> {
     } else {
         (TurnStatus::NothingFits, Decision::OfferNearest)
     };
-    let ending = Ending {
+    let ending = TurnEnding {
         route: Some(ranked_route(choice, first, decision)),
         offers,
-        ..Ending::new(
+        ..TurnEnding::new(
             status,
             format!("{}{question}\n\n{lines}\n\n{reply}", ignored(&first.reading)),
         )

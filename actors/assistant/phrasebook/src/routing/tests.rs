@@ -11,7 +11,7 @@ use troupe_multimodal::embedding::model::{EmbeddingModel, OwnModel};
 use troupe_router::bench::Embed;
 use troupe_router::index::dense::QuantizedVector;
 use troupe_router::index::meaning::{QueryVectors, QuestionTexts};
-use troupe_router::index::{Catalog, Query, ToolIndex, Vectors};
+use troupe_router::index::{TextVectors, ToolCatalog, ToolIndex, ToolQuery};
 use troupe_router::selection;
 use troupe_tools::document::{ServerDocument, ToolHints};
 use troupe_tools::{Arguments, builtin, schema};
@@ -35,10 +35,10 @@ fn sentence(text: &str) -> Sentence {
     Sentence::read(text, &"2026-11-22T12:30:00+00:00[UTC]".parse().unwrap())
 }
 
-fn real_catalog() -> Catalog {
+fn real_catalog() -> ToolCatalog {
     let servers = include_str!("../../../router/src/testdata/real_tools.json");
     let servers: serde_json::Map<String, Value> = serde_json::from_str(servers).unwrap();
-    let mut catalog = Catalog::default();
+    let mut catalog = ToolCatalog::default();
     for (name, tools) in servers {
         let tools = tools
             .as_array()
@@ -77,10 +77,10 @@ fn with_vectors(own: OwnModel, beside: &str) -> (ToolIndex, EmbeddingModel) {
     let found = own.wanted().find(&[models.clone(), models.join(beside)]).unwrap();
     let mut model = EmbeddingModel::load(own, &found).unwrap();
     let catalog = real_catalog();
-    let (hashes, texts): (Vec<_>, Vec<_>) = catalog.texts_to_embed(&Vectors::new()).into_iter().unzip();
+    let (hashes, texts): (Vec<_>, Vec<_>) = catalog.texts_to_embed(&TextVectors::new()).into_iter().unzip();
     let vectors = model.embed(&texts).unwrap();
     let vectors = vectors.iter().map(|vector| QuantizedVector::of(vector));
-    let vectors: Vectors = hashes.into_iter().zip(vectors).collect();
+    let vectors: TextVectors = hashes.into_iter().zip(vectors).collect();
     (catalog.build(&vectors), model)
 }
 
@@ -101,7 +101,7 @@ fn check_examples(index: &ToolIndex, mut model: Option<EmbeddingModel>) {
         let question = Question::read(&sentence).unwrap();
         let text = choosing::search_text(&question, &|word| index.knows(word));
         let vectors = model.as_mut().and_then(|model| question_vectors(model, &text));
-        let ranked = selection::rank(index, &Query::new(&text, vectors), 20, |tool| {
+        let ranked = selection::rank(index, &ToolQuery::new(&text, vectors), 20, |tool| {
             !is_for_quotes(tool)
         });
         let choice = Choice::of(ranked, |ranked| {
@@ -140,7 +140,7 @@ fn check_examples(index: &ToolIndex, mut model: Option<EmbeddingModel>) {
 
 #[test]
 fn the_kept_examples_are_answered_by_words_alone() {
-    check_examples(&real_catalog().build(&Vectors::new()), None);
+    check_examples(&real_catalog().build(&TextVectors::new()), None);
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn questions_in_other_languages_find_their_tools() {
     let mut shown = String::new();
     for (question, wanted) in FOREIGN {
         let vectors = question_vectors(&mut model, question);
-        let query = Query::new(question, vectors).by_who_knows_languages(model.knows_languages());
+        let query = ToolQuery::new(question, vectors).by_who_knows_languages(model.knows_languages());
         let ranked = selection::rank(&index, &query, 5, |_| true);
         let place = ranked
             .iter()
@@ -211,7 +211,7 @@ proptest! {
 
     #[test]
     fn no_message_leads_to_a_panic_or_to_arguments_that_the_schema_refuses(words in proptest::collection::vec(word(), 0..12)) {
-        static INDEX: LazyLock<ToolIndex> = LazyLock::new(|| real_catalog().build(&Vectors::new()));
+        static INDEX: LazyLock<ToolIndex> = LazyLock::new(|| real_catalog().build(&TextVectors::new()));
         let sentence = sentence(&words.join(" "));
         consent(&sentence.text);
         if let Some(question) = Question::read(&sentence) {

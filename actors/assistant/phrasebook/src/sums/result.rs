@@ -1,6 +1,6 @@
 //! Calls of `calculate`, and their results as people write them.
 
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 use troupe_tools::results;
 
 use super::reading::in_periods;
@@ -25,7 +25,7 @@ const SIGNIFICANT_DIGITS: usize = 5;
 pub struct Figure {
     pub number: String,
     pub is_exact: bool,
-    pub source: Read,
+    pub source: ReadCall,
 }
 
 pub async fn converted(ask: &Ask<'_>, expression: &str, from: &str, to: &str) -> Result<Figure, String> {

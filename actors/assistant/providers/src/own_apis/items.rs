@@ -3,20 +3,20 @@
 use serde_json::{Value, json};
 
 use super::super::Picture;
-use super::super::dialogue::{Call, Content, Dialogue, Reply, Step};
+use super::super::dialogue::{Dialogue, DialogueCall, DialogueContent, DialogueReply, DialogueStep};
 use super::super::native::is_text;
 
 /// Anthropic's `messages`.
 pub(super) fn messages(dialogue: &Dialogue<'_>) -> Vec<Value> {
     let text = |text: &str| json!({"type": "text", "text": text});
-    let call = |call: &Call<'_>| json!({"type": "tool_use", "id": call.id, "name": call.name, "input": call.arguments});
-    let result = |call: &Call<'_>| json!({"type": "tool_result", "tool_use_id": call.id, "content": blocks(&call.result), "is_error": call.is_error});
+    let call = |call: &DialogueCall<'_>| json!({"type": "tool_use", "id": call.id, "name": call.name, "input": call.arguments});
+    let result = |call: &DialogueCall<'_>| json!({"type": "tool_result", "tool_use_id": call.id, "content": blocks(&call.result), "is_error": call.is_error});
     let mut messages = Vec::new();
     let mut last_reply = 0;
     for step in &dialogue.steps {
         match step {
-            Step::User(content) => messages.push(json!({"role": "user", "content": blocks(content)})),
-            Step::Assistant(reply) => {
+            DialogueStep::User(content) => messages.push(json!({"role": "user", "content": blocks(content)})),
+            DialogueStep::Assistant(reply) => {
                 last_reply = messages.len();
                 messages.push(json!({"role": "assistant", "content": in_order(reply, text, call)}));
                 if !reply.calls.is_empty() {
@@ -38,7 +38,7 @@ pub(super) fn messages(dialogue: &Dialogue<'_>) -> Vec<Value> {
     messages
 }
 
-fn blocks(content: &Content<'_>) -> Vec<Value> {
+fn blocks(content: &DialogueContent<'_>) -> Vec<Value> {
     let picture = |picture: &&Picture| json!({"type": "image", "source": {"type": "base64", "media_type": picture.media_type, "data": &*picture.data}});
     let text = json!({"type": "text", "text": content.text});
     std::iter::once(text)
@@ -49,16 +49,16 @@ fn blocks(content: &Content<'_>) -> Vec<Value> {
 /// The `input` of the Responses API.
 pub(super) fn input(dialogue: &Dialogue<'_>) -> Vec<Value> {
     let text = |text: &str| json!({"type": "message", "role": "assistant", "content": [{"type": "output_text", "text": text}]});
-    let call = |call: &Call<'_>| json!({"type": "function_call", "call_id": call.id, "name": call.name, "arguments": json!(call.arguments).to_string()});
-    let result = |call: &Call<'_>| json!({"type": "function_call_output", "call_id": call.id, "output": call.result.text});
+    let call = |call: &DialogueCall<'_>| json!({"type": "function_call", "call_id": call.id, "name": call.name, "arguments": json!(call.arguments).to_string()});
+    let result = |call: &DialogueCall<'_>| json!({"type": "function_call_output", "call_id": call.id, "output": call.result.text});
     let mut input = Vec::new();
     if !dialogue.system.is_empty() {
         input.push(json!({"role": "system", "content": dialogue.system}));
     }
     for step in &dialogue.steps {
         match step {
-            Step::User(content) => input.push(user(content)),
-            Step::Assistant(reply) => {
+            DialogueStep::User(content) => input.push(user(content)),
+            DialogueStep::Assistant(reply) => {
                 input.extend(in_order(reply, text, call));
                 input.extend(reply.calls.iter().map(result));
                 input.extend(reply.pictures_of_results().as_ref().map(user));
@@ -68,7 +68,7 @@ pub(super) fn input(dialogue: &Dialogue<'_>) -> Vec<Value> {
     input
 }
 
-fn user(content: &Content<'_>) -> Value {
+fn user(content: &DialogueContent<'_>) -> Value {
     if content.pictures.is_empty() {
         return json!({"role": "user", "content": content.text});
     }
@@ -81,7 +81,11 @@ fn user(content: &Content<'_>) -> Value {
 }
 
 /// The items of a reply as they came. A reply of another model has only its text and its calls.
-fn in_order(reply: &Reply<'_>, text: fn(&str) -> Value, call: fn(&Call<'_>) -> Value) -> Vec<Value> {
+fn in_order(
+    reply: &DialogueReply<'_>,
+    text: fn(&str) -> Value,
+    call: fn(&DialogueCall<'_>) -> Value,
+) -> Vec<Value> {
     let mut calls = reply.calls.iter().map(call);
     let mut items = Vec::new();
     for item in &reply.items {

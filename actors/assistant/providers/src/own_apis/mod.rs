@@ -19,12 +19,12 @@ use serde_json::Value;
 use troupe_protocol::language_model::ModelApi;
 use troupe_protocol::retry::retry_after;
 
-use super::ending::Ending;
+use super::ending::FinishReason;
 use super::error::EndpointError;
-use super::listener::{ANSWER_BYTES_MAX, Listener};
+use super::listener::{ANSWER_BYTES_MAX, TextListener};
 use super::native::Thought;
-use super::reply::Assembly;
-use super::{Asked, EndpointSettings};
+use super::reply::PartialReply;
+use super::{EndpointSettings, PreparedRequest};
 use events::RawEvents;
 
 /// genai derives options from a model's name, and cuts endings such as `-max` off. It gets this name; the request has the real one.
@@ -33,8 +33,8 @@ const ANY_MODEL: &str = "model";
 pub(super) async fn ask(
     client: &genai::Client,
     settings: &EndpointSettings,
-    asked: &Asked<'_>,
-    listener: &mut Listener<'_>,
+    asked: &PreparedRequest<'_>,
+    listener: &mut TextListener<'_>,
 ) -> Result<(), EndpointError> {
     let api = settings.service().api;
     let (request, options) = request::written(settings, asked);
@@ -55,7 +55,7 @@ pub(super) async fn ask(
             return Err(EndpointError::in_stream(failure));
         }
         if raw.is_blocked {
-            listener.assembly.end(Ending::Filtered);
+            listener.assembly.end(FinishReason::Filtered);
             break;
         }
         match event.ok_or(EndpointError::Interrupted)? {
@@ -111,7 +111,7 @@ fn target(settings: &EndpointSettings) -> ServiceTarget {
 
 /// `reason` says more than the status of a response.
 fn take_end(
-    assembly: &mut Assembly,
+    assembly: &mut PartialReply,
     end: StreamEnd,
     api: ModelApi,
     reason: Option<&str>,
@@ -123,7 +123,7 @@ fn take_end(
     if reason == "MALFORMED_FUNCTION_CALL" {
         return Err(EndpointError::in_stream(&Value::from(reason)));
     }
-    assembly.end(Ending::named(reason));
+    assembly.end(FinishReason::named(reason));
     for part in end.captured_content.into_iter().flatten() {
         let thoughts = &mut assembly.parts.thoughts;
         match part {

@@ -7,18 +7,23 @@ use genai::chat::{
 use serde_json::{Map, Value, json};
 use troupe_protocol::language_model::ModelApi;
 
-use super::super::dialogue::{Call, Content, Dialogue, NO_SIGNATURE, Reply, Step};
+use super::super::dialogue::{
+    Dialogue, DialogueCall, DialogueContent, DialogueReply, DialogueStep, NO_SIGNATURE,
+};
 use super::super::native::Thought;
 use super::super::parameters::accepted_name;
-use super::super::request::{self, Declaration};
-use super::super::{Asked, EndpointSettings, Picture};
+use super::super::request::{self, FunctionDeclaration};
+use super::super::{EndpointSettings, Picture, PreparedRequest};
 use super::items;
 
 /// Anthropic requires a limit for reasoning and text together. Every model since Claude 4 allows this one.
 const ANTHROPIC_OUTPUT_TOKENS_MAX: u32 = 32_000;
 
-pub(super) fn written(settings: &EndpointSettings, asked: &Asked<'_>) -> (ChatRequest, ChatOptions) {
-    let Asked { dialogue, habits, .. } = asked;
+pub(super) fn written(
+    settings: &EndpointSettings,
+    asked: &PreparedRequest<'_>,
+) -> (ChatRequest, ChatOptions) {
+    let PreparedRequest { dialogue, habits, .. } = asked;
     let api = settings.service().api;
     let mut request = ChatRequest::new(Vec::new());
     if !dialogue.system.is_empty() && api != ModelApi::Responses {
@@ -70,7 +75,7 @@ pub(super) fn written(settings: &EndpointSettings, asked: &Asked<'_>) -> (ChatRe
     (request, options.with_extra_body(Value::Object(members)))
 }
 
-fn tool(declared: &Declaration, api: ModelApi) -> Tool {
+fn tool(declared: &FunctionDeclaration, api: ModelApi) -> Tool {
     let mut tool = Tool::new(declared.name.clone()).with_description(&declared.description);
     let empty = (api != ModelApi::Gemini).then(|| json!({"type": "object", "properties": {}}));
     tool.schema = declared.parameters.clone().or(empty);
@@ -95,8 +100,8 @@ fn contents(dialogue: &Dialogue<'_>) -> Vec<ChatMessage> {
     let mut messages = Vec::new();
     for step in &dialogue.steps {
         match step {
-            Step::User(content) => messages.push(user(content)),
-            Step::Assistant(reply) => {
+            DialogueStep::User(content) => messages.push(user(content)),
+            DialogueStep::Assistant(reply) => {
                 messages.push(assistant(reply));
                 if !reply.calls.is_empty() {
                     let results: Vec<ContentPart> = reply.calls.iter().map(result).collect();
@@ -109,7 +114,7 @@ fn contents(dialogue: &Dialogue<'_>) -> Vec<ChatMessage> {
     messages
 }
 
-fn user(content: &Content<'_>) -> ChatMessage {
+fn user(content: &DialogueContent<'_>) -> ChatMessage {
     let picture =
         |picture: &&Picture| ContentPart::from_binary_base64(&picture.media_type, picture.data.clone(), None);
     let mut parts = vec![ContentPart::from_text(&content.text)];
@@ -117,7 +122,7 @@ fn user(content: &Content<'_>) -> ChatMessage {
     ChatMessage::user(parts)
 }
 
-fn assistant(reply: &Reply<'_>) -> ChatMessage {
+fn assistant(reply: &DialogueReply<'_>) -> ChatMessage {
     let thoughts = reply.thoughts.iter().filter_map(|thought| match thought {
         Thought::Signature(signature) => Some(ContentPart::ThoughtSignature(signature.clone())),
         Thought::Text(_) | Thought::Block(_) => None,
@@ -136,13 +141,13 @@ fn assistant(reply: &Reply<'_>) -> ChatMessage {
     ChatMessage::assistant(thoughts.chain(text).chain(calls).collect::<Vec<ContentPart>>())
 }
 
-fn result(call: &Call<'_>) -> ContentPart {
+fn result(call: &DialogueCall<'_>) -> ContentPart {
     let response = ToolResponse::new(id(call), &call.result.text);
     ContentPart::ToolResponse(response.with_fn_name(&call.name))
 }
 
 /// Gemini gets only its own IDs; it matches other results by their order.
-fn id(call: &Call<'_>) -> String {
+fn id(call: &DialogueCall<'_>) -> String {
     if call.has_native_id {
         call.id.clone()
     } else {

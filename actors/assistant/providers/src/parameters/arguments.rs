@@ -5,7 +5,7 @@
 
 use serde_json::{Map, Value};
 
-use super::reading::{Kind, Members, Reader, merge, merge_alternatives};
+use super::reading::{SchemaMembers, SchemaReader, SchemaType, merge, merge_alternatives};
 use super::{names, whole};
 use crate::Arguments;
 
@@ -13,11 +13,11 @@ const DEPTH_MAX: usize = 32;
 
 /// The arguments with the tool's own names and types, and without those that have no value.
 pub(crate) fn restored(arguments: Arguments, schema: &Value) -> Arguments {
-    let reader = Reader { root: schema };
+    let reader = SchemaReader { root: schema };
     object(arguments, &whole(reader), reader, 0)
 }
 
-fn object(given: Arguments, members: &Members, reader: Reader<'_>, depth: usize) -> Arguments {
+fn object(given: Arguments, members: &SchemaMembers, reader: SchemaReader<'_>, depth: usize) -> Arguments {
     let Some(properties) = members.get("properties").and_then(Value::as_object) else {
         return given;
     };
@@ -47,10 +47,10 @@ fn object(given: Arguments, members: &Members, reader: Reader<'_>, depth: usize)
     restored
 }
 
-fn value(given: Value, schema: &Value, reader: Reader<'_>, depth: usize) -> Value {
+fn value(given: Value, schema: &Value, reader: SchemaReader<'_>, depth: usize) -> Value {
     let mut members = reader.members(schema, &mut Vec::new());
     let alternatives = reader.take_alternatives(&mut members);
-    let mut alternatives: Vec<Members> = alternatives.into_iter().map(|one| one.members).collect();
+    let mut alternatives: Vec<SchemaMembers> = alternatives.into_iter().map(|one| one.members).collect();
     if alternatives.is_empty() {
         alternatives.push(members);
     } else {
@@ -58,12 +58,18 @@ fn value(given: Value, schema: &Value, reader: Reader<'_>, depth: usize) -> Valu
             merge(alternative, members.clone());
         }
     }
-    let Some(kinds) = alternatives.iter().map(Kind::of).collect::<Option<Vec<Kind>>>() else {
+    let Some(kinds) = alternatives
+        .iter()
+        .map(SchemaType::of)
+        .collect::<Option<Vec<SchemaType>>>()
+    else {
         return given;
     };
     let given = match given {
-        Value::String(text) if !kinds.contains(&Kind::Text) => read(text, &kinds),
-        Value::Number(number) if kinds.contains(&Kind::Integer) && !kinds.contains(&Kind::Number) => {
+        Value::String(text) if !kinds.contains(&SchemaType::Text) => read(text, &kinds),
+        Value::Number(number)
+            if kinds.contains(&SchemaType::Integer) && !kinds.contains(&SchemaType::Number) =>
+        {
             let whole = number
                 .as_f64()
                 .filter(|value| value.fract() == 0.0 && value.abs() < 9e15);
@@ -77,20 +83,20 @@ fn value(given: Value, schema: &Value, reader: Reader<'_>, depth: usize) -> Valu
     if depth >= DEPTH_MAX {
         return given;
     }
-    let of_kind = |kind: Kind| {
+    let of_kind = |kind: SchemaType| {
         alternatives
             .iter()
-            .filter(move |members| Kind::of(members) == Some(kind))
+            .filter(move |members| SchemaType::of(members) == Some(kind))
             .cloned()
     };
     match given {
         Value::Object(given) => {
-            let mut members = Members::new();
-            merge_alternatives(&mut members, of_kind(Kind::Object).collect());
+            let mut members = SchemaMembers::new();
+            merge_alternatives(&mut members, of_kind(SchemaType::Object).collect());
             Value::Object(object(given, &members, reader, depth + 1))
         }
         Value::Array(given) => {
-            let items = of_kind(Kind::Array)
+            let items = of_kind(SchemaType::Array)
                 .find_map(|members| members.get("items").filter(|items| items.is_object()).cloned());
             match items {
                 Some(items) => given
@@ -105,14 +111,16 @@ fn value(given: Value, schema: &Value, reader: Reader<'_>, depth: usize) -> Valu
 }
 
 /// The value that a text stands for where no text is accepted; the text itself if it stands for none.
-fn read(text: String, kinds: &[Kind]) -> Value {
+fn read(text: String, kinds: &[SchemaType]) -> Value {
     let trimmed = text.trim();
     if trimmed.is_empty() {
         return Value::Null;
     }
     let read = serde_json::from_str(trimmed).or_else(|_| serde_json::from_str(&trimmed.to_lowercase()));
-    let fits = |value: &Value| match Kind::of_value(value) {
-        Some(Kind::Integer) => kinds.contains(&Kind::Integer) || kinds.contains(&Kind::Number),
+    let fits = |value: &Value| match SchemaType::of_value(value) {
+        Some(SchemaType::Integer) => {
+            kinds.contains(&SchemaType::Integer) || kinds.contains(&SchemaType::Number)
+        }
         Some(kind) => kinds.contains(&kind),
         None => true,
     };

@@ -3,14 +3,14 @@
 
 use serde_json::Value;
 
-use super::reading::{Kind, Members};
+use super::reading::{SchemaMembers, SchemaType};
 
 const DESCRIPTION_CHARS_MAX: usize = 1_024;
 /// Longer defaults, patterns and lists of values are left out.
 const VALUE_CHARS_MAX: usize = 100;
 
 /// The description of a schema with its restrictions.
-pub(super) fn description(members: &Members, kind: Option<Kind>) -> String {
+pub(super) fn description(members: &SchemaMembers, kind: Option<SchemaType>) -> String {
     let written = members.get("description").and_then(Value::as_str);
     let written = written.unwrap_or_default().trim();
     let written: String = written.chars().take(DESCRIPTION_CHARS_MAX).collect();
@@ -22,20 +22,20 @@ pub(super) fn description(members: &Members, kind: Option<Kind>) -> String {
     }
 }
 
-fn hints(members: &Members, kind: Option<Kind>, written: &str) -> Vec<String> {
+fn hints(members: &SchemaMembers, kind: Option<SchemaType>, written: &str) -> Vec<String> {
     let mut hints = Vec::new();
     let text = |keyword: &str| {
         let text = members.get(keyword)?.as_str()?;
         (!text.is_empty() && text.len() <= VALUE_CHARS_MAX).then_some(text)
     };
-    let is_number = matches!(kind, Some(Kind::Integer | Kind::Number));
+    let is_number = matches!(kind, Some(SchemaType::Integer | SchemaType::Number));
     if !is_number && let Some(format) = text("format") {
         hints.push(format!("format {format}"));
     }
     if let Some(pattern) = text("pattern") {
         hints.push(format!("matches {pattern}"));
     }
-    if kind != Some(Kind::Text) {
+    if kind != Some(SchemaType::Text) {
         let listed = members.get("enum").and_then(Value::as_array);
         let listed = listed
             .cloned()
@@ -67,7 +67,7 @@ fn hints(members: &Members, kind: Option<Kind>, written: &str) -> Vec<String> {
     hints
 }
 
-fn range(members: &Members, [lowest, highest]: [&str; 2], unit: &str) -> Option<String> {
+fn range(members: &SchemaMembers, [lowest, highest]: [&str; 2], unit: &str) -> Option<String> {
     // In draft 4 the exclusive bounds were no numbers, but said whether the others are excluded.
     let number = |keyword: &str| members.get(keyword).filter(|value| value.is_number());
     let low = number(lowest);

@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 pub(super) use arguments::restored;
 pub(crate) use names::accepted_name;
 
-use reading::{Alternative, Kind, Members, Reader, merge, merge_alternatives};
+use reading::{Alternative, SchemaMembers, SchemaReader, SchemaType, merge, merge_alternatives};
 
 /// Deepest nesting that is described; deeper objects and lists accept everything.
 const DEPTH_MAX: usize = 8;
@@ -58,14 +58,14 @@ pub(super) fn is_plain_object(schema: &Value) -> bool {
 
 /// The parameters of a function whose arguments follow this schema.
 pub(super) fn accepted_everywhere(schema: &Value, free_objects: FreeObjects) -> Option<Value> {
-    let mut writer = Writer {
-        reader: Reader { root: schema },
+    let mut writer = SchemaWriter {
+        reader: SchemaReader { root: schema },
         free_objects,
         followed: Vec::new(),
         schemas_left: SCHEMAS_MAX,
     };
     let members = whole(writer.reader);
-    let is_object = matches!(Kind::of(&members), None | Some(Kind::Object));
+    let is_object = matches!(SchemaType::of(&members), None | Some(SchemaType::Object));
     let properties = if is_object {
         writer.properties(&members, 0)
     } else {
@@ -80,7 +80,7 @@ pub(super) fn accepted_everywhere(schema: &Value, free_objects: FreeObjects) -> 
 }
 
 /// The members of a tool's whole schema, which describes one object.
-fn whole(reader: Reader<'_>) -> Members {
+fn whole(reader: SchemaReader<'_>) -> SchemaMembers {
     let mut members = reader.members(reader.root, &mut Vec::new());
     let alternatives = reader.take_alternatives(&mut members);
     let alternatives = alternatives.into_iter().map(|alternative| alternative.members);
@@ -88,12 +88,12 @@ fn whole(reader: Reader<'_>) -> Members {
     members
 }
 
-fn accepts_further(members: &Members) -> bool {
+fn accepts_further(members: &SchemaMembers) -> bool {
     let further = members.get("additionalProperties");
     further.is_some_and(|further| *further == true || further.is_object())
 }
 
-fn object(properties: Members, required: &[String]) -> Value {
+fn object(properties: SchemaMembers, required: &[String]) -> Value {
     let mut object = json!({ "type": "object", "properties": properties });
     if !required.is_empty() {
         object["required"] = json!(required);
@@ -105,17 +105,17 @@ fn free_object() -> Value {
     json!({ "type": "object", "properties": {}, "additionalProperties": true })
 }
 
-struct Writer<'a> {
-    reader: Reader<'a>,
+struct SchemaWriter<'a> {
+    reader: SchemaReader<'a>,
     free_objects: FreeObjects,
     /// The references that lead to the schema in hand: one that leads back to itself is followed once.
     followed: Vec<String>,
     schemas_left: usize,
 }
 
-impl Writer<'_> {
+impl SchemaWriter<'_> {
     /// The properties of an object and the names of the required ones; nothing if it names none.
-    fn properties(&mut self, members: &Members, depth: usize) -> Option<(Members, Vec<String>)> {
+    fn properties(&mut self, members: &SchemaMembers, depth: usize) -> Option<(SchemaMembers, Vec<String>)> {
         let properties = members.get("properties")?.as_object()?;
         let listed = members.get("required").and_then(Value::as_array);
         let is_required = |name: &str, property: &Value| {
@@ -123,7 +123,7 @@ impl Writer<'_> {
             let says_so = property.get("required") == Some(&Value::Bool(true));
             says_so || listed.is_some_and(|names| names.iter().any(|other| other == name))
         };
-        let mut written = Members::new();
+        let mut written = SchemaMembers::new();
         let mut required = Vec::new();
         for (accepted, own) in names::of_properties(members) {
             let property = &properties[own];
@@ -167,7 +167,7 @@ impl Writer<'_> {
     }
 
     /// A value that follows one of several schemas, or the only one.
-    fn one_of(&mut self, mut members: Members, depth: usize) -> Value {
+    fn one_of(&mut self, mut members: SchemaMembers, depth: usize) -> Value {
         let mut alternatives = self.reader.take_alternatives(&mut members);
         if let Some(texts) = texts_of(&alternatives) {
             members.insert("type".to_owned(), json!("string"));
@@ -186,7 +186,7 @@ impl Writer<'_> {
     }
 
     /// A value that follows this schema, which may have alternatives of its own.
-    fn alternative(&mut self, members: Members, followed: Vec<String>, depth: usize) -> Value {
+    fn alternative(&mut self, members: SchemaMembers, followed: Vec<String>, depth: usize) -> Value {
         self.followed_by(followed, |writer, is_repeated| {
             let has_alternatives = ["anyOf", "oneOf"]
                 .iter()
@@ -201,7 +201,7 @@ impl Writer<'_> {
         })
     }
 
-    fn any_of(&mut self, members: Members, alternatives: Vec<Alternative>, depth: usize) -> Value {
+    fn any_of(&mut self, members: SchemaMembers, alternatives: Vec<Alternative>, depth: usize) -> Value {
         let mut description = hints::description(&members, None);
         if alternatives.len() > ALTERNATIVES_MAX {
             description.push_str(" (The tool accepts further forms, which are not listed.)");
@@ -229,14 +229,14 @@ impl Writer<'_> {
     }
 
     /// A value of one type.
-    fn value(&mut self, members: &Members, depth: usize) -> Value {
-        let kind = Kind::of(members);
+    fn value(&mut self, members: &SchemaMembers, depth: usize) -> Value {
+        let kind = SchemaType::of(members);
         let mut description = hints::description(members, kind);
         let is_deep = depth >= DEPTH_MAX || self.schemas_left == 0;
         self.schemas_left = self.schemas_left.saturating_sub(1);
         let mut written = match kind {
             None => return described(self.anything(), &description),
-            Some(Kind::Text) => {
+            Some(SchemaType::Text) => {
                 let texts = texts(members);
                 if texts.is_empty() {
                     json!({ "type": "string" })
@@ -244,11 +244,13 @@ impl Writer<'_> {
                     json!({ "type": "string", "enum": texts })
                 }
             }
-            Some(Kind::Integer) => json!({ "type": "integer" }),
-            Some(Kind::Number) => json!({ "type": "number" }),
-            Some(Kind::Boolean) => json!({ "type": "boolean" }),
-            Some(Kind::Array) => json!({ "type": "array", "items": self.items(members, depth, is_deep) }),
-            Some(Kind::Object) => {
+            Some(SchemaType::Integer) => json!({ "type": "integer" }),
+            Some(SchemaType::Number) => json!({ "type": "number" }),
+            Some(SchemaType::Boolean) => json!({ "type": "boolean" }),
+            Some(SchemaType::Array) => {
+                json!({ "type": "array", "items": self.items(members, depth, is_deep) })
+            }
+            Some(SchemaType::Object) => {
                 let properties = if is_deep {
                     None
                 } else {
@@ -270,7 +272,7 @@ impl Writer<'_> {
         written
     }
 
-    fn items(&mut self, members: &Members, depth: usize, is_deep: bool) -> Value {
+    fn items(&mut self, members: &SchemaMembers, depth: usize, is_deep: bool) -> Value {
         // Before draft 2020-12 a list in `items` gave each position its own schema.
         let positions = members
             .get("prefixItems")
@@ -299,7 +301,7 @@ impl Writer<'_> {
 }
 
 /// A schema without what is below it.
-fn without_parts(mut members: Members) -> Members {
+fn without_parts(mut members: SchemaMembers) -> SchemaMembers {
     for keyword in ["properties", "items", "prefixItems", "anyOf", "oneOf"] {
         members.remove(keyword);
     }
@@ -323,7 +325,7 @@ fn described(mut alternatives: Vec<Value>, description: &str) -> Value {
 }
 
 /// The texts that a schema lists.
-fn texts(members: &Members) -> Vec<String> {
+fn texts(members: &SchemaMembers) -> Vec<String> {
     let listed = members.get("enum").and_then(Value::as_array);
     let only = members.get("const").and_then(Value::as_str);
     let listed = listed.into_iter().flatten().filter_map(Value::as_str);

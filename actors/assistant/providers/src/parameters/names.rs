@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::reading::Members;
+use super::reading::SchemaMembers;
 
 const CHARS_MAX: usize = 64;
 
@@ -29,7 +29,7 @@ pub(crate) fn accepted_name(name: &str) -> String {
 }
 
 /// The accepted and the own name of each property. No two have the same accepted name.
-pub(super) fn of_properties(members: &Members) -> Vec<(String, &str)> {
+pub(super) fn of_properties(members: &SchemaMembers) -> Vec<(String, &str)> {
     let Some(properties) = members.get("properties").and_then(Value::as_object) else {
         return Vec::new();
     };

@@ -6,11 +6,11 @@ use serde_json::{Map, Value, json};
 const HOPS_MAX: usize = 16;
 
 /// The members of a schema.
-pub(super) type Members = Map<String, Value>;
+pub(super) type SchemaMembers = Map<String, Value>;
 
 /// The type of a value. `null` is none: arguments without a value are left out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum SchemaType {
     Text,
     Integer,
     Number,
@@ -19,7 +19,7 @@ pub(super) enum Kind {
     Object,
 }
 
-impl Kind {
+impl SchemaType {
     /// The type of this name, also as other languages and older generators write it.
     fn named(name: &str) -> Option<Self> {
         Some(match name.to_ascii_lowercase().as_str() {
@@ -47,7 +47,7 @@ impl Kind {
     }
 
     /// The type that a schema without alternatives asks for, by its name or by its other keywords.
-    pub fn of(members: &Members) -> Option<Self> {
+    pub fn of(members: &SchemaMembers) -> Option<Self> {
         if let Some(name) = members.get("type").and_then(Value::as_str) {
             return Self::named(name);
         }
@@ -78,26 +78,26 @@ impl Kind {
 /// One of several schemas, of which one has to hold.
 #[derive(Debug, Clone)]
 pub(super) struct Alternative {
-    pub members: Members,
+    pub members: SchemaMembers,
     /// The references that lead there.
     pub followed: Vec<String>,
 }
 
 /// Reads the parts of one schema document.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Reader<'a> {
+pub(super) struct SchemaReader<'a> {
     pub root: &'a Value,
 }
 
-impl Reader<'_> {
+impl SchemaReader<'_> {
     /// The members of a schema, with those of the schemas that hold as well. Empty if the schema accepts everything.
     /// `followed` gets the references that lead there.
-    pub fn members(&self, schema: &Value, followed: &mut Vec<String>) -> Members {
+    pub fn members(&self, schema: &Value, followed: &mut Vec<String>) -> SchemaMembers {
         let mut hops = HOPS_MAX;
         self.members_within(schema, followed, &mut hops)
     }
 
-    fn members_within(&self, schema: &Value, followed: &mut Vec<String>, hops: &mut usize) -> Members {
+    fn members_within(&self, schema: &Value, followed: &mut Vec<String>, hops: &mut usize) -> SchemaMembers {
         let mut members = schema.as_object().cloned().unwrap_or_default();
         let reference = members.remove("$ref");
         let parts = members.remove("allOf");
@@ -120,7 +120,7 @@ impl Reader<'_> {
 
     /// Takes the alternatives out of a schema, of which one has to hold. `null` is none of them, and neither is what only
     /// restricts a type that is known already.
-    pub fn take_alternatives(&self, members: &mut Members) -> Vec<Alternative> {
+    pub fn take_alternatives(&self, members: &mut SchemaMembers) -> Vec<Alternative> {
         const OWN_TYPE: [&str; 6] = ["type", "properties", "enum", "const", "anyOf", "oneOf"];
         let has_type = members.contains_key("type") || members.contains_key("properties");
         let mut alternatives: Vec<Alternative> = Vec::new();
@@ -150,7 +150,7 @@ impl Reader<'_> {
             members.insert("type".to_owned(), names.remove(0));
         } else if alternatives.is_empty() && !members.contains_key("enum") {
             let of_type = |name| Alternative {
-                members: Members::from_iter([("type".to_owned(), name)]),
+                members: SchemaMembers::from_iter([("type".to_owned(), name)]),
                 followed: Vec::new(),
             };
             alternatives.extend(names.into_iter().map(of_type));
@@ -185,12 +185,12 @@ impl Reader<'_> {
     }
 }
 
-fn is_null(members: &Members) -> bool {
+fn is_null(members: &SchemaMembers) -> bool {
     members.get("type").is_some_and(|name| name == "null") || members.get("const").is_some_and(Value::is_null)
 }
 
 /// Adds the members of a schema that holds as well. What the first says takes precedence.
-pub(super) fn merge(members: &mut Members, further: Members) {
+pub(super) fn merge(members: &mut SchemaMembers, further: SchemaMembers) {
     for (keyword, value) in further {
         match (members.get_mut(&keyword), value) {
             (Some(Value::Object(known)), Value::Object(value)) if keyword == "properties" => {
@@ -209,11 +209,11 @@ pub(super) fn merge(members: &mut Members, further: Members) {
 }
 
 /// Adds the properties of all alternatives for an object. Only what each of them requires is required.
-pub(super) fn merge_alternatives(members: &mut Members, alternatives: Vec<Members>) {
+pub(super) fn merge_alternatives(members: &mut SchemaMembers, alternatives: Vec<SchemaMembers>) {
     if alternatives.is_empty() {
         return;
     }
-    let names_of = |alternative: &Members| {
+    let names_of = |alternative: &SchemaMembers| {
         let names = alternative.get("required").and_then(Value::as_array);
         names.cloned().unwrap_or_default()
     };
@@ -230,6 +230,6 @@ pub(super) fn merge_alternatives(members: &mut Members, alternatives: Vec<Member
     }
     merge(
         members,
-        Members::from_iter([("required".to_owned(), Value::Array(required))]),
+        SchemaMembers::from_iter([("required".to_owned(), Value::Array(required))]),
     );
 }

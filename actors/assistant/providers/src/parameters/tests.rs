@@ -180,7 +180,7 @@ impl Author {
     }
 
     fn object(&mut self, depth: usize) -> Value {
-        let mut properties = Members::new();
+        let mut properties = SchemaMembers::new();
         for _ in 0..self.0.usize(..5) {
             properties.insert(self.pick(&Self::NAMES).to_owned(), self.schema(depth + 1));
         }

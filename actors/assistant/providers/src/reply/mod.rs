@@ -8,13 +8,13 @@ use std::mem::take;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::ending::{CALLS_MAX, Ending};
+use super::ending::{CALLS_MAX, FinishReason};
 use super::error::EndpointError;
-use super::native::{NativeReply, Parts};
-use super::repetition::{Recent, said_once};
+use super::native::{NativeParts, NativeReply};
+use super::repetition::{RecentOutput, said_once};
 use super::request::{ChatRequest, FunctionCall};
-use super::thoughts::{Said, Spoken};
-use super::written_calls::{self, Withholding};
+use super::thoughts::{FilteredText, ThoughtFilter};
+use super::written_calls::{self, CallTextBuffer};
 use crate::Arguments;
 use troupe_multimodal::endpoint::usage::TokenUsage;
 use troupe_protocol::openai::chat::tokens_of;
@@ -36,7 +36,7 @@ pub struct ChatReply {
     pub usage: TokenUsage,
     /// What has to be sent back with this reply in later requests.
     pub native: Option<NativeReply>,
-    pub ending: Ending,
+    pub ending: FinishReason,
     /// What the model did not get of the request, or will not get back of the reply. For the person.
     pub notes: Vec<String>,
     /// Whether it began with thoughts without an opening tag. `text` omits them, but they may have been handed on.
@@ -109,25 +109,25 @@ struct PartialCall {
 
 /// An answer of which not all may have come.
 #[derive(Default)]
-pub(super) struct Assembly {
+pub(super) struct PartialReply {
     text: String,
-    spoken: Spoken,
-    withholding: Withholding,
+    spoken: ThoughtFilter,
+    withholding: CallTextBuffer,
     calls: Vec<PartialCall>,
     pub usage: TokenUsage,
-    pub parts: Parts,
+    pub parts: NativeParts,
     /// Why the provider ended the reply.
-    ending: Option<Ending>,
+    ending: Option<FinishReason>,
     /// Why Troupe reads no further.
-    stopped: Option<Ending>,
+    stopped: Option<FinishReason>,
     began_with_thoughts: bool,
-    recent: Recent,
+    recent: RecentOutput,
     /// Of thoughts, text and arguments.
     written_bytes: usize,
 }
 
-impl Assembly {
-    pub fn new(spoken: Spoken) -> Self {
+impl PartialReply {
+    pub fn new(spoken: ThoughtFilter) -> Self {
         Self {
             spoken,
             ..Self::default()
@@ -136,7 +136,7 @@ impl Assembly {
 
     /// Takes a chat completion that came in one piece. Nothing of it has to be withheld.
     pub fn take_whole(&mut self, body: &[u8]) -> Result<(), EndpointError> {
-        self.spoken = Spoken::default();
+        self.spoken = ThoughtFilter::default();
         let text = std::str::from_utf8(body).map_err(|error| EndpointError::Unexpected(error.to_string()))?;
         self.take(text)?;
         if !self.has_ended() && self.written_bytes == 0 && self.calls.is_empty() {
@@ -148,7 +148,7 @@ impl Assembly {
     }
 
     /// Takes a piece of a chat completion and returns the text that it adds.
-    pub fn take(&mut self, piece: &str) -> Result<Said, EndpointError> {
+    pub fn take(&mut self, piece: &str) -> Result<FilteredText, EndpointError> {
         let piece: Completion =
             serde_json::from_str(piece).map_err(|error| EndpointError::Unexpected(error.to_string()))?;
         if let Some(usage) = piece.usage {
@@ -158,13 +158,13 @@ impl Assembly {
             return Err(EndpointError::in_stream(&said));
         }
         let Some(choice) = piece.choices.into_iter().next() else {
-            return Ok(Said::default());
+            return Ok(FilteredText::default());
         };
         if let Some(reason) = choice.finish_reason.filter(|reason| !reason.is_empty()) {
-            self.end(Ending::named(&reason));
+            self.end(FinishReason::named(&reason));
         }
         let Some(message) = choice.message else {
-            return Ok(Said::default());
+            return Ok(FilteredText::default());
         };
         for call in message.tool_calls.unwrap_or_default() {
             self.take_call(call);
@@ -182,7 +182,7 @@ impl Assembly {
     }
 
     /// Takes a piece of the model's text and returns what it adds to the answer.
-    pub fn take_text(&mut self, content: &str) -> Said {
+    pub fn take_text(&mut self, content: &str) -> FilteredText {
         self.listen(content);
         let said = self.spoken.take(content);
         if said.begins_anew {
@@ -192,9 +192,9 @@ impl Assembly {
         let text = self.withholding.take(&said.text);
         self.text.push_str(&text);
         if self.text.len() > TEXT_BYTES_MAX {
-            self.stopped.get_or_insert(Ending::TooLong);
+            self.stopped.get_or_insert(FinishReason::TooLong);
         }
-        Said { text, ..said }
+        FilteredText { text, ..said }
     }
 
     pub fn take_whole_call(
@@ -215,8 +215,8 @@ impl Assembly {
     }
 
     /// A later reason does not make a reply whole again.
-    pub fn end(&mut self, ending: Ending) {
-        if matches!(self.ending, None | Some(Ending::Complete)) {
+    pub fn end(&mut self, ending: FinishReason) {
+        if matches!(self.ending, None | Some(FinishReason::Complete)) {
             self.ending = Some(ending);
         }
     }
@@ -235,7 +235,7 @@ impl Assembly {
     pub fn listen(&mut self, piece: &str) {
         self.written_bytes += piece.len();
         if self.recent.repeats_with(piece) {
-            self.stopped.get_or_insert(Ending::Repetition);
+            self.stopped.get_or_insert(FinishReason::Repetition);
         }
     }
 
@@ -257,20 +257,20 @@ impl Assembly {
     /// The answer as a whole. Its text begins with all that was returned before, without thoughts and endless repetitions.
     pub fn finish(&mut self, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
         let mut ending = match (self.ending.clone(), self.stopped.clone()) {
-            (Some(Ending::Complete), Some(of_calls)) if of_calls.keeps_calls() => of_calls,
-            (ending, stopped) => ending.or(stopped).unwrap_or(Ending::Missing),
+            (Some(FinishReason::Complete), Some(of_calls)) if of_calls.keeps_calls() => of_calls,
+            (ending, stopped) => ending.or(stopped).unwrap_or(FinishReason::Missing),
         };
         let mut calls = Vec::new();
         if ending.keeps_calls() {
-            calls = self.finish_calls(ending == Ending::TokenLimit)?;
+            calls = self.finish_calls(ending == FinishReason::TokenLimit)?;
         } else {
             // Signatures cover what is missing now.
             self.parts = take(&mut self.parts).only_lessons();
         }
         match ending {
-            Ending::Repetition => self.text = said_once(&self.text).to_owned(),
+            FinishReason::Repetition => self.text = said_once(&self.text).to_owned(),
             // A model that begins with thoughts was still thinking when it was stopped.
-            Ending::TokenLimit | Ending::TooLong => {}
+            FinishReason::TokenLimit | FinishReason::TooLong => {}
             _ => self
                 .text
                 .push_str(&self.withholding.take(&take(&mut self.spoken).rest())),
@@ -284,12 +284,12 @@ impl Assembly {
         }
         if calls.len() > CALLS_MAX {
             calls.truncate(CALLS_MAX);
-            ending = Ending::TooManyCalls;
+            ending = FinishReason::TooManyCalls;
         }
         let requested = calls.len();
         let calls = without_repeated(calls);
-        if ending == Ending::Complete && calls.len() < requested {
-            ending = Ending::RepeatedCalls;
+        if ending == FinishReason::Complete && calls.len() < requested {
+            ending = FinishReason::RepeatedCalls;
         }
         let mut notes = Vec::new();
         if self.parts.is_too_large() {
@@ -362,7 +362,7 @@ impl Assembly {
         let place = match self.calls.iter().rposition(goes_on) {
             Some(place) => place,
             None if self.repeats_calls() => {
-                self.stopped = Some(Ending::RepeatedCalls);
+                self.stopped = Some(FinishReason::RepeatedCalls);
                 return;
             }
             None if self.calls.len() < CALLS_MAX => {
@@ -373,7 +373,7 @@ impl Assembly {
                 self.calls.len() - 1
             }
             None => {
-                self.stopped = Some(Ending::TooManyCalls);
+                self.stopped = Some(FinishReason::TooManyCalls);
                 return;
             }
         };

@@ -4,19 +4,19 @@ use serde_json::json;
 use super::*;
 
 fn whole(body: &[u8], request: &ChatRequest) -> Result<ChatReply, EndpointError> {
-    let mut assembly = Assembly::default();
+    let mut assembly = PartialReply::default();
     assembly.take_whole(body)?;
     assembly.finish(request)
 }
 
 fn assembled(deltas: &[Value]) -> ChatReply {
-    let mut assembly = Assembly::default();
+    let mut assembly = PartialReply::default();
     for delta in deltas {
         assembly
             .take(&json!({"choices": [{"index": 0, "delta": delta}]}).to_string())
             .unwrap();
     }
-    assembly.end(Ending::Complete);
+    assembly.end(FinishReason::Complete);
     assembly.finish(&ChatRequest::default()).unwrap()
 }
 
@@ -93,14 +93,14 @@ fn a_repeated_call_counts_once_and_ends_the_answer() {
             "function": {"name": "add_task", "arguments": "{\"title\": \"Milk\"}"}});
         json!({"choices": [{"index": 0, "delta": {"tool_calls": [call]}}]}).to_string()
     };
-    let mut assembly = Assembly::default();
+    let mut assembly = PartialReply::default();
     let taken = (0..100).take_while(|place| {
         assembly.take(&piece(*place)).unwrap();
         !assembly.is_endless()
     });
     assert_eq!(taken.count(), REPEATED_CALLS_MAX + 1);
     let reply = assembly.finish(&ChatRequest::default()).unwrap();
-    assert_eq!(reply.ending, Ending::RepeatedCalls);
+    assert_eq!(reply.ending, FinishReason::RepeatedCalls);
     assert_eq!(
         calls(&reply),
         [("id0", "add_task", r#"{"title":"Milk"}"#.to_owned())]
@@ -142,7 +142,7 @@ fn too_many_calls_cost_only_the_last_ones() {
     let reply = assembled(&[json!({"tool_calls": (0..200).map(call).collect::<Value>()})]);
     assert_eq!(
         (reply.calls.len(), reply.ending),
-        (CALLS_MAX, Ending::TooManyCalls)
+        (CALLS_MAX, FinishReason::TooManyCalls)
     );
 }
 

@@ -6,24 +6,24 @@ const CALL: &str = r#"{"choices":[{"delta":{"tool_calls":[{"index":0,"id":"a","f
 
 #[tokio::test]
 async fn only_known_endings_are_whole_and_make_calls() {
-    let unknown = |reason: &str| (json!(reason), Ending::Unknown(reason.to_owned()));
+    let unknown = |reason: &str| (json!(reason), FinishReason::Unknown(reason.to_owned()));
     let whole = ["stop", "tool_calls", "eos", "eos_token", "stop_sequence"];
     let others = [
         unknown("insufficient_system_resource"),
         unknown("abort"),
         unknown("error"),
-        (json!("content_filter"), Ending::Filtered),
-        (json!(""), Ending::Missing),
-        (Value::Null, Ending::Missing),
+        (json!("content_filter"), FinishReason::Filtered),
+        (json!(""), FinishReason::Missing),
+        (Value::Null, FinishReason::Missing),
     ];
-    let whole = whole.map(|reason| (json!(reason), Ending::Complete));
+    let whole = whole.map(|reason| (json!(reason), FinishReason::Complete));
     for (reason, ending) in whole.into_iter().chain(others) {
         let last = json!({"choices": [{"delta": {}, "finish_reason": reason}]}).to_string();
         let script = Script::start(vec![Answer::events(&[HEL, CALL, &last, "[DONE]"])]).await;
         let reply = complete(&client(&script)).await.0.unwrap();
         assert_eq!(
             reply.calls.len(),
-            usize::from(ending == Ending::Complete),
+            usize::from(ending == FinishReason::Complete),
             "{reason}"
         );
         assert_eq!((reply.text.as_str(), reply.ending), ("Hel", ending));
@@ -41,7 +41,7 @@ async fn a_blank_timesheet_arrives_whole() {
         let reply = complete(&client(&script)).await.0.unwrap();
         assert_eq!(
             (reply.text, reply.ending),
-            (row.repeat(rows) + "lo", Ending::Complete)
+            (row.repeat(rows) + "lo", FinishReason::Complete)
         );
     }
 }

@@ -103,7 +103,7 @@ async fn a_filtered_reply_is_marked() {
         let script = Script::start(vec![answer]).await;
         let reply = complete(&client_of(&script, api)).await.0.unwrap();
         assert!(
-            reply.ending == Ending::Filtered && reply.calls.is_empty(),
+            reply.ending == FinishReason::Filtered && reply.calls.is_empty(),
             "{api}: {reply:?}"
         );
     }
@@ -241,7 +241,7 @@ async fn an_unknown_ending_is_named_and_makes_no_call() {
         let reply = complete(&client_of(&script, api)).await.0.unwrap();
         assert_eq!(
             (reply.ending, reply.calls),
-            (Ending::Unknown(reason.to_owned()), Vec::new())
+            (FinishReason::Unknown(reason.to_owned()), Vec::new())
         );
     }
 }

@@ -107,7 +107,7 @@ async fn a_filtered_reply_is_marked() {
     let script = Script::start(vec![Answer::events(&[HEL, filtered])]).await;
     assert_eq!(
         complete(&client(&script)).await.0.unwrap().ending,
-        Ending::Filtered
+        FinishReason::Filtered
     );
 }
 

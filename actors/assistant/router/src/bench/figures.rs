@@ -21,14 +21,14 @@ pub struct RankingFigures {
     pub answerable: usize,
     /// Of all of them.
     #[serde(flatten)]
-    pub of_all: Scores,
+    pub of_all: RankingScores,
     /// Of those that can be answered.
-    pub of_answerable: Scores,
+    pub of_answerable: RankingScores,
 }
 
 /// Means over queries, each from 0 to 1.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
-pub struct Scores {
+pub struct RankingScores {
     /// The share of queries with a right answer in the first place.
     pub hit_at_1: f64,
     /// … among the first three.
@@ -43,7 +43,7 @@ pub struct Scores {
 
 /// Where the right answers to one query stand.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Places {
+pub(super) struct AnswerRanks {
     /// From 1, ascending.
     pub right: Vec<usize>,
     /// How many right answers the query names.
@@ -52,22 +52,22 @@ pub(super) struct Places {
     pub answerable: bool,
 }
 
-impl Places {
+impl AnswerRanks {
     /// The place of the first right answer.
     pub fn first(&self) -> Option<usize> {
         self.right.first().copied()
     }
 
-    fn scores(&self) -> Scores {
+    fn scores(&self) -> RankingScores {
         let Some(first) = self.first() else {
-            return Scores::default();
+            return RankingScores::default();
         };
         let within = |places: usize| f64::from(u8::from(first <= places));
         let discounted = |place: usize| 1.0 / (place as f64 + 1.0).log2();
         let found = self.right.iter().filter(|&&place| place <= GAIN_PLACES);
         let gain: f64 = found.map(|&place| discounted(place)).sum();
         let best_gain: f64 = (1..=self.named.clamp(1, GAIN_PLACES)).map(discounted).sum();
-        Scores {
+        RankingScores {
             hit_at_1: within(1),
             hit_at_3: within(3),
             hit_at_5: within(5),
@@ -79,11 +79,11 @@ impl Places {
 
 impl RankingFigures {
     /// The figures of these queries; nothing when there are none.
-    pub(super) fn of(queries: &[Places]) -> Option<Self> {
+    pub(super) fn of(queries: &[AnswerRanks]) -> Option<Self> {
         if queries.is_empty() {
             return None;
         }
-        let answerable: Vec<&Places> = queries.iter().filter(|places| places.answerable).collect();
+        let answerable: Vec<&AnswerRanks> = queries.iter().filter(|places| places.answerable).collect();
         Some(Self {
             queries: queries.len(),
             answerable: answerable.len(),
@@ -93,18 +93,18 @@ impl RankingFigures {
     }
 }
 
-fn mean<'a>(queries: impl ExactSizeIterator<Item = &'a Places>) -> Scores {
+fn mean<'a>(queries: impl ExactSizeIterator<Item = &'a AnswerRanks>) -> RankingScores {
     let count = queries.len().max(1) as f64;
     let sum = queries
-        .map(Places::scores)
-        .fold(Scores::default(), |sum, one| Scores {
+        .map(AnswerRanks::scores)
+        .fold(RankingScores::default(), |sum, one| RankingScores {
             hit_at_1: sum.hit_at_1 + one.hit_at_1,
             hit_at_3: sum.hit_at_3 + one.hit_at_3,
             hit_at_5: sum.hit_at_5 + one.hit_at_5,
             mrr: sum.mrr + one.mrr,
             ndcg_at_10: sum.ndcg_at_10 + one.ndcg_at_10,
         });
-    Scores {
+    RankingScores {
         hit_at_1: sum.hit_at_1 / count,
         hit_at_3: sum.hit_at_3 / count,
         hit_at_5: sum.hit_at_5 / count,
@@ -127,7 +127,7 @@ pub struct ConfidenceFigures {
 
 /// What a query says of the confidence in what came first.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Judged {
+pub(super) struct JudgedConfidence {
     pub confidence: f32,
     pub is_right: bool,
     pub answerable: bool,
@@ -135,7 +135,7 @@ pub(super) struct Judged {
 }
 
 impl ConfidenceFigures {
-    pub(super) fn of(queries: &[Judged]) -> Self {
+    pub(super) fn of(queries: &[JudgedConfidence]) -> Self {
         let mut ranges = [(0.0, 0.0); CONFIDENCE_RANGES];
         for query in queries {
             let at = (f64::from(query.confidence) * CONFIDENCE_RANGES as f64) as usize;
@@ -190,12 +190,12 @@ mod tests {
 
     #[test]
     fn several_right_answers_share_the_gain_and_one_makes_a_hit() {
-        let both_first = Places {
+        let both_first = AnswerRanks {
             right: vec![1, 2],
             named: 2,
             answerable: true,
         };
-        let one_late = Places {
+        let one_late = AnswerRanks {
             right: vec![4],
             named: 2,
             answerable: true,
@@ -210,14 +210,14 @@ mod tests {
 
     #[test]
     fn what_cannot_be_answered_counts_among_all_only() {
-        let found = Places {
+        let found = AnswerRanks {
             right: vec![1],
             named: 1,
             answerable: true,
         };
-        let cannot_be = Places {
+        let cannot_be = AnswerRanks {
             named: 1,
-            ..Places::default()
+            ..AnswerRanks::default()
         };
         let figures = RankingFigures::of(&[found, cannot_be]);
         let figures = figures.as_ref();
@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn confidence_is_compared_with_what_was_right() {
-        let judged = |confidence, is_right, answerable| Judged {
+        let judged = |confidence, is_right, answerable| JudgedConfidence {
             confidence,
             is_right,
             answerable,

@@ -33,9 +33,9 @@ pub use troupe_multimodal::embedding::Embed;
 
 use super::index::dense::QuantizedVector;
 use super::index::meaning::QuestionTexts;
-use super::index::{Catalog, CatalogFull, Query, ToolIndex, Vectors};
-use super::selection::{self, Ranked};
-use figures::{Judged, Places, milliseconds};
+use super::index::{CatalogFull, TextVectors, ToolCatalog, ToolIndex, ToolQuery};
+use super::selection::{self, RankedTool};
+use figures::{AnswerRanks, JudgedConfidence, milliseconds};
 use troupe_tools::document::ToolDocument;
 
 /// How many places of the ranking are looked at.
@@ -70,12 +70,12 @@ pub struct RoutingReport {
     pub query_vector: TimeFigures,
     /// … of this, analysis, search and ranking.
     pub query_search: TimeFigures,
-    pub misses: Vec<Miss>,
+    pub misses: Vec<MissedQuery>,
 }
 
 /// A query that was not answered rightly.
 #[derive(Debug, Clone, Serialize)]
-pub struct Miss {
+pub struct MissedQuery {
     pub id: String,
     pub wanted: String,
     /// What came first.
@@ -125,11 +125,11 @@ pub fn run(
     let servers = lines::servers_of(catalog_lines);
 
     let words_began = Instant::now();
-    let mut catalog = Catalog::default();
+    let mut catalog = ToolCatalog::default();
     for server in servers {
         catalog.upsert(server)?;
     }
-    let mut index = catalog.build(&Vectors::new());
+    let mut index = catalog.build(&TextVectors::new());
     let index_words = words_began.elapsed();
 
     let vectors_began = Instant::now();
@@ -139,15 +139,15 @@ pub fn run(
     let index_vectors = model.as_ref().map_or(Duration::ZERO, |_| vectors_began.elapsed());
 
     let known = CatalogNames::of(&index);
-    let mut measured = Measured::default();
+    let mut measured = Measurement::default();
     for line in query_lines {
         measured.put(line, &index, &known, model.as_deref_mut())?;
     }
     Ok(measured.report(&index, model.is_some(), index_words, index_vectors))
 }
 
-pub(crate) fn embed_catalog(catalog: &Catalog, model: &mut dyn Embed) -> Result<Vectors, BenchError> {
-    let (hashes, texts): (Vec<_>, Vec<_>) = catalog.texts_to_embed(&Vectors::new()).into_iter().unzip();
+pub(crate) fn embed_catalog(catalog: &ToolCatalog, model: &mut dyn Embed) -> Result<TextVectors, BenchError> {
+    let (hashes, texts): (Vec<_>, Vec<_>) = catalog.texts_to_embed(&TextVectors::new()).into_iter().unzip();
     let vectors = model.embed(&texts).map_err(BenchError::Model)?;
     let vectors = vectors.iter().map(|vector| QuantizedVector::of(vector));
     Ok(hashes.into_iter().zip(vectors).collect())
@@ -190,18 +190,18 @@ impl<'a> CatalogNames<'a> {
 }
 
 #[derive(Default)]
-struct Measured {
-    server_places: Vec<Places>,
-    tool_places: Vec<Places>,
+struct Measurement {
+    server_places: Vec<AnswerRanks>,
+    tool_places: Vec<AnswerRanks>,
     queries: usize,
-    judged: Vec<Judged>,
+    judged: Vec<JudgedConfidence>,
     vector_times: Vec<Duration>,
     search_times: Vec<Duration>,
     times: Vec<Duration>,
-    misses: Vec<Miss>,
+    misses: Vec<MissedQuery>,
 }
 
-impl Measured {
+impl Measurement {
     fn put(
         &mut self,
         line: &QueryLine,
@@ -221,7 +221,7 @@ impl Measured {
         };
         let vector_time = vector_began.elapsed();
         let search_began = Instant::now();
-        let query = Query::new(&line.query, vectors).by_who_knows_languages(knows_languages);
+        let query = ToolQuery::new(&line.query, vectors).by_who_knows_languages(knows_languages);
         let ranked = selection::rank(index, &query, PLACES, |_| true);
         let search_time = search_began.elapsed();
         self.vector_times.push(vector_time);
@@ -231,7 +231,7 @@ impl Measured {
         Ok(())
     }
 
-    fn judge(&mut self, line: &QueryLine, known: &CatalogNames<'_>, ranked: &[Ranked]) {
+    fn judge(&mut self, line: &QueryLine, known: &CatalogNames<'_>, ranked: &[RankedTool]) {
         let mut rank = None;
         let mut answerable = true;
         if !line.servers.is_empty() {
@@ -247,7 +247,7 @@ impl Measured {
             self.tool_places.push(places);
         }
         self.queries += 1;
-        self.judged.push(Judged {
+        self.judged.push(JudgedConfidence {
             confidence: ranked.first().map_or(0.0, |first| first.confidence),
             is_right: rank == Some(1),
             answerable,
@@ -290,11 +290,11 @@ impl Measured {
 }
 
 /// The places of the right servers, each server at that of its best tool.
-fn server_places(line: &QueryLine, known: &CatalogNames<'_>, ranked: &[Ranked]) -> Places {
+fn server_places(line: &QueryLine, known: &CatalogNames<'_>, ranked: &[RankedTool]) -> AnswerRanks {
     let is_right = |server: &str| line.servers.iter().any(|right| right == server);
     let mut seen: HashSet<&str> = HashSet::new();
     let servers = ranked.iter().map(|candidate| &*candidate.tool.server);
-    Places {
+    AnswerRanks {
         right: servers
             .filter(|server| seen.insert(server))
             .zip(1..)
@@ -307,12 +307,12 @@ fn server_places(line: &QueryLine, known: &CatalogNames<'_>, ranked: &[Ranked]) 
 }
 
 /// The places of the right tool: on any of the right servers, on any server at all where none is named.
-fn tool_places(line: &QueryLine, known: &CatalogNames<'_>, ranked: &[Ranked]) -> Places {
+fn tool_places(line: &QueryLine, known: &CatalogNames<'_>, ranked: &[RankedTool]) -> AnswerRanks {
     let is_right = |tool: &ToolDocument| {
         line.tool.as_deref() == Some(&tool.name)
             && (line.servers.is_empty() || line.servers.iter().any(|server| **server == *tool.server))
     };
-    Places {
+    AnswerRanks {
         right: ranked
             .iter()
             .zip(1..)
@@ -324,10 +324,10 @@ fn tool_places(line: &QueryLine, known: &CatalogNames<'_>, ranked: &[Ranked]) ->
     }
 }
 
-fn miss(line: &QueryLine, first: Option<&Ranked>, rank: Option<usize>) -> Miss {
+fn miss(line: &QueryLine, first: Option<&RankedTool>, rank: Option<usize>) -> MissedQuery {
     let named = [line.servers.join("|"), line.tool.clone().unwrap_or_default()];
     let named: Vec<String> = named.into_iter().filter(|part| !part.is_empty()).collect();
-    Miss {
+    MissedQuery {
         id: line.id.clone(),
         wanted: named.join("/"),
         found: first

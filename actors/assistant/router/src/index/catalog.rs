@@ -8,7 +8,7 @@ use troupe_protocol::capacity::Capacity;
 use super::lexical::{FieldTerms, FieldWeight, LexicalIndex};
 use super::vocabulary::{TermNumber, Vocabulary};
 use super::words::{IndexedTools, WordIndex};
-use super::{ToolIndex, Vectors};
+use super::{TextVectors, ToolIndex};
 use troupe_tools::document::{ContentHash, ServerDocument, ToolDocument};
 use troupe_tools::statements;
 use troupe_words::analysis::RepeatedWords;
@@ -59,25 +59,25 @@ const FIELD_WEIGHTS: [FieldWeight; FIELDS] = [
     },
 ];
 
-type Terms = Box<[TermNumber]>;
+type CatalogTerms = Box<[TermNumber]>;
 
 /// A tool's own fields: name, title, description, arguments.
 #[derive(Debug, Clone)]
-struct ToolTerms([Terms; 4]);
+struct ToolTerms([CatalogTerms; 4]);
 
 #[derive(Debug, Clone)]
 struct IndexedServer {
     document: ServerDocument,
     hash: ContentHash,
     tool_hashes: Vec<ContentHash>,
-    name: Terms,
-    description: Terms,
+    name: CatalogTerms,
+    description: CatalogTerms,
     tools: Vec<ToolTerms>,
 }
 
 /// The servers whose tools are to be found. Analysing a text happens here, once per change of its server. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct Catalog {
+pub struct ToolCatalog {
     servers: BTreeMap<Arc<str>, Arc<IndexedServer>>,
     vocabulary: Arc<Vocabulary>,
     tools_count: usize,
@@ -100,7 +100,7 @@ pub struct CatalogFull {
     pub tools_max: usize,
 }
 
-impl Catalog {
+impl ToolCatalog {
     /// An empty catalog.
     pub fn new(capacity: Capacity) -> Self {
         Self {
@@ -168,7 +168,7 @@ impl Catalog {
     }
 
     /// The texts that have no vector yet, each once.
-    pub fn texts_to_embed(&self, vectors: &Vectors) -> Vec<(ContentHash, String)> {
+    pub fn texts_to_embed(&self, vectors: &TextVectors) -> Vec<(ContentHash, String)> {
         let mut wanted: BTreeMap<ContentHash, String> = BTreeMap::new();
         for server in self.servers.values() {
             if !vectors.contains_key(&server.hash) {
@@ -186,7 +186,7 @@ impl Catalog {
     }
 
     /// Builds what is searched.
-    pub fn build(&self, vectors: &Vectors) -> ToolIndex {
+    pub fn build(&self, vectors: &TextVectors) -> ToolIndex {
         ToolIndex::new(Arc::new(self.build_words()), vectors)
     }
 
@@ -233,7 +233,7 @@ impl Catalog {
 impl IndexedServer {
     fn of(document: ServerDocument, vocabulary: &mut Vocabulary) -> Self {
         let mut words = RepeatedWords::default();
-        let mut terms = |text: &str| -> Terms {
+        let mut terms = |text: &str| -> CatalogTerms {
             let terms = words.index_terms(text, |term| vocabulary.number_or_add(term));
             terms.into()
         };

@@ -1,6 +1,6 @@
 //! The tool index: pure data, no I/O, no clock, no actor.
 //!
-//! [`Catalog`] holds the servers and is changed server by server; [`ToolIndex`] is built from it, never changed, and
+//! [`ToolCatalog`] holds the servers and is changed server by server; [`ToolIndex`] is built from it, never changed, and
 //! shared by all who search. Vectors are handed in by content hash, so that a tool is embedded once however often its
 //! server comes and goes; an index with more vectors shares all the rest with the one before.
 //!
@@ -26,17 +26,17 @@ mod words;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-pub use catalog::{Catalog, CatalogFull};
+pub use catalog::{CatalogFull, ToolCatalog};
 
 use dense::{DenseIndex, QuantizedVector};
 use lexical::LexicalScores;
 use meaning::QueryVectors;
 use question::QueryTerm;
 use troupe_tools::document::{ContentHash, ToolDocument};
-use words::{Tool, WordIndex};
+use words::{ToolWords, WordIndex};
 
 /// Vectors by the hash of the text they stand for.
-pub type Vectors = HashMap<ContentHash, QuantizedVector>;
+pub type TextVectors = HashMap<ContentHash, QuantizedVector>;
 
 /// All that is needed to find tools. Immutable: build a new one when the catalog or the vectors change.
 #[derive(Debug, Default)]
@@ -47,7 +47,7 @@ pub struct ToolIndex {
 }
 
 #[derive(Debug, Clone)]
-pub struct Query {
+pub struct ToolQuery {
     pub text: String,
     /// Its vectors, where a model is ready.
     pub vectors: Option<QueryVectors>,
@@ -55,7 +55,7 @@ pub struct Query {
     pub knows_languages: bool,
 }
 
-impl Query {
+impl ToolQuery {
     /// A question and its vectors.
     pub fn new(text: &str, vectors: Option<QueryVectors>) -> Self {
         Self {
@@ -76,7 +76,7 @@ impl Query {
 
 /// The signals of one tool for one question, before they are fused.
 #[derive(Debug, Clone, Copy)]
-pub struct Signals {
+pub struct RankingSignals {
     /// The tool's number in its index.
     pub number: u32,
     /// BM25F of the tool.
@@ -93,7 +93,7 @@ pub struct Signals {
 }
 
 impl ToolIndex {
-    fn new(words: Arc<WordIndex>, vectors: &Vectors) -> Self {
+    fn new(words: Arc<WordIndex>, vectors: &TextVectors) -> Self {
         Self {
             dense: DenseIndex::build(words.tools.iter().map(|tool| vectors.get(&tool.hash))),
             server_dense: DenseIndex::build(words.servers.iter().map(|server| vectors.get(&server.hash))),
@@ -102,7 +102,7 @@ impl ToolIndex {
     }
 
     /// The same tools with these vectors: some 20,000 look-ups.
-    pub fn with_vectors(&self, vectors: &Vectors) -> Self {
+    pub fn with_vectors(&self, vectors: &TextVectors) -> Self {
         Self::new(Arc::clone(&self.words), vectors)
     }
 
@@ -134,17 +134,17 @@ impl ToolIndex {
     }
 
     /// A question's terms, as this index's documents write them.
-    pub fn terms(&self, query: &Query) -> Vec<QueryTerm> {
+    pub fn terms(&self, query: &ToolQuery) -> Vec<QueryTerm> {
         self.words.terms(&query.text)
     }
 
     /// The signals of every tool that `allowed` lets through: what the asker may not use has no part in the ranking.
     pub fn signals(
         &self,
-        query: &Query,
+        query: &ToolQuery,
         terms: &[QueryTerm],
         allowed: impl Fn(&ToolDocument) -> bool,
-    ) -> Vec<Signals> {
+    ) -> Vec<RankingSignals> {
         let (for_tools, for_servers): (&[f32], &[f32]) = match &query.vectors {
             Some(vectors) => (&vectors.tool, &vectors.server),
             None => (&[], &[]),
@@ -153,10 +153,10 @@ impl ToolIndex {
         let server_bm25 = self.words.server_words.scores(terms).bm25;
         let cosines = self.dense.cosines(for_tools);
         let server_cosines = self.server_dense.cosines(for_servers);
-        let signals_of = |(number, tool): (usize, &Tool)| {
+        let signals_of = |(number, tool): (usize, &ToolWords)| {
             let server = tool.server as usize;
             let prior = self.words.servers.get(server).map(|server| server.prior);
-            Signals {
+            RankingSignals {
                 number: number as u32,
                 lexical: bm25.get(number).copied().unwrap_or_default(),
                 dense: cosines.get(number).copied().flatten(),

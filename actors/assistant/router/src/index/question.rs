@@ -70,7 +70,7 @@ pub fn query_terms(question: &str, number_of: impl Fn(&str) -> Option<TermNumber
     let is_known = |term: &str| number_of(term).is_some();
     let question = analysis::prefix(question);
     let analyser = Analyser::default();
-    let mut found = Terms {
+    let mut found = QuestionTerms {
         values: value_terms(question),
         terms: Vec::new(),
     };
@@ -133,12 +133,12 @@ fn known_parts(term: &str, analyser: &Analyser, is_known: &impl Fn(&str) -> bool
         .unwrap_or_default()
 }
 
-struct Terms {
+struct QuestionTerms {
     values: HashSet<String>,
     terms: Vec<QueryTerm>,
 }
 
-impl Terms {
+impl QuestionTerms {
     fn add(&mut self, term: String, weight: f32) {
         let is_value = self.values.contains(&term);
         self.put(term, weight, is_value);

@@ -20,7 +20,7 @@ pub(super) struct IndexedTools<'a> {
 }
 
 #[derive(Debug)]
-pub(super) struct Server {
+pub(super) struct ServerWords {
     name: Arc<str>,
     pub prior: f32,
     pub hash: ContentHash,
@@ -29,7 +29,7 @@ pub(super) struct Server {
 }
 
 #[derive(Debug)]
-pub(super) struct Tool {
+pub(super) struct ToolWords {
     /// The number of its server.
     pub server: u32,
     pub hash: ContentHash,
@@ -40,8 +40,8 @@ pub(super) struct Tool {
 #[derive(Debug, Default)]
 pub(super) struct WordIndex {
     vocabulary: Arc<Vocabulary>,
-    pub servers: Vec<Server>,
-    pub tools: Vec<Tool>,
+    pub servers: Vec<ServerWords>,
+    pub tools: Vec<ToolWords>,
     pub tool_words: LexicalIndex,
     pub server_words: LexicalIndex,
 }
@@ -64,12 +64,12 @@ impl WordIndex {
         for (number, server) in listed.enumerate() {
             let begin = index.tools.len() as u32;
             let tools = server.tools.iter().zip(server.tool_hashes);
-            index.tools.extend(tools.map(|(document, hash)| Tool {
+            index.tools.extend(tools.map(|(document, hash)| ToolWords {
                 server: number as u32,
                 hash: *hash,
                 document: Arc::clone(document),
             }));
-            index.servers.push(Server {
+            index.servers.push(ServerWords {
                 name: Arc::clone(server.name),
                 prior: server.prior,
                 hash: server.hash,

@@ -31,9 +31,9 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{Store, WriteError};
 
-use state::{Follower, Outcome, ToolName};
-use storage::KeptOutcomes;
-use tally::Tally;
+use state::{CallOutcome, OutcomeTracker, ToolName};
+use storage::OutcomeStore;
+use tally::DecayedCounts;
 
 /// Opens the tree of outcomes.
 pub(super) fn open_tree(store: &Store) {
@@ -50,13 +50,13 @@ const WRITE_AGAIN_AFTER: Duration = Duration::from_secs(30);
 const WAITING_TOOLS_MAX: usize = 1_000;
 
 /// Tallies by server and tool.
-type View = HashMap<Arc<str>, HashMap<Arc<str>, Tally>>;
+type OutcomesView = HashMap<Arc<str>, HashMap<Arc<str>, DecayedCounts>>;
 
 /// What came of calls, as far as this node knows. Cheap to clone.
 #[derive(Clone)]
 pub struct Outcomes {
-    kept: KeptOutcomes,
-    view: Arc<ArcSwap<View>>,
+    kept: OutcomeStore,
+    view: Arc<ArcSwap<OutcomesView>>,
 }
 
 impl std::fmt::Debug for Outcomes {
@@ -69,7 +69,7 @@ impl Outcomes {
     /// Those of this store, none of them read yet.
     pub fn new(store: &Store, node: NodeId) -> Self {
         Self {
-            kept: KeptOutcomes::new(store, node),
+            kept: OutcomeStore::new(store, node),
             view: Arc::default(),
         }
     }
@@ -77,7 +77,7 @@ impl Outcomes {
     /// What they say of a server, from -1 (its calls fail, or are not what people mean) to 1; 0 where nothing is known. Of
     /// the server as a whole: that one of its tools is called often says nothing against the one beside it.
     pub fn tool_prior(&self, server: &str) -> f32 {
-        let mut of_server = Tally::default();
+        let mut of_server = DecayedCounts::default();
         if let Some(tools) = self.view.load().get(server) {
             tools.values().for_each(|tally| of_server.add(*tally));
         }
@@ -118,7 +118,7 @@ impl Outcomes {
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
         let outcomes = self.clone();
         let flow = Arc::new(flow);
-        ChildSpec::actor(mailbox, move || Counter {
+        ChildSpec::actor(mailbox, move || OutcomesActor {
             outcomes: outcomes.clone(),
             flow: Arc::clone(&flow) as Arc<dyn Fn() -> broadcast::Receiver<FlowEvent> + Send + Sync>,
             waiting: HashMap::new(),
@@ -139,25 +139,25 @@ impl Outcomes {
 #[derive(Debug, strum::IntoStaticStr)]
 pub enum OutcomesMessage {
     /// This came of calls.
-    Came(Vec<(ToolName, Outcome)>),
+    Came(Vec<(ToolName, CallOutcome)>),
     /// Records have changed, here or at another node.
     Changed,
     /// It is time to write.
     WriteDue,
     /// What was to be written is; or this is not.
-    Written(HashMap<ToolName, Tally>),
+    Written(HashMap<ToolName, DecayedCounts>),
 }
 
 /// Counts outcomes and writes them down.
-struct Counter {
+struct OutcomesActor {
     outcomes: Outcomes,
     flow: Arc<dyn Fn() -> broadcast::Receiver<FlowEvent> + Send + Sync>,
     /// Not written yet.
-    waiting: HashMap<ToolName, Tally>,
+    waiting: HashMap<ToolName, DecayedCounts>,
     is_writing: bool,
 }
 
-impl Actor for Counter {
+impl Actor for OutcomesActor {
     type Message = OutcomesMessage;
     const KIND: &'static str = "outcomes";
 
@@ -171,7 +171,7 @@ impl Actor for Counter {
         let mailbox = ctx.mailbox().clone();
         let mut flow = (self.flow)();
         ctx.spawn("follow conversations", async move {
-            let mut follower = Follower::default();
+            let mut follower = OutcomeTracker::default();
             loop {
                 let outcomes = match flow.recv().await {
                     Ok(event) => follower.see(&event),
@@ -218,14 +218,14 @@ impl Actor for Counter {
     }
 }
 
-impl Counter {
-    fn count(&mut self, outcomes: Vec<(ToolName, Outcome)>) {
+impl OutcomesActor {
+    fn count(&mut self, outcomes: Vec<(ToolName, CallOutcome)>) {
         for (tool, outcome) in outcomes {
             if self.waiting.len() < WAITING_TOOLS_MAX || self.waiting.contains_key(&tool) {
                 self.waiting
                     .entry(tool)
                     .or_default()
-                    .add(Tally::of(outcome, clock::now()));
+                    .add(DecayedCounts::of(outcome, clock::now()));
             }
         }
     }

@@ -43,7 +43,7 @@ pub struct ToolName {
 
 /// What came of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
+pub enum CallOutcome {
     Succeeded,
     /// The call failed, or the tool answered with an error.
     Failed,
@@ -52,30 +52,30 @@ pub enum Outcome {
 }
 
 /// A call, and what was asked with it.
-type Call = (ToolName, String);
+type ObservedCall = (ToolName, String);
 
 /// What is known of a conversation.
 #[derive(Debug, Default)]
-struct Talk {
+struct ConversationCalls {
     question: String,
     /// Whether a tool was chosen for the question. Other calls only read what its answer says.
     has_route: bool,
     /// The calls of the running turn; nothing for a refused one.
-    calls: Vec<Option<Call>>,
+    calls: Vec<Option<ObservedCall>>,
     /// Those that were answered.
-    answered: Vec<Call>,
+    answered: Vec<ObservedCall>,
     /// The only call that answered the previous question: of several, it is unknown which one was wrong.
-    before: Option<Call>,
+    before: Option<ObservedCall>,
 }
 
 #[derive(Debug, Default)]
-pub struct Follower {
-    talks: HashMap<ConversationId, Talk>,
+pub struct OutcomeTracker {
+    talks: HashMap<ConversationId, ConversationCalls>,
 }
 
-impl Follower {
+impl OutcomeTracker {
     /// What an event says of tools.
-    pub fn see(&mut self, event: &FlowEvent) -> Vec<(ToolName, Outcome)> {
+    pub fn see(&mut self, event: &FlowEvent) -> Vec<(ToolName, CallOutcome)> {
         if self.talks.len() >= CONVERSATIONS_MAX && !self.talks.contains_key(&event.conversation_id) {
             self.talks.clear();
         }
@@ -130,36 +130,36 @@ impl Follower {
     }
 }
 
-impl Talk {
-    fn asked(&mut self, question: &str) -> Option<(ToolName, Outcome)> {
+impl ConversationCalls {
+    fn asked(&mut self, question: &str) -> Option<(ToolName, CallOutcome)> {
         question.clone_into(&mut self.question);
         self.has_route = false;
         self.calls.clear();
         let answered = std::mem::take(&mut self.answered);
-        self.before = <[Call; 1]>::try_from(answered).ok().map(|[only]| only);
+        self.before = <[ObservedCall; 1]>::try_from(answered).ok().map(|[only]| only);
         let corrected = says_wrong(question).then(|| self.before.take()).flatten();
-        corrected.map(|(tool, _)| (tool, Outcome::Corrected))
+        corrected.map(|(tool, _)| (tool, CallOutcome::Corrected))
     }
 
-    fn called(&mut self, tool: ToolName, part: Option<&str>) -> Option<(ToolName, Outcome)> {
+    fn called(&mut self, tool: ToolName, part: Option<&str>) -> Option<(ToolName, CallOutcome)> {
         let question = part.unwrap_or(&self.question).to_owned();
         let before = self.before.take();
         let corrected =
             before.filter(|(before, asked)| *before != tool && is_same_question(asked, &question));
         self.calls.push(Some((tool, question)));
-        corrected.map(|(tool, _)| (tool, Outcome::Corrected))
+        corrected.map(|(tool, _)| (tool, CallOutcome::Corrected))
     }
 
     /// `call` is counted from 0.
-    fn ended(&mut self, call: u32, has_failed: bool) -> Option<(ToolName, Outcome)> {
+    fn ended(&mut self, call: u32, has_failed: bool) -> Option<(ToolName, CallOutcome)> {
         // Of a turn that began on another node not all calls are known.
         let call = self.calls.get(call as usize)?.clone()?;
         let tool = call.0.clone();
         if has_failed {
-            return Some((tool, Outcome::Failed));
+            return Some((tool, CallOutcome::Failed));
         }
         self.answered.push(call);
-        Some((tool, Outcome::Succeeded))
+        Some((tool, CallOutcome::Succeeded))
     }
 }
 
@@ -186,7 +186,7 @@ mod tests {
 
     use super::*;
 
-    struct Conversation(Follower, FlowEvent);
+    struct Conversation(OutcomeTracker, FlowEvent);
 
     impl Conversation {
         fn new() -> Self {
@@ -194,10 +194,10 @@ mod tests {
                 "correlation_id": "0af7651916cd43dd8448eb211c80319c", "conversation_id": ulid::Ulid::generate(), "turn_id": ulid::Ulid::generate(),
                 "at": Timestamp::from_unix_ms(0), "event": "UserQueryReceived", "text": ""
             });
-            Self(Follower::default(), serde_json::from_value(event).unwrap())
+            Self(OutcomeTracker::default(), serde_json::from_value(event).unwrap())
         }
 
-        fn step(&mut self, step: FlowStep) -> Vec<(String, Outcome)> {
+        fn step(&mut self, step: FlowStep) -> Vec<(String, CallOutcome)> {
             self.1.step = step;
             let seen = self.0.see(&self.1);
             seen.into_iter()
@@ -206,7 +206,7 @@ mod tests {
         }
 
         /// Asks, has a tool called, and is answered.
-        fn ask(&mut self, text: &str, tool: &str, result: Value) -> Vec<(String, Outcome)> {
+        fn ask(&mut self, text: &str, tool: &str, result: Value) -> Vec<(String, CallOutcome)> {
             let text = text.to_owned();
             let mut seen = self.step(FlowStep::UserQueryReceived {
                 text,
@@ -234,7 +234,7 @@ mod tests {
         }
     }
 
-    fn outcome_of(tool: &str, outcome: Outcome) -> (String, Outcome) {
+    fn outcome_of(tool: &str, outcome: CallOutcome) -> (String, CallOutcome) {
         (tool.to_owned(), outcome)
     }
 
@@ -243,11 +243,11 @@ mod tests {
         let mut talk = Conversation::new();
         assert_eq!(
             talk.ask("a", "x", json!({"content": []})),
-            [outcome_of("x", Outcome::Succeeded)]
+            [outcome_of("x", CallOutcome::Succeeded)]
         );
         assert_eq!(
             talk.ask("b", "x", json!({"isError": true})),
-            [outcome_of("x", Outcome::Failed)]
+            [outcome_of("x", CallOutcome::Failed)]
         );
     }
 
@@ -259,13 +259,13 @@ mod tests {
         assert_eq!(
             seen,
             [
-                outcome_of("weather_texas", Outcome::Corrected),
-                outcome_of("weather", Outcome::Succeeded)
+                outcome_of("weather_texas", CallOutcome::Corrected),
+                outcome_of("weather", CallOutcome::Succeeded)
             ]
         );
         assert_eq!(
             talk.ask("thanks", "x", json!({})),
-            [outcome_of("x", Outcome::Succeeded)]
+            [outcome_of("x", CallOutcome::Succeeded)]
         );
         for text in [
             "no problem, and tomorrow?",
@@ -291,9 +291,13 @@ mod tests {
         let mut talk = Conversation::new();
         talk.ask("list the open issues of the project", "list_projects", json!({}));
         let seen = talk.ask("list open issues of project acme", "list_issues", json!({}));
-        assert_eq!(seen[0], outcome_of("list_projects", Outcome::Corrected));
+        assert_eq!(seen[0], outcome_of("list_projects", CallOutcome::Corrected));
         let seen = talk.ask("what time is it in Tokyo", "time", json!({}));
-        assert_eq!(seen, [outcome_of("time", Outcome::Succeeded)], "another question");
+        assert_eq!(
+            seen,
+            [outcome_of("time", CallOutcome::Succeeded)],
+            "another question"
+        );
     }
 
     #[test]
@@ -332,7 +336,7 @@ mod tests {
             files: Vec::new(),
             table: None,
         });
-        assert_eq!(answered, [outcome_of("list", Outcome::Succeeded)]);
+        assert_eq!(answered, [outcome_of("list", CallOutcome::Succeeded)]);
     }
 
     #[test]
@@ -384,7 +388,7 @@ mod tests {
             files: Vec::new(),
             table: None,
         });
-        assert_eq!(answered, [outcome_of("oslo", Outcome::Succeeded)]);
+        assert_eq!(answered, [outcome_of("oslo", CallOutcome::Succeeded)]);
         let text = "no, that is wrong".to_owned();
         assert_eq!(
             talk.step(FlowStep::UserQueryReceived {

@@ -11,9 +11,9 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeFeed, WriteError};
 
-use super::View;
+use super::OutcomesView;
 use super::state::ToolName;
-use super::tally::Tally;
+use super::tally::DecayedCounts;
 use troupe_tools::document::ContentHash;
 
 const TREE: &str = "router_outcomes";
@@ -26,26 +26,26 @@ const WEIGHT_MIN: f64 = 0.02;
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Record {
+pub(super) struct OutcomeRecord {
     server: String,
     tool: String,
     #[serde(flatten)]
-    tally: Tally,
+    tally: DecayedCounts,
 }
 
 /// The records, and which of them are this node's to write. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct KeptOutcomes {
+pub(super) struct OutcomeStore {
     store: Store,
-    tree: ReplicatedTree<Record>,
+    tree: ReplicatedTree<OutcomeRecord>,
     node: NodeId,
 }
 
-pub(super) fn open_tree(store: &Store) -> ReplicatedTree<Record> {
+pub(super) fn open_tree(store: &Store) -> ReplicatedTree<OutcomeRecord> {
     store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE)
 }
 
-impl KeptOutcomes {
+impl OutcomeStore {
     pub fn new(store: &Store, node: NodeId) -> Self {
         Self {
             store: store.clone(),
@@ -59,11 +59,11 @@ impl KeptOutcomes {
     }
 
     /// All outcomes, those of all nodes together. Reads the disk; what cannot be read is left out.
-    pub fn read(&self) -> View {
-        let mut view = View::new();
+    pub fn read(&self) -> OutcomesView {
+        let mut view = OutcomesView::new();
         for (_, record) in self.tree.scan_prefix("").filter_map(Result::ok) {
             let tools = view.entry(record.server.into()).or_default();
-            let tally: &mut Tally = tools.entry(Arc::from(record.tool)).or_default();
+            let tally: &mut DecayedCounts = tools.entry(Arc::from(record.tool)).or_default();
             tally.add(record.tally);
         }
         view
@@ -73,7 +73,7 @@ impl KeptOutcomes {
     /// added, so that nothing is counted twice.
     pub async fn add(
         &self,
-        outcomes: &mut HashMap<ToolName, Tally>,
+        outcomes: &mut HashMap<ToolName, DecayedCounts>,
         now: Timestamp,
     ) -> Result<(), WriteError> {
         while !outcomes.is_empty() {
@@ -85,10 +85,10 @@ impl KeptOutcomes {
                 if !self.tree.is_writable(&key)? {
                     continue;
                 }
-                let mut record = self.tree.get(&key)?.unwrap_or_else(|| Record {
+                let mut record = self.tree.get(&key)?.unwrap_or_else(|| OutcomeRecord {
                     server: tool.server.clone(),
                     tool: tool.tool.clone(),
-                    tally: Tally::default(),
+                    tally: DecayedCounts::default(),
                 });
                 record.tally.add(*tally);
                 self.tree.put_into(&mut batch, &key, &record)?;
@@ -100,19 +100,19 @@ impl KeptOutcomes {
             }
             written?;
         }
-        let is_past = |record: &Record| record.tally.decayed(now).weight() < WEIGHT_MIN;
+        let is_past = |record: &OutcomeRecord| record.tally.decayed(now).weight() < WEIGHT_MIN;
         self.remove_where(is_past).await.map(|_| ())
     }
 
     /// Removes the records of a tool, of a server, or all; answers of how many tools.
     pub async fn remove(&self, server: Option<&str>, tool: Option<&str>) -> Result<usize, WriteError> {
-        let is_meant = |record: &Record| {
+        let is_meant = |record: &OutcomeRecord| {
             server.is_none_or(|server| record.server == server) && tool.is_none_or(|tool| record.tool == tool)
         };
         self.remove_where(is_meant).await
     }
 
-    async fn remove_where(&self, is_meant: impl Fn(&Record) -> bool) -> Result<usize, WriteError> {
+    async fn remove_where(&self, is_meant: impl Fn(&OutcomeRecord) -> bool) -> Result<usize, WriteError> {
         let mut tools = BTreeSet::new();
         let mut keys = Vec::new();
         for record in self.tree.scan_prefix("") {

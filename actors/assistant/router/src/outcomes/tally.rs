@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::routing::ToolOutcomes;
 use troupe_protocol::time::Timestamp;
 
-use super::state::Outcome;
+use super::state::CallOutcome;
 
 /// After this time an outcome counts half.
 const HALF_LIFE: Duration = Duration::from_secs(14 * 24 * 3_600);
@@ -18,7 +18,7 @@ const DOUBT: f64 = 4.0;
 
 /// Decayed counts as of a moment.
 #[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize)]
-pub struct Tally {
+pub struct DecayedCounts {
     /// When they were as they are here.
     pub at: Timestamp,
     pub succeeded: f64,
@@ -28,15 +28,15 @@ pub struct Tally {
     pub corrected: f64,
 }
 
-impl Tally {
+impl DecayedCounts {
     /// A single outcome.
-    pub fn of(outcome: Outcome, at: Timestamp) -> Self {
+    pub fn of(outcome: CallOutcome, at: Timestamp) -> Self {
         let count = |counted| if outcome == counted { 1.0 } else { 0.0 };
         Self {
             at,
-            succeeded: count(Outcome::Succeeded),
-            failed: count(Outcome::Failed),
-            corrected: count(Outcome::Corrected),
+            succeeded: count(CallOutcome::Succeeded),
+            failed: count(CallOutcome::Failed),
+            corrected: count(CallOutcome::Corrected),
         }
     }
 
@@ -107,10 +107,10 @@ mod tests {
 
     #[test]
     fn an_outcome_counts_half_after_a_fortnight() {
-        let mut tally = Tally::of(Outcome::Succeeded, at(0));
-        tally.add(Tally::of(Outcome::Failed, at(14)));
+        let mut tally = DecayedCounts::of(CallOutcome::Succeeded, at(0));
+        tally.add(DecayedCounts::of(CallOutcome::Failed, at(14)));
         assert!((tally.succeeded - 0.5).abs() < 1e-9 && (tally.failed - 1.0).abs() < 1e-9);
-        tally.add(Tally::of(Outcome::Succeeded, at(0)));
+        tally.add(DecayedCounts::of(CallOutcome::Succeeded, at(0)));
         assert!(
             (tally.succeeded - 1.0).abs() < 1e-9,
             "what comes late has decayed as well"
@@ -121,7 +121,7 @@ mod tests {
     #[test]
     fn few_outcomes_say_little_and_a_correction_outweighs_the_success_before_it() {
         let tool_prior = |succeeded: f64, failed: f64, corrected: f64| {
-            let tally = Tally {
+            let tally = DecayedCounts {
                 at: at(0),
                 succeeded,
                 failed,

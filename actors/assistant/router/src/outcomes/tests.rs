@@ -97,12 +97,12 @@ async fn stored_outcomes_are_not_counted_again() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let log = join(std::slice::from_ref(&store));
-    let kept = KeptOutcomes::new(&store, NodeId::from_ulid(ulid::Ulid(1)));
+    let kept = OutcomeStore::new(&store, NodeId::from_ulid(ulid::Ulid(1)));
     let tool = |tool: &str| ToolName {
         server: "time".to_owned(),
         tool: tool.to_owned(),
     };
-    let once = Tally::of(Outcome::Succeeded, clock::now());
+    let once = DecayedCounts::of(CallOutcome::Succeeded, clock::now());
     let mut waiting: HashMap<_, _> = [(tool("now"), once), (tool("then"), once)].into();
     log.refuse(Some(|| WriteError::NoQuorum {
         reason: String::new(),

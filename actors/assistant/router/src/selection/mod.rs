@@ -23,7 +23,7 @@ use std::sync::Arc;
 use troupe_protocol::routing::{Candidate, Decision, ToolMatch};
 
 use super::index::question::QueryTerm;
-use super::index::{Query, Signals, ToolIndex};
+use super::index::{RankingSignals, ToolIndex, ToolQuery};
 pub use ties::{break_ties, join_twins};
 use troupe_tools::document::ToolDocument;
 
@@ -56,7 +56,7 @@ pub const OFFER_CONFIDENCE_MIN: f32 = 0.2;
 const TIE_SHARE: f32 = 0.02;
 
 #[derive(Debug, Clone)]
-pub struct Ranked {
+pub struct RankedTool {
     pub tool: Arc<ToolDocument>,
     pub score: f32,
     /// The share of the best lexical score.
@@ -70,7 +70,7 @@ pub struct Ranked {
     pub same_at: Vec<Arc<str>>,
 }
 
-impl Ranked {
+impl RankedTool {
     /// As it appears in an explanation.
     pub fn to_candidate(&self) -> Candidate {
         Candidate {
@@ -108,23 +108,23 @@ impl Ranked {
 /// The best tools for a question among those `allowed`, best first; tools without any signal are left out.
 pub fn rank(
     index: &ToolIndex,
-    query: &Query,
+    query: &ToolQuery,
     limit: usize,
     allowed: impl Fn(&ToolDocument) -> bool,
-) -> Vec<Ranked> {
+) -> Vec<RankedTool> {
     let terms = index.terms(query);
     let signals = index.signals(query, &terms, allowed);
-    let best = Best {
+    let best = BestSignals {
         is_foreign: query.knows_languages && is_foreign(index, &terms, &signals),
-        ..Best::of(&signals)
+        ..BestSignals::of(&signals)
     };
-    let scored: Vec<(f32, &Signals)> = signals
+    let scored: Vec<(f32, &RankingSignals)> = signals
         .iter()
         .map(|signal| (best.fuse(signal), signal))
         .filter(|(score, _)| *score > 0.0)
         .collect();
-    let to_ranked = |(score, signal): (f32, &Signals)| {
-        Some(Ranked {
+    let to_ranked = |(score, signal): (f32, &RankingSignals)| {
+        Some(RankedTool {
             tool: Arc::clone(index.numbered(signal.number)?),
             score,
             lexical: share(signal.lexical, best.lexical),
@@ -146,7 +146,7 @@ pub fn rank(
 
 /// Whether a question's words say nothing about tools, and its meaning is known all the same. Who names a tool speaks its language,
 /// however much else they say.
-fn is_foreign(index: &ToolIndex, terms: &[QueryTerm], signals: &[Signals]) -> bool {
+fn is_foreign(index: &ToolIndex, terms: &[QueryTerm], signals: &[RankingSignals]) -> bool {
     let understood = signals.iter().filter(|signal| signal.dense.is_some());
     let best = understood.max_by(|a, b| a.lexical.total_cmp(&b.lexical));
     best.is_some_and(|best| {
@@ -156,8 +156,8 @@ fn is_foreign(index: &ToolIndex, terms: &[QueryTerm], signals: &[Signals]) -> bo
 }
 
 /// The `limit` best, best first; of equals the one that comes first in the index.
-fn first(mut scored: Vec<(f32, &Signals)>, limit: usize) -> Vec<(f32, &Signals)> {
-    let order = |(a, of_a): &(f32, &Signals), (b, of_b): &(f32, &Signals)| {
+fn first(mut scored: Vec<(f32, &RankingSignals)>, limit: usize) -> Vec<(f32, &RankingSignals)> {
+    let order = |(a, of_a): &(f32, &RankingSignals), (b, of_b): &(f32, &RankingSignals)| {
         b.total_cmp(a).then(of_a.number.cmp(&of_b.number))
     };
     if limit == 0 {
@@ -172,7 +172,7 @@ fn first(mut scored: Vec<(f32, &Signals)>, limit: usize) -> Vec<(f32, &Signals)>
 }
 
 /// What follows from a ranking.
-pub fn decide(ranked: &[Ranked]) -> Decision {
+pub fn decide(ranked: &[RankedTool]) -> Decision {
     let Some(first) = ranked.first() else {
         return Decision::Nothing;
     };
@@ -213,7 +213,7 @@ pub fn logistic(logit: f32) -> f32 {
 }
 
 /// The best value of each signal in one search.
-struct Best {
+struct BestSignals {
     /// Words count for nothing where the meaning is known.
     is_foreign: bool,
     lexical: f32,
@@ -222,9 +222,9 @@ struct Best {
     server_dense: f32,
 }
 
-impl Best {
-    fn of(signals: &[Signals]) -> Self {
-        let best = |of: fn(&Signals) -> f32| signals.iter().map(of).fold(0.0, f32::max);
+impl BestSignals {
+    fn of(signals: &[RankingSignals]) -> Self {
+        let best = |of: fn(&RankingSignals) -> f32| signals.iter().map(of).fold(0.0, f32::max);
         Self {
             is_foreign: false,
             lexical: best(|s| s.lexical),
@@ -235,7 +235,7 @@ impl Best {
     }
 
     /// From 0 to 1, before the prior.
-    fn fuse(&self, signal: &Signals) -> f32 {
+    fn fuse(&self, signal: &RankingSignals) -> f32 {
         let tool = self.mix(
             share(signal.lexical, self.lexical),
             signal.dense.map(|cosine| share(cosine, self.dense)),

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::*;
 use crate::index::dense::QuantizedVector;
 use crate::index::meaning::QueryVectors;
-use crate::index::{Catalog, Vectors};
+use crate::index::{TextVectors, ToolCatalog};
 use troupe_multimodal::embedding::Vector;
 use troupe_tools::document::{ServerDocument, ToolHints};
 
@@ -33,8 +33,8 @@ fn server(name: &str, prior: f32, tools: Vec<Arc<ToolDocument>>) -> ServerDocume
     }
 }
 
-fn catalog() -> Catalog {
-    let mut catalog = Catalog::default();
+fn catalog() -> ToolCatalog {
+    let mut catalog = ToolCatalog::default();
     let time = vec![
         tool(
             "time",
@@ -75,9 +75,9 @@ fn catalog() -> Catalog {
     catalog
 }
 
-fn best(question: &str) -> (Decision, Vec<Ranked>) {
+fn best(question: &str) -> (Decision, Vec<RankedTool>) {
     let index = catalog().build(&Default::default());
-    let ranked = rank(&index, &Query::new(question, None), 5, |_| true);
+    let ranked = rank(&index, &ToolQuery::new(question, None), 5, |_| true);
     (decide(&ranked), ranked)
 }
 
@@ -108,7 +108,7 @@ fn nothing_is_called_for_small_talk() {
 #[test]
 fn forbidden_tools_do_not_affect_the_ranking() {
     let index = catalog().build(&Default::default());
-    let ranked = rank(&index, &Query::new("current time", None), 5, |tool| {
+    let ranked = rank(&index, &ToolQuery::new("current time", None), 5, |tool| {
         &*tool.server != "time"
     });
     assert_eq!(ranked[0].tool.name, "current_time");
@@ -120,13 +120,13 @@ fn forbidden_tools_do_not_affect_the_ranking() {
 
 #[test]
 fn a_tie_between_tools_with_effects_is_asked_about() {
-    let mut catalog = Catalog::default();
+    let mut catalog = ToolCatalog::default();
     for name in ["alpha", "beta"] {
         let delete = tool(name, "delete_record", "Delete a record", &["id"]);
         catalog.upsert(server(name, 0.0, vec![delete])).unwrap();
     }
     let index = catalog.build(&Default::default());
-    let mut ranked = rank(&index, &Query::new("delete the record", None), 5, |_| true);
+    let mut ranked = rank(&index, &ToolQuery::new("delete the record", None), 5, |_| true);
     assert_eq!(decide(&ranked), Decision::Ask);
     ranked[1].yields = true;
     assert_eq!(
@@ -160,12 +160,12 @@ fn a_removed_server_is_found_no_longer_and_an_unchanged_one_changes_nothing() {
     assert!(!catalog.upsert(unchanged).unwrap());
     assert!(catalog.remove("git"));
     let index = catalog.build(&Default::default());
-    assert!(rank(&index, &Query::new("git log of commits", None), 5, |_| true).is_empty());
+    assert!(rank(&index, &ToolQuery::new("git log of commits", None), 5, |_| true).is_empty());
 }
 
 #[test]
 fn the_tool_prior_decides_only_between_close_scores() {
-    let mut catalog = Catalog::default();
+    let mut catalog = ToolCatalog::default();
     for (name, tool_name, description) in [
         ("alpha", "get_current_time", "Get current time"),
         ("beta", "get_current_time", "Get current time"),
@@ -176,7 +176,7 @@ fn the_tool_prior_decides_only_between_close_scores() {
     }
     let index = catalog.build(&Default::default());
     let first = |favourite: &str| {
-        let mut ranked = rank(&index, &Query::new("current time", None), 5, |_| true);
+        let mut ranked = rank(&index, &ToolQuery::new("current time", None), 5, |_| true);
         let tool_prior = |tool: &ToolDocument| if &*tool.server == favourite { 1.0 } else { -1.0 };
         break_ties(&mut ranked, tool_prior);
         ranked[0].tool.server.to_string()
@@ -190,7 +190,7 @@ fn the_tool_prior_decides_only_between_close_scores() {
 
 #[test]
 fn identical_tools_are_offered_once() {
-    let mut catalog = Catalog::default();
+    let mut catalog = ToolCatalog::default();
     for name in ["alpha", "beta", "gamma"] {
         let description = if name == "gamma" {
             "Delete a record for good"
@@ -201,7 +201,7 @@ fn identical_tools_are_offered_once() {
         catalog.upsert(server(name, 0.0, vec![delete])).unwrap();
     }
     let index = catalog.build(&Default::default());
-    let ranked = rank(&index, &Query::new("delete the record", None), 5, |_| true);
+    let ranked = rank(&index, &ToolQuery::new("delete the record", None), 5, |_| true);
     let joined = join_twins(ranked.clone());
     let of_alpha = joined.iter().find(|one| &*one.tool.server == "alpha").unwrap();
     assert_eq!(
@@ -217,8 +217,8 @@ fn a_question_in_another_language_is_ranked_by_meaning_where_the_model_knows_it(
     // A model that tells time from all else.
     let vector = |is_time| Vector::from(if is_time { [1.0, 0.0] } else { [0.0, 1.0] });
     let catalog = catalog();
-    let texts = catalog.texts_to_embed(&Vectors::new()).into_iter();
-    let vectors: Vectors = texts
+    let texts = catalog.texts_to_embed(&TextVectors::new()).into_iter();
+    let vectors: TextVectors = texts
         .map(|(hash, text)| (hash, QuantizedVector::of(&vector(text.contains("time")))))
         .collect();
     let index = catalog.build(&vectors);
@@ -227,7 +227,7 @@ fn a_question_in_another_language_is_ranked_by_meaning_where_the_model_knows_it(
             tool: vector(true),
             server: vector(true),
         };
-        let query = Query::new(question, Some(vectors)).by_who_knows_languages(knows_languages);
+        let query = ToolQuery::new(question, Some(vectors)).by_who_knows_languages(knows_languages);
         rank(&index, &query, 5, |_| true)
     };
     // A log is none here: somebody lied.

@@ -28,23 +28,23 @@ fn tools(names: &[&str]) -> Vec<ToolDescriptor> {
     names.iter().map(tool).collect()
 }
 
-fn read(server: &str) -> Effect {
-    Effect::ReadTools {
+fn read(server: &str) -> RouterEffect {
+    RouterEffect::ReadTools {
         server: name(server),
         failures: 0,
     }
 }
 
-fn recall(servers: &[&str]) -> Effect {
-    Effect::Recall(servers.iter().map(|text| (name(text), String::new())).collect())
+fn recall(servers: &[&str]) -> RouterEffect {
+    RouterEffect::Recall(servers.iter().map(|text| (name(text), String::new())).collect())
 }
 
-fn keep(server: &str, names: &[&str]) -> Effect {
-    Effect::Keep(name(server), document(&name(server), "", &tools(names)).tools)
+fn keep(server: &str, names: &[&str]) -> RouterEffect {
+    RouterEffect::Keep(name(server), document(&name(server), "", &tools(names)).tools)
 }
 
-/// What the actor does on [`Effect::Recall`], with these tools kept of each server.
-fn look_up(state: &mut RouterState, servers: &[&str], kept: &[&str]) -> Catalog {
+/// What the actor does on [`RouterEffect::Recall`], with these tools kept of each server.
+fn look_up(state: &mut RouterState, servers: &[&str], kept: &[&str]) -> ToolCatalog {
     let mut recall = servers.iter().map(|text| (name(text), String::new())).collect();
     let mut catalog = state.begin_recall(&mut recall);
     for (server, description) in recall {
@@ -65,7 +65,7 @@ fn a_server_is_read_when_it_comes_and_dropped_when_it_goes() {
     assert_eq!(state.live(live(&["a", "b"], true)), []);
     assert_eq!(
         state.tools_read(&name("a"), Ok(&tools(&["x", "y"]))),
-        [Effect::Publish, keep("a", &["x", "y"])]
+        [RouterEffect::Publish, keep("a", &["x", "y"])]
     );
     assert_eq!((state.tools_count(), state.unread_count()), (2, 1));
     assert_eq!(
@@ -73,7 +73,7 @@ fn a_server_is_read_when_it_comes_and_dropped_when_it_goes() {
         [],
         "nothing has changed"
     );
-    assert_eq!(state.live(live(&["b"], true)), [Effect::Publish]);
+    assert_eq!(state.live(live(&["b"], true)), [RouterEffect::Publish]);
     assert_eq!(state.tools_count(), 0);
     assert_eq!(
         state.tools_read(&name("a"), Ok(&tools(&["x"]))),
@@ -88,7 +88,7 @@ fn stored_tools_are_used_until_a_server_is_reached() {
     assert_eq!(state.live(live(&["a"], false)), [recall(&["a"])]);
     assert_eq!(state.tools_changed(&name("a")), [], "it cannot be asked");
     let recalled = look_up(&mut state, &["a"], &["x"]);
-    assert_eq!(state.recalled(recalled), [Effect::Publish]);
+    assert_eq!(state.recalled(recalled), [RouterEffect::Publish]);
     assert_eq!(state.tools_count(), 1);
     assert_eq!(state.kept_changed([name("a"), name("unknown")]), [recall(&["a"])]);
 
@@ -134,7 +134,7 @@ fn a_change_during_a_read_leads_to_one_more() {
     assert_eq!(state.tools_changed(&name("a")), []);
     assert_eq!(
         state.tools_read(&name("a"), Ok(&tools(&["x"]))),
-        [Effect::Publish, keep("a", &["x"]), read("a")]
+        [RouterEffect::Publish, keep("a", &["x"]), read("a")]
     );
     assert_eq!(state.tools_changed(&name("unknown")), []);
 }
@@ -146,7 +146,7 @@ fn a_failure_is_retried_with_the_number_of_failures() {
     let failures: Vec<u32> = (0..3)
         .map(
             |_| match state.tools_read(&name("a"), Err("gone".to_owned())).pop() {
-                Some(Effect::ReadTools { failures, .. }) => failures,
+                Some(RouterEffect::ReadTools { failures, .. }) => failures,
                 other => panic!("{other:?}"),
             },
         )
@@ -160,7 +160,7 @@ fn texts_are_embedded_once_the_model_is_ready_and_once_only() {
     let mut state = RouterState::default();
     state.live(live(&["a"], true));
     state.tools_read(&name("a"), Ok(&tools(&["x"])));
-    assert_eq!(state.model_ready(), [Effect::Embed]);
+    assert_eq!(state.model_ready(), [RouterEffect::Embed]);
     let (catalog, vectors) = state.sources();
     let texts = catalog.texts_to_embed(&vectors);
     assert_eq!(texts.len(), 2, "the tool and its server");
@@ -170,14 +170,14 @@ fn texts_are_embedded_once_the_model_is_ready_and_once_only() {
         .collect();
     assert_eq!(
         state.embedded(vectors),
-        [Effect::PublishVectors],
+        [RouterEffect::PublishVectors],
         "the words are as they were"
     );
     state.live(Vec::new());
     state.live(live(&["a"], true));
     assert_eq!(
         state.tools_read(&name("a"), Ok(&tools(&["x"]))),
-        [Effect::Publish, keep("a", &["x"])],
+        [RouterEffect::Publish, keep("a", &["x"])],
         "its vectors are still there"
     );
 }

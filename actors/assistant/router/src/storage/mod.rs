@@ -15,16 +15,16 @@ use troupe_store::Store;
 
 use troupe_tools::document::ContentHash;
 
-pub use tools::KeptTools;
-pub use vectors::KeptVectors;
+pub use tools::ToolStore;
+pub use vectors::VectorStore;
 
 /// What is kept, and with whom the work is shared.
 #[derive(Clone)]
 pub struct RouterStorage {
     /// The tools of servers.
-    pub tools: KeptTools,
+    pub tools: ToolStore,
     /// The vectors of texts.
-    pub vectors: KeptVectors,
+    pub vectors: VectorStore,
     /// Which part of new texts is this node's to embed.
     pub share: Arc<dyn Fn() -> WorkShare + Send + Sync>,
 }
@@ -33,8 +33,8 @@ impl RouterStorage {
     /// What is kept in this store, with vectors of this kind.
     pub fn new(store: &Store, kind: &Arc<str>, share: Arc<dyn Fn() -> WorkShare + Send + Sync>) -> Self {
         Self {
-            tools: KeptTools::new(store),
-            vectors: KeptVectors::new(store, Arc::clone(kind)),
+            tools: ToolStore::new(store),
+            vectors: VectorStore::new(store, Arc::clone(kind)),
             share,
         }
     }

@@ -29,7 +29,7 @@ const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::Non
 const INSTRUCTIONS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-struct Piece {
+struct ToolsPiece {
     /// Of which text it is a piece.
     digest: String,
     /// How many pieces that text has.
@@ -39,7 +39,7 @@ struct Piece {
 
 /// A tool, as it is kept.
 #[derive(Serialize, Deserialize)]
-struct KeptTool {
+struct StoredTool {
     name: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     title: Option<String>,
@@ -50,14 +50,14 @@ struct KeptTool {
 
 /// The tools of servers. Cheap to clone.
 #[derive(Clone)]
-pub struct KeptTools {
+pub struct ToolStore {
     store: Store,
-    tree: ReplicatedTree<Piece>,
+    tree: ReplicatedTree<ToolsPiece>,
     /// What each server says about its tools.
     instructions: ReplicatedTree<String>,
 }
 
-impl KeptTools {
+impl ToolStore {
     /// Those of this store.
     pub fn new(store: &Store) -> Self {
         Self {
@@ -93,13 +93,13 @@ impl KeptTools {
     /// disk.
     pub fn of(&self, server: &ServerName) -> Option<Vec<Arc<ToolDocument>>> {
         let pieces = self.tree.scan_prefix(&prefix(server));
-        let pieces: Vec<Piece> = pieces.map(|piece| Some(piece.ok()?.1)).collect::<Option<_>>()?;
+        let pieces: Vec<ToolsPiece> = pieces.map(|piece| Some(piece.ok()?.1)).collect::<Option<_>>()?;
         let first = pieces.first()?;
         let is_whole = first.count == pieces.len() && pieces.iter().all(|piece| piece.digest == first.digest);
         let text: String = pieces.iter().map(|piece| piece.text.as_str()).collect();
-        let tools: Vec<KeptTool> = is_whole.then(|| serde_json::from_str(&text).ok())??;
+        let tools: Vec<StoredTool> = is_whole.then(|| serde_json::from_str(&text).ok())??;
         let name: Arc<str> = server.as_str().into();
-        let document = |tool: KeptTool| {
+        let document = |tool: StoredTool| {
             Arc::new(ToolDocument {
                 server: Arc::clone(&name),
                 name: tool.name,
@@ -194,7 +194,7 @@ impl KeptTools {
         server: &ServerName,
         tools: &[Arc<ToolDocument>],
     ) -> Result<Vec<RecordBatch>, WriteError> {
-        let text = serde_json::to_string(&tools.iter().map(|tool| KeptTool::of(tool)).collect::<Vec<_>>());
+        let text = serde_json::to_string(&tools.iter().map(|tool| StoredTool::of(tool)).collect::<Vec<_>>());
         let text = text.unwrap_or_default();
         if text.len() > SERVER_BYTES_MAX {
             tracing::info!(%server, bytes = text.len(), "the list of tools is too long to store; after each start, the node reads the list from the server again");
@@ -219,7 +219,7 @@ impl KeptTools {
     }
 }
 
-impl KeptTool {
+impl StoredTool {
     fn of(tool: &ToolDocument) -> Self {
         Self {
             name: tool.name.clone(),
@@ -231,7 +231,7 @@ impl KeptTool {
     }
 }
 
-fn pieces_of(text: &str) -> Vec<Piece> {
+fn pieces_of(text: &str) -> Vec<ToolsPiece> {
     let mut texts = Vec::new();
     let mut rest = text;
     while rest.len() > PIECE_BYTES_MAX {
@@ -242,7 +242,7 @@ fn pieces_of(text: &str) -> Vec<Piece> {
     texts.push(rest);
     let digest = hex::encode(&ContentHash::of(text).0[..16]);
     let count = texts.len();
-    let piece = |text: &str| Piece {
+    let piece = |text: &str| ToolsPiece {
         digest: digest.clone(),
         count,
         text: text.to_owned(),
@@ -287,7 +287,7 @@ mod tests {
     async fn tools_are_kept_in_pieces_and_written_only_when_they_differ() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let kept = KeptTools::new(&store);
+        let kept = ToolStore::new(&store);
         let [large, small]: [ServerName; 2] = ["large", "small"].map(|name| name.parse().unwrap());
         let mut feed = kept.follow();
         let both = vec![
@@ -316,13 +316,13 @@ mod tests {
     async fn tools_of_which_a_piece_is_missing_or_of_another_text_are_not_there() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let kept = KeptTools::new(&store);
+        let kept = ToolStore::new(&store);
         let server: ServerName = "large".parse().unwrap();
         kept.keep(vec![(server.clone(), tools(&server, 500))])
             .await
             .unwrap();
         let whole = kept.tree.get(&key(&server, 1)).unwrap().unwrap();
-        let other = Piece {
+        let other = ToolsPiece {
             digest: "other".to_owned(),
             ..whole.clone()
         };

@@ -26,7 +26,7 @@ const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::Non
 
 /// A vector, as it is kept.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct KeptVector {
+pub struct StoredVector {
     /// Of which kind it is: only those of one kind can be compared.
     #[serde(rename = "model")]
     kind: String,
@@ -34,7 +34,7 @@ pub struct KeptVector {
     values: String,
 }
 
-impl KeptVector {
+impl StoredVector {
     /// As this vector of this kind is kept.
     pub fn of(vector: &QuantizedVector, kind: &str) -> Self {
         let bytes: Vec<u8> = vector.numbers().iter().map(|number| *number as u8).collect();
@@ -53,13 +53,13 @@ impl KeptVector {
 
 /// The vectors. Cheap to clone.
 #[derive(Clone)]
-pub struct KeptVectors {
+pub struct VectorStore {
     store: Store,
-    tree: ReplicatedTree<KeptVector>,
+    tree: ReplicatedTree<StoredVector>,
     kind: Arc<str>,
 }
 
-impl KeptVectors {
+impl VectorStore {
     /// The vectors of this kind in this store; others are computed again.
     pub fn new(store: &Store, kind: Arc<str>) -> Self {
         Self {
@@ -90,7 +90,7 @@ impl KeptVectors {
                 self.write(std::mem::take(&mut batch)).await?;
             }
             let key = key(hash);
-            let vector = KeptVector::of(vector, &self.kind);
+            let vector = StoredVector::of(vector, &self.kind);
             if self.tree.is_writable(&key)? {
                 self.tree.put_into(&mut batch, &key, &vector)?;
             }
@@ -149,10 +149,10 @@ mod tests {
     #[test]
     fn a_vector_is_what_was_kept_unless_another_model_made_it() {
         let vector = QuantizedVector::of(&[0.3, -0.4, 0.0]);
-        let kept = KeptVector::of(&vector, "one");
+        let kept = StoredVector::of(&vector, "one");
         assert_eq!(kept.vector("one"), Some(vector));
         assert_eq!(kept.vector("other"), None);
         let nowhere = QuantizedVector::of(&[0.0; 4]);
-        assert_eq!(KeptVector::of(&nowhere, "one").vector("one"), None);
+        assert_eq!(StoredVector::of(&nowhere, "one").vector("one"), None);
     }
 }

@@ -18,16 +18,16 @@ pub fn literal_of_any_size(text: &str) -> Option<Value> {
     if !text.starts_with(['[', '{']) {
         return None;
     }
-    let mut reader = Reader { rest: text };
+    let mut reader = PythonLiteralParser { rest: text };
     let value = reader.value(0)?;
     reader.rest.trim().is_empty().then_some(value)
 }
 
-struct Reader<'a> {
+struct PythonLiteralParser<'a> {
     rest: &'a str,
 }
 
-impl Reader<'_> {
+impl PythonLiteralParser<'_> {
     /// Skips blanks, and this token if it comes next.
     fn take(&mut self, token: &str) -> bool {
         self.rest = self.rest.trim_start();

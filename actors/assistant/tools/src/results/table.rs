@@ -35,12 +35,12 @@ pub struct TableText {
     pub is_truncated: bool,
     /// What a reader of the rows must know.
     pub notes: Vec<String>,
-    original: Original,
+    original: OriginalCells,
 }
 
 /// The cells as the result has them. Markdown loses line breaks, and spaces at the ends.
 #[derive(Debug, Default)]
-enum Original {
+enum OriginalCells {
     #[default]
     Markdown,
     Csv(String),
@@ -81,9 +81,9 @@ impl TableText {
     pub fn as_csv(&self) -> Option<Vec<u8>> {
         let (names, rows) = self.only_table()?;
         let written = match &self.original {
-            Original::Csv(text) => for_spreadsheets(text),
-            Original::Records(rows) => csv_of(rows, b','),
-            Original::Markdown => {
+            OriginalCells::Csv(text) => for_spreadsheets(text),
+            OriginalCells::Records(rows) => csv_of(rows, b','),
+            OriginalCells::Markdown => {
                 let row = |line| {
                     cells(line)
                         .iter()
@@ -121,7 +121,7 @@ impl TableText {
 
     fn of_csv(file: Vec<u8>) -> Option<Self> {
         let mut table = Self {
-            original: String::from_utf8(file.clone()).map_or(Original::Markdown, Original::Csv),
+            original: String::from_utf8(file.clone()).map_or(OriginalCells::Markdown, OriginalCells::Csv),
             ..Self::default()
         };
         let read = troupe_reading::read(Kind::Csv, None, file, &mut |part| {
@@ -214,7 +214,7 @@ impl TableText {
             layout: Layout::Records,
             is_truncated: false,
             notes: Vec::from_iter(has_booleans.then(|| BOOLEANS.to_owned())),
-            original: Original::Records(records),
+            original: OriginalCells::Records(records),
         }
     }
 }

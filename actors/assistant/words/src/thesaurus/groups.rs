@@ -10,8 +10,8 @@ use crate::analysis;
 /// Signs within a phrase: "stand-in", "can't".
 const JOINTS: [char; 4] = ['-', '‑', '\'', '’'];
 
-pub static GROUPS: LazyLock<Groups> = LazyLock::new(|| {
-    let mut groups = Groups::default();
+pub static GROUPS: LazyLock<SynonymGroups> = LazyLock::new(|| {
+    let mut groups = SynonymGroups::default();
     for file in [GENERAL].into_iter().chain(TRADES) {
         lines(file).for_each(|members| groups.add(&members));
     }
@@ -30,7 +30,7 @@ struct Phrase {
 }
 
 #[derive(Debug, Default)]
-pub struct Groups {
+pub struct SynonymGroups {
     phrases: Vec<Phrase>,
     by_stems: HashMap<String, PhraseId>,
     /// The members of each group.
@@ -39,12 +39,12 @@ pub struct Groups {
     longest: HashMap<String, usize>,
 }
 
-impl Groups {
+impl SynonymGroups {
     fn add(&mut self, members: &[&'static str]) {
         let group = self.members.len();
         let mut ids: Vec<PhraseId> = Vec::new();
         for &text in members {
-            let words = Words::of(text);
+            let words = PhraseWords::of(text);
             let Some(stems) = words.stems(0, words.len()) else {
                 continue;
             };
@@ -71,7 +71,7 @@ impl Groups {
     }
 
     /// How many words the longest phrase has that may begin at a word.
-    pub fn longest_at(&self, words: &Words<'_>, at: usize) -> usize {
+    pub fn longest_at(&self, words: &PhraseWords<'_>, at: usize) -> usize {
         let first = words.words.get(at).map(|(_, stem)| stem);
         first
             .and_then(|first| self.longest.get(first))
@@ -80,7 +80,7 @@ impl Groups {
     }
 
     /// The phrase of this many words that begins at a word.
-    pub fn phrase(&self, words: &Words<'_>, at: usize, length: usize) -> Option<PhraseId> {
+    pub fn phrase(&self, words: &PhraseWords<'_>, at: usize, length: usize) -> Option<PhraseId> {
         if length > self.longest_at(words, at) {
             return None;
         }
@@ -101,13 +101,13 @@ impl Groups {
 }
 
 /// A text as words that may form phrases.
-pub struct Words<'a> {
+pub struct PhraseWords<'a> {
     text: &'a str,
     /// Where each stands, and its stem.
     words: Vec<(Range<usize>, String)>,
 }
 
-impl<'a> Words<'a> {
+impl<'a> PhraseWords<'a> {
     pub fn of(text: &'a str) -> Self {
         let mut words = analysis::stems(text);
         for (range, stem) in &mut words {

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use super::groups::{GROUPS, PhraseId, Words};
+use super::groups::{GROUPS, PhraseId, PhraseWords};
 use super::{Vocabulary, synonyms};
 use crate::analysis;
 
@@ -61,7 +61,7 @@ pub fn translated<'q>(question: &'q str, vocabulary: &Vocabulary) -> Cow<'q, str
 
 /// Whether a vocabulary has the words of a longer phrase one by one, so that the question needs no translation there.
 fn has_words(vocabulary: &Vocabulary, phrase: &str) -> bool {
-    let words = Words::of(phrase);
+    let words = PhraseWords::of(phrase);
     let is_known = |at: usize| {
         let word = words.written(at, 1).to_lowercase();
         let is_there = || {
@@ -110,7 +110,7 @@ pub fn other_phrases(question: &str) -> Vec<(Range<usize>, &'static str)> {
 /// Goes through the phrases of a question that may be replaced, the longest first. `takes` says whether the words of a phrase are done with;
 /// otherwise shorter phrases may have them.
 fn take_phrases(question: &str, mut takes: impl FnMut(Range<usize>, PhraseId) -> bool) {
-    let words = Words::of(question);
+    let words = PhraseWords::of(question);
     let mut taken = fixed(question, &words);
     for length in (1..=PHRASE_WORDS_MAX.min(words.len())).rev() {
         for at in 0..=words.len() - length {
@@ -129,7 +129,7 @@ fn take_phrases(question: &str, mut takes: impl FnMut(Range<usize>, PhraseId) ->
 }
 
 /// Which words stay as they are: question words, names, numbers and quotations.
-fn fixed(question: &str, words: &Words<'_>) -> Vec<bool> {
+fn fixed(question: &str, words: &PhraseWords<'_>) -> Vec<bool> {
     // In a question written in capitals only, capitals do not mark names.
     let has_names = question.contains(char::is_lowercase);
     let mut end = 0;

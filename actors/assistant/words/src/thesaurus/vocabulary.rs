@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::groups::{GROUPS, PhraseId, Words};
+use super::groups::{GROUPS, PhraseId, PhraseWords};
 
 /// Words that are read for one vocabulary. What follows is ignored.
 const WORDS_MAX: usize = 20_000;
@@ -12,7 +12,7 @@ const CUSTOMERS: &str = "camper client customer guest people visitor";
 
 /// Where a phrase stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Source {
+enum PhraseSource {
     Text,
     ColumnName,
     Cell,
@@ -20,7 +20,7 @@ enum Source {
 
 /// How a phrase is written.
 #[derive(Debug, Default)]
-struct Said {
+struct PhraseSpelling {
     /// As within a sentence.
     written: String,
     count: usize,
@@ -36,29 +36,29 @@ struct Said {
 pub struct Vocabulary {
     /// How many words were read.
     words: usize,
-    said: HashMap<PhraseId, Said>,
+    said: HashMap<PhraseId, PhraseSpelling>,
 }
 
 impl Vocabulary {
     pub fn add(&mut self, text: &str) {
-        self.read(text, Source::Text);
+        self.read(text, PhraseSource::Text);
     }
 
     /// Adds the name of a column. Of several members of a group, questions get the one that names a column.
     pub fn add_name(&mut self, name: &str) {
-        self.read(name, Source::ColumnName);
+        self.read(name, PhraseSource::ColumnName);
     }
 
     /// Adds a cell. Questions get its phrase only if that is the whole value.
     pub fn add_cell(&mut self, cell: &str) {
-        self.read(cell, Source::Cell);
+        self.read(cell, PhraseSource::Cell);
     }
 
-    fn read(&mut self, text: &str, source: Source) {
+    fn read(&mut self, text: &str, source: PhraseSource) {
         if self.words >= WORDS_MAX {
             return;
         }
-        let words = Words::of(text);
+        let words = PhraseWords::of(text);
         self.words += words.len();
         for at in 0..words.len() {
             for length in 1..=GROUPS.longest_at(&words, at) {
@@ -71,9 +71,9 @@ impl Vocabulary {
                 }
                 let said = self.said.entry(phrase).or_default();
                 said.count += 1;
-                said.is_name |= source == Source::ColumnName;
-                said.is_in_text |= source == Source::Text;
-                said.is_value |= source == Source::Cell && length == words.len();
+                said.is_name |= source == PhraseSource::ColumnName;
+                said.is_in_text |= source == PhraseSource::Text;
+                said.is_value |= source == PhraseSource::Cell && length == words.len();
                 // The choice must not depend on the order of the texts.
                 let is_first = said.written.is_empty();
                 let order = |text: &str| (text.len(), text.to_owned());
@@ -92,8 +92,9 @@ impl Vocabulary {
     pub(super) fn others_for(&self, phrase: PhraseId) -> Vec<&str> {
         let said = GROUPS.others(phrase).filter_map(|other| self.said.get(&other));
         let is_of_customers = CUSTOMERS.split(' ').any(|word| word == GROUPS.text(phrase));
-        let is_fit = |said: &&Said| said.is_name || said.is_in_text || (said.is_value && !is_of_customers);
-        let mut said: Vec<&Said> = said.filter(is_fit).collect();
+        let is_fit =
+            |said: &&PhraseSpelling| said.is_name || said.is_in_text || (said.is_value && !is_of_customers);
+        let mut said: Vec<&PhraseSpelling> = said.filter(is_fit).collect();
         said.sort_by_key(|said| (!said.is_name, said.count));
         let mut written: Vec<&str> = Vec::new();
         for said in said {

@@ -11,10 +11,10 @@ use troupe_protocol::mcp::Era;
 use troupe_runtime::Deadline;
 
 use super::{META_KEY, error_result};
-use crate::answer::Answer;
-use crate::endpoint::Endpoint;
+use crate::answer::GatewayResponse;
+use crate::endpoint::McpEndpoint;
 use crate::gateway::Gateway;
-use crate::gateway::refusal::Refusal;
+use crate::gateway::refusal::GatewayRefusal;
 
 /// The key of `_meta` with the ID of a call that has ended. Programs take [`META_KEY`] as a reason to repeat their call.
 const ENDED_META_KEY: &str = "troupe/earlierCall";
@@ -24,14 +24,14 @@ impl Gateway {
     pub(in crate::gateway) async fn about_earlier_call(
         &self,
         call: Box<EarlierCall>,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         principal: &Principal,
         client: Era,
         takes_task: bool,
-    ) -> Answer {
+    ) -> GatewayResponse {
         // Such a client accepts no result but a task.
         if takes_task && client == Era::Legacy {
-            return Refusal::from(UpstreamError::EarlierCall(call)).into_answer_at(endpoint, client);
+            return GatewayRefusal::from(UpstreamError::EarlierCall(call)).into_answer_at(endpoint, client);
         }
         let reader = self.reader_at(endpoint, principal);
         let mut text = format!(
@@ -62,7 +62,7 @@ impl Gateway {
     async fn text_of_earlier(
         &self,
         call: &EarlierCall,
-        endpoint: &Endpoint,
+        endpoint: &McpEndpoint,
         principal: &Principal,
     ) -> Option<String> {
         let principal = self.principal_at(principal, endpoint);

@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 use serde_json::value::RawValue;
-use troupe_connections::upstream::Outcome;
+use troupe_connections::upstream::LongCallOutcome;
 use troupe_outbound::UpstreamError;
-use troupe_policy::kept::{KeptCall, OpenQuestion};
+use troupe_policy::kept::{LongCallRecord, OpenQuestion};
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::{LongCall, LongCallId};
 use troupe_protocol::mcp::{Era, Profile};
@@ -66,7 +66,7 @@ impl Gateway {
         request: &ClientRequest,
         time: Duration,
         adapt: AdaptParams<'_>,
-    ) -> Result<(LongCall, Option<Outcome>), UpstreamError> {
+    ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
         let kept = self.parts.upstreams.gate().kept();
         let Some(kept) = kept else {
             return self.wait_for(id, request, time).await;
@@ -90,7 +90,7 @@ impl Gateway {
                 let params = given.as_deref().and_then(adapt).or(given);
                 let reply = tokio::select! {
                     biased;
-                    _ = kept.wait(id, KeptCall::has_ended) => break,
+                    _ = kept.wait(id, LongCallRecord::has_ended) => break,
                     reply = input::ask_client(session, to_client, &question.method, params.as_deref()) => reply,
                 };
                 // Without a reply, the question stays open for the next caller.

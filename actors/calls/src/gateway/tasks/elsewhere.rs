@@ -16,21 +16,21 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
 use super::{TaskTable, mapping};
-use crate::gateway::{Client, Gateway};
+use crate::gateway::{Gateway, McpClient};
 
-const RPC: Rpc<Inquiry, Told> = Rpc::new("tasks");
+const RPC: Rpc<TaskOwnerRequest, TaskOwnerResponse> = Rpc::new("tasks");
 /// Timeout for the answers of other nodes.
 const TOLD_WITHIN: Duration = Duration::from_secs(1);
 
 /// Asks a node for the owner and tool of a task. Pinned: nodes of two releases run side by side.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Inquiry {
+struct TaskOwnerRequest {
     server: String,
     id: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-enum Told {
+enum TaskOwnerResponse {
     Unknown,
     Known {
         owner: String,
@@ -49,15 +49,15 @@ pub(crate) fn shared_table(cluster: &ClusterHandle) -> Arc<TaskTable> {
     table
 }
 
-fn told(table: &TaskTable, inquiry: &Inquiry) -> Told {
+fn told(table: &TaskTable, inquiry: &TaskOwnerRequest) -> TaskOwnerResponse {
     let server = ServerName::new(&inquiry.server).ok();
     match server.and_then(|server| table.get(&server, &inquiry.id)) {
-        Some(task) => Told::Known {
+        Some(task) => TaskOwnerResponse::Known {
             owner: task.owner.to_string(),
             profile: task.profile,
             tool: task.tool.map(|tool| tool.to_string()),
         },
-        None => Told::Unknown,
+        None => TaskOwnerResponse::Unknown,
     }
 }
 
@@ -66,7 +66,7 @@ impl Gateway {
     pub(crate) async fn learn_of_task(
         &self,
         server: &ServerName,
-        client: &Client,
+        client: &McpClient,
         params: Option<&RawValue>,
     ) {
         let tasks = &self.parts.tasks;
@@ -77,7 +77,7 @@ impl Gateway {
         if tasks.get(server, &id).is_some() {
             return;
         }
-        let inquiry = Inquiry {
+        let inquiry = TaskOwnerRequest {
             server: server.to_string(),
             id: id.to_string(),
         };
@@ -91,7 +91,7 @@ impl Gateway {
             .map(|node| cluster.ask_node(node, RPC, &inquiry, deadline))
             .collect();
         while let Some(answer) = asked.next().await {
-            if let Ok(Told::Known { owner, profile, tool }) = answer {
+            if let Ok(TaskOwnerResponse::Known { owner, profile, tool }) = answer {
                 let profile = profile.with_extensions_in(client.capabilities.as_str());
                 return tasks.begun(server, &id, &owner, profile, tool.as_deref());
             }
@@ -108,8 +108,8 @@ mod tests {
     #[test]
     fn messages_are_pinned() {
         Pinned::new("tasks")
-            .with::<Inquiry>("inquiry")
-            .with::<Told>("answer")
+            .with::<TaskOwnerRequest>("inquiry")
+            .with::<TaskOwnerResponse>("answer")
             .check();
     }
 
@@ -119,18 +119,18 @@ mod tests {
         let server = ServerName::new("jobs").unwrap();
         table.begun(&server, "t", "ann", Profile::NONE, Some("build"));
         let ask = |id: &str| {
-            let inquiry = Inquiry {
+            let inquiry = TaskOwnerRequest {
                 server: "jobs".to_owned(),
                 id: id.to_owned(),
             };
             told(&table, &inquiry)
         };
-        let known = Told::Known {
+        let known = TaskOwnerResponse::Known {
             owner: "ann".to_owned(),
             profile: Profile::NONE,
             tool: Some("build".to_owned()),
         };
         assert_eq!(ask("t"), known);
-        assert_eq!(ask("u"), Told::Unknown);
+        assert_eq!(ask("u"), TaskOwnerResponse::Unknown);
     }
 }

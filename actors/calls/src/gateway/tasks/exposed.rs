@@ -19,8 +19,8 @@ use troupe_protocol::upstream::UpstreamInfo;
 
 use super::mapping::{self, RELATED_TASK};
 use super::of_long_call::task_of;
-use crate::answer::Answer;
-use crate::gateway::refusal::Refusal;
+use crate::answer::GatewayResponse;
+use crate::gateway::refusal::GatewayRefusal;
 use crate::gateway::{ClientRequest, Gateway};
 
 /// What the methods of notifications about tasks begin with, in both eras.
@@ -60,20 +60,23 @@ pub(crate) fn announce(capabilities: &mut Value, client: Era) {
 ///
 /// # Errors
 /// If the endpoint has no such server, or the client's era does not have the method.
-pub(crate) fn about(request: &ClientRequest, is_part: impl Fn(&str) -> bool) -> Result<AboutTask, Refusal> {
+pub(crate) fn about(
+    request: &ClientRequest,
+    is_part: impl Fn(&str) -> bool,
+) -> Result<AboutTask, GatewayRefusal> {
     // Modern clients receive the result with `tasks/get`.
     if request.client.era == Era::Modern && request.method == method::TASKS_RESULT {
-        return Err(Refusal::MethodNotFound(request.method.to_string()));
+        return Err(GatewayRefusal::MethodNotFound(request.method.to_string()));
     }
     if request.client.era == Era::Modern && !mapping::client_knows(&request.client.capabilities) {
-        return Err(Refusal::NeedsTasks);
+        return Err(GatewayRefusal::NeedsTasks);
     }
     let params = request.params.as_deref();
-    let exposed = params
-        .and_then(mapping::id_of)
-        .ok_or_else(|| Refusal::InvalidParams("params.taskId is required and must be a string".to_owned()))?;
+    let exposed = params.and_then(mapping::id_of).ok_or_else(|| {
+        GatewayRefusal::InvalidParams("params.taskId is required and must be a string".to_owned())
+    })?;
     let unknown = || {
-        Refusal::InvalidParams(format!(
+        GatewayRefusal::InvalidParams(format!(
             "task {exposed} does not exist; task IDs have the form SERVER__TASK"
         ))
     };
@@ -206,7 +209,7 @@ impl Gateway {
         &self,
         request: &ClientRequest,
         is_part: impl Fn(&ServerName) -> bool,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let principal = &*request.client.principal;
         let mut long_calls = self.parts.upstreams.long_calls(Some(principal)).await?;
         long_calls.retain(|call| self.makes_tasks_for(&call.server));
@@ -226,7 +229,9 @@ impl Gateway {
             };
             let last = own.iter().position(is_last);
             let last = last.ok_or_else(|| {
-                Refusal::InvalidParams("params.cursor must be the nextCursor of the previous page".to_owned())
+                GatewayRefusal::InvalidParams(
+                    "params.cursor must be the nextCursor of the previous page".to_owned(),
+                )
             })?;
             own.drain(..=last);
         }
@@ -256,7 +261,7 @@ impl Gateway {
                 Box::pin(async move {
                     let seen = self.forward(&server, look, None, None, |_| None);
                     match timeout(LOOK_TIME_MAX, seen).await {
-                        Ok(Ok(Answer::Result(task))) => Some(task),
+                        Ok(Ok(GatewayResponse::Result(task))) => Some(task),
                         // The task has expired, or its server is unavailable.
                         _ => None,
                     }
@@ -271,7 +276,7 @@ impl Gateway {
         let next = next.map_or_else(String::new, |next| {
             format!(",\"nextCursor\":{}", json_string(&next))
         });
-        Ok(Answer::Result(
+        Ok(GatewayResponse::Result(
             format!("{{\"tasks\":[{}]{next}}}", tasks.join(",")).into(),
         ))
     }
@@ -281,15 +286,15 @@ impl Gateway {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::endpoint::Endpoint;
-    use crate::gateway::Client;
+    use crate::endpoint::McpEndpoint;
+    use crate::gateway::McpClient;
     use troupe_protocol::access::Principal;
     use troupe_protocol::mcp::ClientCapabilities;
 
     fn asked(era: Era, method: &str, params: &str) -> ClientRequest {
         ClientRequest {
-            endpoint: Endpoint::Aggregate,
-            client: Client {
+            endpoint: McpEndpoint::Aggregate,
+            client: McpClient {
                 era,
                 url_era: era,
                 principal: Principal::anonymous().into(),
@@ -386,10 +391,10 @@ mod tests {
             r#"{"taskId":5}"#,
         ] {
             let refused = of(Era::Modern, "tasks/get", params).map(|_| ()).unwrap_err();
-            assert!(matches!(refused, Refusal::InvalidParams(_)), "{refused}");
+            assert!(matches!(refused, GatewayRefusal::InvalidParams(_)), "{refused}");
         }
         let refused = of(Era::Modern, "tasks/result", r#"{"taskId":"jobs__t"}"#);
-        assert!(matches!(refused, Err(Refusal::MethodNotFound(_))));
+        assert!(matches!(refused, Err(GatewayRefusal::MethodNotFound(_))));
     }
 
     #[test]

@@ -18,13 +18,13 @@ pub(super) const RELATED_TASK: &str = "io.modelcontextprotocol/related-task";
 
 /// Whether a tool's calls can be tasks at a legacy server (`execution.taskSupport`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Support {
+pub(super) enum TaskSupport {
     Forbidden,
     Optional,
     Required,
 }
 
-impl Support {
+impl TaskSupport {
     pub fn of(tool: &RawValue) -> Self {
         let execution = edit::member(tool, "execution");
         let support = execution.and_then(|execution| edit::string_member(execution, "taskSupport"));
@@ -349,11 +349,11 @@ mod tests {
         assert!(knowing.as_str().contains("x/y") && knowing.as_str().contains("elicitation"));
         let server = json!({ "tasks": { "requests": { "tools": { "call": {} } } } });
         assert!(legacy_server_has(&server) && !extensions::has_tasks(&server));
-        let tool = |execution: &str| Support::of(&raw(&format!(r#"{{"name":"t"{execution}}}"#)).unwrap());
-        assert_eq!(tool(""), Support::Forbidden);
+        let tool = |execution: &str| TaskSupport::of(&raw(&format!(r#"{{"name":"t"{execution}}}"#)).unwrap());
+        assert_eq!(tool(""), TaskSupport::Forbidden);
         assert_eq!(
             tool(r#","execution":{"taskSupport":"required"}"#),
-            Support::Required
+            TaskSupport::Required
         );
     }
 

@@ -41,8 +41,8 @@ use troupe_protocol::mcp::{Era, method};
 
 use super::exchange::{Exchange, source_of};
 use super::permitted::denied;
-use super::refusal::Refusal;
-use super::{Client, Gateway, options_within};
+use super::refusal::GatewayRefusal;
+use super::{Gateway, McpClient, options_within};
 use troupe_connections::upstream::CallOptions;
 
 /// Timeout for the result of a task, including the time that the client takes to answer requests for input.
@@ -59,7 +59,7 @@ impl Gateway {
         &self,
         exchange: &Exchange<'_>,
         params: Option<&RawValue>,
-    ) -> Result<Option<Arc<str>>, Refusal> {
+    ) -> Result<Option<Arc<str>>, GatewayRefusal> {
         match exchange.method {
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
                 let (_, task) = self.own_task(exchange, params)?;
@@ -114,7 +114,7 @@ impl Gateway {
 }
 
 /// Whether the response to this request may contain tasks. Other responses are not parsed.
-pub(super) fn may_tell_of_tasks(method: &str, client: &Client, envelope: Envelope<'_>) -> bool {
+pub(super) fn may_tell_of_tasks(method: &str, client: &McpClient, envelope: Envelope<'_>) -> bool {
     let wants_task = || match client.era {
         Era::Legacy => envelope.task.is_some(),
         Era::Modern => client.capabilities.as_str().contains(extensions::TASKS),
@@ -127,17 +127,17 @@ pub(super) fn may_tell_of_tasks(method: &str, client: &Client, envelope: Envelop
 }
 
 /// Whether the client takes a task as the result of the tool call with these parameters.
-pub(super) fn takes_task(client: &Client, envelope: Envelope<'_>) -> bool {
+pub(super) fn takes_task(client: &McpClient, envelope: Envelope<'_>) -> bool {
     may_tell_of_tasks(method::TOOLS_CALL, client, envelope)
         && (client.era == Era::Legacy || mapping::client_knows(&client.capabilities))
 }
 
 /// Capabilities and parameters without tasks, for servers and endpoints that have none.
 pub(super) fn without_tasks(
-    mut client: Client,
+    mut client: McpClient,
     method: &str,
     params: Option<Params>,
-) -> (Client, Option<Params>) {
+) -> (McpClient, Option<Params>) {
     if mapping::client_knows(&client.capabilities)
         && let Some(unknowing) = mapping::unknowing(&client.capabilities)
     {

@@ -13,18 +13,18 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-use troupe_connections::upstream::{CallOptions, Question, QuestionsTo};
+use troupe_connections::upstream::{CallOptions, QuestionsTo, ServerQuestion};
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::{ListKind, Profile, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
 use super::CALL_TIME_MAX;
-use super::mapping::{self, Support};
+use super::mapping::{self, TaskSupport};
 use super::table::Task;
 use crate::gateway::exchange::Exchange;
-use crate::gateway::refusal::Refusal;
-use crate::gateway::{Client, Gateway};
+use crate::gateway::refusal::GatewayRefusal;
+use crate::gateway::{Gateway, McpClient};
 use crate::suspended::ASKED_TOGETHER_WITHIN;
 
 /// Timeout for the first request for input after a task has the status `input_required`.
@@ -39,7 +39,7 @@ impl Gateway {
         &self,
         exchange: &Exchange<'_>,
         params: Option<Box<RawValue>>,
-    ) -> Result<Option<Box<RawValue>>, Refusal> {
+    ) -> Result<Option<Box<RawValue>>, GatewayRefusal> {
         let Some(given) = params else { return Ok(None) };
         if !mapping::legacy_server_has(&exchange.upstream.info().capabilities) {
             return Ok(Some(given));
@@ -50,11 +50,11 @@ impl Gateway {
             .list(ListKind::Tools, self.deadline(exchange.server))
             .await?;
         let tool = tools.iter().find(|tool| Some(&*tool.name) == name.as_deref());
-        let support = tool.map_or(Support::Forbidden, |tool| Support::of(&tool.raw));
+        let support = tool.map_or(TaskSupport::Forbidden, |tool| TaskSupport::of(&tool.raw));
         let knows = mapping::client_knows(&exchange.client.capabilities);
         let changed = match support {
-            Support::Required if !knows => return Err(Refusal::NeedsTasks),
-            Support::Required | Support::Optional if knows => mapping::as_task(&given),
+            TaskSupport::Required if !knows => return Err(GatewayRefusal::NeedsTasks),
+            TaskSupport::Required | TaskSupport::Optional if knows => mapping::as_task(&given),
             // The member `task` of earlier revisions has no meaning in a modern request.
             _ => mapping::without_task(&given),
         };
@@ -80,9 +80,9 @@ impl Gateway {
         &self,
         exchange: &Exchange<'_>,
         params: Option<Box<RawValue>>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         if !mapping::client_knows(&exchange.client.capabilities) {
-            return Err(Refusal::NeedsTasks);
+            return Err(GatewayRefusal::NeedsTasks);
         }
         let (id, task) = self.own_task(exchange, params.as_deref())?;
         match exchange.method {
@@ -97,12 +97,13 @@ impl Gateway {
         exchange: &Exchange<'_>,
         id: &str,
         known: Option<&Task>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let seen = match self.ask_about(exchange, method::TASKS_GET, id).await? {
             RawReply::Result(seen) => seen,
             refused @ RawReply::Error(_) => return Ok(refused),
         };
-        let garbled = || Refusal::of_protocol(exchange.server, "the task in the response is not an object");
+        let garbled =
+            || GatewayRefusal::of_protocol(exchange.server, "the task in the response is not an object");
         let task = match mapping::status(&seen).as_deref() {
             Some("completed" | "failed") => {
                 let outcome = self.ask_about(exchange, method::TASKS_RESULT, id).await?;
@@ -135,7 +136,7 @@ impl Gateway {
         };
         let upstream = exchange.upstream.clone();
         let params = task_params(id);
-        let listening = Listening(task.clone());
+        let listening = InputListener(task.clone());
         self.parts.sessions.finish(Box::pin(async move {
             let request = upstream.request(method::TASKS_RESULT, params, options);
             listening.until(request, questions).await;
@@ -156,7 +157,7 @@ impl Gateway {
         id: &str,
         task: Option<&Task>,
         params: Option<&RawValue>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let Some(task) = task else {
             // The server decides whether the task exists.
             return Ok(match self.ask_about(exchange, method::TASKS_GET, id).await? {
@@ -170,7 +171,7 @@ impl Gateway {
         Ok(done())
     }
 
-    async fn cancel_task(&self, exchange: &Exchange<'_>, id: &str) -> Result<RawReply, Refusal> {
+    async fn cancel_task(&self, exchange: &Exchange<'_>, id: &str) -> Result<RawReply, GatewayRefusal> {
         let refused = match self.ask_about(exchange, method::TASKS_CANCEL, id).await? {
             RawReply::Result(_) => return Ok(done()),
             RawReply::Error(error) => error,
@@ -189,7 +190,12 @@ impl Gateway {
         Ok(RawReply::Error(refused))
     }
 
-    async fn ask_about(&self, exchange: &Exchange<'_>, method: &str, id: &str) -> Result<RawReply, Refusal> {
+    async fn ask_about(
+        &self,
+        exchange: &Exchange<'_>,
+        method: &str,
+        id: &str,
+    ) -> Result<RawReply, GatewayRefusal> {
         let options = self.options_about_task(exchange);
         let asked = exchange.upstream.request(method, task_params(id), options);
         Ok(asked.await?)
@@ -200,13 +206,13 @@ impl Gateway {
         &self,
         exchange: &Exchange<'_>,
         params: Option<&RawValue>,
-    ) -> Result<(String, Option<Task>), Refusal> {
+    ) -> Result<(String, Option<Task>), GatewayRefusal> {
         let id = params.and_then(mapping::id_of).ok_or_else(|| {
-            Refusal::InvalidParams("params.taskId is required and must be a string".to_owned())
+            GatewayRefusal::InvalidParams("params.taskId is required and must be a string".to_owned())
         })?;
         let owner = exchange.client.principal.identity();
         let task = self.parts.tasks.find(exchange.server, &id, &owner);
-        let task = task.map_err(|_| Refusal::InvalidParams(format!("task {id} does not exist")))?;
+        let task = task.map_err(|_| GatewayRefusal::InvalidParams(format!("task {id} does not exist")))?;
         Ok((id.into_owned(), task))
     }
 
@@ -214,7 +220,7 @@ impl Gateway {
     pub(crate) fn profile_of_task(
         &self,
         server: &ServerName,
-        client: &Client,
+        client: &McpClient,
         method: &str,
         params: Option<&RawValue>,
     ) -> Option<Profile> {
@@ -237,13 +243,13 @@ impl Gateway {
 }
 
 /// Receives the server's requests for the input of a task.
-struct Listening(Task);
+struct InputListener(Task);
 
-impl Listening {
+impl InputListener {
     async fn until<Reply>(
         self,
         request: impl Future<Output = Reply>,
-        mut questions: mpsc::Receiver<Question>,
+        mut questions: mpsc::Receiver<ServerQuestion>,
     ) {
         let mut request = std::pin::pin!(request);
         loop {
@@ -256,7 +262,7 @@ impl Listening {
     }
 }
 
-impl Drop for Listening {
+impl Drop for InputListener {
     fn drop(&mut self) {
         self.0.wishes.end_listening();
     }

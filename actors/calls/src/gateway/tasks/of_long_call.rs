@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
-use troupe_connections::upstream::Outcome;
+use troupe_connections::upstream::LongCallOutcome;
 use troupe_outbound::StillRunning;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, json_string};
@@ -15,10 +15,10 @@ use troupe_protocol::mcp::{Descriptor, Era, Profile, method};
 use troupe_protocol::server::ServerName;
 
 use super::{CALL_TIME_MAX, exposed, mapping};
-use crate::answer::Answer;
+use crate::answer::GatewayResponse;
 use crate::gateway::aggregate::with_member;
 use crate::gateway::long_calls::questions::input_requests;
-use crate::gateway::refusal::{CHECK_FIRST, Refusal};
+use crate::gateway::refusal::{CHECK_FIRST, GatewayRefusal};
 use crate::gateway::{ClientRequest, Gateway, call_tool};
 use crate::translation::bridge;
 
@@ -95,18 +95,18 @@ impl Gateway {
         &self,
         request: &ClientRequest,
         mut call: LongCall,
-        mut outcome: Option<Outcome>,
-    ) -> Result<Answer, Refusal> {
+        mut outcome: Option<LongCallOutcome>,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let era = request.client.era;
         let requested = request.method.as_str();
         if matches!(
             (era, requested),
             (Era::Modern, method::TASKS_RESULT) | (Era::Legacy, method::TASKS_UPDATE)
         ) {
-            return Err(Refusal::MethodNotFound(requested.to_owned()));
+            return Err(GatewayRefusal::MethodNotFound(requested.to_owned()));
         }
         if era == Era::Modern && !mapping::client_knows(&request.client.capabilities) {
-            return Err(Refusal::NeedsTasks);
+            return Err(GatewayRefusal::NeedsTasks);
         }
         if requested == method::TASKS_RESULT && outcome.is_none() {
             let task_id = call.id.to_string();
@@ -146,21 +146,21 @@ impl Gateway {
                 .await?;
         }
         let answer = outcome.map(|outcome| self.answer_of(request, &call.server, outcome));
-        let garbled = || Refusal::of_protocol(&call.server, "the result of the tool is not an object");
+        let garbled = || GatewayRefusal::of_protocol(&call.server, "the result of the tool is not an object");
         let mut task = task_of(&call, answer.as_ref());
         if !questions.is_empty() {
             task["status"] = "input_required".into();
         }
         let result = match (era, requested, answer) {
             (_, method::TASKS_RESULT, None) => {
-                return Err(Refusal::too_late(&call.server, requested, CALL_TIME_MAX));
+                return Err(GatewayRefusal::too_late(&call.server, requested, CALL_TIME_MAX));
             }
-            (_, method::TASKS_RESULT, Some(Answer::Result(result))) => {
+            (_, method::TASKS_RESULT, Some(GatewayResponse::Result(result))) => {
                 edit::known(&result).and_then(|result| mapping::related(result, &call.id.to_string()))
             }
             (_, method::TASKS_RESULT, Some(error)) => return Ok(error),
             (Era::Legacy, method::TASKS_CANCEL, Some(_)) => {
-                return Err(Refusal::InvalidParams(format!(
+                return Err(GatewayRefusal::InvalidParams(format!(
                     "task {} has already ended",
                     call.id
                 )));
@@ -180,14 +180,19 @@ impl Gateway {
             _ => mapping::raw("{}"),
         };
         let result = result.ok_or_else(garbled)?;
-        Ok(Answer::Result(match era {
+        Ok(GatewayResponse::Result(match era {
             Era::Legacy => result.into(),
             Era::Modern => bridge::completed(requested, result.get()).into(),
         }))
     }
 
     /// Asks the server about the task that it has made of a long call. The client knows only the call's ID.
-    async fn follow(&self, request: &ClientRequest, call: &LongCall, own: &str) -> Result<Answer, Refusal> {
+    async fn follow(
+        &self,
+        request: &ClientRequest,
+        call: &LongCall,
+        own: &str,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
         let server = &call.server;
         let client = &request.client;
         let id = call.id.to_string();
@@ -206,14 +211,14 @@ impl Gateway {
         let params = with_member(request.params.as_deref(), "taskId", json_string(own));
         let address = |uri: &str| self.address_in(&request.endpoint, server, uri);
         let result = match self.forward(server, forwarded, params, None, address).await? {
-            Answer::Result(result) => result,
-            error @ Answer::Error { .. } => return Ok(error),
+            GatewayResponse::Result(result) => result,
+            error @ GatewayResponse::Error { .. } => return Ok(error),
         };
         let renamed = edit::known(&result).and_then(|result| match request.method.as_str() {
             method::TASKS_RESULT => mapping::related(result, &id),
             _ => mapping::id_of(result).and_then(|_| with_member(Some(result), "taskId", json_string(&id))),
         });
-        Ok(Answer::Result(renamed.map_or(result, Into::into)))
+        Ok(GatewayResponse::Result(renamed.map_or(result, Into::into)))
     }
 }
 
@@ -230,13 +235,13 @@ pub(crate) fn announce(capabilities: &mut Value, client: Era) {
 }
 
 /// The result of a tool call that has become a task.
-pub(crate) fn created(call: &StillRunning, client: Era) -> Answer {
+pub(crate) fn created(call: &StillRunning, client: Era) -> GatewayResponse {
     let created = json!({ "task": working(call) }).to_string();
     let for_client = match client {
         Era::Legacy => None,
         Era::Modern => edit::known(&created).and_then(mapping::created_for_modern),
     };
-    Answer::Result(for_client.map_or_else(|| created.into(), Into::into))
+    GatewayResponse::Result(for_client.map_or_else(|| created.into(), Into::into))
 }
 
 fn working(call: &StillRunning) -> Value {
@@ -253,7 +258,7 @@ fn working(call: &StillRunning) -> Value {
     task
 }
 
-pub(super) fn task_of(call: &LongCall, answer: Option<&Answer>) -> Value {
+pub(super) fn task_of(call: &LongCall, answer: Option<&GatewayResponse>) -> Value {
     let mut task = working(&StillRunning::from(call.clone()));
     // Clients show the message of a failed task, and do not ask for its result.
     let (status, message) = match (call.state, answer) {
@@ -263,7 +268,7 @@ pub(super) fn task_of(call: &LongCall, answer: Option<&Answer>) -> Value {
             "failed",
             format!("The tool was called, outcome unknown. {CHECK_FIRST}."),
         ),
-        (_, Some(Answer::Error { object, .. })) => ("failed", call_tool::error_text(object)),
+        (_, Some(GatewayResponse::Error { object, .. })) => ("failed", call_tool::error_text(object)),
         (LongCallState::Failed, _) => ("failed", "The call failed; its result has the reason.".to_owned()),
         (LongCallState::Succeeded, _) => ("completed", "The call has ended.".to_owned()),
     };
@@ -282,14 +287,14 @@ fn asking_modern(task: &Value, requests: &str) -> Option<Box<RawValue>> {
 }
 
 /// The task with its result or error, if it has one.
-fn for_modern(task: &Value, answer: Option<Answer>) -> Option<Box<RawValue>> {
+fn for_modern(task: &Value, answer: Option<GatewayResponse>) -> Option<Box<RawValue>> {
     let task = to_raw_value(task).ok()?;
     match answer {
         None => mapping::modern(&task, &[]),
-        Some(Answer::Result(result)) => {
+        Some(GatewayResponse::Result(result)) => {
             mapping::ended_for_modern(&task, &RawReply::Result(mapping::raw(&result)?))
         }
-        Some(Answer::Error { object, .. }) => {
+        Some(GatewayResponse::Error { object, .. }) => {
             mapping::ended_for_modern(&task, &RawReply::Error(mapping::raw(&object)?))
         }
     }
@@ -317,7 +322,7 @@ mod tests {
 
     #[test]
     fn a_modern_task_contains_the_result() {
-        let answer = Answer::Result(r#"{"content":[],"n":1e400}"#.into());
+        let answer = GatewayResponse::Result(r#"{"content":[],"n":1e400}"#.into());
         let task = for_modern(&working(&running()), Some(answer)).unwrap();
         assert_eq!(mapping::status(&task).unwrap(), "completed");
         assert!(

@@ -20,11 +20,11 @@ use troupe_protocol::mcp::{method, names};
 use troupe_protocol::server::ServerName;
 
 use super::{CALL_TIME_MAX, mapping};
-use crate::endpoint::Endpoint;
+use crate::endpoint::McpEndpoint;
 use crate::gateway::exchange::Exchange;
 use crate::gateway::input::{self, InputRequest};
-use crate::gateway::refusal::Refusal;
-use crate::gateway::{Client, Gateway};
+use crate::gateway::refusal::GatewayRefusal;
+use crate::gateway::{Gateway, McpClient};
 use crate::sessions::session::Session;
 
 /// The interval between two `tasks/get`, in milliseconds: the server's `pollIntervalMs` within these bounds.
@@ -39,11 +39,11 @@ impl Gateway {
         exchange: &Exchange<'_>,
         session: &Session,
         params: Option<&RawValue>,
-    ) -> Option<Result<RawReply, Refusal>> {
+    ) -> Option<Result<RawReply, GatewayRefusal>> {
         if !extensions::has_tasks(&exchange.upstream.info().capabilities) {
             return None;
         }
-        let knowing = Client {
+        let knowing = McpClient {
             capabilities: mapping::knowing(&exchange.client.capabilities)?,
             ..exchange.client.clone()
         };
@@ -71,7 +71,7 @@ impl Gateway {
         exchange: &Exchange<'_>,
         session: &Session,
         params: Option<Box<RawValue>>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let reply = Box::pin(self.in_rounds(exchange, session, params)).await?;
         let RawReply::Result(result) = &reply else {
             return Ok(reply);
@@ -88,7 +88,7 @@ impl Gateway {
         exchange: &Exchange<'_>,
         session: &Session,
         params: Option<&RawValue>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let (id, _) = self.own_task(exchange, params)?;
         match exchange.method {
             method::TASKS_RESULT => self.result_of(exchange, session, &id).await,
@@ -100,8 +100,9 @@ impl Gateway {
         }
     }
 
-    async fn seen_by_legacy(&self, exchange: &Exchange<'_>, id: &str) -> Result<RawReply, Refusal> {
-        let garbled = || Refusal::of_protocol(exchange.server, "the task in the response is not an object");
+    async fn seen_by_legacy(&self, exchange: &Exchange<'_>, id: &str) -> Result<RawReply, GatewayRefusal> {
+        let garbled =
+            || GatewayRefusal::of_protocol(exchange.server, "the task in the response is not an object");
         match self.about(exchange, method::TASKS_GET, id, None).await? {
             RawReply::Result(task) => Ok(RawReply::Result(mapping::legacy(&task).ok_or_else(garbled)?)),
             refused @ RawReply::Error(_) => Ok(refused),
@@ -114,7 +115,7 @@ impl Gateway {
         exchange: &Exchange<'_>,
         session: &Session,
         id: &str,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let until = Instant::now() + CALL_TIME_MAX;
         let mut asked = HashSet::new();
         loop {
@@ -131,7 +132,7 @@ impl Gateway {
                 && !requests.is_empty()
             {
                 let exposed = match exchange.endpoint {
-                    Endpoint::Server(_) => id.to_owned(),
+                    McpEndpoint::Server(_) => id.to_owned(),
                     _ => names::exposed_name(exchange.server.as_str(), id),
                 };
                 let responses = answers(exchange.server, session, to_client, &requests, &exposed).await?;
@@ -143,7 +144,11 @@ impl Gateway {
             let pause = mapping::interval_ms(&task).unwrap_or(LOOK_MS_USUAL);
             let pause = Duration::from_millis(pause.clamp(LOOK_MS_MIN, LOOK_MS_MAX));
             if Instant::now() + pause > until {
-                return Err(Refusal::too_late(exchange.server, exchange.method, CALL_TIME_MAX));
+                return Err(GatewayRefusal::too_late(
+                    exchange.server,
+                    exchange.method,
+                    CALL_TIME_MAX,
+                ));
             }
             tokio::time::sleep(pause).await;
         }
@@ -155,7 +160,7 @@ impl Gateway {
         method: &str,
         id: &str,
         input_responses: Option<&str>,
-    ) -> Result<RawReply, Refusal> {
+    ) -> Result<RawReply, GatewayRefusal> {
         let mut params = String::from("{\"taskId\":");
         edit::push_string(&mut params, id);
         if let Some(responses) = input_responses {
@@ -191,7 +196,7 @@ async fn answers(
     to_client: &mpsc::Sender<RawMessage>,
     requests: &[(String, InputRequest)],
     id: &str,
-) -> Result<String, Refusal> {
+) -> Result<String, GatewayRefusal> {
     let mut answers = "{".to_owned();
     for (key, request) in requests {
         let params = request.params().and_then(|params| mapping::related(params, id));

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-use troupe_connections::upstream::Question;
+use troupe_connections::upstream::ServerQuestion;
 use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::ServerName;
 
@@ -18,7 +18,7 @@ use crate::suspended::OpenQuestions;
 /// Maximum number of tasks in the table; the oldest are removed.
 const TASKS_MAX: usize = 10_000;
 
-type Key = (ServerName, Box<str>);
+type TaskKey = (ServerName, Box<str>);
 
 /// A task and its owner.
 #[derive(Debug, Clone)]
@@ -28,7 +28,7 @@ pub(super) struct Task {
     pub profile: Profile,
     /// The tool whose call created the task, if known.
     pub tool: Option<Arc<str>>,
-    pub wishes: Arc<Wishes>,
+    pub wishes: Arc<PendingInputRequests>,
 }
 
 /// The tasks that this node knows.
@@ -37,8 +37,8 @@ pub(crate) struct TaskTable(Mutex<Tasks>);
 
 #[derive(Default)]
 struct Tasks {
-    by_key: HashMap<Key, Task>,
-    oldest_first: VecDeque<Key>,
+    by_key: HashMap<TaskKey, Task>,
+    oldest_first: VecDeque<TaskKey>,
 }
 
 /// The task belongs to another caller, for whom it does not exist.
@@ -94,13 +94,13 @@ impl TaskTable {
 
 /// The unanswered requests for input that a legacy server has sent for a task.
 #[derive(Debug, Default)]
-pub(super) struct Wishes {
+pub(super) struct PendingInputRequests {
     pub open: Mutex<OpenQuestions>,
     pub asked: Notify,
     is_listening: AtomicBool,
 }
 
-impl Wishes {
+impl PendingInputRequests {
     /// Whether the caller has to start receiving the server's requests; `false` if another one already does.
     pub fn begin_listening(&self) -> bool {
         !self.is_listening.swap(true, Ordering::AcqRel)
@@ -113,7 +113,7 @@ impl Wishes {
         drop(left);
     }
 
-    pub fn ask(&self, question: Question) {
+    pub fn ask(&self, question: ServerQuestion) {
         self.open.lock().add(question);
         self.asked.notify_waiters();
     }
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn requests_for_input_are_answered_by_key_or_when_the_receiver_stops() {
-        let wishes = Wishes::default();
+        let wishes = PendingInputRequests::default();
         assert!(wishes.begin_listening() && !wishes.begin_listening());
         let (form, form_answer) = question("elicitation/create");
         let (model, model_answer) = question("sampling/createMessage");

@@ -4,7 +4,7 @@ use super::*;
 pub(crate) fn settled(owner: &str) -> NewSession {
     NewSession {
         owner: owner.into(),
-        endpoint: Endpoint::Aggregate,
+        endpoint: McpEndpoint::Aggregate,
         protocol_version: ProtocolVersion::V2025_11_25,
         client_capabilities: ClientCapabilities::default(),
         client: "test 1".into(),

@@ -6,8 +6,8 @@ use super::*;
 
 async fn result_for(bed: &Bed, client: ClientFit, method: &str, params: Value) -> Value {
     let request = ClientRequest {
-        endpoint: Endpoint::Aggregate,
-        client: Client {
+        endpoint: McpEndpoint::Aggregate,
+        client: McpClient {
             era: Era::Legacy,
             url_era: Era::Legacy,
             principal: Arc::new(Principal {
@@ -25,8 +25,8 @@ async fn result_for(bed: &Bed, client: ClientFit, method: &str, params: Value) -
         disconnected: None,
     };
     match bed.gateway.answer(request).await {
-        Answer::Result(result) => serde_json::from_str(&result).unwrap(),
-        Answer::Error { object, .. } => panic!("{object}"),
+        GatewayResponse::Result(result) => serde_json::from_str(&result).unwrap(),
+        GatewayResponse::Error { object, .. } => panic!("{object}"),
     }
 }
 
@@ -35,17 +35,17 @@ async fn call_tool_gives_what_the_listed_name_gives() {
     let bed = Bed::with(&[]).await;
     for era in [Era::Legacy, Era::Modern] {
         let params = json!({ "name": "echo__echo", "arguments": { "a": 1 } });
-        let by_name = bed.ask(Endpoint::Aggregate, era, "tools/call", params).await;
+        let by_name = bed.ask(McpEndpoint::Aggregate, era, "tools/call", params).await;
         for arguments in [
             json!({ "server": "echo", "tool": "echo", "arguments": { "a": 1 } }),
             json!({ "name": "echo__echo", "arguments": " {\"a\":\n1}" }),
         ] {
             let params = json!({ "name": "call_tool", "arguments": arguments });
             let wrapped = bed
-                .ask(Endpoint::Aggregate, era, "tools/call", params.clone())
+                .ask(McpEndpoint::Aggregate, era, "tools/call", params.clone())
                 .await;
             assert_eq!(wrapped.result, by_name.result);
-            let own = Endpoint::Server(ServerName::new("troupe").unwrap());
+            let own = McpEndpoint::Server(ServerName::new("troupe").unwrap());
             let wrapped = bed.ask(own, era, "tools/call", params).await;
             assert_eq!(wrapped.result["structuredContent"], json!({ "a": 1 }));
         }

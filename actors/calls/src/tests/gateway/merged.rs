@@ -63,7 +63,7 @@ async fn odd_tools_are_repaired_or_left_out_of_the_merged_list_alone() {
         ]
     );
     assert_eq!(meta[merge::INVALID_KEY][0]["name"], "odd__text", "{meta}");
-    let own = Endpoint::Server(ServerName::new("odd").unwrap());
+    let own = McpEndpoint::Server(ServerName::new("odd").unwrap());
     let listed = bed.ask(own, Era::Legacy, "tools/list", json!({})).await.result;
     assert_eq!(listed["tools"].as_array().unwrap().len(), 4);
     assert_eq!(listed["tools"][0], json!({ "name": "no_schema" }));
@@ -80,7 +80,7 @@ async fn tools_can_be_called_by_every_name_that_was_ever_listed() {
         for name in [short.as_str(), "odd__get.thing"] {
             let params = json!({ "name": name, "arguments": {} });
             let called = bed
-                .ask(Endpoint::Aggregate, Era::Modern, "tools/call", params)
+                .ask(McpEndpoint::Aggregate, Era::Modern, "tools/call", params)
                 .await;
             assert_eq!(
                 called.result["content"][0]["text"], "get.thing",
@@ -95,7 +95,7 @@ async fn tools_can_be_called_by_every_name_that_was_ever_listed() {
 async fn interfaces_have_an_address_that_can_be_read_and_may_call_their_tools() {
     let bed = bed().await;
     let listed = bed
-        .ask(Endpoint::Aggregate, Era::Legacy, "tools/list", json!({}))
+        .ask(McpEndpoint::Aggregate, Era::Legacy, "tools/list", json!({}))
         .await;
     let tools = listed.result["tools"].as_array().unwrap();
     let address = "ui://odd/app/chart";
@@ -104,7 +104,7 @@ async fn interfaces_have_an_address_that_can_be_read_and_may_call_their_tools() 
     for name in ["odd__chart", "chart"] {
         let params = json!({ "name": name, "arguments": {} });
         let called = bed
-            .ask(Endpoint::Aggregate, Era::Legacy, "tools/call", params)
+            .ask(McpEndpoint::Aggregate, Era::Legacy, "tools/call", params)
             .await;
         assert_eq!(
             called.result["_meta"]["openai/outputTemplate"], address,
@@ -132,7 +132,7 @@ async fn the_introduction_has_the_instructions_of_servers() {
     let bed = bed().await;
     let introduced = bed
         .gateway
-        .introduce(&Endpoint::Aggregate, Era::Legacy, &Principal::anonymous())
+        .introduce(&McpEndpoint::Aggregate, Era::Legacy, &Principal::anonymous())
         .await
         .unwrap();
     let instructions = introduced.instructions.unwrap();

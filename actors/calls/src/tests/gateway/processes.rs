@@ -33,7 +33,7 @@ async fn lists_hide_credentials_of_failing_servers() {
     let lists = ["tools", "prompts", "resources", "resources/templates"];
     for (endpoint, list) in lists
         .iter()
-        .flat_map(|list| [(Endpoint::Aggregate, list), (desk(), list)])
+        .flat_map(|list| [(McpEndpoint::Aggregate, list), (desk(), list)])
     {
         // A list names the reason of the last attempt, or of its own attempt, or a timeout.
         let read = async {
@@ -80,7 +80,7 @@ async fn a_short_name_starts_no_server_that_is_hidden_from_the_caller() {
     bed.gateway.parts.upstreams.gate().follow(policy);
     let call = json!({ "name": names::listed_tool_name("a.b", "x") });
     let refused = bed
-        .ask(Endpoint::Aggregate, Era::Modern, "tools/call", call)
+        .ask(McpEndpoint::Aggregate, Era::Modern, "tools/call", call)
         .await;
     assert_eq!(refused.result["data"]["code"], "T3010", "{}", refused.result);
     assert!(!started.exists());
@@ -89,8 +89,8 @@ async fn a_short_name_starts_no_server_that_is_hidden_from_the_caller() {
 /// A call of a tool at `/mcp`.
 fn call_of(tool: &str, principal: Principal) -> ClientRequest {
     ClientRequest {
-        endpoint: Endpoint::Aggregate,
-        client: Client {
+        endpoint: McpEndpoint::Aggregate,
+        client: McpClient {
             era: Era::Legacy,
             url_era: Era::Legacy,
             principal: principal.into(),
@@ -115,7 +115,7 @@ async fn task_notifications_have_exposed_ids() {
         ..call_of("jobs__tell", Principal::anonymous())
     };
     let answer = bed.gateway.answer(call).await;
-    assert!(matches!(answer, Answer::Result(_)), "{answer:?}");
+    assert!(matches!(answer, GatewayResponse::Result(_)), "{answer:?}");
     let told: Value = serde_json::from_str(told.try_recv().unwrap().as_str()).unwrap();
     assert_eq!(
         told["params"],
@@ -146,7 +146,7 @@ async fn a_full_connection_pool_refuses_without_a_status() {
         refused = refused => refused,
         answer = call("own__hang", "ann") => panic!("{answer:?}"),
     };
-    let Answer::Error {
+    let GatewayResponse::Error {
         object, not_begun, ..
     } = answer
     else {

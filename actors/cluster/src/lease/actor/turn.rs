@@ -9,9 +9,9 @@ use troupe_protocol::wire;
 
 use super::{CONFIRM_WITHIN, EARLY_MAX, LeaseActor, LeaseRequest};
 use crate::handle::ClusterHandle;
-use crate::lease::grantor::{Effect, LeaseGrantor, TurnBegin};
+use crate::lease::grantor::{GrantorEffect, LeaseGrantor, TurnBegin};
 use crate::lease::messages::LeaseMessage;
-use crate::lease::wire::{Notice, Verdict};
+use crate::lease::wire::{LeaseNotice, RenewalResponse};
 use crate::lease::witness;
 use crate::link::Service;
 use crate::log::Term;
@@ -27,7 +27,7 @@ impl LeaseActor {
         } else if leader == Some(self.parts.shared.node_id) && self.early.len() < EARLY_MAX {
             self.early.push(LeaseRequest { node, renewal, reply });
         } else {
-            reply.send(Verdict::NotLeader(leader));
+            reply.send(RenewalResponse::NotLeader(leader));
         }
     }
 
@@ -81,12 +81,16 @@ impl LeaseActor {
         });
     }
 
-    pub(super) fn perform(&mut self, effects: Vec<Effect<Reply<Verdict>>>, ctx: &Context<Self>) {
+    pub(super) fn perform(
+        &mut self,
+        effects: Vec<GrantorEffect<Reply<RenewalResponse>>>,
+        ctx: &Context<Self>,
+    ) {
         for effect in effects {
             match effect {
-                Effect::StartRound { is_urgent } => self.start_round(is_urgent, ctx),
-                Effect::Answer(reply, verdict) => reply.send(verdict),
-                Effect::Announce(epoch) => self.announce(epoch),
+                GrantorEffect::StartRound { is_urgent } => self.start_round(is_urgent, ctx),
+                GrantorEffect::Answer(reply, verdict) => reply.send(verdict),
+                GrantorEffect::Announce(epoch) => self.announce(epoch),
             }
         }
     }
@@ -113,7 +117,7 @@ impl LeaseActor {
         if self.holder.clear(epoch) {
             self.publish();
         }
-        let Ok(notice) = wire::encode(&Notice::Cleared(epoch)) else {
+        let Ok(notice) = wire::encode(&LeaseNotice::Cleared(epoch)) else {
             return;
         };
         let notice = Bytes::from(notice);

@@ -8,19 +8,19 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 use troupe_protocol::cluster::frame::Frame;
 
-use super::{Connection, Order};
+use super::{FrameOrder, PeerConnection};
 use crate::link::error::LinkError;
 use crate::link::service::Service;
 use crate::link::settings::{PART_BYTES_MIN, STREAM_BYTES_MAX};
 use crate::link::stream::StreamItem;
-use crate::link::waiting::Asker;
+use crate::link::waiting::ResponseWaiter;
 use troupe_runtime::{Deadline, trace};
 
 /// Questions with a later deadline are subscriptions: the peer's silence is noticed at leisure. Calls whose clients are
 /// asked in between have an hour.
 const CALL_WITHIN_MAX: Duration = Duration::from_secs(2 * 3_600);
 
-impl Connection {
+impl PeerConnection {
     pub(in crate::link) async fn ask(
         self: &Arc<Self>,
         service: Service,
@@ -29,7 +29,7 @@ impl Connection {
     ) -> Result<Bytes, LinkError> {
         let (reply, answer) = oneshot::channel();
         let is_call = deadline.remaining() < CALL_WITHIN_MAX;
-        let question = self.expect(Asker::Answer { reply, is_call })?;
+        let question = self.expect(ResponseWaiter::Answer { reply, is_call })?;
         let exchange = async {
             self.send_question(&question, service, &request, deadline, false)
                 .await?;
@@ -50,7 +50,7 @@ impl Connection {
         // Credit bounds the parts; one more for the end.
         let (items, received) = mpsc::channel(STREAM_BYTES_MAX / PART_BYTES_MIN + 1);
         let is_call = deadline.remaining() < CALL_WITHIN_MAX;
-        let question = self.expect(Asker::Stream { items, is_call })?;
+        let question = self.expect(ResponseWaiter::Stream { items, is_call })?;
         let sending = self.send_question(&question, service, &request, deadline, true);
         match tokio::time::timeout_at(deadline.instant(), sending).await {
             Ok(sent) => sent?,
@@ -59,7 +59,7 @@ impl Connection {
         Ok((question, received))
     }
 
-    fn expect(self: &Arc<Self>, asker: Asker) -> Result<PendingRequest, LinkError> {
+    fn expect(self: &Arc<Self>, asker: ResponseWaiter) -> Result<PendingRequest, LinkError> {
         let question = PendingRequest {
             connection: Arc::clone(self),
             number: self.waiting.add(asker),
@@ -91,18 +91,18 @@ impl Connection {
             trace: trace::current(),
             payload: request,
         };
-        self.send(&frame, request, Order::Free).await
+        self.send(&frame, request, FrameOrder::Free).await
     }
 }
 
 /// A question under way. Dropped before its answer came, it tells the peer not to bother.
 pub(in crate::link) struct PendingRequest {
-    connection: Arc<Connection>,
+    connection: Arc<PeerConnection>,
     number: u64,
 }
 
 impl PendingRequest {
-    pub(in crate::link) fn connection(&self) -> &Arc<Connection> {
+    pub(in crate::link) fn connection(&self) -> &Arc<PeerConnection> {
         &self.connection
     }
 

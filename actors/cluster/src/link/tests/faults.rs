@@ -218,7 +218,7 @@ struct LearningGate {
     has_learnt: AtomicBool,
 }
 
-impl Gate for LearningGate {
+impl PeerFilter for LearningGate {
     fn let_in(&self, _: NodeId) -> Result<(), ServiceError> {
         Ok(())
     }

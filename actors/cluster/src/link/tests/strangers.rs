@@ -5,7 +5,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use super::bed::{Bed, id};
-use crate::identity::{Protocol, server_name};
+use crate::identity::{PortProtocol, server_name};
 use troupe_runtime::testkit::PATIENCE;
 
 /// Whether the other side closes before it says anything.
@@ -63,7 +63,7 @@ async fn a_member_of_another_cluster_is_refused() {
 
     // One that accepts any certificate still has none that is accepted.
     let tcp = TcpStream::connect(&two.address).await.unwrap();
-    let trusting = trusting_client(Protocol::Link);
+    let trusting = trusting_client(PortProtocol::Link);
     let connected = TlsConnector::from(trusting)
         .connect(server_name(id(2)).unwrap(), tcp)
         .await;
@@ -79,7 +79,7 @@ async fn a_member_cannot_impersonate_another() {
     let two = bed.node(2).await;
     let identity = bed.identity(1);
     let tcp = TcpStream::connect(&two.address).await.unwrap();
-    let connector = TlsConnector::from(identity.client_configuration(Protocol::Link));
+    let connector = TlsConnector::from(identity.client_configuration(PortProtocol::Link));
     let mut stream = connector.connect(server_name(id(2)).unwrap(), tcp).await.unwrap();
     let hello = serde_json::json!({
         "wire_min": 1, "wire_max": 1, "node": id(3), "generation": 1, "instance": 1, "dispatcher": 1, "key": 1,
@@ -96,7 +96,7 @@ async fn a_member_cannot_impersonate_another() {
 async fn http_and_links_need_a_certificate_and_enrolment_a_desk() {
     let bed = Bed::new();
     let mut two = bed.node(2).await;
-    for protocol in [Protocol::Http, Protocol::Link, Protocol::Enrol] {
+    for protocol in [PortProtocol::Http, PortProtocol::Link, PortProtocol::Enrol] {
         let tcp = TcpStream::connect(&two.address).await.unwrap();
         let connector = TlsConnector::from(trusting_client(protocol));
         if let Ok(stream) = connector.connect(server_name(id(2)).unwrap(), tcp).await {
@@ -107,7 +107,7 @@ async fn http_and_links_need_a_certificate_and_enrolment_a_desk() {
 }
 
 /// A client without a certificate, which trusts everybody.
-fn trusting_client(protocol: Protocol) -> std::sync::Arc<rustls::ClientConfig> {
+fn trusting_client(protocol: PortProtocol) -> std::sync::Arc<rustls::ClientConfig> {
     use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
     use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 

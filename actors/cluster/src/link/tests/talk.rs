@@ -17,7 +17,7 @@ use troupe_runtime::clock;
 
 use super::bed::{Bed, id, unhurried, within_s};
 use crate::identity::{
-    Applicant, ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, KeyFingerprint, Refusal,
+    ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, JoinRefusal, JoiningNode, KeyFingerprint,
     TokenHash,
 };
 use crate::link::*;
@@ -261,14 +261,14 @@ impl EnrolDesk for Desk {
         &self,
         token: TokenHash,
         _: KeyFingerprint,
-        _: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
+        _: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>> {
         let is_known = token == self.token;
         let steps = Arc::clone(&self.steps);
         Box::pin(async move {
             steps.wait().await;
             steps.wait().await;
-            is_known.then(EnrolGrant::default).ok_or(Refusal {
+            is_known.then(EnrolGrant::default).ok_or(JoinRefusal {
                 code: Code::JoinRefused,
                 detail: "unknown token".to_owned(),
             })
@@ -280,8 +280,8 @@ impl EnrolDesk for Desk {
     }
 }
 
-fn newcomer() -> Applicant {
-    Applicant {
+fn newcomer() -> JoiningNode {
+    JoiningNode {
         node: id(2),
         name: "beta".parse().unwrap(),
         generation: troupe_protocol::cluster::Generation(1),

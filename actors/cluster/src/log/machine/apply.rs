@@ -7,11 +7,11 @@ use troupe_protocol::wire;
 use troupe_store::replicated::{Entries, LogIndex};
 use troupe_store::{RECORD_BYTES_MAX, RecordBatch, StoreError};
 
-use super::{Inner, MachineError, ONLY_KEY, number};
-use crate::log::command::{Command, MemberCommand, Outcome, Request, RequestId};
+use super::{MachineError, MachineState, ONLY_KEY, number};
+use crate::log::command::{LogCommand, MemberCommand, RequestId, WriteOutcome, WriteRequest};
 use crate::log::members;
 use crate::log::raft::{Outcomes, RaftEntry, StoredMembership};
-use crate::log::requests::{Requests, record_key};
+use crate::log::requests::{RecentRequests, record_key};
 
 /// What the entries of one batch may change, in bytes. The store takes batches of up to 2 MiB at once, and the state machine adds
 /// records of its own. A single entry writes less, but may replace or remove more: then the store applies it in steps.
@@ -19,7 +19,7 @@ const BATCH_BYTES_MAX: usize = 1024 * 1024;
 /// More than the record of a placement has.
 const PLACEMENT_BYTES: usize = 8 * 1024;
 
-impl Inner {
+impl MachineState {
     /// Applies entries in order. After a pause they may be many, so several batches of the store may be needed: each has whole
     /// entries, and the position after them.
     pub(super) fn apply(&mut self, entries: Vec<RaftEntry>) -> Result<Vec<Outcomes>, MachineError> {
@@ -86,7 +86,7 @@ impl Inner {
         };
         let ids: Vec<RequestId> = requests.iter().map(|request| request.id).collect();
         let mut outcomes = Vec::with_capacity(requests.len());
-        let mut to_remember: Vec<(RequestId, Outcome)> = Vec::with_capacity(requests.len());
+        let mut to_remember: Vec<(RequestId, WriteOutcome)> = Vec::with_capacity(requests.len());
         for request in requests {
             let id = request.id;
             let repeated = to_remember.iter().find(|(other, _)| *other == id);
@@ -111,31 +111,31 @@ impl Inner {
 
     fn apply_request(
         &mut self,
-        request: Request,
+        request: WriteRequest,
         at: u64,
         applying: &mut Entries<'_, '_>,
         own: &mut RecordBatch,
-    ) -> Result<Outcome, StoreError> {
-        if Requests::is_too_old(request.made_after, at) {
-            return Ok(Outcome::TooOld);
+    ) -> Result<WriteOutcome, StoreError> {
+        if RecentRequests::is_too_old(request.made_after, at) {
+            return Ok(WriteOutcome::TooOld);
         }
         match request.command {
-            Command::Records(batch) => match applying.records(LogIndex(at), batch)? {
-                Ok(()) => Ok(Outcome::Applied),
-                Err(conflict) => Ok(Outcome::Conflict {
+            LogCommand::Records(batch) => match applying.records(LogIndex(at), batch)? {
+                Ok(()) => Ok(WriteOutcome::Applied),
+                Err(conflict) => Ok(WriteOutcome::Conflict {
                     tree: conflict.tree,
                     key: conflict.key,
                 }),
             },
-            Command::Member(command) => match members::after(&self.membership, &command) {
-                Ok(None) => Ok(Outcome::Applied),
+            LogCommand::Member(command) => match members::after(&self.membership, &command) {
+                Ok(None) => Ok(WriteOutcome::Applied),
                 Ok(Some(next)) => {
                     self.trees.write_membership(own, &self.membership, &next)?;
                     self.format = next.format();
                     self.membership = Arc::new(next);
-                    Ok(Outcome::Applied)
+                    Ok(WriteOutcome::Applied)
                 }
-                Err(refusal) => Ok(Outcome::Refused(refusal)),
+                Err(refusal) => Ok(WriteOutcome::Refused(refusal)),
             },
         }
     }
@@ -147,9 +147,9 @@ fn bytes_of(entry: &RaftEntry) -> usize {
         return 0;
     };
     let changed = entry.requests.iter().map(|request| match &request.command {
-        Command::Records(batch) => changed_bytes(batch),
-        Command::Member(MemberCommand::Place(changes)) => changes.0.len() * PLACEMENT_BYTES,
-        Command::Member(_) => 0,
+        LogCommand::Records(batch) => changed_bytes(batch),
+        LogCommand::Member(MemberCommand::Place(changes)) => changes.0.len() * PLACEMENT_BYTES,
+        LogCommand::Member(_) => 0,
     });
     changed.sum()
 }

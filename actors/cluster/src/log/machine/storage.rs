@@ -9,14 +9,14 @@ use troupe_runtime::blocking;
 use troupe_store::StoreError;
 use troupe_store::replicated::ReplicatedSnapshot;
 
-use super::{Machine, MachineError};
+use super::{MachineError, StateMachine};
 use crate::log::raft::{
     LogId, Outcomes, RaftEntry, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership, Types,
 };
 use crate::log::snapshot::{SnapshotError, SnapshotFile};
 
-impl RaftStateMachine<Types> for Machine {
-    type SnapshotBuilder = Builder;
+impl RaftStateMachine<Types> for StateMachine {
+    type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), StorageError> {
         let inner = self.inner.lock();
@@ -43,9 +43,9 @@ impl RaftStateMachine<Types> for Machine {
         applied.map_err(|error| StorageIOError::write_state_machine(&error).into())
     }
 
-    async fn get_snapshot_builder(&mut self) -> Builder {
+    async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
         let (meta, state) = self.behold();
-        Builder {
+        SnapshotBuilder {
             machine: self.clone(),
             meta,
             state: Some(state),
@@ -82,8 +82,8 @@ impl RaftStateMachine<Types> for Machine {
 
 /// Makes a snapshot of the state as it was when this was made, while entries go on being applied; of the state as it is
 /// later when so much was changed meanwhile that the former is no longer to be had.
-pub(in crate::log) struct Builder {
-    machine: Machine,
+pub(in crate::log) struct SnapshotBuilder {
+    machine: StateMachine,
     meta: SnapshotMeta,
     state: Option<Result<ReplicatedSnapshot, StoreError>>,
 }
@@ -91,7 +91,7 @@ pub(in crate::log) struct Builder {
 /// The pause before another attempt to create a snapshot that too many changes have interrupted.
 const BUILD_AGAIN_AFTER: Duration = Duration::from_secs(2);
 
-impl Builder {
+impl SnapshotBuilder {
     async fn build(&mut self) -> Result<Snapshot, MachineError> {
         loop {
             let begun = self.state.take();
@@ -113,7 +113,7 @@ impl Builder {
     }
 }
 
-impl RaftSnapshotBuilder<Types> for Builder {
+impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> Result<Snapshot, StorageError> {
         let built = self.build().await;
         built.map_err(|error| StorageIOError::write_snapshot(Some(self.meta.signature()), &error).into())

@@ -14,14 +14,14 @@ fn ids(numbers: impl IntoIterator<Item = u128>) -> BTreeSet<NodeId> {
     numbers.into_iter().map(id).collect()
 }
 
-fn cluster(members: u128) -> Situation {
-    let mut now = Situation {
+fn cluster(members: u128) -> LeaderView {
+    let mut now = LeaderView {
         own: Some(id(1)),
         voters: vec![ids([1])],
         configured: ids([1]),
         caught_up: ids([1]),
         voters_max: 5,
-        ..Situation::default()
+        ..LeaderView::default()
     };
     now.membership.epoch = Epoch(1);
     for number in 1..=members {
@@ -30,7 +30,7 @@ fn cluster(members: u128) -> Situation {
     now
 }
 
-fn join(now: &mut Situation, number: u128) {
+fn join(now: &mut LeaderView, number: u128) {
     let member = Member {
         id: id(number),
         name: format!("node-{number}").parse().unwrap(),
@@ -46,7 +46,7 @@ fn join(now: &mut Situation, number: u128) {
     now.caught_up.insert(id(number));
 }
 
-fn set_state(now: &mut Situation, number: u128, state: MemberState) {
+fn set_state(now: &mut LeaderView, number: u128, state: MemberState) {
     now.membership.members.get_mut(&id(number)).unwrap().state = state;
     if state == MemberState::Down {
         now.caught_up.remove(&id(number));
@@ -54,7 +54,7 @@ fn set_state(now: &mut Situation, number: u128, state: MemberState) {
 }
 
 /// Carries out steps until none is needed, and returns the voters.
-fn settle(now: &mut Situation) -> BTreeSet<NodeId> {
+fn settle(now: &mut LeaderView) -> BTreeSet<NodeId> {
     for _ in 0..100 {
         match next_step(now) {
             None => {
@@ -63,13 +63,13 @@ fn settle(now: &mut Situation) -> BTreeSet<NodeId> {
                 assert_eq!(voters, roles);
                 return voters;
             }
-            Some(Step::Write(command)) => {
+            Some(MembershipStep::Write(command)) => {
                 now.membership = members::after(&now.membership, &command).unwrap().unwrap();
             }
-            Some(Step::AddLearners(newcomers)) => now.configured.extend(newcomers),
-            Some(Step::SetVoters(voters)) => now.voters = vec![voters],
-            Some(Step::HandOver(to)) => now.own = Some(to),
-            Some(Step::Drop(gone)) => now.configured.retain(|id| !gone.contains(id)),
+            Some(MembershipStep::AddLearners(newcomers)) => now.configured.extend(newcomers),
+            Some(MembershipStep::SetVoters(voters)) => now.voters = vec![voters],
+            Some(MembershipStep::HandOver(to)) => now.own = Some(to),
+            Some(MembershipStep::Drop(gone)) => now.configured.retain(|id| !gone.contains(id)),
         }
     }
     panic!("never settles: {now:?}");
@@ -140,7 +140,7 @@ fn a_step_that_would_cost_the_majority_waits() {
     assert_eq!(next_step(&now), None, "the only voter would be one that is down");
     set_state(&mut now, 2, MemberState::Up);
     now.caught_up.insert(id(2));
-    assert_eq!(next_step(&now), Some(Step::SetVoters(ids([2]))));
+    assert_eq!(next_step(&now), Some(MembershipStep::SetVoters(ids([2]))));
 }
 
 #[test]
@@ -163,7 +163,7 @@ fn a_configuration_that_is_half_changed_is_completed() {
     let mut now = cluster(3);
     settle(&mut now);
     now.voters = vec![ids([1]), ids([1, 2, 3])];
-    assert_eq!(next_step(&now), Some(Step::SetVoters(ids([1, 2, 3]))));
+    assert_eq!(next_step(&now), Some(MembershipStep::SetVoters(ids([1, 2, 3]))));
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn an_operators_choice_stays() {
     let command = promotion(&now.membership, id(4), Some(id(1)), 5);
     now.membership = members::after(&now.membership, &command).unwrap().unwrap();
     assert_eq!(settle(&mut now), ids([1, 2, 4]));
-    assert_eq!(demotion(&now.membership, id(1)), Exchange::For(id(3)));
+    assert_eq!(demotion(&now.membership, id(1)), VoterExchange::For(id(3)));
     let command = MemberCommand::Exchange {
         voter: id(1),
         learner: id(3),
@@ -215,19 +215,28 @@ fn steps_are_logged_with_the_names_of_nodes() {
         learner: id(3),
     };
     for (step, expected) in [
-        (Step::AddLearners(ids([2, 3])), "add learners: node-2, node-3"),
-        (Step::SetVoters(ids([1])), "set voters: node-1"),
-        (Step::HandOver(id(2)), "transfer leadership to node-2"),
-        (Step::Write(learner(id(2))), "demote node-2 to learner"),
-        (Step::Write(exchange), "replace voter node-1 with node-3"),
-        (Step::Drop(ids([9])), "remove nodes: 00000000000000000000000009"),
+        (
+            MembershipStep::AddLearners(ids([2, 3])),
+            "add learners: node-2, node-3",
+        ),
+        (MembershipStep::SetVoters(ids([1])), "set voters: node-1"),
+        (MembershipStep::HandOver(id(2)), "transfer leadership to node-2"),
+        (MembershipStep::Write(learner(id(2))), "demote node-2 to learner"),
+        (
+            MembershipStep::Write(exchange),
+            "replace voter node-1 with node-3",
+        ),
+        (
+            MembershipStep::Drop(ids([9])),
+            "remove nodes: 00000000000000000000000009",
+        ),
     ] {
         assert_eq!(step.describe(&now.membership), expected);
     }
 }
 
 /// Gives members 1, 2… the zones that these letters name; `-` is no zone.
-fn set_zones(now: &mut Situation, zones: &str) {
+fn set_zones(now: &mut LeaderView, zones: &str) {
     for (number, zone) in (1..).zip(zones.chars()) {
         let labels = now.membership.labels.entry(id(number)).or_default();
         labels.zone = (zone != '-').then(|| zone.to_string());
@@ -235,7 +244,7 @@ fn set_zones(now: &mut Situation, zones: &str) {
 }
 
 /// A cluster whose voters were chosen before it had these zones.
-fn in_zones(zones: &str) -> Situation {
+fn in_zones(zones: &str) -> LeaderView {
     let mut now = cluster(zones.len() as u128);
     settle(&mut now);
     set_zones(&mut now, zones);
@@ -291,7 +300,7 @@ fn the_spread_waits_until_all_voters_and_the_learner_are_ready() {
         now.caught_up.insert(id(number));
         assert_eq!(next_step(&now), None);
         set_state(&mut now, number, MemberState::Up);
-        assert_eq!(next_step(&now), Some(Step::Write(exchange_of(3, 4))));
+        assert_eq!(next_step(&now), Some(MembershipStep::Write(exchange_of(3, 4))));
     }
 }
 
@@ -306,7 +315,7 @@ fn promotions_replacements_and_demotions_prefer_the_best_spread() {
     assert_eq!(next_role(&now), Some(first));
 
     let mut now = in_zones("aabbcac");
-    assert_eq!(demotion(&now.membership, id(5)), Exchange::For(id(7)));
+    assert_eq!(demotion(&now.membership, id(5)), VoterExchange::For(id(7)));
     now.voters_max = 3;
     assert_eq!(settle(&mut now), ids([1, 3, 5]));
     set_state(&mut now, 5, MemberState::Down);
@@ -331,7 +340,7 @@ fn a_promoted_member_replaces_a_voter_of_its_zone_and_stays() {
 
 #[test]
 fn a_change_of_role_that_the_spread_would_undo_is_recognised() {
-    let is_undone = |now: &Situation, command: MemberCommand, number: u128, role: Role| {
+    let is_undone = |now: &LeaderView, command: MemberCommand, number: u128, role: Role| {
         would_be_undone(&now.membership, &command, (id(number), role), now.own)
     };
     assert!(!is_undone(&in_zones("----"), exchange_of(2, 4), 2, Role::Learner));

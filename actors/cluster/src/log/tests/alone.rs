@@ -4,8 +4,8 @@ use troupe_protocol::cluster::{Epoch, Role};
 use troupe_protocol::error::Coded;
 use troupe_store::RecordBatch;
 
-use super::super::command::{Outcome, Request, RequestId};
-use super::super::propose::Proposed;
+use super::super::command::{RequestId, WriteOutcome, WriteRequest};
+use super::super::propose::ProposalOutcome;
 use super::super::requests::REMEMBERED_ENTRIES;
 use super::super::*;
 use super::world::{World, id, member, unhurried, unless_it_hangs, within};
@@ -62,7 +62,7 @@ async fn a_failed_guard_is_a_conflict_and_writes_nothing() {
         let mut batch = RecordBatch::default();
         values.guard_into(&mut batch, "token", None);
         values.put_into(&mut batch, "token", &value.to_owned()).unwrap();
-        node.log.write(Command::Records(batch), within(60))
+        node.log.write(LogCommand::Records(batch), within(60))
     };
     once("first").await.unwrap();
     let error = once("second").await.unwrap_err();
@@ -86,49 +86,49 @@ async fn a_repeated_request_is_applied_once_even_after_a_restart() {
         let mut batch = RecordBatch::default();
         let values = world.nodes[&1].values();
         values.put_into(&mut batch, "key", &value.to_owned()).unwrap();
-        Request {
+        WriteRequest {
             id: RequestId(42),
             made_after: 1,
-            command: Command::Records(batch),
+            command: LogCommand::Records(batch),
         }
     };
-    let propose = |world: &World, request: Request| {
+    let propose = |world: &World, request: WriteRequest| {
         let log = world.nodes[&1].log.clone();
         async move {
             match log.core.proposals.propose(request).await {
-                Proposed::Done(_, outcome) => outcome,
+                ProposalOutcome::Done(_, outcome) => outcome,
                 other => panic!("{other:?}"),
             }
         }
     };
     let first = request(&world, "first");
-    assert_eq!(propose(&world, first.clone()).await, Outcome::Applied);
+    assert_eq!(propose(&world, first.clone()).await, WriteOutcome::Applied);
     world.nodes[&1].put("key", "second").await.unwrap();
-    assert_eq!(propose(&world, first.clone()).await, Outcome::Applied);
+    assert_eq!(propose(&world, first.clone()).await, WriteOutcome::Applied);
     assert_eq!(world.nodes[&1].get("key").as_deref(), Some("second"));
     world.stop(1).await;
     world.start(1).await;
     world.nodes[&1].log.linearize(within(60)).await.unwrap();
-    assert_eq!(propose(&world, first.clone()).await, Outcome::Applied);
+    assert_eq!(propose(&world, first.clone()).await, WriteOutcome::Applied);
     assert_eq!(world.nodes[&1].get("key").as_deref(), Some("second"));
     // Two of the same in one entry.
     let (one, two) = tokio::join!(
         propose(
             &world,
-            Request {
+            WriteRequest {
                 id: RequestId(7),
                 ..first.clone()
             }
         ),
         propose(
             &world,
-            Request {
+            WriteRequest {
                 id: RequestId(7),
                 ..first.clone()
             }
         )
     );
-    assert_eq!((one, two), (Outcome::Applied, Outcome::Applied));
+    assert_eq!((one, two), (WriteOutcome::Applied, WriteOutcome::Applied));
     // One that is not remembered any more is refused, not repeated.
     let ahead = REMEMBERED_ENTRIES + 10;
     for number in 0..ahead / 2 {
@@ -139,5 +139,5 @@ async fn a_repeated_request_is_applied_once_even_after_a_restart() {
     while world.nodes[&1].log.status().applied < ahead {
         world.nodes[&1].put("more", "x").await.unwrap();
     }
-    assert_eq!(propose(&world, first).await, Outcome::TooOld);
+    assert_eq!(propose(&world, first).await, WriteOutcome::TooOld);
 }

@@ -29,7 +29,7 @@ async fn a_backup_made_under_load_is_of_one_position_and_can_be_restored_elsewhe
         for key in ["a-first", "z-last"] {
             values.put_into(&mut batch, key, &number.to_string()).unwrap();
         }
-        node.log.write(Command::Records(batch), within(60))
+        node.log.write(LogCommand::Records(batch), within(60))
     };
     change(0).await.unwrap();
     let mut file = tempfile::tempfile().unwrap();
@@ -57,7 +57,7 @@ async fn a_backup_made_under_load_is_of_one_position_and_can_be_restored_elsewhe
     let members = target.log.membership().borrow().clone();
     let restored = target
         .log
-        .restore(file.try_clone().unwrap(), Spared::default(), within(60));
+        .restore(file.try_clone().unwrap(), SparedRecords::default(), within(60));
     let restored = restored.await.unwrap();
     assert_eq!((restored.put, restored.removed), (302, 1));
     let all = other.same_everywhere().await;
@@ -69,15 +69,15 @@ async fn a_backup_made_under_load_is_of_one_position_and_can_be_restored_elsewhe
     assert_eq!(*target.log.membership().borrow(), members);
     let again = target
         .log
-        .restore(file.try_clone().unwrap(), Spared::default(), within(60));
+        .restore(file.try_clone().unwrap(), SparedRecords::default(), within(60));
     assert_eq!(again.await.unwrap().unchanged, 302);
 
     let mut guarded = RecordBatch::default();
     target.values().guard_all_into(&mut guarded).unwrap();
     target.put("fixed-001", "later").await.unwrap();
-    let spared = Spared {
+    let spared = SparedRecords {
         guards: guarded.guards,
-        ..Spared::default()
+        ..SparedRecords::default()
     };
     let refused = target
         .log
@@ -96,7 +96,7 @@ async fn a_backup_made_under_load_is_of_one_position_and_can_be_restored_elsewhe
     target.put("fixed-000", "changed").await.unwrap();
     let error = target
         .log
-        .restore(damaged, Spared::default(), within(60))
+        .restore(damaged, SparedRecords::default(), within(60))
         .await
         .unwrap_err();
     assert_eq!(error.code(), Code::BackupInvalid, "{error}");

@@ -6,17 +6,17 @@ use tempfile::TempDir;
 use troupe_store::Store;
 
 use super::super::entries::LogEntries;
-use super::super::machine::Machine;
+use super::super::machine::StateMachine;
 use super::super::raft::{StorageError, Types};
 
 struct InNewFolder;
 
-impl StoreBuilder<Types, LogEntries, Machine, TempDir> for InNewFolder {
-    async fn build(&self) -> Result<(TempDir, LogEntries, Machine), StorageError> {
+impl StoreBuilder<Types, LogEntries, StateMachine, TempDir> for InNewFolder {
+    async fn build(&self) -> Result<(TempDir, LogEntries, StateMachine), StorageError> {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let entries = LogEntries::open(&store).unwrap();
-        let (machine, _views) = Machine::open(&store).unwrap();
+        let (machine, _views) = StateMachine::open(&store).unwrap();
         Ok((folder, entries, machine))
     }
 }

@@ -135,7 +135,7 @@ async fn nothing_acknowledged_is_lost_and_nothing_happens_twice() {
                         values.guard_into(&mut batch, &key, None);
                         values.put_into(&mut batch, &key, &"value".to_owned()).unwrap();
                         let deadline = troupe_runtime::Deadline::within(Duration::from_secs(3));
-                        match log.write(Command::Records(batch), deadline).await {
+                        match log.write(LogCommand::Records(batch), deadline).await {
                             Ok(written) => {
                                 acknowledged.lock().insert(key, written.index);
                                 tokio::time::sleep(Duration::from_millis(20)).await;

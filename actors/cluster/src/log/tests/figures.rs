@@ -50,7 +50,7 @@ fn through_the_log(log: LogHandle, store: Store) -> Put {
             let mut batch = RecordBatch::default();
             tree.put_into(&mut batch, &key, &value).unwrap();
             let deadline = Deadline::within(std::time::Duration::from_secs(20));
-            log.write(Command::Records(batch), deadline).await.unwrap();
+            log.write(LogCommand::Records(batch), deadline).await.unwrap();
         })
     })
 }

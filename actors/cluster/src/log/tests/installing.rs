@@ -7,9 +7,9 @@ use troupe_store::replicated::LogIndex;
 use troupe_store::{Store, StoreError};
 
 use super::super::entries::LogEntries;
-use super::super::machine::Machine;
+use super::super::machine::StateMachine;
 use super::super::raft::{LogId, RaftNode, Snapshot, SnapshotMeta};
-use super::super::receive::Receiver;
+use super::super::receive::SnapshotReceiver;
 use super::super::snapshot::Snapshots;
 use super::super::wire::{SnapshotAnswer, SnapshotPart};
 use super::super::*;
@@ -87,7 +87,7 @@ async fn a_node_killed_while_it_installs_a_snapshot_has_all_of_it_after_the_next
     assert!(left.to_install().is_none());
 }
 
-async fn send(node: &LogHandle, receiver: &Receiver, snapshot: &Snapshot) -> u64 {
+async fn send(node: &LogHandle, receiver: &SnapshotReceiver, snapshot: &Snapshot) -> u64 {
     let vote = leaders_vote(snapshot);
     let mut offset = 0;
     for bytes in parts(snapshot) {
@@ -165,7 +165,7 @@ fn log_id(index: u64) -> LogId {
 async fn no_snapshot_is_begun_of_a_state_whose_position_is_not_known_yet() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let (machine, _views) = Machine::open(&store).unwrap();
+    let (machine, _views) = StateMachine::open(&store).unwrap();
     assert!(machine.behold().1.is_ok());
     let installation = store.replicated_state().install().unwrap();
     let position = troupe_protocol::wire::encode(&Some(log_id(41))).unwrap();
@@ -173,7 +173,7 @@ async fn no_snapshot_is_begun_of_a_state_whose_position_is_not_known_yet() {
     let (meta, state) = machine.behold();
     assert_eq!(meta.last_log_id, None);
     assert!(matches!(state.map(drop), Err(StoreError::Overtaken { .. })));
-    let (machine, _views) = Machine::open(&store).unwrap();
+    let (machine, _views) = StateMachine::open(&store).unwrap();
     let (meta, state) = machine.behold();
     assert!(state.is_ok());
     assert_eq!(meta.last_log_id, Some(log_id(41)));

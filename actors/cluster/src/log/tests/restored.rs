@@ -7,7 +7,7 @@ use troupe_protocol::wire as encoding;
 use troupe_store::life_cycle::LifeCycle;
 use troupe_store::{RecordBatch, ReplicatedTree};
 
-use super::super::digest::Digest;
+use super::super::digest::LogDigest;
 use super::super::wire::LogRequest;
 use super::super::*;
 use super::world::{Node, World, eventually, id, open_when_free, unhurried};
@@ -164,7 +164,7 @@ async fn a_difference_that_no_log_shows_is_found_and_repaired() {
         let store = open_when_free(world.folder(other)).await;
         let state = store.replicated_state();
         let values: ReplicatedTree<String> = store.replicated("values", 1, LifeCycle::TEST);
-        let digests: ReplicatedTree<Digest> = store.replicated("log.digest", 1, LifeCycle::TEST);
+        let digests: ReplicatedTree<LogDigest> = store.replicated("log.digest", 1, LifeCycle::TEST);
         let mut digest = digests
             .get("now")
             .unwrap()

@@ -12,7 +12,7 @@ use troupe_store::{RecordBatch, Store};
 use ulid::Ulid;
 
 use crate::log::backup::BackupHeader;
-use crate::log::command::{Command, Entry, MemberCommand, Request, RequestId};
+use crate::log::command::{LogCommand, MemberCommand, RequestBatch, RequestId, WriteRequest};
 use crate::log::image::ImageWriter;
 use crate::log::raft::{LogId, RaftEntry, RaftNode, SnapshotMeta, StoredMembership, Types, Vote};
 
@@ -52,14 +52,14 @@ fn assert_entry(name: &str, payload: EntryPayload<Types>) {
     assert_binary(&format!("log/entry/{name}"), &entry);
 }
 
-fn assert_command(name: &str, command: Command) {
-    let request = Request {
+fn assert_command(name: &str, command: LogCommand) {
+    let request = WriteRequest {
         id: RequestId(u64::MAX),
         made_after: 299,
         command,
     };
     let requests = vec![request];
-    assert_entry(name, EntryPayload::Normal(Entry { requests }));
+    assert_entry(name, EntryPayload::Normal(RequestBatch { requests }));
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn entries_keep_their_binary_form() {
     tree.guard_into(&mut batch, "b", tree.version_of("b", &1));
     tree.put_into(&mut batch, "a", &7).unwrap();
     tree.remove_into(&mut batch, "b");
-    assert_command("records", Command::Records(batch));
+    assert_command("records", LogCommand::Records(batch));
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn changes_of_the_membership_keep_their_binary_form() {
     for role in [Role::Voter, Role::Learner] {
         for state in [MemberState::Up, MemberState::Down, MemberState::Draining] {
             let command = MemberCommand::Add(member(role, state));
-            assert_command(&format!("add/{role:?}/{state:?}"), Command::Member(command));
+            assert_command(&format!("add/{role:?}/{state:?}"), LogCommand::Member(command));
         }
     }
     let commands = [
@@ -122,7 +122,7 @@ fn changes_of_the_membership_keep_their_binary_form() {
         ("remove", MemberCommand::Remove { id: node(2) }),
     ];
     for (name, command) in commands {
-        assert_command(name, Command::Member(command));
+        assert_command(name, LogCommand::Member(command));
     }
 }
 

@@ -60,7 +60,7 @@ impl Node {
         self.store.replicated("values", 1, LifeCycle::TEST)
     }
 
-    pub async fn put(&self, key: &str, value: &str) -> Result<Written, LogError> {
+    pub async fn put(&self, key: &str, value: &str) -> Result<CommittedWrite, LogError> {
         self.put_within(key, value, 60).await
     }
 
@@ -83,10 +83,10 @@ impl Node {
         }
     }
 
-    pub async fn put_within(&self, key: &str, value: &str, seconds: u64) -> Result<Written, LogError> {
+    pub async fn put_within(&self, key: &str, value: &str, seconds: u64) -> Result<CommittedWrite, LogError> {
         let mut batch = troupe_store::RecordBatch::default();
         self.values().put_into(&mut batch, key, &value.to_owned())?;
-        self.log.write(Command::Records(batch), within(seconds)).await
+        self.log.write(LogCommand::Records(batch), within(seconds)).await
     }
 
     pub fn get(&self, key: &str) -> Option<String> {

@@ -14,8 +14,8 @@ use troupe_protocol::id::NodeId;
 
 use super::KEYS;
 use crate::EntityRequest;
-use crate::dispatcher::Owned;
-use crate::identity::{Applicant, EnrolDesk, EnrolGrant, KeyFingerprint, Refusal, TokenHash};
+use crate::dispatcher::OwnershipCheck;
+use crate::identity::{EnrolDesk, EnrolGrant, JoinRefusal, JoiningNode, KeyFingerprint, TokenHash};
 use crate::link::{LinkContext, LinkService};
 use crate::{EntityContext, EntityHost, ServiceError};
 use troupe_runtime::Deadline;
@@ -113,7 +113,7 @@ impl EntityHost for Host {
         Box::pin(async move { Ok(node) })
     }
 
-    fn settle(&self, _epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+    fn settle(&self, _epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()> {
         let account = self.account.clone();
         let node = self.node;
         Box::pin(async move {
@@ -152,11 +152,11 @@ impl EnrolDesk for StoppedNode {
         &self,
         _: TokenHash,
         _: KeyFingerprint,
-        _: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
+        _: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>> {
         let code = Code::ShuttingDown;
         let detail = "gone".to_owned();
-        Box::pin(async move { Err(Refusal { code, detail }) })
+        Box::pin(async move { Err(JoinRefusal { code, detail }) })
     }
 
     fn knows(&self, _: TokenHash) -> bool {

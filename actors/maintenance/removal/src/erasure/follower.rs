@@ -20,9 +20,9 @@ const LOOK_EVERY: Duration = Duration::from_secs(30);
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
 const AGAIN_AFTER_FAILURE: Duration = Duration::from_secs(5);
 
-struct Follower(Arc<Removals>);
+struct ErasureActor(Arc<Removals>);
 
-impl Actor for Follower {
+impl Actor for ErasureActor {
     type Message = NoMessage;
     const KIND: &'static str = "erasures";
 
@@ -45,7 +45,7 @@ impl Removals {
     pub fn child(self: &Arc<Self>, system: &System, path: ActorPath) -> ChildSpec {
         let removals = Arc::clone(self);
         ChildSpec::actor(Mailbox::new(system, path, 1), move || {
-            Follower(Arc::clone(&removals))
+            ErasureActor(Arc::clone(&removals))
         })
     }
 }

@@ -17,7 +17,7 @@ use troupe_store::life_cycle::PersonalData;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, StoreError};
 
-pub use subject::Subject;
+pub use subject::ErasureSubject;
 
 use crate::Removals;
 
@@ -30,7 +30,7 @@ impl Removals {
     /// # Errors
     /// When no user or several users fit, or no majority is reachable.
     #[boxed_future]
-    pub async fn subject(&self, given: &str) -> Result<Subject, ServiceError> {
+    pub async fn subject(&self, given: &str) -> Result<ErasureSubject, ServiceError> {
         self.store
             .linearize(Deadline::within(WRITE_WITHIN))
             .await
@@ -42,7 +42,7 @@ impl Removals {
     /// # Errors
     /// When the user has the last administrator key, or a write fails.
     #[boxed_future]
-    pub async fn erase(&self, subject: Subject) -> Result<ErasedUser, ServiceError> {
+    pub async fn erase(&self, subject: ErasureSubject) -> Result<ErasedUser, ServiceError> {
         let mut erasure = subject.erasure;
         let mut erased = ErasedUser {
             pseudonym: erasure.pseudonym(),

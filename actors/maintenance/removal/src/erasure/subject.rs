@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use troupe_policy::data_owner::{ServiceError, failed};
-use troupe_policy::erasure::{self, Erasure, Sighting};
+use troupe_policy::erasure::{self, Erasure, NameUse};
 use troupe_protocol::access::{User, UserId};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
@@ -12,13 +12,13 @@ use troupe_protocol::time::Timestamp;
 use crate::Removals;
 
 /// Whom an erasure is about.
-pub struct Subject {
+pub struct ErasureSubject {
     pub erasure: Erasure,
     /// `None` if the user has been removed.
     pub user: Option<User>,
 }
 
-pub(super) async fn find(removals: &Removals, given: &str) -> Result<Subject, ServiceError> {
+pub(super) async fn find(removals: &Removals, given: &str) -> Result<ErasureSubject, ServiceError> {
     let mut past = removals.audit_log.past_users().await.map_err(failed)?;
     let present = removals.access.users();
     let mut known = present.clone();
@@ -73,12 +73,12 @@ pub(super) async fn find(removals: &Removals, given: &str) -> Result<Subject, Se
     }
     past.sightings.retain(|seen| seen.name != erasure.pseudonym());
     erasure.learn_names(&past.sightings);
-    Ok(Subject { erasure, user })
+    Ok(ErasureSubject { erasure, user })
 }
 
-fn sighting(at: Timestamp, user: UserId, name: &str) -> Sighting {
+fn sighting(at: Timestamp, user: UserId, name: &str) -> NameUse {
     let name = name.to_owned();
-    Sighting { at, user, name }
+    NameUse { at, user, name }
 }
 
 fn is_in_use(present: &[User], id: UserId) -> bool {
@@ -91,7 +91,7 @@ fn is_in_use(present: &[User], id: UserId) -> bool {
 fn choose(
     given: &str,
     present: &[User],
-    sightings: &[Sighting],
+    sightings: &[NameUse],
     linked: &[(UserId, UserId)],
 ) -> Result<UserId, ServiceError> {
     let given_id = given.parse::<UserId>().ok();

@@ -12,7 +12,7 @@ use troupe_protocol::console::{Attention, CallHistoryQuery};
 use troupe_protocol::error::Code;
 use troupe_store::Store;
 
-use crate::history::{ErrorMessages, HistoryHandle, Offer, Offers, now_us};
+use crate::history::{ActiveServer, ActiveServers, ErrorMessages, HistoryHandle, now_us};
 
 /// More than a warning needs.
 const TIMES: u64 = 6;
@@ -22,11 +22,11 @@ fn history() -> (HistoryHandle, TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let history = HistoryHandle::new(&store, alone(), None, ErrorMessages::Operator);
-    let mut offers = Offers::new();
+    let mut offers = ActiveServers::new();
     for entry in Code::TABLE {
-        let mut offer = Offer {
+        let mut offer = ActiveServer {
             has_held_tools: true,
-            ..Offer::default()
+            ..ActiveServer::default()
         };
         offer.tools.insert("order".to_owned());
         offers.insert(entry.code.to_string(), offer);

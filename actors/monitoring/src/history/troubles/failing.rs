@@ -14,11 +14,13 @@ use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
 
 use super::seen::those;
-use super::{BAD_CALLS_MIN, DAY_US, Judge, MINUTE_US, Offer, RECENT_US, State, Trouble, Troubles};
+use super::{
+    ActiveServer, Alert, AlertState, Alerts, BAD_CALLS_MIN, DAY_US, HealthEvaluator, MINUTE_US, RECENT_US,
+};
 use crate::history::cause::{CallClass, RowCause};
 use crate::history::counting::TRAIL_CALLS_MAX;
 use crate::history::offer::ServerKind;
-use crate::history::trail::{Calls, Kind, SECOND_US, Subject, ranked, total};
+use crate::history::trail::{AlertSubject, CallSample, SECOND_US, SubjectKind, ranked, total};
 
 /// Fewer callers may all have made a mistake.
 const CALLERS_MIN: usize = 3;
@@ -28,23 +30,23 @@ const CRASHES_MIN: u64 = 2;
 const SETTLED_US: i64 = 10 * SECOND_US;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Failing {
+pub struct FailureAlert {
     pub since_us: i64,
     /// Whether the failures came in a row.
     pub is_run: bool,
     /// The outcome, a space and the text of the main [`RowCause`].
     pub cause: String,
     /// The failures in a row, or else the trail.
-    pub calls: Vec<Calls>,
+    pub calls: Vec<CallSample>,
 }
 
-impl Failing {
+impl FailureAlert {
     pub fn main_cause(&self) -> RowCause<'_> {
         let (outcome, text) = self.cause.split_once(' ').unwrap_or_default();
         RowCause::decode(outcome.parse().unwrap_or(CallRecordOutcome::Lost), text)
     }
 
-    pub fn failures(&self) -> Vec<Calls> {
+    pub fn failures(&self) -> Vec<CallSample> {
         if self.is_run {
             self.calls.clone()
         } else {
@@ -53,13 +55,13 @@ impl Failing {
     }
 
     /// Whether the server was changed or restarted since the last failure.
-    pub fn precedes_change(&self, offer: &Offer) -> bool {
+    pub fn precedes_change(&self, offer: &ActiveServer) -> bool {
         self.failures().iter().all(|call| call.at_us < offer.changed_us)
     }
 }
 
-impl Judge<'_> {
-    pub(super) fn of_tool(&self, tool: &Subject, before: &Trouble, offer: &Offer) -> Trouble {
+impl HealthEvaluator<'_> {
+    pub(super) fn of_tool(&self, tool: &AlertSubject, before: &Alert, offer: &ActiveServer) -> Alert {
         let mut offer = Cow::Borrowed(offer);
         if offer.kind == ServerKind::Process && self.ends_its_process(tool, before) {
             // The next process passes its health checks until the tool is called.
@@ -78,36 +80,40 @@ impl Judge<'_> {
     /// A server answers for its faults that no warning of a tool explains, or has explained.
     pub(super) fn of_server(
         &self,
-        server: &Subject,
-        before: &Trouble,
-        offer: &Offer,
-        tools: &Troubles,
-    ) -> Trouble {
-        let is_explained = |call: &Calls| {
-            let tool = tools.get(&Subject::new(Kind::Tool, &server.scope, &call.series.tool));
+        server: &AlertSubject,
+        before: &Alert,
+        offer: &ActiveServer,
+        tools: &Alerts,
+    ) -> Alert {
+        let is_explained = |call: &CallSample| {
+            let tool = tools.get(&AlertSubject::new(
+                SubjectKind::Tool,
+                &server.scope,
+                &call.series.tool,
+            ));
             call.is_bad() && tool.is_some_and(|tool| tool.is_open() || call.at_us <= tool.ended_us)
         };
-        let counts = |call: &Calls| is_relevant(call, offer) && !is_explained(call);
+        let counts = |call: &CallSample| is_relevant(call, offer) && !is_explained(call);
         let trail = self.seen(server, before, offer.since_us, counts).trail;
         let failed_tools = ranked(&of_class(&trail, CallClass::ServerFault), |call| {
             call.series.tool.clone()
         });
         if !before.is_open() && matches!(failed_tools.as_slice(), [(tool, _)] if offer.has_tool(tool)) {
-            return before.with(State::Calm);
+            return before.with(AlertState::Calm);
         }
         self.of_failures(server, before, offer, &trail, faults_in_a_row(&trail))
     }
 
     fn of_failures(
         &self,
-        subject: &Subject,
-        before: &Trouble,
-        offer: &Offer,
-        trail: &[Calls],
-        run: Option<Vec<Calls>>,
-    ) -> Trouble {
+        subject: &AlertSubject,
+        before: &Alert,
+        offer: &ActiveServer,
+        trail: &[CallSample],
+        run: Option<Vec<CallSample>>,
+    ) -> Alert {
         let open = match &before.state {
-            State::Failing(failing) => Some(failing),
+            AlertState::Failing(failing) => Some(failing),
             _ => None,
         };
         let last_success = trail.iter().rfind(|call| !call.is_bad());
@@ -124,7 +130,7 @@ impl Judge<'_> {
             Some(run) if open.is_some() || is_settled => run,
             _ => return ended(before, trail, offer),
         };
-        let mut failing = Failing {
+        let mut failing = FailureAlert {
             since_us: self.now_us,
             is_run: !is_intermittent,
             cause: String::new(),
@@ -139,24 +145,24 @@ impl Judge<'_> {
         let is_confirmed = last_success.is_some_and(|call| call.at_us > offer.changed_us)
             || self.now_us - offer.changed_us >= DAY_US;
         if is_confirmed && failing.precedes_change(offer) {
-            return Trouble::ended(offer.changed_us);
+            return Alert::ended(offer.changed_us);
         }
-        before.with(State::Failing(failing))
+        before.with(AlertState::Failing(failing))
     }
 
-    fn ends_its_process(&self, tool: &Subject, before: &Trouble) -> bool {
+    fn ends_its_process(&self, tool: &AlertSubject, before: &Alert) -> bool {
         let died = Some(Code::UpstreamDied);
-        if matches!(&before.state, State::Failing(failing) if failing.main_cause().code() == died) {
+        if matches!(&before.state, AlertState::Failing(failing) if failing.main_cause().code() == died) {
             return true;
         }
-        let is_crash = |call: &Calls| call.series.code() == died && call.at_us > before.ended_us;
+        let is_crash = |call: &CallSample| call.series.code() == died && call.at_us > before.ended_us;
         [self.trails, self.steps]
             .iter()
             .any(|calls| total(&those(&calls.of(tool), is_crash)) >= CRASHES_MIN)
     }
 
     /// Faults without a response between them are one outage, which that response has ended.
-    fn has_intermittent_faults(&self, trail: &[Calls]) -> bool {
+    fn has_intermittent_faults(&self, trail: &[CallSample]) -> bool {
         let recent = those(trail, |call| self.now_us - call.at_us < RECENT_US);
         let outages = recent
             .split(is_response)
@@ -167,18 +173,20 @@ impl Judge<'_> {
     /// An open circuit, or a process that waits for its restart, is only the effect of earlier faults, which may have left the trail.
     fn cause_of(
         &self,
-        subject: &Subject,
-        offer: &Offer,
-        failures: &[Calls],
-        open: Option<&Failing>,
+        subject: &AlertSubject,
+        offer: &ActiveServer,
+        failures: &[CallSample],
+        open: Option<&FailureAlert>,
     ) -> String {
-        let is_direct = |call: &Calls| match call.series.code() {
+        let is_direct = |call: &CallSample| match call.series.code() {
             Some(Code::CircuitOpen) => false,
             Some(Code::UpstreamUnreachable) => offer.kind != ServerKind::Process,
             _ => true,
         };
         let of_server = || {
-            let steps = self.steps.of(&Subject::new(Kind::Server, &subject.scope, ""));
+            let steps = self
+                .steps
+                .of(&AlertSubject::new(SubjectKind::Server, &subject.scope, ""));
             commonest_recent_cause(those(&of_class(&steps, CallClass::ServerFault), is_direct))
         };
         commonest_recent_cause(those(failures, is_direct))
@@ -190,19 +198,19 @@ impl Judge<'_> {
 }
 
 /// The end is stored, because a node forgets a server's outages when it restarts.
-fn ended(before: &Trouble, trail: &[Calls], offer: &Offer) -> Trouble {
+fn ended(before: &Alert, trail: &[CallSample], offer: &ActiveServer) -> Alert {
     if !before.is_open() {
-        return before.with(State::Calm);
+        return before.with(AlertState::Calm);
     }
     let response_us = trail
         .iter()
         .rfind(|call| is_response(call))
         .map_or(0, |call| call.at_us);
-    Trouble::ended(before.last_us().max(response_us).max(offer.outage_ended_us))
+    Alert::ended(before.last_us().max(response_us).max(offer.outage_ended_us))
 }
 
 /// Whether a call still says something about the server.
-fn is_relevant(call: &Calls, offer: &Offer) -> bool {
+fn is_relevant(call: &CallSample, offer: &ActiveServer) -> bool {
     let cause = call.series.cause();
     if offer.has_personal_accounts && cause.is_about_credentials() {
         return false;
@@ -219,24 +227,24 @@ fn is_relevant(call: &Calls, offer: &Offer) -> bool {
     outlasts_outage || call.at_us > offer.outage_ended_us
 }
 
-fn is_response(call: &Calls) -> bool {
+fn is_response(call: &CallSample) -> bool {
     matches!(call.class(), CallClass::Success | CallClass::ToolError)
 }
 
-fn of_class(calls: &[Calls], class: CallClass) -> Vec<Calls> {
+fn of_class(calls: &[CallSample], class: CallClass) -> Vec<CallSample> {
     those(calls, |call| call.class() == class)
 }
 
-fn since_last(trail: &[Calls], is_wanted: impl Fn(&Calls) -> bool) -> &[Calls] {
+fn since_last(trail: &[CallSample], is_wanted: impl Fn(&CallSample) -> bool) -> &[CallSample] {
     trail.rsplit(is_wanted).next().unwrap_or_default()
 }
 
-fn faults_in_a_row(trail: &[Calls]) -> Option<Vec<Calls>> {
+fn faults_in_a_row(trail: &[CallSample]) -> Option<Vec<CallSample>> {
     let faults = of_class(since_last(trail, is_response), CallClass::ServerFault);
     (total(&faults) >= BAD_CALLS_MIN).then_some(faults)
 }
 
-fn errors_in_a_row(trail: &[Calls], offer: &Offer) -> Option<Vec<Calls>> {
+fn errors_in_a_row(trail: &[CallSample], offer: &ActiveServer) -> Option<Vec<CallSample>> {
     let run = since_last(trail, |call| !call.is_bad());
     let errors = of_class(run, CallClass::ToolError);
     let callers = ranked(&errors, |call| call.series.client.clone()).len();
@@ -247,7 +255,7 @@ fn errors_in_a_row(trail: &[Calls], offer: &Offer) -> Option<Vec<Calls>> {
 }
 
 /// A caller that waits less than responses take, or gives up right after another has got one, is only impatient.
-fn unanswered_calls(trail: &[Calls]) -> Option<Vec<Calls>> {
+fn unanswered_calls(trail: &[CallSample]) -> Option<Vec<CallSample>> {
     let responses = those(trail, is_response);
     let longest_ms = responses.iter().map(|call| call.duration_ms).max().unwrap_or(0);
     let patient = those(since_last(trail, is_response), |call| {
@@ -260,7 +268,7 @@ fn unanswered_calls(trail: &[Calls]) -> Option<Vec<Calls>> {
     (total(&patient) >= BAD_CALLS_MIN && is_silent).then_some(patient)
 }
 
-fn commonest_recent_cause(mut failures: Vec<Calls>) -> Option<String> {
+fn commonest_recent_cause(mut failures: Vec<CallSample>) -> Option<String> {
     failures.sort_by_key(|call| call.at_us);
     let latest = &failures[failures.len().saturating_sub(BAD_CALLS_MIN as usize)..];
     let causes = ranked(latest, |call| {

@@ -7,25 +7,25 @@ use troupe_protocol::call_fault::Fault;
 use troupe_protocol::error::Code;
 
 use super::seen::those;
-use super::{BAD_CALLS_MIN, DAY_US, Judge, MINUTE_US, State, Trouble};
+use super::{Alert, AlertState, BAD_CALLS_MIN, DAY_US, HealthEvaluator, MINUTE_US};
 use crate::history::counting::TRAIL_CALLS_MAX;
-use crate::history::trail::{Calls, Subject, has_share, total};
+use crate::history::trail::{AlertSubject, CallSample, has_share, total};
 
 const REFUSED_PERCENT_MIN: u64 = 50;
 /// Unless it was refused throughout, a client with fewer served requests in a row may still be refused for some of its tools.
 const RECOVERED_REQUESTS_MIN: usize = 5;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Refused {
+pub struct RefusalAlert {
     pub since_us: i64,
     pub requests: u64,
     /// How many of the requests were refused for this cause.
     pub refused: u64,
     /// The last of those.
-    pub last: Calls,
+    pub last: CallSample,
 }
 
-impl Refused {
+impl RefusalAlert {
     /// Whether the client cannot work until an administrator acts.
     pub fn is_lockout(&self) -> bool {
         let gets_nothing_else = self.refused == self.requests;
@@ -48,23 +48,23 @@ impl Refused {
     }
 }
 
-impl Judge<'_> {
-    pub(super) fn of_client(&self, client: &Subject, before: &Trouble) -> Trouble {
+impl HealthEvaluator<'_> {
+    pub(super) fn of_client(&self, client: &AlertSubject, before: &Alert) -> Alert {
         let trouble = match self.refusals(client, before) {
             Some(refused) if self.now_us - refused.last.at_us < DAY_US => {
-                before.with(State::Refused(refused))
+                before.with(AlertState::Refused(refused))
             }
             _ if self.now_us - before.last_us() < DAY_US => before.clone(),
-            _ => return before.with(State::Calm),
+            _ => return before.with(AlertState::Calm),
         };
         match self.recovered_us(client) {
-            Some(at_us) if at_us > trouble.last_us() => Trouble::ended(at_us),
+            Some(at_us) if at_us > trouble.last_us() => Alert::ended(at_us),
             _ => trouble,
         }
     }
 
     /// Since when the client is served again.
-    fn recovered_us(&self, client: &Subject) -> Option<i64> {
+    fn recovered_us(&self, client: &AlertSubject) -> Option<i64> {
         let trail = self.trails.of(client);
         let mut runs = trail.chunk_by(|a, b| a.is_bad() == b.is_bad()).rev();
         let served = runs.next().filter(|run| !run[0].is_bad())?;
@@ -73,11 +73,11 @@ impl Judge<'_> {
     }
 
     /// Those that deserve a warning.
-    fn refusals(&self, client: &Subject, before: &Trouble) -> Option<Refused> {
+    fn refusals(&self, client: &AlertSubject, before: &Alert) -> Option<RefusalAlert> {
         let code: Code = client.scope.parse().ok()?;
-        let with_cause = |calls: &[Calls]| those(calls, |calls| calls.series.code() == Some(code));
-        let are_many = |calls: &[Calls]| total(&with_cause(calls)) >= BAD_CALLS_MIN;
-        let is_half = |calls: &[Calls]| has_share(calls, REFUSED_PERCENT_MIN);
+        let with_cause = |calls: &[CallSample]| those(calls, |calls| calls.series.code() == Some(code));
+        let are_many = |calls: &[CallSample]| total(&with_cause(calls)) >= BAD_CALLS_MIN;
+        let is_half = |calls: &[CallSample]| has_share(calls, REFUSED_PERCENT_MIN);
 
         let seen = self.seen(client, before, 0, |_| true);
         let minutes = seen.last_minutes(self.now_us);
@@ -92,7 +92,7 @@ impl Judge<'_> {
             return None;
         };
         let refusals = with_cause(&seen.trail);
-        Some(Refused {
+        Some(RefusalAlert {
             since_us: before.since_us().unwrap_or(refusals.first()?.at_us),
             requests: total(requests),
             refused: total(&with_cause(requests)),

@@ -9,10 +9,10 @@ use troupe_policy::OTHER;
 use troupe_protocol::call_record::CallRecordOutcome;
 
 use super::seen::those;
-use super::{Judge, Offer, RECENT_US, State, Trouble};
-use crate::history::counting::{Durations, HOUR_S, KEPT_S, Row};
-use crate::history::report::Period;
-use crate::history::trail::{Calls, Subject, median_ms, total};
+use super::{ActiveServer, Alert, AlertState, HealthEvaluator, RECENT_US};
+use crate::history::counting::{DurationHistogram, HOUR_S, HistoryRow, KEPT_S};
+use crate::history::report::ReportPeriod;
+use crate::history::trail::{AlertSubject, CallSample, median_ms, total};
 
 const SLOW_CALLS_MIN: u64 = 3;
 const SLOW_FACTOR: u64 = 3;
@@ -25,20 +25,20 @@ const USUAL_CALLS_MIN: u64 = 20;
 const RELAPSES_MAX: u8 = 2;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Slow {
+pub struct LatencyAlert {
     pub since_us: i64,
     /// As at the start, so that the slow calls do not become usual.
     pub usual_ms: Option<u64>,
     /// The slow calls of the trail.
-    pub calls: Vec<Calls>,
+    pub calls: Vec<CallSample>,
 }
 
-impl Trouble {
+impl Alert {
     fn flaps(&self) -> bool {
         self.relapses >= RELAPSES_MAX
     }
 
-    fn opened(&self, state: State, now_us: i64) -> Self {
+    fn opened(&self, state: AlertState, now_us: i64) -> Self {
         let mut trouble = self.with(state);
         if now_us - self.ended_us >= RECENT_US {
             trouble.relapses = 0;
@@ -46,22 +46,22 @@ impl Trouble {
         trouble
     }
 
-    fn ended_by(&self, good_call: Option<&Calls>) -> Self {
+    fn ended_by(&self, good_call: Option<&CallSample>) -> Self {
         Self {
             ended_us: good_call.map_or(self.ended_us, |call| call.at_us),
             relapses: self.relapses.saturating_add(1),
-            state: State::Calm,
+            state: AlertState::Calm,
         }
     }
 }
 
-impl Judge<'_> {
-    pub(super) fn of_durations(&self, tool: &Subject, before: &Trouble, offer: &Offer) -> Trouble {
+impl HealthEvaluator<'_> {
+    pub(super) fn of_durations(&self, tool: &AlertSubject, before: &Alert, offer: &ActiveServer) -> Alert {
         let seen = self.seen(tool, before, offer.since_us, |calls| !calls.is_bad());
         let minutes = seen.last_minutes(self.now_us);
         let usual_ms = match ((self.expected_ms)(&tool.scope, &tool.name), &before.state) {
             (Some(expected_ms), _) => Some(u64::from(expected_ms)),
-            (None, State::Slow(slow)) if slow.usual_ms.is_some() || minutes.is_empty() => slow.usual_ms,
+            (None, AlertState::Slow(slow)) if slow.usual_ms.is_some() || minutes.is_empty() => slow.usual_ms,
             // A tool that was never quicker gets its usual duration later, with a call.
             (None, _) => self.usual.of(&tool.scope, &tool.name).map(|ms| ms as u64),
         };
@@ -70,13 +70,13 @@ impl Judge<'_> {
             None if offer.has_long_calls => u64::MAX,
             None => SLOW_MS_DEFAULT,
         };
-        let is_slow = |call: &Calls| call.duration_ms >= slow_ms;
+        let is_slow = |call: &CallSample| call.duration_ms >= slow_ms;
         let calls = those(&seen.trail, is_slow);
         let is_last_slow = seen.trail.last().is_some_and(is_slow);
         let first_us = calls.first().map_or(self.now_us, |call| call.at_us);
         let goes_on = is_last_slow || (before.flaps() && !calls.is_empty());
         let begins = is_last_slow && total(&minutes) >= SLOW_CALLS_MIN && median_ms(&minutes) >= slow_ms;
-        let slow = State::Slow(Slow {
+        let slow = AlertState::Slow(LatencyAlert {
             since_us: before.since_us().unwrap_or(first_us),
             usual_ms,
             calls,
@@ -93,16 +93,16 @@ impl Judge<'_> {
 /// How long tools took in the days before the last full hour.
 #[derive(Default)]
 pub struct UsualDurations {
-    pub period: Period,
+    pub period: ReportPeriod,
     /// Of answered calls, by server and tool.
-    tools: BTreeMap<(String, String), Durations>,
+    tools: BTreeMap<(String, String), DurationHistogram>,
 }
 
 impl UsualDurations {
     /// Empty durations for a later period, if these are out of date.
     pub fn successor(&self, now_s: i64) -> Option<Self> {
         let hour_s = now_s - now_s % HOUR_S;
-        let period = Period::between(hour_s - KEPT_S, hour_s - HOUR_S, now_s);
+        let period = ReportPeriod::between(hour_s - KEPT_S, hour_s - HOUR_S, now_s);
         (period != self.period || self.tools.is_empty()).then(|| Self {
             period,
             ..Self::default()
@@ -111,9 +111,9 @@ impl UsualDurations {
 
     pub fn add(
         &mut self,
-        Row {
+        HistoryRow {
             series, durations, ..
-        }: Row,
+        }: HistoryRow,
     ) {
         if series.outcome == CallRecordOutcome::Answered && !["", OTHER].contains(&series.tool.as_str()) {
             self.tools

@@ -8,10 +8,10 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
 use super::*;
-use crate::history::counting::{Durations, Row, Series, TRAIL_CALLS_MAX};
+use crate::history::counting::{DurationHistogram, HistoryRow, Series, TRAIL_CALLS_MAX};
 use crate::history::offer::ServerKind;
-use crate::history::trail::OwnTrails;
-use crate::history::wording::{self, Found};
+use crate::history::trail::OwnRecentCalls;
+use crate::history::wording::{self, GroupWarning};
 
 /// 2027-01-15 at 08:00 UTC.
 const START_US: i64 = 1_800_000_000 * SECOND_US;
@@ -20,14 +20,14 @@ const DAY_S: i64 = 24 * HOUR_S;
 /// Three nodes that have all rows, and their leader.
 struct Cluster {
     now_us: i64,
-    own: [OwnTrails; 3],
+    own: [OwnRecentCalls; 3],
     calls_made: usize,
     trails: CallsBySubject,
-    steps: HashMap<(i64, Series), Durations>,
-    offers: Offers,
+    steps: HashMap<(i64, Series), DurationHistogram>,
+    offers: ActiveServers,
     usual: UsualDurations,
     expected_ms: Option<u32>,
-    stored: Troubles,
+    stored: Alerts,
     can_write: bool,
     writes: usize,
 }
@@ -46,8 +46,8 @@ fn series(tool: &str, client: &str, outcome: CallRecordOutcome, error: &str) -> 
     }
 }
 
-fn step(at_s: i64, series: &Series, durations: &Durations) -> Row {
-    Row {
+fn step(at_s: i64, series: &Series, durations: &DurationHistogram) -> HistoryRow {
+    HistoryRow {
         step_s: 10,
         at_s,
         origin: 0,
@@ -63,14 +63,14 @@ impl Cluster {
     fn new() -> Self {
         Self {
             now_us: START_US,
-            own: [(); 3].map(|()| OwnTrails::new(node())),
+            own: [(); 3].map(|()| OwnRecentCalls::new(node())),
             calls_made: 0,
             trails: CallsBySubject::default(),
             steps: HashMap::new(),
-            offers: Offers::from([("shop".to_owned(), Offer::default())]),
+            offers: ActiveServers::from([("shop".to_owned(), ActiveServer::default())]),
             usual: UsualDurations::default(),
             expected_ms: None,
-            stored: Troubles::new(),
+            stored: Alerts::new(),
             can_write: true,
             writes: 0,
         }
@@ -139,14 +139,14 @@ impl Cluster {
         self
     }
 
-    fn found(&mut self) -> Vec<Found> {
-        let period = Judge::period(self.now_us / SECOND_US);
+    fn found(&mut self) -> Vec<GroupWarning> {
+        let period = HealthEvaluator::period(self.now_us / SECOND_US);
         let mut steps = CallsBySubject::default();
         self.steps.retain(|(at_s, _), _| *at_s >= period.since_s);
         for ((at_s, series), durations) in &self.steps {
             steps.add_step(&step(*at_s, series, durations));
         }
-        let judge = Judge {
+        let judge = HealthEvaluator {
             now_us: self.now_us,
             stored: &self.stored,
             trails: &self.trails,
@@ -161,11 +161,11 @@ impl Cluster {
             for (subject, trouble) in changes(&before, &troubles, self.now_us) {
                 self.writes += 1;
                 self.stored.remove(subject);
-                let read = |trouble: &Trouble| {
-                    serde_json::from_value::<Trouble>(serde_json::json!(trouble)).unwrap()
-                };
-                self.stored
-                    .extend(trouble.map(|trouble| (Subject::of_key(&subject.key()).unwrap(), read(trouble))));
+                let read =
+                    |trouble: &Alert| serde_json::from_value::<Alert>(serde_json::json!(trouble)).unwrap();
+                self.stored.extend(
+                    trouble.map(|trouble| (AlertSubject::of_key(&subject.key()).unwrap(), read(trouble))),
+                );
             }
         }
         wording::warnings(&troubles, &self.offers, true)
@@ -175,7 +175,7 @@ impl Cluster {
         self.found().into_iter().map(|found| found.attention).collect()
     }
 
-    fn offer(&mut self) -> &mut Offer {
+    fn offer(&mut self) -> &mut ActiveServer {
         self.offers.get_mut("shop").unwrap()
     }
 
@@ -196,7 +196,7 @@ impl Cluster {
 
     fn dismiss(&mut self) -> &mut Self {
         for subject in self.found().remove(0).subjects {
-            self.stored.insert(subject, Trouble::ended(self.now_us));
+            self.stored.insert(subject, Alert::ended(self.now_us));
         }
         self
     }
@@ -371,18 +371,16 @@ fn after_a_remedy_a_warning_says_what_it_waits_for() {
 #[test]
 fn a_stored_false_alarm_of_the_last_release_ends() {
     let mut cluster = Cluster::new();
-    let tool = Subject::new(Kind::Tool, "shop", "read");
+    let tool = AlertSubject::new(SubjectKind::Tool, "shop", "read");
     let calls = cluster.calls("read", "eeeee").trails.of(&tool);
-    let failing = Failing {
+    let failing = FailureAlert {
         since_us: START_US,
         is_run: true,
         cause: "tool_error disk full".to_owned(),
         calls: calls.clone(),
     };
-    for state in [State::Failing(failing), State::Suspect(calls)] {
-        cluster
-            .stored
-            .insert(tool.clone(), Trouble::default().with(state));
+    for state in [AlertState::Failing(failing), AlertState::Suspect(calls)] {
+        cluster.stored.insert(tool.clone(), Alert::default().with(state));
         assert_eq!(cluster.count(), 0);
     }
 }

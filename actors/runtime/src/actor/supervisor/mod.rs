@@ -19,15 +19,15 @@ use troupe_protocol::id::ActorPath;
 use troupe_protocol::observe::ExitReason;
 
 use super::context::Context;
-use super::mailbox::{AskError, Control, Mailbox, Reply};
-use super::record::Phase;
+use super::mailbox::{AskError, ControlMessage, Mailbox, Reply};
+use super::record::ActorPhase;
 use super::{Actor, ActorError, ChildEnded, Message};
 use crate::deadline::Deadline;
 
 pub use spec::{ChildSpec, SupervisorSpec};
-use spec::{Spawned, SupervisorContext};
-use state::{Decision, State};
-pub use state::{Intensity, Restart, Strategy};
+use spec::{SpawnedActor, SupervisorContext};
+use state::{RestartDecision, SupervisorState};
+pub use state::{RestartIntensity, RestartPolicy, RestartStrategy};
 
 /// Messages to a supervisor.
 pub enum SupervisorMessage {
@@ -127,15 +127,15 @@ impl SupervisorHandle {
 }
 
 /// A child that lives.
-struct Running {
+struct RunningChild {
     life: ractor::ActorCell,
     ended: JoinHandle<()>,
 }
 
 pub struct Supervisor {
     shared: Arc<SupervisorContext>,
-    state: State,
-    running: HashMap<ActorPath, Running>,
+    state: SupervisorState,
+    running: HashMap<ActorPath, RunningChild>,
 }
 
 impl Actor for Supervisor {
@@ -212,7 +212,7 @@ impl Actor for Supervisor {
 
 impl Supervisor {
     fn new(shared: Arc<SupervisorContext>) -> Self {
-        let state = State::new(shared.strategy, shared.intensity, shared.backoff);
+        let state = SupervisorState::new(shared.strategy, shared.intensity, shared.backoff);
         Self {
             shared,
             state,
@@ -230,8 +230,9 @@ impl Supervisor {
     }
 
     async fn start(&mut self, child: &ChildSpec, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let Spawned { life, ended } = child.spawn(Some(ctx.life.clone()), Some(ctx.mailbox())).await?;
-        self.running.insert(child.path().clone(), Running { life, ended });
+        let SpawnedActor { life, ended } = child.spawn(Some(ctx.life.clone()), Some(ctx.mailbox())).await?;
+        self.running
+            .insert(child.path().clone(), RunningChild { life, ended });
         Ok(())
     }
 
@@ -319,10 +320,10 @@ impl Supervisor {
             .state
             .child_ended(path, &reason, Instant::now(), fastrand::f64())
         {
-            Decision::Leave => child.close(),
-            Decision::Forget => self.forget(&child),
-            Decision::GiveUp(reason) => ctx.stop_with(reason),
-            Decision::Restart { children, after } => self.restart(&children, after, ctx).await,
+            RestartDecision::Leave => child.close(),
+            RestartDecision::Forget => self.forget(&child),
+            RestartDecision::GiveUp(reason) => ctx.stop_with(reason),
+            RestartDecision::Restart { children, after } => self.restart(&children, after, ctx).await,
         }
     }
 
@@ -340,9 +341,9 @@ impl Supervisor {
     }
 }
 
-async fn end(child: &ChildSpec, Running { life, mut ended }: Running) {
+async fn end(child: &ChildSpec, RunningChild { life, mut ended }: RunningChild) {
     child.port.set_suspended(false);
-    child.port.control(Control::Stop(ExitReason::Shutdown));
+    child.port.control(ControlMessage::Stop(ExitReason::Shutdown));
     if tokio::time::timeout(child.stop_within, &mut ended).await.is_err() {
         tracing::warn!(actor = %child.path(), "actor did not stop in time; killing it");
         life.kill();
@@ -356,14 +357,14 @@ const KILLED_WITHIN: Duration = Duration::from_secs(1);
 
 impl ChildSpec {
     fn pause_for_restart(&self) {
-        if self.record().phase() != Phase::Stopped {
-            self.record().set_phase(Phase::Restarting);
+        if self.record().phase() != ActorPhase::Stopped {
+            self.record().set_phase(ActorPhase::Restarting);
             self.port.pause_for_restart();
         }
     }
 
     fn close(&self) {
-        self.record().set_phase(Phase::Stopped);
+        self.record().set_phase(ActorPhase::Stopped);
         self.port.close();
         self.system.directory().bury(self.record().id);
     }

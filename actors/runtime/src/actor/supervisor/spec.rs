@@ -10,12 +10,12 @@ use tokio::task::JoinHandle;
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::retry::Backoff;
 
-use super::state::{Intensity, RESTART_BACKOFF, Restart, Strategy};
+use super::state::{RESTART_BACKOFF, RestartIntensity, RestartPolicy, RestartStrategy};
 use super::{Supervisor, SupervisorHandle, SupervisorMessage};
-use crate::actor::cell::Cell;
-use crate::actor::directory::Port;
+use crate::actor::cell::ActorAdapter;
+use crate::actor::directory::AnyActor;
 use crate::actor::mailbox::{MESSAGES_MAX, Mailbox};
-use crate::actor::record::Record;
+use crate::actor::record::ActorRecord;
 use crate::actor::system::System;
 use crate::actor::{Actor, ActorError};
 
@@ -23,7 +23,7 @@ use crate::actor::{Actor, ActorError};
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 
 /// A life that has begun.
-pub(crate) struct Spawned {
+pub(crate) struct SpawnedActor {
     pub life: ractor::ActorCell,
     pub ended: JoinHandle<()>,
 }
@@ -31,13 +31,13 @@ pub(crate) struct Spawned {
 /// How to start a child, as often as it takes.
 #[derive(Clone)]
 pub struct ChildSpec {
-    pub(super) port: Arc<dyn Port>,
+    pub(super) port: Arc<dyn AnyActor>,
     pub(super) system: System,
-    pub(super) restart: Restart,
+    pub(super) restart: RestartPolicy,
     pub(super) stop_within: Duration,
     /// The actor's kind, and whether it supervises.
     kind: (&'static str, bool),
-    cell: Cell,
+    cell: ActorAdapter,
 }
 
 impl std::fmt::Debug for ChildSpec {
@@ -57,10 +57,10 @@ impl ChildSpec {
         Self {
             port: channel,
             system,
-            restart: Restart::Permanent,
+            restart: RestartPolicy::Permanent,
             stop_within: STOP_WITHIN,
             kind: (A::KIND, A::SUPERVISES),
-            cell: Cell::new(mailbox, factory),
+            cell: ActorAdapter::new(mailbox, factory),
         }
     }
 
@@ -73,7 +73,7 @@ impl ChildSpec {
 
     /// When it is started again.
     #[must_use]
-    pub fn restart(mut self, restart: Restart) -> Self {
+    pub fn restart(mut self, restart: RestartPolicy) -> Self {
         self.restart = restart;
         self
     }
@@ -90,7 +90,7 @@ impl ChildSpec {
         &self.record().path
     }
 
-    pub(super) fn record(&self) -> &Record {
+    pub(super) fn record(&self) -> &ActorRecord {
         self.port.record()
     }
 
@@ -98,7 +98,7 @@ impl ChildSpec {
         &self,
         supervisor: Option<ractor::ActorCell>,
         mailbox: Option<&Mailbox<SupervisorMessage>>,
-    ) -> Result<Spawned, ActorError> {
+    ) -> Result<SpawnedActor, ActorError> {
         if let Some(mailbox) = mailbox {
             self.record().supervisor.get_or_init(|| mailbox.clone());
         }
@@ -113,16 +113,16 @@ impl ChildSpec {
 
 /// Boxed, so that ractor's loop is compiled in this crate alone.
 fn spawn_cell(
-    cell: Cell,
+    cell: ActorAdapter,
     supervisor: Option<ractor::ActorCell>,
-) -> BoxFuture<'static, Result<Spawned, ActorError>> {
+) -> BoxFuture<'static, Result<SpawnedActor, ActorError>> {
     Box::pin(async move {
         let spawned = match supervisor {
             Some(supervisor) => ractor::Actor::spawn_linked(None, cell, (), supervisor).await,
             None => ractor::Actor::spawn(None, cell, ()).await,
         };
         let (life, ended) = spawned?;
-        Ok(Spawned {
+        Ok(SpawnedActor {
             life: life.get_cell(),
             ended,
         })
@@ -131,8 +131,8 @@ fn spawn_cell(
 
 /// What all lives of a supervisor have in common: children started while it runs outlive its own restart.
 pub(super) struct SupervisorContext {
-    pub strategy: Strategy,
-    pub intensity: Intensity,
+    pub strategy: RestartStrategy,
+    pub intensity: RestartIntensity,
     pub backoff: Backoff,
     pub stops_together: bool,
     pub children: Mutex<Vec<ChildSpec>>,
@@ -154,8 +154,8 @@ impl SupervisorSpec {
     /// A supervisor at this path: one-for-one, with the default intensity and back-off, without children.
     pub fn new(system: &System, path: ActorPath) -> Self {
         let shared = SupervisorContext {
-            strategy: Strategy::OneForOne,
-            intensity: Intensity::default(),
+            strategy: RestartStrategy::OneForOne,
+            intensity: RestartIntensity::default(),
             backoff: RESTART_BACKOFF,
             stops_together: false,
             children: Mutex::new(Vec::new()),
@@ -168,13 +168,13 @@ impl SupervisorSpec {
 
     /// Whose lives hang together.
     #[must_use]
-    pub fn strategy(self, strategy: Strategy) -> Self {
+    pub fn strategy(self, strategy: RestartStrategy) -> Self {
         self.with(|shared| shared.strategy = strategy)
     }
 
     /// How many restarts it bears.
     #[must_use]
-    pub fn intensity(self, intensity: Intensity) -> Self {
+    pub fn intensity(self, intensity: RestartIntensity) -> Self {
         self.with(|shared| shared.intensity = intensity)
     }
 

@@ -10,7 +10,7 @@ use troupe_protocol::retry::Backoff;
 
 /// Whose lives hang together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Strategy {
+pub enum RestartStrategy {
     /// Only the child that ended is started again.
     OneForOne,
     /// All children are stopped and started again.
@@ -21,7 +21,7 @@ pub enum Strategy {
 
 /// When a child is started again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Restart {
+pub enum RestartPolicy {
     /// Whenever it ends.
     Permanent,
     /// When it did not end by its own will.
@@ -32,14 +32,14 @@ pub enum Restart {
 
 /// How many restarts a supervisor bears before it gives up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Intensity {
+pub struct RestartIntensity {
     /// One more within the time below is too many.
     pub restarts_max: u32,
     /// The time that counts.
     pub within: Duration,
 }
 
-impl Intensity {
+impl RestartIntensity {
     /// For children whose misfortunes say nothing about the node, such as conversations: never give up.
     pub const UNLIMITED: Self = Self {
         restarts_max: u32::MAX,
@@ -47,7 +47,7 @@ impl Intensity {
     };
 }
 
-impl Default for Intensity {
+impl Default for RestartIntensity {
     fn default() -> Self {
         Self {
             restarts_max: 10,
@@ -68,16 +68,16 @@ const BACKOFF_FORGIVEN_AFTER: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 struct Child {
     path: ActorPath,
-    restart: Restart,
+    restart: RestartPolicy,
     deaths: u32,
     last_death: Option<Instant>,
 }
 
 /// What a supervisor knows of its children.
 #[derive(Debug)]
-pub struct State {
-    strategy: Strategy,
-    intensity: Intensity,
+pub struct SupervisorState {
+    strategy: RestartStrategy,
+    intensity: RestartIntensity,
     backoff: Backoff,
     children: Vec<Child>,
     restarts: VecDeque<Instant>,
@@ -85,7 +85,7 @@ pub struct State {
 
 /// What is to be done about an end.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum RestartDecision {
     /// Start these again, in this order, after the wait; stop the others among them first, in reverse.
     Restart {
         /// In the order of their start.
@@ -100,8 +100,8 @@ pub enum Decision {
     GiveUp(ExitReason),
 }
 
-impl State {
-    pub fn new(strategy: Strategy, intensity: Intensity, backoff: Backoff) -> Self {
+impl SupervisorState {
+    pub fn new(strategy: RestartStrategy, intensity: RestartIntensity, backoff: Backoff) -> Self {
         Self {
             strategy,
             intensity,
@@ -111,7 +111,7 @@ impl State {
         }
     }
 
-    pub fn add(&mut self, path: ActorPath, restart: Restart) {
+    pub fn add(&mut self, path: ActorPath, restart: RestartPolicy) {
         self.remove(&path);
         self.children.push(Child {
             path,
@@ -140,21 +140,21 @@ impl State {
         reason: &ExitReason,
         now: Instant,
         dice: f64,
-    ) -> Decision {
+    ) -> RestartDecision {
         let Some(index) = self.children.iter().position(|child| child.path == *path) else {
-            return Decision::Leave;
+            return RestartDecision::Leave;
         };
         let requested = *reason == ExitReason::RestartRequested;
         if *reason == ExitReason::Drained {
-            return Decision::Leave;
+            return RestartDecision::Leave;
         }
         let restart = match self.children[index].restart {
-            Restart::Permanent => true,
-            Restart::Transient => !reason.is_clean(),
-            Restart::Temporary => false,
+            RestartPolicy::Permanent => true,
+            RestartPolicy::Transient => !reason.is_clean(),
+            RestartPolicy::Temporary => false,
         };
         if !restart && !requested {
-            return Decision::Forget;
+            return RestartDecision::Forget;
         }
         let after = if requested {
             Duration::ZERO
@@ -164,17 +164,17 @@ impl State {
         // What an operator asks for is no misfortune, so it does not count.
         if !requested && self.is_too_much(now) {
             let reason = Box::new(reason.clone());
-            return Decision::GiveUp(ExitReason::RestartIntensityExceeded {
+            return RestartDecision::GiveUp(ExitReason::RestartIntensityExceeded {
                 child: path.clone(),
                 reason,
             });
         }
         let affected = match self.strategy {
-            Strategy::OneForOne => index..index + 1,
-            Strategy::OneForAll => 0..self.children.len(),
-            Strategy::RestForOne => index..self.children.len(),
+            RestartStrategy::OneForOne => index..index + 1,
+            RestartStrategy::OneForAll => 0..self.children.len(),
+            RestartStrategy::RestForOne => index..self.children.len(),
         };
-        Decision::Restart {
+        RestartDecision::Restart {
             children: self.children[affected]
                 .iter()
                 .map(|child| child.path.clone())
@@ -218,10 +218,10 @@ mod tests {
         names.iter().map(ActorPath::new).collect()
     }
 
-    fn state(strategy: Strategy) -> State {
-        let mut state = State::new(strategy, Intensity::default(), RESTART_BACKOFF);
+    fn state(strategy: RestartStrategy) -> SupervisorState {
+        let mut state = SupervisorState::new(strategy, RestartIntensity::default(), RESTART_BACKOFF);
         for path in paths(&["a", "b", "c"]) {
-            state.add(path, Restart::Permanent);
+            state.add(path, RestartPolicy::Permanent);
         }
         state
     }
@@ -232,9 +232,9 @@ mod tests {
         }
     }
 
-    fn restarted(decision: Decision) -> Vec<ActorPath> {
+    fn restarted(decision: RestartDecision) -> Vec<ActorPath> {
         match decision {
-            Decision::Restart { children, .. } => children,
+            RestartDecision::Restart { children, .. } => children,
             other => panic!("expected a restart, got {other:?}"),
         }
     }
@@ -243,9 +243,9 @@ mod tests {
     async fn each_strategy_restarts_its_own() {
         let b = ActorPath::new("b");
         let cases = [
-            (Strategy::OneForOne, vec!["b"]),
-            (Strategy::RestForOne, vec!["b", "c"]),
-            (Strategy::OneForAll, vec!["a", "b", "c"]),
+            (RestartStrategy::OneForOne, vec!["b"]),
+            (RestartStrategy::RestForOne, vec!["b", "c"]),
+            (RestartStrategy::OneForAll, vec!["a", "b", "c"]),
         ];
         for (strategy, expected) in cases {
             let decision = state(strategy).child_ended(&b, &panicked(), Instant::now(), 0.0);
@@ -255,11 +255,15 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_wait_doubles_up_to_a_limit_and_is_forgiven_after_a_minute() {
-        let mut state = State::new(Strategy::OneForOne, Intensity::UNLIMITED, RESTART_BACKOFF);
+        let mut state = SupervisorState::new(
+            RestartStrategy::OneForOne,
+            RestartIntensity::UNLIMITED,
+            RESTART_BACKOFF,
+        );
         let a = ActorPath::new("a");
-        state.add(a.clone(), Restart::Permanent);
+        state.add(a.clone(), RestartPolicy::Permanent);
         let mut wait = |now| match state.child_ended(&a, &panicked(), now, 1.0) {
-            Decision::Restart { after, .. } => after,
+            RestartDecision::Restart { after, .. } => after,
             other => panic!("{other:?}"),
         };
         let now = Instant::now();
@@ -275,7 +279,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn restart_intensity_counts_only_recent_restarts() {
-        let mut state = state(Strategy::OneForOne);
+        let mut state = state(RestartStrategy::OneForOne);
         let a = ActorPath::new("a");
         let now = Instant::now();
         for _ in 0..10 {
@@ -288,38 +292,42 @@ mod tests {
         }
         assert!(matches!(
             state.child_ended(&a, &panicked(), later, 0.5),
-            Decision::GiveUp(ExitReason::RestartIntensityExceeded { .. })
+            RestartDecision::GiveUp(ExitReason::RestartIntensityExceeded { .. })
         ));
     }
 
     #[tokio::test(start_paused = true)]
     async fn requests_of_an_operator_do_not_count() {
-        let mut state = state(Strategy::OneForOne);
+        let mut state = state(RestartStrategy::OneForOne);
         let a = ActorPath::new("a");
         for _ in 0..100 {
             restarted(state.child_ended(&a, &ExitReason::RestartRequested, Instant::now(), 0.5));
         }
         assert_eq!(
             state.child_ended(&a, &ExitReason::Drained, Instant::now(), 0.5),
-            Decision::Leave
+            RestartDecision::Leave
         );
     }
 
     #[tokio::test(start_paused = true)]
     async fn transient_children_come_back_only_after_misfortune() {
-        let mut state = State::new(Strategy::OneForOne, Intensity::default(), RESTART_BACKOFF);
+        let mut state = SupervisorState::new(
+            RestartStrategy::OneForOne,
+            RestartIntensity::default(),
+            RESTART_BACKOFF,
+        );
         let a = ActorPath::new("a");
         let b = ActorPath::new("b");
-        state.add(a.clone(), Restart::Transient);
-        state.add(b.clone(), Restart::Temporary);
+        state.add(a.clone(), RestartPolicy::Transient);
+        state.add(b.clone(), RestartPolicy::Temporary);
         assert_eq!(
             state.child_ended(&a, &ExitReason::Normal, Instant::now(), 0.5),
-            Decision::Forget
+            RestartDecision::Forget
         );
         restarted(state.child_ended(&a, &ExitReason::Killed, Instant::now(), 0.5));
         assert_eq!(
             state.child_ended(&b, &panicked(), Instant::now(), 0.5),
-            Decision::Forget
+            RestartDecision::Forget
         );
     }
 }

@@ -368,7 +368,7 @@ async fn a_child_that_dies_too_often_ends_the_tree_with_the_reason() {
 async fn a_restarted_supervisor_keeps_children_that_were_added_later() {
     let system = System::new(SystemConfig::default());
     let gate = Arc::new(Semaphore::new(0));
-    let inner = SupervisorSpec::new(&system, ActorPath::new("node/inner")).intensity(Intensity {
+    let inner = SupervisorSpec::new(&system, ActorPath::new("node/inner")).intensity(RestartIntensity {
         restarts_max: 1,
         within: Duration::from_secs(10),
     });
@@ -426,7 +426,7 @@ async fn one_for_all_restarts_the_siblings_too() {
     let gate = Arc::new(Semaphore::new(0));
     let (a, a_spec) = counter(&system, "a", 10, &gate);
     let (b, b_spec) = counter(&system, "b", 10, &gate);
-    let spec = SupervisorSpec::new(&system, ActorPath::new("node")).strategy(Strategy::OneForAll);
+    let spec = SupervisorSpec::new(&system, ActorPath::new("node")).strategy(RestartStrategy::OneForAll);
     let _root = system.start(spec.child(a_spec).child(b_spec)).await.unwrap();
     b.tell(Count::Add(1)).unwrap();
     let a_id = system.directory().find(a.path()).unwrap();

@@ -6,9 +6,9 @@ use landlock::{
 };
 use troupe_protocol::server::SandboxSupport;
 
-use crate::linux::Doing;
+use crate::linux::ErrorContext;
 use crate::linux::network::DNS_PORT;
-use crate::linux::paths::{Access, Paths};
+use crate::linux::paths::{PathAccess, SandboxPaths};
 
 /// The versions of Landlock from which it restricts these.
 pub(super) const TRUNCATE_ABI: u8 = 3;
@@ -53,14 +53,14 @@ pub(in crate::linux) fn landlock_abi() -> u8 {
 }
 
 pub(super) fn restrict(
-    paths: &Paths,
+    paths: &SandboxPaths,
     support: SandboxSupport,
     proxy_port: Option<u16>,
 ) -> Result<(), String> {
     apply(paths, support, proxy_port).doing("apply the rules of Landlock")
 }
 
-fn apply(paths: &Paths, support: SandboxSupport, proxy_port: Option<u16>) -> Result<(), RulesetError> {
+fn apply(paths: &SandboxPaths, support: SandboxSupport, proxy_port: Option<u16>) -> Result<(), RulesetError> {
     let version = support.landlock_abi;
     let abi = ABI::from(i32::from(support.landlock_abi));
     let all = AccessFs::from_all(abi);
@@ -94,10 +94,10 @@ fn apply(paths: &Paths, support: SandboxSupport, proxy_port: Option<u16>) -> Res
     let own = all & !(AccessFs::MakeChar | AccessFs::MakeBlock);
     for (path, access) in paths.rules() {
         let rights = match access {
-            Access::Read => read,
-            Access::Device => read | AccessFs::WriteFile,
-            Access::Write => own & !AccessFs::ResolveUnix,
-            Access::Own => own,
+            PathAccess::Read => read,
+            PathAccess::Device => read | AccessFs::WriteFile,
+            PathAccess::Write => own & !AccessFs::ResolveUnix,
+            PathAccess::Own => own,
         };
         rules = rules.add_rules(path_beneath_rules([path], rights))?;
     }

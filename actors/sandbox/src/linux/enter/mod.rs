@@ -19,8 +19,8 @@ use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg}
 use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
 use troupe_protocol::server::SandboxSupport;
 
-use super::paths::Paths;
-use super::{Doing, Plan, RESTRICTED, SOCKETS_MAX};
+use super::paths::SandboxPaths;
+use super::{ErrorContext, RESTRICTED, SOCKETS_MAX, SandboxPlan};
 pub(super) use access::{TCP_ABI, landlock_abi};
 
 /// Runs [`COMMAND`](crate::COMMAND). Without a process namespace, returns only after a failure, or a plan without a program.
@@ -43,7 +43,7 @@ fn report(mut node: &UnixStream, outcome: Result<ExitCode, String>) -> ExitCode 
     })
 }
 
-fn read_plan(sender: &UnixStream) -> Result<Plan, String> {
+fn read_plan(sender: &UnixStream) -> Result<SandboxPlan, String> {
     let mut line = String::new();
     BufReader::new(sender)
         .read_line(&mut line)
@@ -67,7 +67,7 @@ fn follow_plan(node: &UnixStream) -> Result<ExitCode, String> {
 }
 
 /// Restricts this process, and answers the node. Returns the program to run.
-fn restrict(plan: Plan, node: &UnixStream) -> Result<Option<Command>, String> {
+fn restrict(plan: SandboxPlan, node: &UnixStream) -> Result<Option<Command>, String> {
     let sockets = if plan.support.has_namespaces {
         namespaces::enter(&plan)?
     } else {
@@ -92,9 +92,9 @@ pub fn restrict_to_streams() {
         landlock_abi: landlock_abi(),
         ..SandboxSupport::default()
     };
-    let _ = access::restrict(&Paths::default(), support, None);
+    let _ = access::restrict(&SandboxPaths::default(), support, None);
     let _ = drop_capabilities();
-    let _ = system_calls::restrict(support, &Paths::default(), false);
+    let _ = system_calls::restrict(support, &SandboxPaths::default(), false);
 }
 
 /// Landlock and seccomp set `no_new_privs`, so a program of root does not get them back.

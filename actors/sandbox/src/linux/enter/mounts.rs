@@ -13,7 +13,7 @@ use rustix::mount::{
 use rustix::process::pivot_root;
 
 use crate::linux::package::Overlay;
-use crate::linux::paths::{Access, Paths};
+use crate::linux::paths::{PathAccess, SandboxPaths};
 
 /// Host names are resolved by the node.
 pub(super) const RESOLVER: [(&str, &str); 3] = [
@@ -28,7 +28,7 @@ const DEVICE_LINKS: [(&str, &str); 4] = [
     ("/dev/stderr", "/proc/self/fd/2"),
 ];
 
-pub(super) fn replace_root(paths: &Paths, cwd: &Path, has_own_processes: bool) -> io::Result<()> {
+pub(super) fn replace_root(paths: &SandboxPaths, cwd: &Path, has_own_processes: bool) -> io::Result<()> {
     let cwd_as_found = cwd.canonicalize()?;
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
     // The first move of the root uncovers the real `/tmp` again, as `/old/tmp`.
@@ -52,7 +52,7 @@ pub(super) fn replace_root(paths: &Paths, cwd: &Path, has_own_processes: bool) -
         .collect();
     let is_linked = cwd != cwd_as_found && !paths.links.keys().any(|link| cwd.starts_with(link));
     links.extend(is_linked.then_some((cwd, cwd_as_found.as_path())));
-    let is_needed = |(path, access): &(&PathBuf, &Access)| {
+    let is_needed = |(path, access): &(&PathBuf, &PathAccess)| {
         path.parent().and_then(|parent| paths.access(parent)) < Some(**access)
     };
     let mounts = paths
@@ -61,7 +61,7 @@ pub(super) fn replace_root(paths: &Paths, cwd: &Path, has_own_processes: bool) -
         .filter(is_needed)
         .filter(|(path, _)| !path.starts_with("/proc"))
         .map(|(path, access)| (path.as_path(), *access));
-    let mounts: Vec<_> = [(Path::new("/proc"), Access::Read)]
+    let mounts: Vec<_> = [(Path::new("/proc"), PathAccess::Read)]
         .into_iter()
         .chain(mounts)
         .collect();
@@ -94,13 +94,13 @@ pub(super) fn replace_root(paths: &Paths, cwd: &Path, has_own_processes: bool) -
             )?;
         } else if let Some(copy) = paths.copies.get(path) {
             mount_bind(below("/old", copy), &target)?;
-        } else if access < Access::Write && paths.is_in_temporary(path) {
+        } else if access < PathAccess::Write && paths.is_in_temporary(path) {
             // Landlock allows writing here, and further mounts in this one would stay writable.
             mount_bind(below("/old", path), &target)?;
         } else {
             mount_bind_recursive(below("/old", path), &target)?;
         }
-        if access < Access::Write {
+        if access < PathAccess::Write {
             make_read_only(&target)?;
         }
     }

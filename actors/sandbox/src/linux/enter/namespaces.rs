@@ -12,7 +12,7 @@ use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 
 use super::mounts;
 use crate::linux::network::{DNS_PORT, OWN_ADDRESS};
-use crate::linux::{Doing, Plan};
+use crate::linux::{ErrorContext, SandboxPlan};
 
 /// The index of the loopback interface in a new network.
 const LOOPBACK: u32 = 1;
@@ -42,7 +42,7 @@ pub(super) fn enter_as_user(kinds: CloneFlags) -> Result<(), String> {
 }
 
 /// Returns the sockets for the node: for DNS, for refused connections, and the listeners of the plan.
-pub(super) fn enter(plan: &Plan) -> Result<Vec<OwnedFd>, String> {
+pub(super) fn enter(plan: &SandboxPlan) -> Result<Vec<OwnedFd>, String> {
     let kinds = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWIPC;
     unshare(kinds).doing("create namespaces")?;
     mounts::replace_root(&plan.paths, &plan.cwd, plan.support.has_own_processes)

@@ -20,7 +20,7 @@ use rustix::process::{self, DumpableBehavior, Resource, Rlimit, WaitOptions};
 use rustix::thread::{capabilities, configure_capability_in_ambient_set, set_capabilities};
 
 use super::{namespaces, pass, read_plan, report, restrict};
-use crate::linux::{Doing, Plan, receive};
+use crate::linux::{ErrorContext, SandboxPlan, receive};
 use crate::{COMMAND, OWN_PROGRAM};
 
 /// The argument of the hidden command for an init, whose input is a socket to its parent.
@@ -29,7 +29,7 @@ pub(super) const INIT: &str = "init";
 const GRACE_MS: u16 = 500;
 
 /// Starts the init, and ends as the program does.
-pub(super) fn run(plan: &Plan, node: &UnixStream) -> Result<ExitCode, String> {
+pub(super) fn run(plan: &SandboxPlan, node: &UnixStream) -> Result<ExitCode, String> {
     namespaces::enter_as_user(CloneFlags::CLONE_NEWPID)?;
     keep_capabilities().doing("pass on the capabilities")?;
     let (mut channel, of_init) = UnixStream::pair().doing("connect the init")?;

@@ -11,8 +11,8 @@ use seccompiler::{
 use troupe_protocol::server::SandboxSupport;
 
 use super::access::{SIGNAL_ABI, TRUNCATE_ABI, UNIX_ABI};
-use crate::linux::Doing;
-use crate::linux::paths::Paths;
+use crate::linux::ErrorContext;
+use crate::linux::paths::SandboxPaths;
 
 /// Operations that no filter sees, the keys of the node's user, the memory of processes, and namespaces.
 const ALWAYS: [i64; 13] = [
@@ -67,13 +67,13 @@ const SET_OWNER: [(i64, c_int); 4] = [
 ];
 
 /// The position of an argument, a comparison and a value.
-type Condition = (u8, SeccompCmpOp, c_int);
+type SystemCallCondition = (u8, SeccompCmpOp, c_int);
 /// A system call is refused if all conditions of one of its entries hold.
-type Refused = Vec<(i64, Vec<Condition>)>;
+type RefusedSystemCall = Vec<(i64, Vec<SystemCallCondition>)>;
 
-pub(super) fn restrict(support: SandboxSupport, paths: &Paths, has_proxy: bool) -> Result<(), String> {
+pub(super) fn restrict(support: SandboxSupport, paths: &SandboxPaths, has_proxy: bool) -> Result<(), String> {
     let mut refused = sockets(support, paths, has_proxy);
-    let mut ignored = Refused::new();
+    let mut ignored = RefusedSystemCall::new();
     if !support.has_own_processes {
         refused.extend(processes(support));
         // These succeed without effect: all processes stay in the group that the node ends.
@@ -93,9 +93,9 @@ pub(super) fn restrict(support: SandboxSupport, paths: &Paths, has_proxy: bool) 
     Ok(())
 }
 
-fn sockets(support: SandboxSupport, paths: &Paths, has_proxy: bool) -> Refused {
+fn sockets(support: SandboxSupport, paths: &SandboxPaths, has_proxy: bool) -> RefusedSystemCall {
     let mut families = Vec::new();
-    let mut refused = Refused::new();
+    let mut refused = RefusedSystemCall::new();
     // With namespaces, the sockets of other programs can only be in allowed paths.
     if support.landlock_abi >= UNIX_ABI || (support.has_namespaces && paths.shared.is_empty()) {
         families.push(libc::AF_UNIX);
@@ -134,8 +134,8 @@ fn sockets(support: SandboxSupport, paths: &Paths, has_proxy: bool) -> Refused {
     refused
 }
 
-fn processes(support: SandboxSupport) -> Refused {
-    let mut refused: Refused = OF_PROCESS.map(|call| (call, vec![(0, Ne, 0)])).into();
+fn processes(support: SandboxSupport) -> RefusedSystemCall {
+    let mut refused: RefusedSystemCall = OF_PROCESS.map(|call| (call, vec![(0, Ne, 0)])).into();
     refused.extend([
         (libc::SYS_setpriority, vec![(0, Ne, 0)]),
         (libc::SYS_setpriority, vec![(1, Ne, 0)]),
@@ -158,7 +158,7 @@ fn processes(support: SandboxSupport) -> Refused {
     refused
 }
 
-fn compile(refused: Refused, error: u32) -> Result<BpfProgram, BackendError> {
+fn compile(refused: RefusedSystemCall, error: u32) -> Result<BpfProgram, BackendError> {
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> = BTreeMap::new();
     for (call, conditions) in refused {
         let of_call = rules.entry(call).or_default();

@@ -25,7 +25,7 @@ use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
 use tower_service::Service;
 
 use crate::{HostRule, OnRefusal, Refusal};
-use names::Names;
+use names::HostNames;
 pub(super) use names::OWN_ADDRESS;
 pub(super) use proxy::variables as proxy_variables;
 
@@ -40,16 +40,16 @@ const RECENT_MAX: usize = 32;
 const RESETS_AT_ONCE_MAX: usize = 256;
 
 /// Decides on the connections of one program.
-pub(super) struct Gate {
+pub(super) struct NetworkFilter {
     rules: Vec<HostRule>,
-    names: Mutex<Names>,
+    names: Mutex<HostNames>,
     pub on_refusal: OnRefusal,
     recent: Mutex<VecDeque<(Refusal, Instant)>>,
     /// Locked until a reset that was read is reported.
     resets: Mutex<Option<std::net::UdpSocket>>,
 }
 
-impl Gate {
+impl NetworkFilter {
     pub fn new(rules: Vec<HostRule>, on_refusal: OnRefusal) -> Self {
         let names = Mutex::default();
         Self {
@@ -237,7 +237,7 @@ async fn through_own_proxy(host: &str, port: u16, is_loopback: bool) -> io::Resu
 
 /// Serves the sockets that the new process has passed, or the proxy. Never ends.
 pub(super) fn serve(
-    gate: Arc<Gate>,
+    gate: Arc<NetworkFilter>,
     sockets: Vec<OwnedFd>,
     proxy: Option<TcpListener>,
 ) -> io::Result<impl Future<Output = ()>> {
@@ -262,7 +262,7 @@ pub(super) fn serve(
     Ok(join_all(tasks).map(drop))
 }
 
-async fn accept(listener: TcpListener, gate: Arc<Gate>, is_proxy: bool) {
+async fn accept(listener: TcpListener, gate: Arc<NetworkFilter>, is_proxy: bool) {
     let serve = async |accepted: io::Result<(TcpStream, SocketAddr)>| {
         let Ok((stream, _)) = accepted else {
             return tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;

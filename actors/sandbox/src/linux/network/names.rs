@@ -17,12 +17,12 @@ const NAMES_MAX: usize = 4_096;
 const TTL_S: u32 = 30;
 
 #[derive(Default)]
-pub(super) struct Names {
+pub(super) struct HostNames {
     known: VecDeque<(String, Ipv4Addr)>,
     given: u32,
 }
 
-impl Names {
+impl HostNames {
     /// The name for which an address stands, or else the address.
     pub fn host_of(&self, address: IpAddr) -> String {
         let known = self.known.iter().rfind(|(_, known)| *known == address);

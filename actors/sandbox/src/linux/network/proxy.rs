@@ -7,7 +7,7 @@ use http::Uri;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::Gate;
+use super::NetworkFilter;
 use crate::hosts::is_name;
 
 const HEAD_BYTES_MAX: usize = 64 * 1024;
@@ -24,7 +24,7 @@ pub(in crate::linux) fn variables(port: u16) -> Vec<(String, String)> {
 }
 
 /// What a request asks for.
-struct Wanted {
+struct ProxyTarget {
     host: String,
     port: u16,
     is_tunnel: bool,
@@ -32,7 +32,7 @@ struct Wanted {
     first: Vec<u8>,
 }
 
-pub(super) async fn serve(gate: &Gate, mut inside: TcpStream) -> io::Result<()> {
+pub(super) async fn serve(gate: &NetworkFilter, mut inside: TcpStream) -> io::Result<()> {
     let wanted = tokio::time::timeout(HEAD_WITHIN, read_request(&mut inside)).await??;
     let mut outside = match gate.connect(&wanted.host, wanted.port).await {
         Ok(outside) => outside,
@@ -57,7 +57,7 @@ pub(super) async fn serve(gate: &Gate, mut inside: TcpStream) -> io::Result<()> 
         .map(drop)
 }
 
-async fn read_request(inside: &mut TcpStream) -> io::Result<Wanted> {
+async fn read_request(inside: &mut TcpStream) -> io::Result<ProxyTarget> {
     let mut bytes = Vec::new();
     while bytes.len() < HEAD_BYTES_MAX && inside.read_buf(&mut bytes).await? > 0 {
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
@@ -69,7 +69,7 @@ async fn read_request(inside: &mut TcpStream) -> io::Result<Wanted> {
     Err(io::ErrorKind::InvalidData.into())
 }
 
-fn wanted(request: &httparse::Request<'_, '_>, rest: &[u8]) -> Option<Wanted> {
+fn wanted(request: &httparse::Request<'_, '_>, rest: &[u8]) -> Option<ProxyTarget> {
     let method = request.method?;
     let uri = request.path?.parse::<Uri>().ok()?;
     let host = uri.host()?.trim_matches(['[', ']']).to_ascii_lowercase();
@@ -100,7 +100,7 @@ fn wanted(request: &httparse::Request<'_, '_>, rest: &[u8]) -> Option<Wanted> {
     }
     first.extend(rest);
     let port = uri.port_u16().unwrap_or(80);
-    Some(Wanted {
+    Some(ProxyTarget {
         host,
         port,
         is_tunnel,

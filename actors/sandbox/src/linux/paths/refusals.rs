@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use super::{Access, PROJECT_FILES, Paths};
+use super::{PROJECT_FILES, PathAccess, SandboxPaths};
 use crate::Refusal;
 
 /// Folders that are never advised as a whole, nor with their content, nor with their content for writing.
@@ -11,7 +11,7 @@ const TOO_WIDE: &str =
 const OF_KERNEL: &str = "/boot /proc /sys";
 const OF_SYSTEM: &str = "/bin /etc /lib /lib32 /lib64 /nix /sbin /usr";
 
-impl Paths {
+impl SandboxPaths {
     /// The permission that an existing path lacks for reading.
     pub fn unreadable(&self, path: &Path) -> Option<Refusal> {
         if !path.exists() {
@@ -36,7 +36,7 @@ impl Paths {
                 Some(project.unwrap_or(own))
             }
             None => self.advice(existing, &real, true),
-            Some(Access::Read) if may_lack_write => self.advice(existing, &real, true),
+            Some(PathAccess::Read) if may_lack_write => self.advice(existing, &real, true),
             Some(_) => None,
         }
     }
@@ -50,7 +50,7 @@ impl Paths {
         }
         match self.access(path) {
             None => self.advice(path, path, false),
-            Some(Access::Read) if may_lack_write => self.refusal_of(path, true),
+            Some(PathAccess::Read) if may_lack_write => self.refusal_of(path, true),
             Some(_) => None,
         }
     }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 use troupe_outbound::LocalCall;
 
-use super::channel::Service;
+use super::channel::GrpcService;
 use super::codec::DynamicCodec;
 use super::foreign_types::ForeignTypes;
 use super::method::Method;
@@ -28,7 +28,7 @@ const OPTIONS: SerializeOptions = SerializeOptions::new().skip_default_fields(fa
 
 /// Calls a unary method.
 pub(super) async fn unary(
-    service: &Service,
+    service: &GrpcService,
     method: &Method,
     message: DynamicMessage,
     call: &LocalCall,
@@ -53,7 +53,7 @@ pub(super) async fn unary(
 
 /// Calls a server-streaming method, and collects the messages of the stream.
 pub(super) async fn stream(
-    service: &Service,
+    service: &GrpcService,
     method: &Method,
     message: DynamicMessage,
     call: &LocalCall,

@@ -33,7 +33,7 @@ const DEADLINE_MARGIN: Duration = Duration::from_secs(1);
 const HEALTH_CHECK: &str = "/grpc.health.v1.Health/Check";
 
 /// The URL of a service and its metadata, in clear.
-pub struct Access {
+pub struct GrpcAccess {
     /// The URL of the service.
     pub url: String,
     /// Metadata of each call.
@@ -64,17 +64,17 @@ pub fn checked_url(text: &str) -> Result<Url, String> {
 
 /// A connection to a service, made when it is needed. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Service {
+pub(super) struct GrpcService {
     channel: Channel,
     origin: Uri,
     metadata: HeaderMap,
     pub message_bytes_max: usize,
 }
 
-impl Service {
+impl GrpcService {
     /// Must be called within the runtime. Connects to nothing yet.
     pub fn new(
-        access: &Access,
+        access: &GrpcAccess,
         ca_certificate: Option<&str>,
         message_bytes_max: usize,
     ) -> Result<Self, String> {

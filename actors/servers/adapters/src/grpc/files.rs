@@ -22,13 +22,13 @@ struct DescriptorSet {
 
 /// Files of descriptors by name.
 #[derive(Debug, Default)]
-pub(super) struct Files {
+pub(super) struct DescriptorFiles {
     files: BTreeMap<String, Vec<u8>>,
     imports: BTreeSet<String>,
     bytes: usize,
 }
 
-impl Files {
+impl DescriptorFiles {
     /// The files of a descriptor set in Base64.
     ///
     /// # Errors

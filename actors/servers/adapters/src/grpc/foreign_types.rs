@@ -10,7 +10,7 @@ use prost_reflect::{DescriptorPool, DynamicMessage, ReflectMessage, Value};
 use tonic::Status;
 
 use super::call::json_of;
-use super::channel::Service;
+use super::channel::GrpcService;
 use super::method::Method;
 use super::reflection::files_of_types;
 
@@ -22,7 +22,7 @@ const REFLECTED_WITHIN: Duration = Duration::from_secs(2);
 
 /// The types that one call has met.
 pub(super) struct ForeignTypes<'a> {
-    service: &'a Service,
+    service: &'a GrpcService,
     pool: DescriptorPool,
     requested: BTreeSet<String>,
     /// Types that stand in for unknown ones, with the single field `bytes value`.
@@ -30,7 +30,7 @@ pub(super) struct ForeignTypes<'a> {
 }
 
 impl<'a> ForeignTypes<'a> {
-    pub fn new(service: &'a Service, method: &Method) -> Self {
+    pub fn new(service: &'a GrpcService, method: &Method) -> Self {
         Self {
             service,
             pool: method.output.parent_pool().clone(),

@@ -91,7 +91,7 @@ impl Methods {
         services.retain(|service| !is_infrastructure(service.full_name()));
         // Names of tools depend on the order.
         services.sort_by(|one, other| one.full_name().cmp(other.full_name()));
-        let mut reader = Reader {
+        let mut reader = MethodReader {
             comments: &comments,
             document: &document,
             names: HashSet::new(),
@@ -109,7 +109,7 @@ impl Methods {
             }
             reader.read(&method);
         }
-        let Reader {
+        let MethodReader {
             by_tool,
             tools,
             notes,
@@ -136,7 +136,7 @@ impl Methods {
     }
 }
 
-struct Reader<'a> {
+struct MethodReader<'a> {
     comments: &'a Comments,
     document: &'a Document,
     names: HashSet<String>,
@@ -146,7 +146,7 @@ struct Reader<'a> {
     notes: Vec<String>,
 }
 
-impl Reader<'_> {
+impl MethodReader<'_> {
     fn read(&mut self, method: &MethodDescriptor) {
         let label = method.full_name().to_owned();
         if method.is_client_streaming() {

@@ -28,7 +28,7 @@ mod schema;
 mod server;
 mod status;
 
-pub use channel::{Access, checked_url};
+pub use channel::{GrpcAccess, checked_url};
 pub use error::DescriptorsError;
 pub use prepare::prepare;
 pub use proto::compile_files;

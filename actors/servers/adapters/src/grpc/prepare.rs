@@ -4,10 +4,10 @@ use troupe_protocol::server::GrpcSource;
 use troupe_runtime::blocking;
 
 use super::error::DescriptorsError;
-use super::files::Files;
+use super::files::DescriptorFiles;
 use super::method::Methods;
 use super::proto::compile_texts;
-use crate::openapi::{Prepared, bounded};
+use crate::openapi::{ServiceSummary, bounded};
 
 /// Characters of a description in a manifest.
 const DESCRIPTION_CHARS_MAX: usize = 100;
@@ -17,16 +17,16 @@ const DESCRIPTION_CHARS_MAX: usize = 100;
 ///
 /// # Errors
 /// [`DescriptorsError`].
-pub async fn prepare(source: &mut GrpcSource) -> Result<Prepared, DescriptorsError> {
+pub async fn prepare(source: &mut GrpcSource) -> Result<ServiceSummary, DescriptorsError> {
     let protos = std::mem::take(&mut source.protos);
     let descriptors = source.descriptors.take();
     let text = match (descriptors, protos.is_empty()) {
         (Some(_), false) => return Err(DescriptorsError::Both),
         (Some(text), true) if text.is_empty() => {
             source.descriptors = Some(text);
-            return Ok(Prepared::default());
+            return Ok(ServiceSummary::default());
         }
-        (None, true) => return Ok(Prepared::default()),
+        (None, true) => return Ok(ServiceSummary::default()),
         (text, _) => text,
     };
     let reading = blocking(move || {
@@ -34,7 +34,7 @@ pub async fn prepare(source: &mut GrpcSource) -> Result<Prepared, DescriptorsErr
             Some(text) => text,
             None => compile_texts(protos)?,
         };
-        let methods = Methods::of(Files::of_text(&text)?.pool()?, Vec::new())?;
+        let methods = Methods::of(DescriptorFiles::of_text(&text)?.pool()?, Vec::new())?;
         Ok::<_, DescriptorsError>((text, methods))
     });
     let read = reading.await;
@@ -44,7 +44,7 @@ pub async fn prepare(source: &mut GrpcSource) -> Result<Prepared, DescriptorsErr
     let about = methods.about.as_deref().and_then(|about| about.lines().next());
     let services = format!("gRPC service {}", methods.services.join(", "));
     let description = about.unwrap_or(&services);
-    Ok(Prepared {
+    Ok(ServiceSummary {
         title: None,
         description: Some(description.chars().take(DESCRIPTION_CHARS_MAX).collect()),
     })

@@ -11,9 +11,9 @@ use protox::{Compiler, Error};
 use super::error::DescriptorsError;
 
 /// The texts of `.proto` files by name.
-struct Texts(BTreeMap<String, String>);
+struct ProtoTexts(BTreeMap<String, String>);
 
-impl FileResolver for Texts {
+impl FileResolver for ProtoTexts {
     fn open_file(&self, name: &str) -> Result<File, Error> {
         match self.0.get(name) {
             Some(text) => File::from_source(name, text),
@@ -35,7 +35,7 @@ pub fn compile_files(files: &[PathBuf], import_paths: &[PathBuf]) -> Result<Stri
 pub(super) fn compile_texts(texts: BTreeMap<String, String>) -> Result<String, DescriptorsError> {
     let names: Vec<String> = texts.keys().cloned().collect();
     let mut resolver = ChainFileResolver::new();
-    resolver.add(Texts(texts));
+    resolver.add(ProtoTexts(texts));
     resolver.add(GoogleFileResolver::new());
     compiled(Compiler::with_file_resolver(resolver), &names)
 }

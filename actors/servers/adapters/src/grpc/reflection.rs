@@ -9,8 +9,8 @@ use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
 use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 use tonic_reflection::pb::v1::{ServerReflectionRequest, ServerReflectionResponse};
 
-use super::channel::{Service, answer_within};
-use super::files::Files;
+use super::channel::{GrpcService, answer_within};
+use super::files::DescriptorFiles;
 use super::method::is_infrastructure;
 use super::status::as_cause;
 
@@ -26,24 +26,27 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 ///
 /// # Errors
 /// Why the service gives none.
-pub(super) async fn files_of(service: &Service) -> Result<(Files, Vec<String>), String> {
+pub(super) async fn files_of(service: &GrpcService) -> Result<(DescriptorFiles, Vec<String>), String> {
     let (version, mut names) = services(service).await?;
     names.retain(|name| !is_infrastructure(name));
     files_with(service, version, &names).await
 }
 
 /// The files that define these messages, as far as the service knows them.
-pub(super) async fn files_of_types(service: &Service, names: &[String]) -> Result<Files, String> {
+pub(super) async fn files_of_types(
+    service: &GrpcService,
+    names: &[String],
+) -> Result<DescriptorFiles, String> {
     let (version, _) = services(service).await?;
     Ok(files_with(service, version, names).await?.0)
 }
 
 async fn files_with(
-    service: &Service,
+    service: &GrpcService,
     version: &'static str,
     names: &[String],
-) -> Result<(Files, Vec<String>), String> {
-    let mut files = Files::default();
+) -> Result<(DescriptorFiles, Vec<String>), String> {
+    let mut files = DescriptorFiles::default();
     let mut notes = Vec::new();
     let questions = names.iter().cloned().map(MessageRequest::FileContainingSymbol);
     let answers = ask(service, version, questions.collect()).await;
@@ -70,7 +73,7 @@ async fn files_with(
 }
 
 /// The version of server reflection that the service has, and the names of its services.
-async fn services(service: &Service) -> Result<(&'static str, Vec<String>), String> {
+async fn services(service: &GrpcService) -> Result<(&'static str, Vec<String>), String> {
     for version in VERSIONS {
         let question = MessageRequest::ListServices(String::new());
         match ask(service, version, vec![question]).await {
@@ -94,7 +97,7 @@ async fn services(service: &Service) -> Result<(&'static str, Vec<String>), Stri
 
 /// Asks several questions in one exchange. Answers come in the same order.
 async fn ask(
-    service: &Service,
+    service: &GrpcService,
     version: &'static str,
     questions: Vec<MessageRequest>,
 ) -> Result<Vec<MessageResponse>, Status> {
@@ -102,7 +105,7 @@ async fn ask(
 }
 
 async fn exchange(
-    service: &Service,
+    service: &GrpcService,
     version: &'static str,
     questions: Vec<MessageRequest>,
 ) -> Result<Vec<MessageResponse>, Status> {
@@ -132,7 +135,7 @@ async fn exchange(
     Ok(answers)
 }
 
-fn add(files: &mut Files, answer: MessageResponse) -> Result<(), String> {
+fn add(files: &mut DescriptorFiles, answer: MessageResponse) -> Result<(), String> {
     match answer {
         MessageResponse::FileDescriptorResponse(response) => response
             .file_descriptor_proto

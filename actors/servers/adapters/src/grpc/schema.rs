@@ -15,7 +15,7 @@ const OUTPUT_ONLY: i32 = 3;
 
 /// The schemas of all messages, which refer to each other.
 pub(super) fn document_of(pool: &DescriptorPool, comments: &Comments) -> Document {
-    let writer = Writer {
+    let writer = SchemaWriter {
         comments,
         field_behavior: pool.get_extension_by_name("google.api.field_behavior"),
     };
@@ -29,12 +29,12 @@ pub(super) fn is_object(message: &MessageDescriptor) -> bool {
     well_known(message.full_name()).is_none_or(|schema| schema["type"] == "object")
 }
 
-struct Writer<'a> {
+struct SchemaWriter<'a> {
     comments: &'a Comments,
     field_behavior: Option<ExtensionDescriptor>,
 }
 
-impl Writer<'_> {
+impl SchemaWriter<'_> {
     fn message(&self, message: &MessageDescriptor) -> Value {
         if let Some(schema) = well_known(message.full_name()) {
             return schema;

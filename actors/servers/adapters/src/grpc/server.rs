@@ -19,9 +19,9 @@ use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::call;
-use super::channel::{Access, Service};
+use super::channel::{GrpcAccess, GrpcService};
 use super::error::DescriptorsError;
-use super::files::Files;
+use super::files::DescriptorFiles;
 use super::method::{Method, Methods};
 use super::reflection::files_of;
 use super::status::{as_cause, is_not_connected, text_for_caller, without_panic};
@@ -33,7 +33,7 @@ const REFLECT_AGAIN_AFTER: Duration = Duration::from_secs(60);
 /// A connected gRPC service.
 pub struct GrpcServer {
     info: Arc<UpstreamInfo>,
-    service: Service,
+    service: GrpcService,
     methods: ArcSwap<Methods>,
     /// When the methods were last read by server reflection; nothing for a service with stored descriptors.
     reflected_at: Mutex<Option<Instant>>,
@@ -48,16 +48,16 @@ impl GrpcServer {
     #[boxed_future]
     pub async fn connect(
         descriptors: Option<&str>,
-        access: &Access,
+        access: &GrpcAccess,
         ca_certificate: Option<&str>,
         message_bytes_max: usize,
     ) -> Result<Self, String> {
-        let service = Service::new(access, ca_certificate, message_bytes_max)?;
+        let service = GrpcService::new(access, ca_certificate, message_bytes_max)?;
         let methods = match descriptors {
             Some(text) => {
                 service.health().await.map_err(|status| as_cause(&status))?;
                 let text = text.to_owned();
-                read(move || Ok((Files::of_text(&text)?, Vec::new()))).await?
+                read(move || Ok((DescriptorFiles::of_text(&text)?, Vec::new()))).await?
             }
             None => reflected(&service).await?,
         };
@@ -127,14 +127,14 @@ impl GrpcServer {
 }
 
 /// The methods of a service that supports server reflection.
-async fn reflected(service: &Service) -> Result<Methods, String> {
+async fn reflected(service: &GrpcService) -> Result<Methods, String> {
     let (files, notes) = files_of(service).await?;
     read(move || Ok((files, notes))).await
 }
 
 /// Reads methods on a thread for long work.
 async fn read(
-    files: impl FnOnce() -> Result<(Files, Vec<String>), DescriptorsError> + Send + 'static,
+    files: impl FnOnce() -> Result<(DescriptorFiles, Vec<String>), DescriptorsError> + Send + 'static,
 ) -> Result<Methods, String> {
     let reading = blocking(move || {
         let (files, notes) = files()?;

@@ -14,7 +14,7 @@ use troupe_outbound::BuiltinError;
 use troupe_outbound::http_client::connection_cause;
 use troupe_protocol::error::innermost;
 
-use super::files::Files;
+use super::files::DescriptorFiles;
 use super::proto::compile_texts;
 
 /// Details of an error that are shown.
@@ -24,7 +24,7 @@ const DETAILS_MAX: usize = 20;
 static COMMON_DETAILS: LazyLock<DescriptorPool> = LazyLock::new(|| {
     let text = include_str!("error_details.proto").to_owned();
     let texts = BTreeMap::from([("google/rpc/error_details.proto".to_owned(), text)]);
-    let compiled = compile_texts(texts).and_then(|set| Files::of_text(&set)?.pool());
+    let compiled = compile_texts(texts).and_then(|set| DescriptorFiles::of_text(&set)?.pool());
     // A test reads a detail.
     compiled.unwrap_or_default()
 });

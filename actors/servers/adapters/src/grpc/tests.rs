@@ -9,7 +9,7 @@ use troupe_outbound::BuiltinError;
 use troupe_protocol::server::GrpcSource;
 
 use super::call::json_of;
-use super::files::Files;
+use super::files::DescriptorFiles;
 use super::method::Methods;
 use super::proto::{compile_texts, in_base64};
 use super::status::{text_for_caller, without_panic};
@@ -74,7 +74,11 @@ fn texts(files: &[(&str, &str)]) -> BTreeMap<String, String> {
 
 fn methods(files: &[(&str, &str)]) -> Methods {
     let set = compile_texts(texts(files)).unwrap();
-    Methods::of(Files::of_text(&set).unwrap().pool().unwrap(), Vec::new()).unwrap()
+    Methods::of(
+        DescriptorFiles::of_text(&set).unwrap().pool().unwrap(),
+        Vec::new(),
+    )
+    .unwrap()
 }
 
 fn tool(methods: &Methods, name: &str) -> Value {

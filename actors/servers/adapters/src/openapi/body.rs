@@ -14,7 +14,7 @@ use super::charset::is_text;
 use super::document::Document;
 use super::names::free_argument;
 use super::schema::{Schemas, is_bytes};
-use super::style::{ParameterLocation, Style};
+use super::style::{ParameterLocation, ParameterStyle};
 use super::tool::{Arguments, describe, essence};
 
 /// Fields of a form.
@@ -25,7 +25,7 @@ const FILE_HINT: &str =
 
 /// The body of an operation.
 #[derive(Debug)]
-pub(super) struct Body {
+pub(super) struct OperationBody {
     /// The argument that is the whole body.
     pub argument: String,
     media_type: String,
@@ -36,11 +36,11 @@ pub(super) struct Body {
     pub format: BodyFormat,
     pub required: bool,
     /// Arguments that are members of the body. Without any, the body is one argument.
-    pub members: Vec<Member>,
+    pub members: Vec<BodyMember>,
     /// Whether further arguments are members too.
     pub takes_others: bool,
     /// How the fields of a form are written; others in the default way.
-    pub fields: BTreeMap<String, Field>,
+    pub fields: BTreeMap<String, FormField>,
 }
 
 /// How a body is written.
@@ -58,7 +58,7 @@ pub(super) enum BodyFormat {
 
 /// An argument that is a member of the body.
 #[derive(Debug)]
-pub(super) struct Member {
+pub(super) struct BodyMember {
     pub argument: String,
     pub name: String,
     pub required: bool,
@@ -69,13 +69,13 @@ pub(super) struct Member {
 
 /// How a field of a form is written.
 #[derive(Debug, Default)]
-pub(super) struct Field {
+pub(super) struct FormField {
     pub is_bytes: bool,
-    pub style: Option<Style>,
+    pub style: Option<ParameterStyle>,
     pub media_type: Option<String>,
 }
 
-impl Body {
+impl OperationBody {
     /// Reads an operation's `requestBody` and adds its arguments.
     ///
     /// # Errors
@@ -216,7 +216,7 @@ impl Body {
             let required = object.required.contains(&name);
             let admits_null = admits(&schema, "null");
             let default = arguments.add(&argument, schema, required);
-            self.members.push(Member {
+            self.members.push(BodyMember {
                 argument,
                 name,
                 required,
@@ -250,7 +250,7 @@ impl Body {
         let is_member = self.members.iter().any(|member| member.argument == self.argument);
         let whole = whole.filter(|whole| !is_member || whole.is_object());
         if self.members.is_empty() || whole.is_some_and(|whole| !whole.is_object()) {
-            let is_given = |member: &&Member| {
+            let is_given = |member: &&BodyMember| {
                 arguments
                     .get(&member.argument)
                     .is_some_and(|given| !given.is_null())
@@ -457,8 +457,8 @@ fn sent_media_type(media_type: &str, format: BodyFormat) -> String {
 }
 
 /// The fields of a form that are not written in the default way.
-fn fields_of(document: &Document, content: &Value) -> BTreeMap<String, Field> {
-    let mut fields: BTreeMap<String, Field> = BTreeMap::new();
+fn fields_of(document: &Document, content: &Value) -> BTreeMap<String, FormField> {
+    let mut fields: BTreeMap<String, FormField> = BTreeMap::new();
     let object = |schema| document.resolved(schema).and_then(Value::as_object);
     let stands_for_bytes = |schema| {
         let items = object(schema).and_then(|schema| schema.get("items"));
@@ -476,7 +476,7 @@ fn fields_of(document: &Document, content: &Value) -> BTreeMap<String, Field> {
         let has_style = ["style", "explode", "allowReserved"]
             .iter()
             .any(|member| encoding.get(member).is_some());
-        field.style = has_style.then(|| Style::read(encoding, ParameterLocation::Query, None));
+        field.style = has_style.then(|| ParameterStyle::read(encoding, ParameterLocation::Query, None));
         let media_types = encoding["contentType"].as_str();
         let media_type = media_types
             .and_then(|media_types| media_types.split(',').next())

@@ -52,7 +52,7 @@ const NAMED: [&str; 17] = [
 
 /// A document in one piece.
 #[derive(Debug)]
-pub struct Bundle {
+pub struct DocumentBundle {
     pub document: Value,
     /// Whether parts of other files are in it.
     pub has_files: bool,
@@ -64,12 +64,12 @@ pub struct Bundle {
 ///
 /// # Errors
 /// [`DocumentError::Internal`] when the work itself fails.
-pub async fn bundle<L, F>(root: Value, url: Option<Url>, load: L) -> Result<Bundle, DocumentError>
+pub async fn bundle<L, F>(root: Value, url: Option<Url>, load: L) -> Result<DocumentBundle, DocumentError>
 where
     L: Fn(Url) -> F,
     F: Future<Output = Result<String, String>>,
 {
-    let mut files = Files::new(root, url);
+    let mut files = ReferencedFiles::new(root, url);
     loop {
         // Large documents take a while: not on a thread that others wait for.
         let bundling = blocking(move || {
@@ -97,23 +97,23 @@ where
     }
 }
 
-struct File {
+struct ReferencedFile {
     /// Its name in the bundled document; empty for a file that could not be read.
     name: String,
     content: Result<Value, String>,
 }
 
 /// A document and what was loaded for it.
-struct Files {
+struct ReferencedFiles {
     root: Value,
     url: Option<Url>,
-    others: BTreeMap<Url, File>,
+    others: BTreeMap<Url, ReferencedFile>,
     /// The names of the files that could be read.
     names: HashSet<String>,
     bytes: usize,
 }
 
-impl Files {
+impl ReferencedFiles {
     fn new(root: Value, url: Option<Url>) -> Self {
         let url = url.map(without_fragment);
         Self {
@@ -149,7 +149,7 @@ impl Files {
             Ok(_) => self.free_name(&url),
             Err(_) => String::new(),
         };
-        self.others.insert(url, File { name, content });
+        self.others.insert(url, ReferencedFile { name, content });
     }
 
     /// A name for a file in the bundled document.
@@ -170,7 +170,7 @@ impl Files {
         name
     }
 
-    fn into_bundle(self, document: Value) -> Bundle {
+    fn into_bundle(self, document: Value) -> DocumentBundle {
         let has_files = self.others.values().any(|file| file.content.is_ok());
         let notes = self.others.into_iter().filter_map(|(url, file)| {
             let name = self.url.as_ref().and_then(|root| root.make_relative(&url));
@@ -180,7 +180,7 @@ impl Files {
                 .err()
                 .map(|reason| format!("cannot read {name}: {reason}"))
         });
-        Bundle {
+        DocumentBundle {
             document,
             has_files,
             notes: notes.collect(),
@@ -194,13 +194,13 @@ fn without_fragment(mut url: Url) -> Url {
 }
 
 /// A part of a file: the file's URL, or none for the document itself, and a pointer.
-type Part = (Option<Url>, String);
+type FilePart = (Option<Url>, String);
 
 struct Bundler<'a> {
-    files: &'a Files,
+    files: &'a ReferencedFiles,
     bundled: Value,
-    copied: HashSet<Part>,
-    waiting: Vec<Part>,
+    copied: HashSet<FilePart>,
+    waiting: Vec<FilePart>,
     /// Files to load, in the order of the references to them.
     missing: Vec<Url>,
     known_as_missing: HashSet<Url>,
@@ -208,7 +208,7 @@ struct Bundler<'a> {
 
 impl<'a> Bundler<'a> {
     /// The document with all parts to which it refers, and the files that it needs further.
-    fn run(files: &'a Files) -> (Value, Vec<Url>) {
+    fn run(files: &'a ReferencedFiles) -> (Value, Vec<Url>) {
         let mut bundler = Self {
             files,
             bundled: json!({}),
@@ -238,7 +238,7 @@ impl<'a> Bundler<'a> {
         (bundler.bundled, bundler.missing)
     }
 
-    fn copy(&mut self, (url, pointer): &Part) {
+    fn copy(&mut self, (url, pointer): &FilePart) {
         let file = url.as_ref().and_then(|url| self.files.others.get(url));
         let content = file.map_or(Some(&self.files.root), |file| file.content.as_ref().ok());
         let Some(value) = content.and_then(|content| content.pointer(pointer)) else {
@@ -317,7 +317,7 @@ impl<'a> Bundler<'a> {
                 None => (&files.root, String::new()),
                 Some((
                     _,
-                    Some(File {
+                    Some(ReferencedFile {
                         name,
                         content: Ok(content),
                     }),

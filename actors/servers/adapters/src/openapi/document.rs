@@ -89,13 +89,13 @@ impl Document {
     /// # Errors
     /// [`DocumentError::Other`] when the value is no OpenAPI document of a supported version.
     pub(super) fn new(root: Value) -> Result<Self, DocumentError> {
-        let version = Version::of(&root)?;
+        let version = SpecVersion::of(&root)?;
         if !root["paths"].is_object() && !root["webhooks"].is_object() {
             return Err(DocumentError::Other("the field `paths` is missing".to_owned()));
         }
         let root = match version {
-            Version::Swagger2 => swagger::converted(root),
-            Version::OpenApi3 | Version::OpenApi32 => root,
+            SpecVersion::Swagger2 => swagger::converted(root),
+            SpecVersion::OpenApi3 | SpecVersion::OpenApi32 => root,
         };
         Ok(Self { root })
     }
@@ -201,14 +201,14 @@ pub(super) fn value_of(text: &str) -> Result<Value, DocumentError> {
 
 /// What a document is written in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Version {
+pub(super) enum SpecVersion {
     Swagger2,
     /// 3.0 or 3.1.
     OpenApi3,
     OpenApi32,
 }
 
-impl Version {
+impl SpecVersion {
     /// # Errors
     /// [`DocumentError::Other`] when there is none, or another one.
     pub fn of(root: &Value) -> Result<Self, DocumentError> {

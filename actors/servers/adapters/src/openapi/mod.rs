@@ -47,11 +47,11 @@ pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub(crate) use names::free_name;
 pub use parse::value_of_yaml;
 pub(crate) use prepare::bounded;
-pub use prepare::{Fetching, Prepared, check_credentials, in_one_piece, prepare, token_url};
+pub use prepare::{FetchOptions, ServiceSummary, check_credentials, in_one_piece, prepare, token_url};
 pub(crate) use schema::{SCHEMA_BYTES_MAX, Schemas};
 pub use security::{is_missing_credential_note, missing_credential_note};
-pub use server::{Access, OpenApiServer, Token};
-pub use storage::{Documents, TREES};
+pub use server::{OpenApiAccess, OpenApiServer, TokenSource};
+pub use storage::{DescriptionStore, TREES};
 pub(crate) use tool::{DESCRIPTION_BYTES_MAX, SCHEMAS_BYTES_MAX, TOOLS_MAX, cut, describe};
 
 #[cfg(test)]

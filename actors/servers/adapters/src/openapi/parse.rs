@@ -13,12 +13,12 @@ const TEXT_BYTES_MAX: usize = 32 * 1024 * 1024;
 const MERGE: &str = "<<";
 
 /// What may still be read.
-struct Bounds {
+struct ParseBounds {
     values: usize,
     text_bytes: usize,
 }
 
-impl Bounds {
+impl ParseBounds {
     const MOST: Self = Self {
         values: VALUES_MAX,
         text_bytes: TEXT_BYTES_MAX,
@@ -44,8 +44,8 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
         return value_of_yaml(text);
     }
     let mut reader = serde_json::Deserializer::from_str(text);
-    let mut bounds = Bounds::MOST;
-    let read = Within(&mut bounds).deserialize(&mut reader);
+    let mut bounds = ParseBounds::MOST;
+    let read = BoundedSeed(&mut bounds).deserialize(&mut reader);
     let read = read.and_then(|value| reader.end().map(|()| value));
     read.or_else(|error| value_of_yaml(text).map_err(|_| error.to_string()))
 }
@@ -56,14 +56,14 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
 /// The parser's message.
 pub fn value_of_yaml(text: &str) -> Result<Value, String> {
     let reader = yaml_serde::Deserializer::from_str(text);
-    let mut bounds = Bounds::MOST;
-    let read = Within(&mut bounds).deserialize(reader);
+    let mut bounds = ParseBounds::MOST;
+    let read = BoundedSeed(&mut bounds).deserialize(reader);
     read.map_err(|error| error.to_string())
 }
 
-struct Within<'b>(&'b mut Bounds);
+struct BoundedSeed<'b>(&'b mut ParseBounds);
 
-impl<'de> DeserializeSeed<'de> for Within<'_> {
+impl<'de> DeserializeSeed<'de> for BoundedSeed<'_> {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
@@ -77,7 +77,7 @@ impl<'de> DeserializeSeed<'de> for Within<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Within<'_> {
+impl<'de> Visitor<'de> for BoundedSeed<'_> {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -127,7 +127,7 @@ impl<'de> Visitor<'de> for Within<'_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
         let mut list = Vec::new();
-        while let Some(item) = items.next_element_seed(Within(self.0))? {
+        while let Some(item) = items.next_element_seed(BoundedSeed(self.0))? {
             list.push(item);
         }
         Ok(Value::Array(list))
@@ -137,7 +137,7 @@ impl<'de> Visitor<'de> for Within<'_> {
         let mut map = Map::new();
         while let Some(name) = members.next_key::<String>()? {
             self.0.text(&name)?;
-            map.insert(name, members.next_value_seed(Within(self.0))?);
+            map.insert(name, members.next_value_seed(BoundedSeed(self.0))?);
         }
         if let Some(merged) = map.get(MERGE).map(mappings).filter(|merged| !merged.is_empty()) {
             map.remove(MERGE);

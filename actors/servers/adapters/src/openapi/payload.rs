@@ -8,15 +8,15 @@ use reqwest::header::CONTENT_TYPE;
 use reqwest::multipart::{Form, Part};
 use serde_json::{Map, Value};
 
-use super::body::{Body, BodyFormat, Field};
-use super::style::{Style, text_of};
+use super::body::{BodyFormat, FormField, OperationBody};
+use super::style::{ParameterStyle, text_of};
 
 const ANY_BYTES: &str = "application/octet-stream";
 
 /// Adds the body to a request. `Err` describes the invalid argument.
 pub(super) fn with_body(
     request: RequestBuilder,
-    body: &Body,
+    body: &OperationBody,
     media_type: &str,
     value: &Value,
 ) -> Result<RequestBuilder, String> {
@@ -24,13 +24,13 @@ pub(super) fn with_body(
         BodyFormat::Multipart => return Ok(request.multipart(multipart(body, value)?)),
         BodyFormat::Json => value.to_string().into_bytes(),
         BodyFormat::Form => form(body, value)?.into_bytes(),
-        BodyFormat::Bytes => File::read(&body.argument, value)?.bytes,
+        BodyFormat::Bytes => UploadedFile::read(&body.argument, value)?.bytes,
         BodyFormat::Text => text_of(value).into_bytes(),
     };
     Ok(request.header(CONTENT_TYPE, media_type).body(bytes))
 }
 
-fn members<'a>(body: &Body, value: &'a Value) -> Result<&'a Map<String, Value>, String> {
+fn members<'a>(body: &OperationBody, value: &'a Value) -> Result<&'a Map<String, Value>, String> {
     let members = value.as_object();
     members.ok_or_else(|| {
         format!(
@@ -40,15 +40,15 @@ fn members<'a>(body: &Body, value: &'a Value) -> Result<&'a Map<String, Value>, 
     })
 }
 
-fn form(body: &Body, value: &Value) -> Result<String, String> {
+fn form(body: &OperationBody, value: &Value) -> Result<String, String> {
     let mut pairs = Vec::new();
     for (name, value) in members(body, value)?.iter().filter(|(_, value)| !value.is_null()) {
         let style = body.fields.get(name).and_then(|field| field.style);
         pairs.extend(match (style, value) {
             (Some(style), value) => style.pairs(name, value),
             // An object is JSON unless the document says otherwise.
-            (None, Value::Object(_)) => Style::FORM.pairs(name, &value.to_string().into()),
-            (None, value) => Style::FORM.pairs(name, value),
+            (None, Value::Object(_)) => ParameterStyle::FORM.pairs(name, &value.to_string().into()),
+            (None, value) => ParameterStyle::FORM.pairs(name, value),
         });
     }
     let pairs: Vec<String> = pairs
@@ -58,9 +58,9 @@ fn form(body: &Body, value: &Value) -> Result<String, String> {
     Ok(pairs.join("&"))
 }
 
-fn multipart(body: &Body, value: &Value) -> Result<Form, String> {
+fn multipart(body: &OperationBody, value: &Value) -> Result<Form, String> {
     let mut form = Form::new();
-    let usual = Field::default();
+    let usual = FormField::default();
     for (name, value) in members(body, value)? {
         let field = body.fields.get(name).unwrap_or(&usual);
         let values = match value {
@@ -69,7 +69,7 @@ fn multipart(body: &Body, value: &Value) -> Result<Form, String> {
         };
         for value in values.iter().filter(|value| !value.is_null()) {
             let part = if field.is_bytes {
-                let file = File::read(name, value)?;
+                let file = UploadedFile::read(name, value)?;
                 let media_type = file.media_type.or_else(|| field.media_type.clone());
                 // Services tell files from fields by their file names.
                 let part = Part::bytes(file.bytes).file_name(file.name.unwrap_or_else(|| name.clone()));
@@ -91,13 +91,13 @@ fn multipart(body: &Body, value: &Value) -> Result<Form, String> {
 }
 
 /// Bytes as a caller gives them.
-struct File {
+struct UploadedFile {
     bytes: Vec<u8>,
     name: Option<String>,
     media_type: Option<String>,
 }
 
-impl File {
+impl UploadedFile {
     /// Reads Base64 or a data URL.
     fn read(argument: &str, value: &Value) -> Result<Self, String> {
         let invalid = || format!("the argument `{argument}` must be valid Base64 or a data URL");

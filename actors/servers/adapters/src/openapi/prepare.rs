@@ -16,9 +16,9 @@ use url::Url;
 
 use super::bundle::bundle;
 use super::charset::decoded;
-use super::document::{DOCUMENT_BYTES_MAX, Document, DocumentError, Version, checked_base, value_of};
+use super::document::{DOCUMENT_BYTES_MAX, Document, DocumentError, SpecVersion, checked_base, value_of};
 use super::security::{Credentials, takes_credential};
-use super::server::{Access, OpenApiServer};
+use super::server::{OpenApiAccess, OpenApiServer};
 
 /// Time to fetch a document with all its files.
 const FETCH_WITHIN: Duration = Duration::from_secs(60);
@@ -32,14 +32,14 @@ const NOTE_CHARS_MAX: usize = 300;
 
 /// Title and description of a service, within the bounds of a manifest.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Prepared {
+pub struct ServiceSummary {
     pub title: Option<String>,
     pub description: Option<String>,
 }
 
 /// What the service's own host may require for its document.
 #[derive(Default)]
-pub struct Fetching {
+pub struct FetchOptions {
     pub headers: BTreeMap<String, SecretString>,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
@@ -52,7 +52,10 @@ pub struct Fetching {
 ///
 /// # Errors
 /// [`DocumentError`].
-pub async fn prepare(source: &mut OpenApiSource, fetching: &Fetching) -> Result<Prepared, DocumentError> {
+pub async fn prepare(
+    source: &mut OpenApiSource,
+    fetching: &FetchOptions,
+) -> Result<ServiceSummary, DocumentError> {
     let deadline = Deadline::within(FETCH_WITHIN);
     let mut document_url = source.url.as_deref().and_then(|url| Url::parse(url).ok());
     // Without a base URL, the document's host decides anyway where the credentials go.
@@ -63,7 +66,7 @@ pub async fn prepare(source: &mut OpenApiSource, fetching: &Fetching) -> Result<
         .and_then(|url| Url::parse(url).ok());
     let headers = http_client::headers_of(&fetching.headers)
         .map_err(|why| DocumentError::Client(format!("the {why}")))?;
-    let fetcher = &Fetcher {
+    let fetcher = &DocumentFetcher {
         service,
         headers: caller_name::filled_in(headers, None),
         ca_certificate: fetching.ca_certificate.as_deref(),
@@ -77,7 +80,7 @@ pub async fn prepare(source: &mut OpenApiSource, fetching: &Fetching) -> Result<
             document_url = Some(from);
             text
         }
-        (None, None) => return Ok(Prepared::default()),
+        (None, None) => return Ok(ServiceSummary::default()),
     };
     let load = move |url: Url| async move {
         let fetched = fetcher.fetch(url).await;
@@ -116,19 +119,20 @@ where
 {
     let parsing = blocking(move || {
         let root = value_of(&text)?;
-        let version = Version::of(&root)?;
+        let version = SpecVersion::of(&root)?;
         Ok::<_, DocumentError>((text, root, version))
     });
     let (text, root, version) = parsing.await.map_err(|_| DocumentError::Internal)??;
     let bundled = bundle(root, url, load).await?;
-    let is_whole = version == Version::OpenApi3 && text.len() <= STORED_WHOLE_BYTES_MAX && !bundled.has_files;
+    let is_whole =
+        version == SpecVersion::OpenApi3 && text.len() <= STORED_WHOLE_BYTES_MAX && !bundled.has_files;
     if is_whole {
         let text = text.trim_start_matches('\u{feff}').to_owned();
         return Ok((text, bundled.notes));
     }
     let writing = blocking(move || {
         let mut root = Document::new(bundled.document)?.into_root();
-        if version == Version::OpenApi32 {
+        if version == SpecVersion::OpenApi32 {
             root["openapi"] = Value::from("3.1.1");
         }
         Ok::<_, DocumentError>(root.to_string())
@@ -196,7 +200,7 @@ fn check_schemes(document: &Document, schemes: Vec<String>) -> Result<(), Docume
 /// What a document says about its service.
 struct ReadDocument {
     base_url: Url,
-    prepared: Prepared,
+    prepared: ServiceSummary,
     /// Parts of the document that were left out.
     notes: Vec<String>,
     /// See [`OpenApiSource::missing_credentials`].
@@ -221,19 +225,19 @@ fn read(
     let given = schemes.iter().cloned();
     let given = given.map(|name| (name, SecretString::from("given"))).collect();
     check_schemes(&document, schemes)?;
-    let access = Access {
+    let access = OpenApiAccess {
         security: given,
         operations,
         base_url: Some(base_url.to_string()),
         document_url: document_url.map(Url::to_string),
-        ..Access::default()
+        ..OpenApiAccess::default()
     };
     let server = OpenApiServer::new(&document, &access)?;
     let words = |text: Option<&str>| {
         let line = text?.lines().find(|line| !line.trim().is_empty())?.trim();
         Some(line.chars().take(WORDS_CHARS_MAX).collect())
     };
-    let prepared = Prepared {
+    let prepared = ServiceSummary {
         title: words(document.title()),
         description: words(document.description()),
     };
@@ -261,7 +265,10 @@ pub(crate) fn bounded(notes: Vec<String>) -> Vec<String> {
 }
 
 /// The document at a URL, and its URL after redirects.
-async fn fetch_document(address: &str, fetcher: &Fetcher<'_>) -> Result<(String, Url), DocumentError> {
+async fn fetch_document(
+    address: &str,
+    fetcher: &DocumentFetcher<'_>,
+) -> Result<(String, Url), DocumentError> {
     let unreachable = |reason: String| {
         let mut url = Url::parse(address).ok();
         if let Some(url) = &mut url {
@@ -282,7 +289,7 @@ async fn fetch_document(address: &str, fetcher: &Fetcher<'_>) -> Result<(String,
     })
 }
 
-struct Fetcher<'a> {
+struct DocumentFetcher<'a> {
     service: Option<Url>,
     headers: HeaderMap,
     ca_certificate: Option<&'a str>,
@@ -290,7 +297,7 @@ struct Fetcher<'a> {
     deadline: Deadline,
 }
 
-impl Fetcher<'_> {
+impl DocumentFetcher<'_> {
     /// The text at a URL, and its URL after redirects.
     async fn fetch(&self, url: Url) -> Result<(String, Url), NotFetched> {
         if self.is_offline {

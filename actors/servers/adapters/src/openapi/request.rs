@@ -21,7 +21,7 @@ use super::tool::{Operation, Parameter};
 const ACCEPTED: HeaderValue = HeaderValue::from_static("application/json, text/*;q=0.9, */*;q=0.8");
 
 /// What a request is made from.
-pub(super) struct Making<'a> {
+pub(super) struct RequestInput<'a> {
     pub client: &'a Client,
     pub base_url: &'a Url,
     /// The headers of every request.
@@ -30,7 +30,7 @@ pub(super) struct Making<'a> {
     pub credentials: &'a [&'a Credential],
 }
 
-impl Making<'_> {
+impl RequestInput<'_> {
     /// The request. `Err` describes the invalid argument.
     pub fn request(&self, arguments: &Map<String, Value>) -> Result<RequestBuilder, String> {
         let operation = self.operation;

@@ -16,9 +16,9 @@ const ALTERNATIVES_MAX: usize = 32;
 /// The credentials that an operation needs: all schemes of one of several sets. Without sets it needs none. Nothing when the
 /// document does not say.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Demands(Option<Vec<Vec<String>>>);
+pub(super) struct SecurityRequirements(Option<Vec<Vec<String>>>);
 
-impl Demands {
+impl SecurityRequirements {
     pub fn read(security: Option<&Value>) -> Self {
         let Some(sets) = security.and_then(Value::as_array) else {
             return Self(None);
@@ -36,7 +36,7 @@ impl Demands {
 
 /// How one scheme's credential is carried.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Carrier {
+enum CredentialLocation {
     /// As it is, under this name.
     Key { place: ParameterLocation, name: String },
     /// `Authorization: Basic`, of `user:password`.
@@ -47,7 +47,7 @@ enum Carrier {
     Other,
 }
 
-impl Carrier {
+impl CredentialLocation {
     fn read(scheme: &Value) -> Option<Self> {
         let text = |member: &str| scheme[member].as_str();
         match text("type")? {
@@ -73,7 +73,7 @@ impl Carrier {
 /// Whether the document has a security scheme of this name that takes a credential.
 pub(super) fn takes_credential(document: &Document, scheme: &str) -> bool {
     let mut schemes = document.security_schemes();
-    schemes.any(|(name, described)| name == scheme && Carrier::read(described).is_some())
+    schemes.any(|(name, described)| name == scheme && CredentialLocation::read(described).is_some())
 }
 
 /// The command that sets credentials of a registered server.
@@ -123,7 +123,7 @@ impl Credentials {
     pub fn new(document: &Document, given: &BTreeMap<String, SecretString>) -> (Self, Vec<String>) {
         let mut credentials = BTreeMap::new();
         for (name, scheme) in document.security_schemes() {
-            if let (Some(value), Some(carrier)) = (given.get(name), Carrier::read(scheme)) {
+            if let (Some(value), Some(carrier)) = (given.get(name), CredentialLocation::read(scheme)) {
                 credentials.insert(name.to_owned(), carrier.carry(value));
             }
         }
@@ -134,7 +134,7 @@ impl Credentials {
 
     /// The credentials of a request: those of the first set that is complete, or all when the document does not say. `Err`
     /// names the schemes of the first set that lack a credential; the request can still succeed with the server's headers.
-    pub fn for_demands(&self, demands: &Demands) -> Result<Vec<&Credential>, Vec<String>> {
+    pub fn for_demands(&self, demands: &SecurityRequirements) -> Result<Vec<&Credential>, Vec<String>> {
         let Some(demanded) = &demands.0 else {
             return Ok(self.0.values().collect());
         };
@@ -157,7 +157,7 @@ impl Credentials {
     }
 }
 
-impl Carrier {
+impl CredentialLocation {
     fn carry(self, given: &SecretString) -> Credential {
         let authorization = |value: String| Credential {
             place: ParameterLocation::Header,
@@ -219,7 +219,7 @@ mod tests {
         let (credentials, unknown) = Credentials::new(&document(), &BTreeMap::from(given));
         assert_eq!(unknown, ["nothing", "tls"]);
         let carried = |security: Value| {
-            let demands = Demands::read(Some(&security));
+            let demands = SecurityRequirements::read(Some(&security));
             let carried = credentials.for_demands(&demands).unwrap();
             let shown = carried.into_iter().map(|credential| {
                 let place: &str = credential.place.into();
@@ -241,17 +241,19 @@ mod tests {
             ["header authorization=Bearer u:token", "query api_key=u:key"]
         );
         assert_eq!(carried(json!([])), Vec::<String>::new());
-        let unsaid = credentials.for_demands(&Demands::read(None)).unwrap();
+        let unsaid = credentials
+            .for_demands(&SecurityRequirements::read(None))
+            .unwrap();
         assert_eq!(unsaid.len(), 4);
     }
 
     #[test]
     fn missing_values_are_named() {
         let (credentials, _) = Credentials::new(&document(), &BTreeMap::new());
-        let demands = Demands::read(Some(&json!([{"token": [], "key": []}])));
+        let demands = SecurityRequirements::read(Some(&json!([{"token": [], "key": []}])));
         let missing = credentials.for_demands(&demands).err().unwrap();
         assert_eq!(missing, ["token", "key"]);
-        let optional = Demands::read(Some(&json!([{}, {"token": []}])));
+        let optional = SecurityRequirements::read(Some(&json!([{}, {"token": []}])));
         assert!(credentials.for_demands(&optional).unwrap().is_empty());
     }
 }

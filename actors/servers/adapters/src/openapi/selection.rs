@@ -9,13 +9,13 @@ use super::document::DocumentError;
 const TAGS_SHOWN_MAX: usize = 20;
 
 /// Tags, beginnings of paths, and IDs of operations. An empty selection takes all operations.
-pub(super) struct Selection<'a> {
+pub(super) struct OperationSelection<'a> {
     wanted: &'a [String],
     matched: BTreeSet<&'a String>,
     tags: BTreeSet<&'a str>,
 }
 
-impl<'a> Selection<'a> {
+impl<'a> OperationSelection<'a> {
     pub fn new(wanted: &'a [String]) -> Self {
         Self {
             wanted,

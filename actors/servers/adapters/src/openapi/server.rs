@@ -19,15 +19,15 @@ use url::Url;
 
 use super::answer::{failed, result_of};
 use super::document::{Document, DocumentError, checked_base, first_url};
-use super::request::Making;
+use super::request::RequestInput;
 use super::security::{Credentials, command_to_set};
-use super::tool::{Operation, Tools};
+use super::tool::{Operation, OperationTools};
 
 /// Security schemes without a credential that are named.
 const MISSING_CREDENTIALS_MAX: usize = 5;
 
 /// The token of a login, which is renewed elsewhere.
-pub trait Token: Send + Sync {
+pub trait TokenSource: Send + Sync {
     /// The `Authorization` header for requests.
     fn header(&self) -> Option<HeaderValue>;
 
@@ -37,7 +37,7 @@ pub trait Token: Send + Sync {
 
 /// The URL of a service and its credentials, in clear.
 #[derive(Clone, Default)]
-pub struct Access {
+pub struct OpenApiAccess {
     /// The name of the registered server, for commands in messages.
     pub server: Option<String>,
     /// The URL of the service. Default: that in the document.
@@ -49,7 +49,7 @@ pub struct Access {
     /// The credentials of the document's security schemes, by their names there.
     pub security: BTreeMap<String, SecretString>,
     /// The token of a login.
-    pub bearer: Option<Arc<dyn Token>>,
+    pub bearer: Option<Arc<dyn TokenSource>>,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
     /// The selected operations; empty for all.
@@ -62,24 +62,24 @@ pub struct OpenApiServer {
     name: String,
     info: Arc<UpstreamInfo>,
     tools: Arc<Vec<ToolDescriptor>>,
-    operations: HashMap<String, (Operation, Target)>,
-    target: Target,
+    operations: HashMap<String, (Operation, ApiTarget)>,
+    target: ApiTarget,
     headers: HeaderMap,
     credentials: Credentials,
-    bearer: Option<Arc<dyn Token>>,
+    bearer: Option<Arc<dyn TokenSource>>,
     notes: Vec<String>,
     result_bytes_max: usize,
 }
 
 /// A URL under which operations are, and the client for it.
 #[derive(Clone)]
-struct Target {
+struct ApiTarget {
     base_url: Url,
     client: Client,
 }
 
-impl Target {
-    fn new(base_url: Url, access: &Access) -> Result<Self, DocumentError> {
+impl ApiTarget {
+    fn new(base_url: Url, access: &OpenApiAccess) -> Result<Self, DocumentError> {
         let client = http_client::for_server(&base_url, access.ca_certificate.as_deref())
             .map_err(DocumentError::Client)?;
         Ok(Self { base_url, client })
@@ -91,7 +91,7 @@ impl OpenApiServer {
     ///
     /// # Errors
     /// [`DocumentError`].
-    pub fn new(document: &Document, access: &Access) -> Result<Self, DocumentError> {
+    pub fn new(document: &Document, access: &OpenApiAccess) -> Result<Self, DocumentError> {
         let document_url = access
             .document_url
             .as_deref()
@@ -106,11 +106,11 @@ impl OpenApiServer {
         };
         // A base URL of the user's own holds for all operations.
         let has_own_servers = of_document.as_ref() == Ok(&base_url);
-        let target = Target::new(base_url, access)?;
-        let Tools {
+        let target = ApiTarget::new(base_url, access)?;
+        let OperationTools {
             operations,
             mut notes,
-        } = Tools::of(document, &access.operations)?;
+        } = OperationTools::of(document, &access.operations)?;
         let (credentials, unknown) = Credentials::new(document, &access.security);
         let unknown = unknown.iter().map(|name| {
             format!("the OpenAPI document has no security scheme `{name}` that takes a credential")
@@ -132,7 +132,7 @@ impl OpenApiServer {
                     if url.origin() != target.base_url.origin() {
                         elsewhere.insert(url.origin().ascii_serialization());
                     }
-                    Target::new(url, access)?
+                    ApiTarget::new(url, access)?
                 }
                 None => target.clone(),
             };
@@ -194,7 +194,7 @@ impl OpenApiServer {
 
     async fn run(
         &self,
-        (operation, target): &(Operation, Target),
+        (operation, target): &(Operation, ApiTarget),
         arguments: Value,
         call: &LocalCall,
     ) -> Result<Value, BuiltinError> {
@@ -208,7 +208,7 @@ impl OpenApiServer {
         let request = |token: Option<HeaderValue>| {
             let mut headers = caller_name::filled_in(self.headers.clone(), call.caller.as_ref());
             headers.extend(token.map(|token| (AUTHORIZATION, token)));
-            let making = Making {
+            let making = RequestInput {
                 client: &target.client,
                 base_url: &target.base_url,
                 headers: &headers,

@@ -22,7 +22,7 @@ const PIECE_BYTES_MAX: usize = 40 * 1024;
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-struct Piece {
+struct DocumentPiece {
     /// How many there are.
     count: u32,
     text: String,
@@ -30,12 +30,12 @@ struct Piece {
 
 /// The documents. Cheap to clone.
 #[derive(Clone)]
-pub struct Documents {
+pub struct DescriptionStore {
     store: Store,
-    tree: ReplicatedTree<Piece>,
+    tree: ReplicatedTree<DocumentPiece>,
 }
 
-impl Documents {
+impl DescriptionStore {
     /// The documents of this store.
     pub fn new(store: &Store) -> Self {
         Self {
@@ -63,7 +63,7 @@ impl Documents {
         for (number, piece) in pieces.into_iter().enumerate() {
             let key = key(server, &digest, number);
             let text = piece.to_owned();
-            let piece = Piece { count, text };
+            let piece = DocumentPiece { count, text };
             let version = self.tree.version_of(&key, &piece);
             let kept = self.tree.get_versioned(&key)?;
             if kept.map(|kept| kept.version) != version {
@@ -97,7 +97,7 @@ impl Documents {
     /// Forgets the documents of a server but for the one of this digest.
     ///
     /// # Errors
-    /// [`WriteError`] as for [`Documents::put`].
+    /// [`WriteError`] as for [`DescriptionStore::put`].
     pub async fn forget_others(&self, server: &ServerName, kept: Option<&str>) -> Result<(), WriteError> {
         let prefix = format!("{server}/");
         let kept = kept.map(|digest| format!("{prefix}{digest}/"));
@@ -144,7 +144,7 @@ mod tests {
     async fn what_refers_to_a_document_is_not_written_when_a_part_of_it_was_forgotten() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let documents = Documents::new(&store);
+        let documents = DescriptionStore::new(&store);
         let entries = store.replicated::<String>("entries", 1, LifeCycle::TEST);
         let server: ServerName = "pets".parse().unwrap();
         let text = "ä".repeat(PIECE_BYTES_MAX);
@@ -167,6 +167,9 @@ mod tests {
         assert!(matches!(written, Err(WriteError::Conflict(_))), "{written:?}");
         let guards = documents.put(&server, &text).await.unwrap();
         refer(guards).await.unwrap();
-        assert_eq!(documents.get(&server, &Documents::digest(&text)).unwrap(), text);
+        assert_eq!(
+            documents.get(&server, &DescriptionStore::digest(&text)).unwrap(),
+            text
+        );
     }
 }

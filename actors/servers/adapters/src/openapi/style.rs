@@ -41,7 +41,7 @@ pub(super) enum ParameterLocation {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "camelCase")]
-enum Kind {
+enum StyleKind {
     Simple,
     Label,
     Matrix,
@@ -55,17 +55,17 @@ enum Kind {
 
 /// How a value is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Style {
-    kind: Kind,
+pub(super) struct ParameterStyle {
+    kind: StyleKind,
     explode: bool,
     is_json: bool,
     pub allows_reserved: bool,
 }
 
-impl Style {
+impl ParameterStyle {
     /// As members of forms are written that say nothing else.
     pub const FORM: Self = Self {
-        kind: Kind::Form,
+        kind: StyleKind::Form,
         explode: true,
         is_json: false,
         allows_reserved: false,
@@ -74,15 +74,15 @@ impl Style {
     /// The style that the parameter names, or the default of its place. A parameter with `content` has that media type.
     pub fn read(parameter: &Value, place: ParameterLocation, media_type: Option<&str>) -> Self {
         let default = match place {
-            ParameterLocation::Path | ParameterLocation::Header => Kind::Simple,
-            ParameterLocation::Query | ParameterLocation::Cookie => Kind::Form,
+            ParameterLocation::Path | ParameterLocation::Header => StyleKind::Simple,
+            ParameterLocation::Query | ParameterLocation::Cookie => StyleKind::Form,
         };
         let kind = parameter["style"].as_str().and_then(|style| style.parse().ok());
         let kind = kind.unwrap_or(default);
         let explode = parameter["explode"].as_bool();
         Self {
             kind,
-            explode: explode.unwrap_or(matches!(kind, Kind::Form | Kind::DeepObject)),
+            explode: explode.unwrap_or(matches!(kind, StyleKind::Form | StyleKind::DeepObject)),
             is_json: media_type.is_some_and(|media_type| media_type.contains("json")),
             allows_reserved: SLASH_EXTENSIONS
                 .iter()
@@ -93,7 +93,7 @@ impl Style {
 
     /// Whether the members of an object are written under names of their own.
     pub fn spreads_members(self) -> bool {
-        self.explode && !self.is_json && self.kind != Kind::DeepObject
+        self.explode && !self.is_json && self.kind != StyleKind::DeepObject
     }
 
     /// The value as names and values of a query or cookie, encoded.
@@ -102,14 +102,14 @@ impl Style {
         let encoded = |text: &str| utf8_percent_encode(text, set).to_string();
         let key = encoded(name);
         let delimiter = match self.kind {
-            Kind::SpaceDelimited => "%20",
-            Kind::PipeDelimited => "%7C",
-            Kind::TabDelimited => "%09",
+            StyleKind::SpaceDelimited => "%20",
+            StyleKind::PipeDelimited => "%7C",
+            StyleKind::TabDelimited => "%09",
             _ => ",",
         };
         match value {
             _ if self.is_json => vec![(key, encoded(&value.to_string()))],
-            _ if self.kind == Kind::DeepObject => {
+            _ if self.kind == StyleKind::DeepObject => {
                 let mut pairs = Vec::new();
                 deep(&key, value, &encoded, &mut pairs);
                 pairs
@@ -143,7 +143,7 @@ impl Style {
                 .iter()
                 .map(|(name, value)| format!("{}={}", encoded(name), encoded(&text_of(value))))
                 .collect(),
-            Value::Array(items) if self.kind == Kind::Matrix => items
+            Value::Array(items) if self.kind == StyleKind::Matrix => items
                 .iter()
                 .map(|item| format!("{key}={}", encoded(&text_of(item))))
                 .collect(),
@@ -158,9 +158,9 @@ impl Style {
             }
         };
         match self.kind {
-            Kind::Label => format!(".{}", joined(".")),
-            Kind::Matrix if is_compound && self.explode => format!(";{}", joined(";")),
-            Kind::Matrix => format!(";{key}={}", parts(value, &encoded).join(",")),
+            StyleKind::Label => format!(".{}", joined(".")),
+            StyleKind::Matrix if is_compound && self.explode => format!(";{}", joined(";")),
+            StyleKind::Matrix => format!(";{key}={}", parts(value, &encoded).join(",")),
             _ => joined(","),
         }
     }
@@ -228,15 +228,15 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn style(kind: &str, explode: bool) -> Style {
-        Style::read(
+    fn style(kind: &str, explode: bool) -> ParameterStyle {
+        ParameterStyle::read(
             &json!({"style": kind, "explode": explode}),
             ParameterLocation::Query,
             None,
         )
     }
 
-    fn query(style: Style, value: &Value) -> String {
+    fn query(style: ParameterStyle, value: &Value) -> String {
         let pairs = style.pairs("color", value).into_iter();
         let written: Vec<String> = pairs.map(|(name, value)| format!("{name}={value}")).collect();
         written.join("&")
@@ -313,10 +313,13 @@ mod tests {
     fn nothing_in_a_value_can_leave_its_place() {
         let simple = style("simple", false);
         assert_eq!(simple.in_path("id", &json!("../a?b#c/d")), "..%2Fa%3Fb%23c%2Fd");
-        assert_eq!(query(Style::FORM, &json!("a&b=c d")), "color=a%26b%3Dc%20d");
-        let reserved = Style::read(&json!({"allowReserved": true}), ParameterLocation::Query, None);
+        assert_eq!(
+            query(ParameterStyle::FORM, &json!("a&b=c d")),
+            "color=a%26b%3Dc%20d"
+        );
+        let reserved = ParameterStyle::read(&json!({"allowReserved": true}), ParameterLocation::Query, None);
         assert_eq!(query(reserved, &json!("a/b&c#d")), "color=a/b%26c%23d");
-        let json = Style::read(&json!({}), ParameterLocation::Query, Some("application/json"));
+        let json = ParameterStyle::read(&json!({}), ParameterLocation::Query, Some("application/json"));
         assert_eq!(query(json, &json!({"a": [1]})), "color=%7B%22a%22%3A%5B1%5D%7D");
     }
 }

@@ -115,10 +115,10 @@ fn server(document: &Value, service: &Service, security: &[(&str, &str)]) -> Ope
     let security = security
         .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).into()));
-    let access = Access {
+    let access = OpenApiAccess {
         base_url: Some(service.base_url.clone()),
         security: security.collect(),
-        ..Access::default()
+        ..OpenApiAccess::default()
     };
     OpenApiServer::new(&document, &access).unwrap()
 }
@@ -338,11 +338,11 @@ async fn a_value_writes_no_other_parameter_and_nothing_that_the_entry_says() {
     ]);
     let operation = json!({"operationId": "find", "parameters": parameters, "security": [{"query": []}]});
     let document = Document::read(&document(json!({"/things": {"get": operation}})).to_string()).unwrap();
-    let access = Access {
+    let access = OpenApiAccess {
         base_url: Some(service.base_url.clone()),
         security: [("query".to_owned(), "mine".into())].into(),
         headers: [("x-trace".to_owned(), "mine".into())].into_iter().collect(),
-        ..Access::default()
+        ..OpenApiAccess::default()
     };
     let server = OpenApiServer::new(&document, &access).unwrap();
     for other in ["tenant", "api key"] {
@@ -525,9 +525,9 @@ async fn operations_use_their_own_servers_unless_the_user_gives_one() {
     });
     let document = Document::read(&document.to_string()).unwrap();
     let with_base = |base_url: Option<&String>| {
-        let access = Access {
+        let access = OpenApiAccess {
             base_url: base_url.cloned(),
-            ..Access::default()
+            ..OpenApiAccess::default()
         };
         OpenApiServer::new(&document, &access).unwrap()
     };

@@ -8,13 +8,13 @@ use serde_json::value::to_raw_value;
 use serde_json::{Map, Value, json};
 use troupe_protocol::mcp::ToolDescriptor;
 
-use super::body::Body;
+use super::body::OperationBody;
 use super::document::{Document, DocumentError, headers_of_responses};
 use super::names::{free_argument, free_name};
 use super::schema::{SCHEMA_BYTES_MAX, Schemas};
-use super::security::Demands;
-use super::selection::Selection;
-use super::style::{ParameterLocation, Style};
+use super::security::SecurityRequirements;
+use super::selection::OperationSelection;
+use super::style::{ParameterLocation, ParameterStyle};
 
 /// Tools of one document.
 pub(crate) const TOOLS_MAX: usize = 2_000;
@@ -41,8 +41,8 @@ pub(super) struct Operation {
     /// The servers of the operation or its path, when it has its own.
     pub servers: Option<Value>,
     pub parameters: Vec<Parameter>,
-    pub body: Option<Body>,
-    pub demands: Demands,
+    pub body: Option<OperationBody>,
+    pub demands: SecurityRequirements,
     /// The headers that its responses declare, in lower case.
     pub response_headers: Vec<String>,
 }
@@ -55,7 +55,7 @@ pub(super) struct Parameter {
     /// Its name in the request.
     pub name: String,
     pub place: ParameterLocation,
-    pub style: Style,
+    pub style: ParameterStyle,
     pub required: bool,
     /// The value of a required parameter that is not given.
     pub default: Option<Value>,
@@ -87,16 +87,16 @@ impl Arguments {
 
 /// The tools of a document, and notes about its parts that were left out.
 #[derive(Debug)]
-pub(super) struct Tools {
+pub(super) struct OperationTools {
     pub operations: Vec<Operation>,
     pub notes: Vec<String>,
 }
 
-impl Tools {
+impl OperationTools {
     /// # Errors
     /// When the document has no operations, or not the selected ones.
     pub fn of(document: &Document, selected: &[String]) -> Result<Self, DocumentError> {
-        let mut reader = Reader {
+        let mut reader = OperationReader {
             document,
             names: HashSet::new(),
             bytes_left: SCHEMAS_BYTES_MAX,
@@ -106,7 +106,7 @@ impl Tools {
             needs_authorization: false,
             has_callbacks: false,
         };
-        let mut selection = Selection::new(selected);
+        let mut selection = OperationSelection::new(selected);
         reader.read(&mut selection);
         selection.check()?;
         if reader.operations.is_empty() {
@@ -120,7 +120,7 @@ impl Tools {
     }
 }
 
-struct Reader<'a> {
+struct OperationReader<'a> {
     document: &'a Document,
     /// Taken names of tools.
     names: HashSet<String>,
@@ -134,8 +134,8 @@ struct Reader<'a> {
     has_callbacks: bool,
 }
 
-impl<'a> Reader<'a> {
-    fn read(&mut self, selection: &mut Selection<'a>) {
+impl<'a> OperationReader<'a> {
+    fn read(&mut self, selection: &mut OperationSelection<'a>) {
         let mut left_out = 0;
         let document = self.document;
         for (path, item) in document.paths().filter(|(path, _)| !path.starts_with("x-")) {
@@ -248,7 +248,9 @@ impl<'a> Reader<'a> {
             parameters.extend(read);
         }
         let body = match operation.get("requestBody") {
-            Some(body) => Body::read(self.document, body, method == "patch", schemas, &mut arguments)?,
+            Some(body) => {
+                OperationBody::read(self.document, body, method == "patch", schemas, &mut arguments)?
+            }
             None => None,
         };
         let verb = Method::from_bytes(method.to_uppercase().as_bytes())
@@ -277,7 +279,9 @@ impl<'a> Reader<'a> {
             servers,
             parameters,
             body,
-            demands: Demands::read(operation.get("security").or_else(|| self.document.security())),
+            demands: SecurityRequirements::read(
+                operation.get("security").or_else(|| self.document.security()),
+            ),
         })
     }
 
@@ -340,9 +344,9 @@ impl<'a> Reader<'a> {
             name: name.to_owned(),
             place,
             style: if is_whole_query {
-                Style::FORM
+                ParameterStyle::FORM
             } else {
-                Style::read(parameter, place, content.map(|(media_type, _)| media_type))
+                ParameterStyle::read(parameter, place, content.map(|(media_type, _)| media_type))
             },
             required,
             default,

@@ -15,9 +15,9 @@ use troupe_protocol::error::Code;
 use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
-use troupe_registry::Health;
+use troupe_registry::HealthByServer;
 
-use super::history::History;
+use super::history::ProbeHistory;
 use super::placed::HealthNews;
 
 /// How many events a slow subscriber may be behind before it has to read the view again.
@@ -26,7 +26,7 @@ const EVENTS_MAX: usize = 1_024;
 #[derive(Debug, Default)]
 struct ServerHealth {
     report: Arc<HealthReport>,
-    history: History,
+    history: ProbeHistory,
     /// What this node has published last, unless another node has reported since.
     published: Option<Arc<HealthReport>>,
 }
@@ -42,7 +42,7 @@ fn counted_as(report: &HealthReport) -> HealthStatus {
 
 /// Which node reports the health of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Source {
+enum HealthSource {
     Here,
     /// It knows since when, and how it was before this node looked.
     OtherNode,
@@ -50,9 +50,9 @@ enum Source {
 
 /// How all servers fare.
 #[derive(Debug)]
-pub(crate) struct Board {
+pub(crate) struct HealthTable {
     known: Mutex<HashMap<ServerName, ServerHealth>>,
-    view: ArcSwap<Health>,
+    view: ArcSwap<HealthByServer>,
     is_stale: AtomicBool,
     events: broadcast::Sender<HealthEvent>,
     now: fn() -> Timestamp,
@@ -60,7 +60,7 @@ pub(crate) struct Board {
     pub news: Arc<SharedStatus>,
 }
 
-impl Board {
+impl HealthTable {
     pub fn new(now: fn() -> Timestamp) -> Self {
         Self {
             news: Arc::default(),
@@ -81,10 +81,10 @@ impl Board {
     }
 
     /// The reports of all servers.
-    pub fn view(&self) -> Arc<Health> {
+    pub fn view(&self) -> Arc<HealthByServer> {
         if self.is_stale.swap(false, Ordering::AcqRel) {
             let known = self.known.lock();
-            let view: Health = known
+            let view: HealthByServer = known
                 .iter()
                 .map(|(name, known)| (name.clone(), Arc::clone(&known.report)))
                 .collect();
@@ -114,7 +114,7 @@ impl Board {
         probe: Option<Option<f64>>,
         change: impl FnOnce(&mut HealthReport),
     ) -> Arc<HealthReport> {
-        let report = self.change(name, probe, Source::Here, change);
+        let report = self.change(name, probe, HealthSource::Here, change);
         let (key, news) = self.next_news(name, &report);
         self.news.publish_json(key, &(name, news));
         report
@@ -137,7 +137,7 @@ impl Board {
         let has_answered = now.failures_in_a_row == 0 && now.last_probe == now.last_active;
         let probe = (now.last_probe != before.last_probe && now.last_probe.is_some())
             .then_some(if has_answered { now.latency_ms } else { None });
-        self.change(name, probe, Source::OtherNode, |report| *report = now);
+        self.change(name, probe, HealthSource::OtherNode, |report| *report = now);
     }
 
     /// Changes the report of a server. Sends an event when the status changed or `probe` has the outcome of a probe.
@@ -145,7 +145,7 @@ impl Board {
         &self,
         name: &ServerName,
         probe: Option<Option<f64>>,
-        source: Source,
+        source: HealthSource,
         change: impl FnOnce(&mut HealthReport),
     ) -> Arc<HealthReport> {
         let now = self.now();
@@ -163,7 +163,7 @@ impl Board {
         {
             report.outage_ended_at = Some(now);
         }
-        let is_told = source == Source::OtherNode;
+        let is_told = source == HealthSource::OtherNode;
         if is_told {
             known.published = None;
         }
@@ -216,7 +216,7 @@ impl Board {
     pub fn expect(&self, name: &ServerName) {
         let status = self.report(name).map(|report| report.status);
         if status.is_none_or(|status| status == HealthStatus::Disabled) {
-            self.change(name, None, Source::Here, |report| {
+            self.change(name, None, HealthSource::Here, |report| {
                 report.status = HealthStatus::Testing
             });
         }
@@ -224,7 +224,7 @@ impl Board {
 
     /// Marks a server as disabled. The rest of its report stays.
     pub fn disable(&self, name: &ServerName) {
-        self.change(name, None, Source::Here, |report| {
+        self.change(name, None, HealthSource::Here, |report| {
             report.status = HealthStatus::Disabled;
             report.failures_in_a_row = 0;
         });
@@ -238,7 +238,7 @@ mod tests {
     #[test]
     fn a_node_that_takes_over_publishes_the_whole_report_once() {
         let name = ServerName::new("shop").unwrap();
-        let board = Board::new(Timestamp::default);
+        let board = HealthTable::new(Timestamp::default);
         let report = board.update(&name, None, |report| report.status = HealthStatus::Online);
         board.hear(
             &name,
@@ -255,7 +255,7 @@ mod tests {
     fn only_an_outage_that_checks_have_seen_has_an_end() {
         let name = ServerName::new("shop").unwrap();
         for (code, has_end) in [(Code::UpstreamUnreachable, true), (Code::CircuitOpen, false)] {
-            let board = Board::new(Timestamp::default);
+            let board = HealthTable::new(Timestamp::default);
             board.update(&name, None, |report| {
                 report.status = HealthStatus::Offline;
                 report.last_error_code = Some(code.to_string());

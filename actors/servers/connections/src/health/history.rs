@@ -72,14 +72,14 @@ fn percentile_95(latencies_ms: &[f32]) -> Option<f64> {
 
 /// The last 24 hours of a server.
 #[derive(Debug, Default)]
-pub(crate) struct History {
+pub(crate) struct ProbeHistory {
     slots: VecDeque<TimeBucket>,
     points: VecDeque<LatencyPoint>,
     /// Until when time is accounted for, and whether the server has been up since; nothing while no node probes.
     observed: Option<(i64, bool)>,
 }
 
-impl History {
+impl ProbeHistory {
     /// The status from `now` on. The time until now belongs to the status before.
     pub fn status_is(&mut self, status: HealthStatus, now: Timestamp) {
         let now_ms = now.unix_ms();
@@ -201,13 +201,13 @@ mod tests {
     }
 
     /// Looks every minute, as probes do.
-    fn stays(history: &mut History, status: HealthStatus, minutes: std::ops::Range<i64>) {
+    fn stays(history: &mut ProbeHistory, status: HealthStatus, minutes: std::ops::Range<i64>) {
         minutes.for_each(|minute| history.status_is(status, at(minute)));
     }
 
     #[test]
     fn uptime_is_weighted_by_time() {
-        let mut history = History::default();
+        let mut history = ProbeHistory::default();
         assert_eq!(history.uptime(at(0)), None);
         stays(&mut history, Testing, 0..10);
         assert_eq!(history.uptime(at(10)), None, "time without probes does not count");
@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn an_absence_of_the_node_does_not_count() {
-        let mut history = History::default();
+        let mut history = ProbeHistory::default();
         stays(&mut history, Online, 0..10);
         history.status_is(Offline, at(100));
         assert_eq!(history.uptime(at(103)), Some(0.75), "nine minutes up, three down");
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn slots_end_after_a_day() {
-        let mut history = History::default();
+        let mut history = ProbeHistory::default();
         stays(&mut history, Offline, 0..60);
         stays(&mut history, Online, 60..(24 * 60 + 30));
         let report = history.report(at(24 * 60 + 30));
@@ -241,7 +241,7 @@ mod tests {
 
     #[test]
     fn latencies_are_summed_up_by_slot() {
-        let mut history = History::default();
+        let mut history = ProbeHistory::default();
         (0..20).for_each(|n| history.probed(Some(f64::from(n)), at(1)));
         history.probed(None, at(2));
         history.probed(Some(100.0), at(6));
@@ -259,7 +259,7 @@ mod tests {
     proptest! {
         #[test]
         fn memory_is_bounded_and_uptime_a_part(steps in prop::collection::vec((0i64..3_000_000, 0u8..4, any::<bool>()), 0..2_000)) {
-            let mut history = History::default();
+            let mut history = ProbeHistory::default();
             let mut now_ms = 0;
             for (wait_ms, status, succeeds) in steps {
                 // Clocks are set back now and then.

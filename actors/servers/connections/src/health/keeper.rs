@@ -19,17 +19,17 @@ use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::clock;
 use troupe_runtime::{
-    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Intensity, Mailbox, StartChildError,
+    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, RestartIntensity, StartChildError,
     SupervisorHandle, SupervisorSpec, System,
 };
 use troupe_secrets::vault;
 use troupe_store::{Store, TreeFeed};
 
-use super::board::Board;
-use super::messages::{HealthError, HealthHandle, HealthSettings, KeeperMessage, ProberMessage};
+use super::board::HealthTable;
+use super::messages::{HealthError, HealthHandle, HealthSettings, ProberMessage, ReconcilerMessage};
 use super::placed::{self, NewsReader, ProbersHost};
 use super::prober::{Prober, ProberContext};
-use super::reach::Reach;
+use super::reach::ProbeTransport;
 use crate::upstream::{UpstreamEvent, UpstreamsHandle};
 
 /// How many messages wait for the keeper, and for a prober.
@@ -54,7 +54,7 @@ pub(super) type SecretChanges = Arc<dyn Fn() -> BoxStream<'static, ()> + Send + 
 pub(super) type EnabledServers = BTreeMap<ServerName, Option<Transport>>;
 
 /// The keeper's source of registered servers. A trait, so that tests need no store.
-pub(super) trait Servers: Send + Sync + 'static {
+pub(super) trait ProbedServers: Send + Sync + 'static {
     fn enabled(&self) -> EnabledServers;
     /// Whether a server is registered, enabled or not.
     fn contains(&self, name: &ServerName) -> bool;
@@ -66,7 +66,7 @@ pub(super) trait Servers: Send + Sync + 'static {
     fn changes(&self) -> BoxStream<'static, ()>;
 }
 
-impl Servers for RegistryHandle {
+impl ProbedServers for RegistryHandle {
     fn enabled(&self) -> EnabledServers {
         let view = self.view();
         view.enabled()
@@ -100,7 +100,7 @@ pub fn child(
 ) -> (ChildSpec, HealthHandle) {
     let events = upstreams.clone();
     let store = store.clone();
-    let parts = Parts {
+    let parts = HealthDependencies {
         settings,
         servers: Arc::new(registry),
         reach: Arc::new(upstreams.clone()),
@@ -118,10 +118,10 @@ pub fn child(
 }
 
 /// What the family is made of.
-pub(super) struct Parts {
+pub(super) struct HealthDependencies {
     pub settings: HealthSettings,
-    pub servers: Arc<dyn Servers>,
-    pub reach: Arc<dyn Reach>,
+    pub servers: Arc<dyn ProbedServers>,
+    pub reach: Arc<dyn ProbeTransport>,
     pub connections: Arc<dyn Fn() -> broadcast::Receiver<UpstreamEvent> + Send + Sync>,
     pub secrets: SecretChanges,
     pub now: fn() -> Timestamp,
@@ -131,12 +131,12 @@ pub(super) struct Parts {
 pub(super) fn build(
     system: &System,
     path: ActorPath,
-    parts: Parts,
-) -> (ChildSpec, Mailbox<KeeperMessage>, Arc<Board>) {
-    let board = Arc::new(Board::new(parts.now));
+    parts: HealthDependencies,
+) -> (ChildSpec, Mailbox<ReconcilerMessage>, Arc<HealthTable>) {
+    let board = Arc::new(HealthTable::new(parts.now));
     let mailbox = Mailbox::new(system, path.child(".keeper"), KEEPER_MESSAGES_MAX);
     // Misfortunes of a prober say nothing about the node.
-    let probers = SupervisorSpec::new(system, path.child("probers")).intensity(Intensity::UNLIMITED);
+    let probers = SupervisorSpec::new(system, path.child("probers")).intensity(RestartIntensity::UNLIMITED);
     let ground = Arc::new(ProberContext {
         board: Arc::clone(&board),
         reach: parts.reach,
@@ -157,7 +157,7 @@ pub(super) fn build(
     cluster.host(EntityKind::Prober, Arc::new(host));
     board.news.serve(&cluster, placed::RPC);
     let of_keeper = system.clone();
-    let factory = move || Keeper {
+    let factory = move || ProberReconciler {
         system: of_keeper.clone(),
         supervisor: supervisor.clone(),
         ground: Arc::clone(&ground),
@@ -174,21 +174,21 @@ pub(super) fn build(
 }
 
 /// A prober that runs, and the transport and the restart of its server that it knows of.
-pub(super) struct Runs {
+pub(super) struct RunningProber {
     mailbox: Mailbox<ProberMessage>,
     transport: Option<Transport>,
     restarted_at: Option<Timestamp>,
 }
 
 /// The probers that run on this node.
-pub(super) type RunningProbers = Arc<Mutex<BTreeMap<ServerName, Runs>>>;
+pub(super) type RunningProbers = Arc<Mutex<BTreeMap<ServerName, RunningProber>>>;
 
 /// Starts and stops probers.
-pub(super) struct Keeper {
+pub(super) struct ProberReconciler {
     system: System,
     supervisor: SupervisorHandle,
     ground: Arc<ProberContext>,
-    servers: Arc<dyn Servers>,
+    servers: Arc<dyn ProbedServers>,
     connections: Arc<dyn Fn() -> broadcast::Receiver<UpstreamEvent> + Send + Sync>,
     secrets: SecretChanges,
     /// Outlives the keeper, as the probers do.
@@ -196,8 +196,8 @@ pub(super) struct Keeper {
     cluster: ClusterHandle,
 }
 
-impl Actor for Keeper {
-    type Message = KeeperMessage;
+impl Actor for ProberReconciler {
+    type Message = ReconcilerMessage;
     const KIND: &'static str = "health";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
@@ -206,7 +206,7 @@ impl Actor for Keeper {
         ctx.spawn("follow the registry", async move {
             loop {
                 let _ = tokio::time::timeout(RECONCILE_EVERY, changes.next()).await;
-                if mailbox.tell(KeeperMessage::RegistryChanged).is_err() {
+                if mailbox.tell(ReconcilerMessage::RegistryChanged).is_err() {
                     // The keeper reads the registry again after the pause.
                     tokio::time::sleep(CHILD_WITHIN).await;
                 }
@@ -217,7 +217,7 @@ impl Actor for Keeper {
         ctx.spawn("follow the cluster", async move {
             while epochs.changed().await.is_ok() {
                 // A full mailbox means that it will look soon.
-                let _ = mailbox.tell(KeeperMessage::RegistryChanged);
+                let _ = mailbox.tell(ReconcilerMessage::RegistryChanged);
             }
         });
         let reader = NewsReader {
@@ -233,8 +233,8 @@ impl Actor for Keeper {
         ctx.spawn("follow connections", async move {
             loop {
                 let message = match events.recv().await {
-                    Ok(event) => KeeperMessage::Connection(event),
-                    Err(broadcast::error::RecvError::Lagged(_)) => KeeperMessage::ConnectionsUnknown,
+                    Ok(event) => ReconcilerMessage::Connection(event),
+                    Err(broadcast::error::RecvError::Lagged(_)) => ReconcilerMessage::ConnectionsUnknown,
                     Err(broadcast::error::RecvError::Closed) => return,
                 };
                 // A refusal is on record as a dead letter; the next probe sees the same.
@@ -246,33 +246,33 @@ impl Actor for Keeper {
         ctx.spawn("follow the secrets", async move {
             while secrets.next().await.is_some() {
                 // A refusal is on record as a dead letter; the next probe finds the secret.
-                let _ = mailbox.tell(KeeperMessage::SecretsChanged);
+                let _ = mailbox.tell(ReconcilerMessage::SecretsChanged);
             }
         });
         self.reconcile().await;
         Ok(())
     }
 
-    async fn handle(&mut self, message: KeeperMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: ReconcilerMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            KeeperMessage::RegistryChanged => self.reconcile().await,
-            KeeperMessage::Settle(reply) => {
+            ReconcilerMessage::RegistryChanged => self.reconcile().await,
+            ReconcilerMessage::Settle(reply) => {
                 self.reconcile().await;
                 reply.send(());
             }
-            KeeperMessage::Connection(event) => self.pass_on(event),
-            KeeperMessage::ConnectionsUnknown => {
+            ReconcilerMessage::Connection(event) => self.pass_on(event),
+            ReconcilerMessage::ConnectionsUnknown => {
                 let running = self.running.lock();
                 running
                     .values()
                     .for_each(|runs| drop(runs.mailbox.tell(ProberMessage::Stirred)));
             }
-            KeeperMessage::SecretsChanged => {
+            ReconcilerMessage::SecretsChanged => {
                 self.probe_offline_with_secrets();
-                ctx.send_after(SECRET_EVERYWHERE_WITHIN, KeeperMessage::SecretsSettled);
+                ctx.send_after(SECRET_EVERYWHERE_WITHIN, ReconcilerMessage::SecretsSettled);
             }
-            KeeperMessage::SecretsSettled => self.probe_offline_with_secrets(),
-            KeeperMessage::FindProber { name, reply } => reply.send(self.find_prober(name).await),
+            ReconcilerMessage::SecretsSettled => self.probe_offline_with_secrets(),
+            ReconcilerMessage::FindProber { name, reply } => reply.send(self.find_prober(name).await),
         }
         Ok(())
     }
@@ -287,7 +287,7 @@ impl Actor for Keeper {
     }
 }
 
-impl Keeper {
+impl ProberReconciler {
     /// Starts missing probers and stops unneeded ones. Idempotent.
     async fn reconcile(&mut self) {
         let enabled = self.servers.enabled();
@@ -358,7 +358,7 @@ impl Keeper {
             .await
         {
             Ok(()) => {
-                let runs = Runs {
+                let runs = RunningProber {
                     mailbox,
                     transport,
                     restarted_at: self.servers.restarted_at(name),

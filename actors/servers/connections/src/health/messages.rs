@@ -10,12 +10,12 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus, TestReport};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use troupe_registry::Health;
+use troupe_registry::HealthByServer;
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 
-use super::board::Board;
+use super::board::HealthTable;
 use super::placed;
-use super::reach::{Answer, Failure};
+use super::reach::{ProbeFailure, ProbeSuccess};
 use crate::upstream::{UpstreamEvent, UpstreamsHandle};
 
 /// How long a connection test waits for others to end.
@@ -54,7 +54,9 @@ pub(super) enum ProberMessage {
     /// Probe at once, and answer with what came out.
     ProbeNow { reply: Reply<Arc<HealthReport>> },
     /// A probe has ended.
-    Probed { outcome: Box<Result<Answer, Failure>> },
+    Probed {
+        outcome: Box<Result<ProbeSuccess, ProbeFailure>>,
+    },
     /// The connection says that it is up, or that a list has changed.
     Stirred,
     /// The connection was lost.
@@ -65,7 +67,7 @@ pub(super) enum ProberMessage {
 
 /// Messages to the keeper of the probers.
 #[derive(Debug, strum::IntoStaticStr)]
-pub(super) enum KeeperMessage {
+pub(super) enum ReconcilerMessage {
     /// The registry has changed.
     RegistryChanged,
     /// What this node probes may have changed: answered when nothing is probed that is not its business.
@@ -115,8 +117,8 @@ impl Coded for HealthError {
 /// Tells how servers fare. Cheap to clone.
 #[derive(Clone)]
 pub struct HealthHandle {
-    pub(super) keeper: Mailbox<KeeperMessage>,
-    pub(super) board: Arc<Board>,
+    pub(super) keeper: Mailbox<ReconcilerMessage>,
+    pub(super) board: Arc<HealthTable>,
     pub(super) upstreams: UpstreamsHandle,
     pub(super) cluster: ClusterHandle,
     pub(super) tests: Arc<Semaphore>,
@@ -130,8 +132,8 @@ impl std::fmt::Debug for HealthHandle {
 
 impl HealthHandle {
     pub(super) fn new(
-        keeper: Mailbox<KeeperMessage>,
-        board: Arc<Board>,
+        keeper: Mailbox<ReconcilerMessage>,
+        board: Arc<HealthTable>,
         upstreams: UpstreamsHandle,
         cluster: ClusterHandle,
     ) -> Self {
@@ -146,7 +148,7 @@ impl HealthHandle {
 
     /// How all enabled servers fare, and those that were enabled before. While this node has no majority, servers whose
     /// node is lost are offline.
-    pub fn view(&self) -> Arc<Health> {
+    pub fn view(&self) -> Arc<HealthByServer> {
         let view = self.board.view();
         let lost = self.cluster.lost_members();
         if lost.is_empty() {

@@ -28,6 +28,6 @@ mod tests;
 
 pub use keeper::child;
 pub use messages::{HealthError, HealthHandle, HealthSettings};
-pub use reach::{Answer, Failure, Reach};
+pub use reach::{ProbeFailure, ProbeSuccess, ProbeTransport};
 
-pub use troupe_registry::Health;
+pub use troupe_registry::HealthByServer;

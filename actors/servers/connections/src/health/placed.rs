@@ -15,11 +15,11 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire::AsJson;
 
-use super::board::Board;
+use super::board::HealthTable;
 use super::keeper::RunningProbers;
-use super::messages::{HealthError, KeeperMessage, ProberMessage};
-use troupe_cluster::dispatcher::Owned;
-use troupe_cluster::shared_status::{Page, Reader};
+use super::messages::{HealthError, ProberMessage, ReconcilerMessage};
+use troupe_cluster::dispatcher::OwnershipCheck;
+use troupe_cluster::shared_status::{StatusPage, StatusReader};
 use troupe_cluster::{ActorLocation, ClusterHandle, EntityContext, EntityHost, ServiceError};
 use troupe_runtime::{AskError, Deadline, Mailbox};
 
@@ -51,12 +51,12 @@ pub(super) enum HealthNews {
     /// All that is known, and the names of its tools.
     Report(Box<HealthReport>, String),
     /// A probe that found nothing else new.
-    Probed(Probed),
+    Probed(ProbeSummary),
 }
 
 /// How a probe ended that found nothing else new.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct Probed {
+pub(super) struct ProbeSummary {
     at: Option<Timestamp>,
     last_active: Option<Timestamp>,
     latency_ms: Option<f64>,
@@ -66,7 +66,7 @@ pub(super) struct Probed {
 impl HealthNews {
     /// The news after a report has changed, with its key.
     pub fn of(name: &ServerName, before: &HealthReport, now: &HealthReport) -> (String, Self) {
-        let probed = Probed {
+        let probed = ProbeSummary {
             at: now.last_probe,
             last_active: now.last_active,
             latency_ms: now.latency_ms,
@@ -104,12 +104,12 @@ impl HealthNews {
 
 /// Takes over what other nodes find.
 pub(super) struct NewsReader {
-    pub board: Arc<Board>,
+    pub board: Arc<HealthTable>,
     pub running: RunningProbers,
 }
 
-impl Reader for NewsReader {
-    fn heard(&self, node: NodeId, page: &Page) {
+impl StatusReader for NewsReader {
+    fn heard(&self, node: NodeId, page: &StatusPage) {
         for (key, text) in &page.entries {
             let news: (ServerName, HealthNews) = match serde_json::from_str(text) {
                 Ok(news) => news,
@@ -137,11 +137,11 @@ pub(super) enum ProbeRequest {
 }
 
 impl EntityRequest for ProbeRequest {
-    type Response = Answered;
+    type Response = ProbeResponse;
     type Partial = ();
 }
 
-type Answered = Result<AsJson<HealthReport>, (Code, String)>;
+type ProbeResponse = Result<AsJson<HealthReport>, (Code, String)>;
 
 /// Has the node that probes a server do so at once.
 pub(super) async fn probe_elsewhere(
@@ -149,7 +149,7 @@ pub(super) async fn probe_elsewhere(
     name: &ServerName,
     deadline: Deadline,
 ) -> Result<Arc<HealthReport>, HealthError> {
-    let answered: Answered = cluster
+    let answered: ProbeResponse = cluster
         .ask(&address_of(name), &ProbeRequest::Probe, deadline)
         .await
         .map_err(|error| elsewhere(Coded::code(&error), error.to_string()))?;
@@ -164,7 +164,7 @@ fn elsewhere(code: Code, detail: String) -> HealthError {
 
 /// This node's part in probing the cluster's servers.
 pub(super) struct ProbersHost {
-    pub keeper: Mailbox<KeeperMessage>,
+    pub keeper: Mailbox<ReconcilerMessage>,
     pub running: RunningProbers,
 }
 
@@ -176,12 +176,12 @@ impl EntityHost for ProbersHost {
         key: String,
         ProbeRequest::Probe: ProbeRequest,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Answered, ServiceError>> {
+    ) -> BoxFuture<'static, Result<ProbeResponse, ServiceError>> {
         let keeper = self.keeper.clone();
         Box::pin(async move {
             let name = ServerName::new(&key)
                 .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
-            let answered: Answered = match probe_here(&keeper, name, context.deadline).await {
+            let answered: ProbeResponse = match probe_here(&keeper, name, context.deadline).await {
                 Ok(report) => Ok(AsJson(HealthReport::clone(&report))),
                 Err(error) => Err((error.code(), error.to_string())),
             };
@@ -189,10 +189,10 @@ impl EntityHost for ProbersHost {
         })
     }
 
-    fn settle(&self, _: Epoch, _: Owned) -> BoxFuture<'static, ()> {
+    fn settle(&self, _: Epoch, _: OwnershipCheck) -> BoxFuture<'static, ()> {
         let keeper = self.keeper.clone();
         Box::pin(async move {
-            let settled = keeper.ask(KeeperMessage::Settle, Deadline::within(SETTLE_WITHIN));
+            let settled = keeper.ask(ReconcilerMessage::Settle, Deadline::within(SETTLE_WITHIN));
             match settled.await {
                 // A keeper that has stopped has no probers.
                 Ok(_) | Err(AskError::Stopped { .. }) => {}
@@ -210,12 +210,12 @@ impl EntityHost for ProbersHost {
 
 /// Has this node's own prober probe a server at once.
 pub(super) async fn probe_here(
-    keeper: &Mailbox<KeeperMessage>,
+    keeper: &Mailbox<ReconcilerMessage>,
     name: ServerName,
     deadline: Deadline,
 ) -> Result<Arc<HealthReport>, HealthError> {
     let prober = keeper
-        .ask(|reply| KeeperMessage::FindProber { name, reply }, deadline)
+        .ask(|reply| ReconcilerMessage::FindProber { name, reply }, deadline)
         .await??;
     Ok(prober
         .ask(|reply| ProberMessage::ProbeNow { reply }, deadline)
@@ -266,7 +266,7 @@ mod tests {
         Pinned::new("health")
             .example(&HealthReport::default())
             .with::<ProbeRequest>("question")
-            .with::<Answered>("answer")
+            .with::<ProbeResponse>("answer")
             .check();
     }
 }

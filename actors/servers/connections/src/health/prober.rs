@@ -10,10 +10,10 @@ use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::StartStep;
 
-use super::board::Board;
+use super::board::HealthTable;
 use super::messages::{HealthSettings, ProberMessage, capabilities, implementation};
-use super::reach::{Answer, Failure, Reach};
-use super::state::{Judge, Sight};
+use super::reach::{ProbeFailure, ProbeSuccess, ProbeTransport};
+use super::state::{ProbeObservation, StatusEvaluator};
 use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 
 /// How soon a server that is well is looked at when it says that something has changed.
@@ -27,8 +27,8 @@ const WAITERS_MAX: usize = 64;
 
 /// What all probers share.
 pub(super) struct ProberContext {
-    pub board: Arc<Board>,
-    pub reach: Arc<dyn Reach>,
+    pub board: Arc<HealthTable>,
+    pub reach: Arc<dyn ProbeTransport>,
     pub settings: HealthSettings,
     /// Probes at once: a start of thousands of servers must not come in one burst.
     pub probes: Arc<Semaphore>,
@@ -54,7 +54,7 @@ impl ProberContext {
 pub(super) struct Prober {
     name: ServerName,
     ground: Arc<ProberContext>,
-    judge: Judge,
+    judge: StatusEvaluator,
     first_probe_after: Duration,
     timer: Option<TimerHandle>,
     timer_number: u64,
@@ -74,7 +74,7 @@ pub(super) struct Prober {
 
 impl Prober {
     pub fn new(name: ServerName, ground: Arc<ProberContext>, first_probe_after: Duration) -> Self {
-        let judge = Judge::new(ground.settings.slow_from);
+        let judge = StatusEvaluator::new(ground.settings.slow_from);
         Self {
             name,
             ground,
@@ -202,7 +202,7 @@ impl Prober {
         }
     }
 
-    fn probed(&mut self, outcome: Result<Answer, Failure>, ctx: &Context<Self>) {
+    fn probed(&mut self, outcome: Result<ProbeSuccess, ProbeFailure>, ctx: &Context<Self>) {
         self.is_probing = false;
         if std::mem::take(&mut self.is_outdated) {
             self.next_waiters.append(&mut self.waiters);
@@ -233,10 +233,10 @@ impl Prober {
         );
     }
 
-    fn answered(&mut self, answer: Answer) -> Arc<HealthReport> {
+    fn answered(&mut self, answer: ProbeSuccess) -> Arc<HealthReport> {
         let sight = match &answer.rejection {
-            Some(_) => Sight::Rejected,
-            None => Sight::Answered {
+            Some(_) => ProbeObservation::Rejected,
+            None => ProbeObservation::Answered {
                 latency: answer.latency,
             },
         };
@@ -282,13 +282,13 @@ impl Prober {
         })
     }
 
-    fn failed(&mut self, failure: Failure) -> Arc<HealthReport> {
+    fn failed(&mut self, failure: ProbeFailure) -> Arc<HealthReport> {
         let is_first_start = failure.is_starting && self.judge.status() == HealthStatus::Testing;
         let sight = match failure {
-            Failure {
+            ProbeFailure {
                 is_starting: true, ..
-            } => Sight::Starting,
-            Failure { is_lasting, .. } => Sight::Failed { is_lasting },
+            } => ProbeObservation::Starting,
+            ProbeFailure { is_lasting, .. } => ProbeObservation::Failed { is_lasting },
         };
         let status = self.judge.see(sight);
         let failures = self.judge.failures_in_a_row();
@@ -320,7 +320,7 @@ impl Prober {
         if matches!(status_before, HealthStatus::Testing | HealthStatus::Offline) {
             return;
         }
-        let status = self.judge.see(Sight::Lost);
+        let status = self.judge.see(ProbeObservation::Lost);
         let failures = self.judge.failures_in_a_row();
         let now = self.ground.board.now();
         self.ground.board.update(&self.name, None, |report| {
@@ -355,7 +355,7 @@ impl Prober {
     }
 
     fn reconfigured(&mut self, ctx: &Context<Self>) {
-        self.judge = Judge::new(self.ground.settings.slow_from);
+        self.judge = StatusEvaluator::new(self.ground.settings.slow_from);
         self.is_outdated = self.is_probing;
         self.is_reconfigured = true;
         self.ground.board.update(&self.name, None, |report| {
@@ -386,7 +386,11 @@ impl Prober {
 }
 
 /// The start and the exchange each have this time: a slow start must not leave the ping too little.
-async fn start_and_probe(reach: &dyn Reach, name: &ServerName, within: Duration) -> Result<Answer, Failure> {
+async fn start_and_probe(
+    reach: &dyn ProbeTransport,
+    name: &ServerName,
+    within: Duration,
+) -> Result<ProbeSuccess, ProbeFailure> {
     let too_late = |_| timed_out(within, reach.start_progress(name).is_some());
     let started = tokio::time::timeout(within, reach.start(name, Deadline::within(within))).await;
     started.map_err(too_late)??;
@@ -394,8 +398,8 @@ async fn start_and_probe(reach: &dyn Reach, name: &ServerName, within: Duration)
     probed.map_err(too_late)?
 }
 
-fn timed_out(within: Duration, is_starting: bool) -> Failure {
-    Failure {
+fn timed_out(within: Duration, is_starting: bool) -> ProbeFailure {
+    ProbeFailure {
         reason: format!("the server did not respond within {} ms", within.as_millis()),
         search_path: None,
         code: Code::UpstreamTimeout,
@@ -434,8 +438,8 @@ mod tests {
     /// Needs all but 57 ms for its start. Its failure tells how much time the ping had.
     struct SlowStart;
 
-    impl Reach for SlowStart {
-        fn start<'a>(&'a self, _: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
+    impl ProbeTransport for SlowStart {
+        fn start<'a>(&'a self, _: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<(), ProbeFailure>> {
             Box::pin(async {
                 tokio::time::sleep(Duration::from_millis(9_943)).await;
                 Ok(())
@@ -446,7 +450,7 @@ mod tests {
             &'a self,
             _: &'a ServerName,
             deadline: Deadline,
-        ) -> BoxFuture<'a, Result<Answer, Failure>> {
+        ) -> BoxFuture<'a, Result<ProbeSuccess, ProbeFailure>> {
             Box::pin(async move { Err(timed_out(deadline.remaining(), false)) })
         }
     }

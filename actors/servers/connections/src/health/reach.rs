@@ -21,7 +21,7 @@ const SUSPENDED_MAX: Duration = Duration::from_millis(200);
 
 /// A server's answer to a probe.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct ProbeSuccess {
     /// The round-trip time of the exchange, without what a start took.
     pub latency: Duration,
     /// Whether the node has answered for a process that works on a call, or that it has suspended.
@@ -33,12 +33,12 @@ pub struct Answer {
     /// The transport that was found, if it is another than the registered one.
     pub transport: Option<&'static str>,
     /// Why the server does not work although it is reached.
-    pub rejection: Option<Rejection>,
+    pub rejection: Option<ProbeRejection>,
 }
 
 /// The error with which a server answers a request that working servers serve.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rejection {
+pub struct ProbeRejection {
     /// The server's own words.
     pub reason: String,
     pub code: Code,
@@ -46,7 +46,7 @@ pub struct Rejection {
 
 /// Why there is no answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failure {
+pub struct ProbeFailure {
     /// What is wrong, for people.
     pub reason: String,
     /// The PATH that was searched for a missing command.
@@ -59,14 +59,14 @@ pub struct Failure {
 }
 
 /// How a server is reached, and its log.
-pub trait Reach: Send + Sync + 'static {
+pub trait ProbeTransport: Send + Sync + 'static {
     /// Waits until the connection follows the server's current entry.
     fn follow_entry<'a>(&'a self, _: &'a ServerName) -> BoxFuture<'a, ()> {
         Box::pin(async {})
     }
 
     /// Starts a server, unless it is running.
-    fn start<'a>(&'a self, _: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
+    fn start<'a>(&'a self, _: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<(), ProbeFailure>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -75,7 +75,7 @@ pub trait Reach: Send + Sync + 'static {
         &'a self,
         name: &'a ServerName,
         deadline: Deadline,
-    ) -> BoxFuture<'a, Result<Answer, Failure>>;
+    ) -> BoxFuture<'a, Result<ProbeSuccess, ProbeFailure>>;
 
     /// Progress of a server's start, while it lasts.
     fn start_progress(&self, _name: &ServerName) -> Option<StartProgress> {
@@ -86,12 +86,16 @@ pub trait Reach: Send + Sync + 'static {
     fn note(&self, _name: &ServerName, _text: &str) {}
 }
 
-impl Reach for UpstreamsHandle {
+impl ProbeTransport for UpstreamsHandle {
     fn follow_entry<'a>(&'a self, name: &'a ServerName) -> BoxFuture<'a, ()> {
         Box::pin(self.follow_entry(name))
     }
 
-    fn start<'a>(&'a self, name: &'a ServerName, deadline: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
+    fn start<'a>(
+        &'a self,
+        name: &'a ServerName,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<(), ProbeFailure>> {
         Box::pin(
             self.get(name, deadline)
                 .map_ok(drop)
@@ -103,7 +107,7 @@ impl Reach for UpstreamsHandle {
         &'a self,
         name: &'a ServerName,
         deadline: Deadline,
-    ) -> BoxFuture<'a, Result<Answer, Failure>> {
+    ) -> BoxFuture<'a, Result<ProbeSuccess, ProbeFailure>> {
         Box::pin(probe(self, name, deadline).map_err(move |error| failure(self, name, error)))
     }
 
@@ -119,9 +123,9 @@ impl Reach for UpstreamsHandle {
     }
 }
 
-fn failure(upstreams: &UpstreamsHandle, name: &ServerName, error: UpstreamError) -> Failure {
+fn failure(upstreams: &UpstreamsHandle, name: &ServerName, error: UpstreamError) -> ProbeFailure {
     let state = upstreams.state(name, Audience::Others);
-    Failure {
+    ProbeFailure {
         search_path: error.search_path().map(str::to_owned),
         code: error.code(),
         is_lasting: is_lasting(error.code()),
@@ -135,7 +139,7 @@ async fn probe(
     upstreams: &UpstreamsHandle,
     name: &ServerName,
     deadline: Deadline,
-) -> Result<Answer, UpstreamError> {
+) -> Result<ProbeSuccess, UpstreamError> {
     let server = upstreams.get(name, deadline).await?;
     let suspended_before = upstreams.suspended_for(name);
     let suspended = || upstreams.suspended_for(name).saturating_sub(suspended_before);
@@ -152,7 +156,7 @@ async fn probe(
             answer.latency = answer.latency.saturating_sub(suspended());
             Ok(answer)
         }
-        () = suspended_for_long => Ok(Answer {
+        () = suspended_for_long => Ok(ProbeSuccess {
             latency: Duration::ZERO,
             is_busy: true,
             info: server.info(),
@@ -163,7 +167,7 @@ async fn probe(
     }
 }
 
-async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<Answer, UpstreamError> {
+async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<ProbeSuccess, UpstreamError> {
     let info = server.info();
     let method = match info.era {
         Era::Legacy => method::PING,
@@ -184,7 +188,7 @@ async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<Answer,
         answered = timed(method) => answered?,
         Ok(answered) = listed, if info.era == Era::Legacy => answered,
     };
-    let mut answer = Answer {
+    let mut answer = ProbeSuccess {
         latency,
         is_busy: matches!(&reply, RawReply::Result(result) if result.get() == BUSY_RESULT),
         tool_names: None,
@@ -215,16 +219,16 @@ async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<Answer,
         Ok(tools) => answer.tool_names = Some(tools.iter().map(|tool| tool.name.clone()).collect()),
         Err(UpstreamError::Protocol { reason, .. }) => {
             let code = Code::UpstreamProtocol;
-            answer.rejection = Some(Rejection { reason, code });
+            answer.rejection = Some(ProbeRejection { reason, code });
         }
         Err(UpstreamError::Rejected {
             method, reason, code, ..
         }) => {
             let reason = format!("{method} failed: {reason}");
-            answer.rejection = Some(Rejection { reason, code });
+            answer.rejection = Some(ProbeRejection { reason, code });
         }
         Err(error) => {
-            answer.rejection = Some(Rejection {
+            answer.rejection = Some(ProbeRejection {
                 code: error.code(),
                 reason: error.to_string(),
             });
@@ -234,12 +238,12 @@ async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<Answer,
 }
 
 /// The rejection of a request. A method that the server does not know says nothing about its health.
-fn rejection_in(method: &str, reply: &RawReply) -> Option<Rejection> {
+fn rejection_in(method: &str, reply: &RawReply) -> Option<ProbeRejection> {
     let RawReply::Error(error) = reply else {
         return None;
     };
     let code = ErrorObject::read(error).map_or(jsonrpc_code::INTERNAL_ERROR, |error| error.code);
-    (code != jsonrpc_code::METHOD_NOT_FOUND).then(|| Rejection {
+    (code != jsonrpc_code::METHOD_NOT_FOUND).then(|| ProbeRejection {
         reason: format!("{method} failed: {}", error_in_words(error)),
         code: Code::UpstreamProtocol,
     })

@@ -27,7 +27,7 @@ const SETTLE_AFTER: Duration = Duration::from_secs(1);
 
 /// What was seen of a server.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Sight {
+pub(crate) enum ProbeObservation {
     Answered {
         latency: Duration,
     },
@@ -45,7 +45,7 @@ pub(crate) enum Sight {
 
 /// Decides the status of one server from the results of its probes.
 #[derive(Debug, Clone)]
-pub(crate) struct Judge {
+pub(crate) struct StatusEvaluator {
     status: HealthStatus,
     slow_from: Duration,
     failures: u32,
@@ -57,7 +57,7 @@ pub(crate) struct Judge {
     was_lasting: bool,
 }
 
-impl Judge {
+impl StatusEvaluator {
     /// For a server without probes so far. Answers are slow from `slow_from` on.
     pub fn new(slow_from: Duration) -> Self {
         Self {
@@ -80,54 +80,56 @@ impl Judge {
     }
 
     /// Takes into account what was seen. Answers the status after it.
-    pub fn see(&mut self, sight: Sight) -> HealthStatus {
+    pub fn see(&mut self, sight: ProbeObservation) -> HealthStatus {
         self.count(sight);
         self.status = self.verdict(sight);
         match sight {
-            Sight::Answered { .. } | Sight::Rejected => self.was_lasting = false,
-            Sight::Failed { is_lasting } => self.was_lasting = is_lasting,
-            Sight::Starting | Sight::Lost => {}
+            ProbeObservation::Answered { .. } | ProbeObservation::Rejected => self.was_lasting = false,
+            ProbeObservation::Failed { is_lasting } => self.was_lasting = is_lasting,
+            ProbeObservation::Starting | ProbeObservation::Lost => {}
         }
         self.status
     }
 
-    fn count(&mut self, sight: Sight) {
+    fn count(&mut self, sight: ProbeObservation) {
         match sight {
-            Sight::Answered { latency } => {
+            ProbeObservation::Answered { latency } => {
                 self.failures = 0;
                 let is_slow = latency >= self.slow_from;
                 self.slow = if is_slow { self.slow.saturating_add(1) } else { 0 };
                 self.quick = if is_slow { 0 } else { self.quick.saturating_add(1) };
             }
-            Sight::Failed { .. } | Sight::Lost | Sight::Rejected => {
+            ProbeObservation::Failed { .. } | ProbeObservation::Lost | ProbeObservation::Rejected => {
                 self.failures = self.failures.saturating_add(1);
                 self.quick = 0;
                 self.slow = 0;
             }
             // A server that was known and has to be started again does not answer.
-            Sight::Starting if self.status != HealthStatus::Testing => {
+            ProbeObservation::Starting if self.status != HealthStatus::Testing => {
                 self.failures = self.failures.saturating_add(1);
                 self.quick = 0;
                 self.slow = 0;
             }
-            Sight::Starting => {}
+            ProbeObservation::Starting => {}
         }
     }
 
-    fn verdict(&self, sight: Sight) -> HealthStatus {
+    fn verdict(&self, sight: ProbeObservation) -> HealthStatus {
         use HealthStatus::{Degraded, Disabled, Offline, Online, Testing};
         match (self.status, sight) {
             (Disabled, _) => Disabled,
-            (_, Sight::Rejected) => Degraded,
-            (_, Sight::Failed { is_lasting: true }) => Offline,
-            (Testing, Sight::Answered { .. }) => Online,
-            (Testing, Sight::Starting | Sight::Lost) => Testing,
-            (Testing, Sight::Failed { .. }) => Offline,
-            (Online, Sight::Answered { .. }) if self.slow >= SLOW_TO_DEGRADED => Degraded,
-            (Online, Sight::Answered { .. }) => Online,
-            (Offline, Sight::Answered { .. }) if self.was_lasting => Online,
-            (Degraded | Offline, Sight::Answered { .. }) if self.quick >= ANSWERS_TO_ONLINE => Online,
-            (Degraded | Offline, Sight::Answered { .. }) => Degraded,
+            (_, ProbeObservation::Rejected) => Degraded,
+            (_, ProbeObservation::Failed { is_lasting: true }) => Offline,
+            (Testing, ProbeObservation::Answered { .. }) => Online,
+            (Testing, ProbeObservation::Starting | ProbeObservation::Lost) => Testing,
+            (Testing, ProbeObservation::Failed { .. }) => Offline,
+            (Online, ProbeObservation::Answered { .. }) if self.slow >= SLOW_TO_DEGRADED => Degraded,
+            (Online, ProbeObservation::Answered { .. }) => Online,
+            (Offline, ProbeObservation::Answered { .. }) if self.was_lasting => Online,
+            (Degraded | Offline, ProbeObservation::Answered { .. }) if self.quick >= ANSWERS_TO_ONLINE => {
+                Online
+            }
+            (Degraded | Offline, ProbeObservation::Answered { .. }) => Degraded,
             (Offline, _) => Offline,
             (Online | Degraded, _) if self.failures >= FAILURES_TO_OFFLINE => Offline,
             (Online | Degraded, _) => Degraded,
@@ -159,17 +161,17 @@ mod tests {
 
     use super::*;
 
-    const QUICK: Sight = Sight::Answered {
+    const QUICK: ProbeObservation = ProbeObservation::Answered {
         latency: Duration::from_millis(5),
     };
-    const SLOW: Sight = Sight::Answered {
+    const SLOW: ProbeObservation = ProbeObservation::Answered {
         latency: Duration::from_secs(3),
     };
-    const FAILED: Sight = Sight::Failed { is_lasting: false };
-    const LASTING: Sight = Sight::Failed { is_lasting: true };
+    const FAILED: ProbeObservation = ProbeObservation::Failed { is_lasting: false };
+    const LASTING: ProbeObservation = ProbeObservation::Failed { is_lasting: true };
 
-    fn course(sights: &[Sight]) -> Vec<HealthStatus> {
-        let mut judge = Judge::new(Duration::from_secs(2));
+    fn course(sights: &[ProbeObservation]) -> Vec<HealthStatus> {
+        let mut judge = StatusEvaluator::new(Duration::from_secs(2));
         sights.iter().map(|sight| judge.see(*sight)).collect()
     }
 
@@ -178,7 +180,7 @@ mod tests {
         assert_eq!(course(&[QUICK]), [Online]);
         assert_eq!(course(&[FAILED]), [Offline]);
         assert_eq!(
-            course(&[Sight::Starting, Sight::Starting, QUICK]),
+            course(&[ProbeObservation::Starting, ProbeObservation::Starting, QUICK]),
             [Testing, Testing, Online]
         );
     }
@@ -197,10 +199,15 @@ mod tests {
     #[test]
     fn a_lost_connection_is_seen_at_once_and_forgiven_when_it_is_back() {
         assert_eq!(
-            course(&[QUICK, Sight::Lost, QUICK, QUICK]),
+            course(&[QUICK, ProbeObservation::Lost, QUICK, QUICK]),
             [Online, Degraded, Degraded, Online]
         );
-        let sights = [QUICK, Sight::Lost, Sight::Starting, Sight::Starting];
+        let sights = [
+            QUICK,
+            ProbeObservation::Lost,
+            ProbeObservation::Starting,
+            ProbeObservation::Starting,
+        ];
         assert_eq!(course(&sights), [Online, Degraded, Degraded, Offline]);
     }
 
@@ -214,13 +221,13 @@ mod tests {
 
     #[test]
     fn a_server_that_rejects_requests_is_degraded_until_it_serves_them() {
-        let rejected = [Sight::Rejected; 5];
+        let rejected = [ProbeObservation::Rejected; 5];
         assert_eq!(course(&rejected), [Degraded; 5]);
         assert_eq!(
-            course(&[QUICK, Sight::Rejected, QUICK, QUICK]),
+            course(&[QUICK, ProbeObservation::Rejected, QUICK, QUICK]),
             [Online, Degraded, Degraded, Online]
         );
-        let mut judge = Judge::new(Duration::from_secs(2));
+        let mut judge = StatusEvaluator::new(Duration::from_secs(2));
         let interval = Duration::from_secs(30);
         let pauses = rejected.map(|sight| {
             judge.see(sight);
@@ -240,7 +247,7 @@ mod tests {
     #[test]
     fn an_open_verdict_is_settled_soon() {
         let interval = Duration::from_secs(30);
-        let mut judge = Judge::new(Duration::from_secs(2));
+        let mut judge = StatusEvaluator::new(Duration::from_secs(2));
         let mut pause = |sight| {
             judge.see(sight);
             judge.next_probe_after(interval)
@@ -253,22 +260,22 @@ mod tests {
         assert_eq!(pause(QUICK), interval);
     }
 
-    fn sight() -> impl Strategy<Value = Sight> {
+    fn sight() -> impl Strategy<Value = ProbeObservation> {
         prop_oneof![
             Just(QUICK),
             Just(SLOW),
             Just(FAILED),
             Just(LASTING),
-            Just(Sight::Starting),
-            Just(Sight::Lost),
-            Just(Sight::Rejected)
+            Just(ProbeObservation::Starting),
+            Just(ProbeObservation::Lost),
+            Just(ProbeObservation::Rejected)
         ]
     }
 
     proptest! {
         #[test]
         fn two_quick_answers_mend_everything_and_three_failures_break_it(sights in prop::collection::vec(sight(), 0..40)) {
-            let mut judge = Judge::new(Duration::from_secs(2));
+            let mut judge = StatusEvaluator::new(Duration::from_secs(2));
             sights.iter().for_each(|sight| { judge.see(*sight); });
             let mut broken = judge.clone();
             judge.see(QUICK);

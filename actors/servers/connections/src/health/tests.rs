@@ -16,14 +16,14 @@ use troupe_protocol::server::{ServerName, Transport};
 use troupe_runtime::clock;
 use troupe_runtime::{ActorPath, Root, System, SystemConfig, testkit};
 
-use super::keeper::{EnabledServers, Parts, Servers, build};
+use super::keeper::{EnabledServers, HealthDependencies, ProbedServers, build};
 use super::messages::{HealthHandle, HealthSettings};
 use crate::upstream::tests::bed::{Bed, LEGACY, MODERN, name, text};
 
 /// The servers of a test, all enabled.
 struct Fixed(Vec<ServerName>);
 
-impl Servers for Fixed {
+impl ProbedServers for Fixed {
     fn enabled(&self) -> EnabledServers {
         self.0.iter().map(|name| (name.clone(), None)).collect()
     }
@@ -40,7 +40,7 @@ impl Servers for Fixed {
 async fn health_of(bed: &Bed, servers: &[&str]) -> (HealthHandle, Root) {
     let system = System::new(SystemConfig::default());
     let events = bed.upstreams.clone();
-    let parts = Parts {
+    let parts = HealthDependencies {
         settings: HealthSettings {
             probe_timeout: testkit::PATIENCE,
             ..HealthSettings::default()

@@ -13,7 +13,7 @@ use troupe_server_log::LogRing;
 
 /// A failure of a transport, without the server's name and the method.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Failure {
+pub(super) enum TransportFailure {
     /// The request has not reached the server and can be repeated.
     NotSent(String),
     /// The request was sent, or may have been, and there will be no response.
@@ -36,13 +36,13 @@ pub(super) enum Failure {
     },
 }
 
-impl From<RenewalUnavailable> for Failure {
+impl From<RenewalUnavailable> for TransportFailure {
     fn from(error: RenewalUnavailable) -> Self {
         Self::NotSent(error.to_string())
     }
 }
 
-impl Failure {
+impl TransportFailure {
     /// Whether the server rejects the credentials, or requires some.
     pub(super) fn is_unauthorized(&self) -> bool {
         matches!(self, Self::NeedsLogin | Self::Refused { status: 401, .. })
@@ -168,7 +168,7 @@ mod tests {
 
     fn rejected(status: u16) -> UpstreamError {
         let body = "slow down".to_owned();
-        Failure::Refused {
+        TransportFailure::Refused {
             status,
             body,
             retry_after: None,

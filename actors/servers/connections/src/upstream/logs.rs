@@ -12,7 +12,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::LogLine;
 use troupe_server_log::LogRing;
 
-use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 
 /// Maximum number of private logs whose connection has ended; the oldest is removed first.
 const ENDED_LOGS_MAX: usize = 128;
@@ -24,7 +24,7 @@ pub(super) struct ServerLogs {
     /// The logs of servers that this node has run or reached.
     own: Mutex<HashMap<ServerName, Arc<LogRing>>>,
     /// The logs of connections that one principal or session uses, in the order of their last connection.
-    private: Mutex<Vec<(ServerName, Identity, Arc<LogRing>)>>,
+    private: Mutex<Vec<(ServerName, ConnectionIdentity, Arc<LogRing>)>>,
     /// The last lines from other nodes, for when such a node is down.
     copies: Mutex<HashMap<ServerName, HashMap<NodeId, Vec<LogLine>>>>,
 }
@@ -36,14 +36,14 @@ impl ServerLogs {
     }
 
     /// The log of a connection with this identity. Creates it if necessary.
-    pub fn of_connection(&self, server: &ServerName, identity: &Identity) -> Arc<LogRing> {
+    pub fn of_connection(&self, server: &ServerName, identity: &ConnectionIdentity) -> Arc<LogRing> {
         if identity.is_shared() {
             return self.of(server);
         }
         let mut logs = self.private.lock();
         let known = logs.iter().position(|log| log.0 == *server && log.1 == *identity);
         let log = known.map_or_else(Arc::default, |at| logs.remove(at).2);
-        if let Identity::Principal(owner) = identity {
+        if let ConnectionIdentity::Principal(owner) = identity {
             log.set_owner(|| owner.clone());
         }
         let has_ended = |log: &Arc<LogRing>| Arc::strong_count(log) == 1;
@@ -145,7 +145,8 @@ mod tests {
         let server = ServerName::new("mail").unwrap();
         let person =
             |number: usize| Principal::of_key("ada", Role::Admin, KeyId::from_ulid(Ulid(number as u128)));
-        let log_of = |number| logs.of_connection(&server, &Identity::Principal(person(number).identity()));
+        let log_of =
+            |number| logs.of_connection(&server, &ConnectionIdentity::Principal(person(number).identity()));
         let in_use = log_of(0);
         for number in 0..ENDED_LOGS_MAX + 3 {
             log_of(number).redact_also(SecretString::from(format!("token-{number}")));

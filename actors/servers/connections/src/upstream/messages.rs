@@ -18,14 +18,14 @@ use troupe_runtime::{Deadline, Reply};
 use super::call::call_timeout::CallTimeout;
 use super::call::calls::CallerId;
 use super::call::circuit::CircuitTransition;
-use super::call::connection_key::{ConnectionKey, Identity};
+use super::call::connection_key::{ConnectionIdentity, ConnectionKey};
 use super::call::pooled_server::PooledServer;
-use super::failure::Failure;
+use super::failure::TransportFailure;
 use super::lifecycle::connect::ConnectFailure;
 use super::to_client::questions::QuestionsTo;
 use super::transport::connection::Connection;
-use super::transport::connection_context::Notice;
-use super::transport::dormant::Recording;
+use super::transport::connection_context::ConnectionNotice;
+use super::transport::dormant::RecordedHandshake;
 use troupe_outbound::sources::SecretChange;
 
 /// Options of a request.
@@ -173,7 +173,7 @@ pub(super) enum UpstreamMessage {
         outcome: Result<Box<Connection>, UpstreamError>,
     },
     /// A notice of the server or its transport.
-    Noticed(Notice),
+    Noticed(ConnectionNotice),
     /// This dedicated connection reported a changed list at this time. The change is announced unless another
     /// connection has done so since.
     ListStillToTell(ListKind, Instant),
@@ -192,7 +192,7 @@ pub(super) enum UpstreamMessage {
     /// The process of the connection with this ID may be idle.
     IdleCheck(u64),
     /// The lists of this idle process, if they could be read.
-    Recorded(u64, Option<Box<Recording>>),
+    Recorded(u64, Option<Box<RecordedHandshake>>),
     /// The circuit breaker has opened or closed.
     Turned(CircuitTransition),
     /// Replies when all earlier messages have been handled.
@@ -216,7 +216,7 @@ pub(super) enum StarterMessage {
     /// Dedicated connections may have become idle.
     EndIdle,
     /// A session with its own connections has ended.
-    SessionEnded(Identity),
+    SessionEnded(ConnectionIdentity),
     /// Servers may have moved to this node. Those that were in use are started.
     TakeOver,
     /// Replies when all earlier messages have been handled.
@@ -227,7 +227,7 @@ pub(super) enum StarterMessage {
 pub(super) fn connect_error(server: &ServerName, failure: ConnectFailure) -> UpstreamError {
     match failure {
         ConnectFailure::CommandNotFound { command, path } => UpstreamError::CommandNotFound { command, path },
-        ConnectFailure::Other(Failure::NeedsLogin) => UpstreamError::NeedsLogin(server.clone()),
+        ConnectFailure::Other(TransportFailure::NeedsLogin) => UpstreamError::NeedsLogin(server.clone()),
         ConnectFailure::Other(failure) => UpstreamError::Unreachable {
             server: server.clone(),
             reason: failure.reason(),

@@ -34,25 +34,25 @@ mod transport;
 
 pub use call::call_timeout::CallTimeout;
 pub use call::calls::CallerId;
-pub use call::connection_key::{OnBehalfOf, Owner};
+pub use call::connection_key::{ConnectionOwner, OnBehalfOf};
 pub use call::handle::{
-    HomeProcesses, OwnProblem, PathUse, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams,
+    ConnectionTest, HomeProcesses, OwnProblem, PathUse, UpstreamHandle, UpstreamsHandle, WeakUpstreams,
 };
 pub use call::lists::{FOR_LISTS, StoredLists, is_same_list};
 pub(crate) use call::pooled_server::busy::BUSY_RESULT;
 pub use call::process_tree::mapped_inodes;
-pub use call::processes::{Homes, ServerProcesses};
+pub use call::processes::{HomeManager, ServerProcesses};
 pub use call::retry::is_harmless;
 pub use credentials::account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_of_owner};
 pub use messages::{CallOptions, UpstreamEvent};
 pub use params::{Envelope, Params};
 pub use session::StoredSessions;
-pub use to_client::questions::{Question, QuestionsTo};
-pub use to_client::watch::{Watch, WatchError};
+pub use to_client::questions::{QuestionsTo, ServerQuestion};
+pub use to_client::watch::{ResourceWatch, WatchError};
 pub use transport::endpoint::UpstreamSettings;
 pub use transport::http::ParamHeaders;
 pub use transport::stdio::sandboxed::LockedVersions;
-pub use troupe_policy::kept::Outcome;
+pub use troupe_policy::kept::LongCallOutcome;
 use troupe_policy::params;
 
 #[cfg(test)]

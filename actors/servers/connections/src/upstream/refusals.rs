@@ -18,8 +18,8 @@ use url::Url;
 
 use super::call::handle::UpstreamsHandle;
 use super::call::pooled_server::PooledServer;
-use super::failure::Failure;
-use super::transport::connection::{Call, Connection};
+use super::failure::TransportFailure;
+use super::transport::connection::{Connection, TransportCall};
 
 /// Maximum number of paths in a call's arguments that are examined, and the length of each.
 const PATHS_MAX: usize = 16;
@@ -57,9 +57,9 @@ impl UpstreamsHandle {
 pub(super) fn with_refusals(
     pooled_server: &PooledServer,
     connection: &Connection,
-    call: &Call<'_>,
-    outcome: Result<RawReply, Failure>,
-) -> Result<RawReply, Failure> {
+    call: &TransportCall<'_>,
+    outcome: Result<RawReply, TransportFailure>,
+) -> Result<RawReply, TransportFailure> {
     let Some(refusals) = connection.refusals() else {
         return outcome;
     };
@@ -68,7 +68,7 @@ pub(super) fn with_refusals(
     }
     let has_failed = match &outcome {
         Ok(reply) => is_server_error(reply),
-        Err(failure) => matches!(failure, Failure::Lost(_)),
+        Err(failure) => matches!(failure, TransportFailure::Lost(_)),
     };
     let may_lack_write = has_failed
         && call.method == method::TOOLS_CALL
@@ -94,7 +94,7 @@ pub(super) fn with_refusals(
 fn refusal_notice(
     pooled_server: &PooledServer,
     refusals: &Refusals,
-    call: &Call<'_>,
+    call: &TransportCall<'_>,
     presumed: impl Iterator<Item = Refusal>,
 ) -> Option<String> {
     let (began, is_alone) = pooled_server.calls.began_alone(call.id)?;

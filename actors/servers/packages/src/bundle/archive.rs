@@ -13,7 +13,7 @@ use troupe_runtime::blocking;
 use url::Url;
 use zip::ZipArchive;
 
-use super::{Source, manifest};
+use super::{BundleSource, manifest};
 
 const ARCHIVE_BYTES_MAX: u64 = 512 * 1024 * 1024;
 const UNPACKED_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
@@ -24,7 +24,7 @@ const KEPT_FOR: Duration = Duration::from_secs(90 * 24 * 60 * 60);
 const FAULTY_FOR: Duration = Duration::from_secs(10 * 60);
 
 /// The folder with the files of a bundle, below the folder of all bundles.
-pub(super) async fn unpacked(source: &Source<'_>, bundles: &Path) -> Result<PathBuf, String> {
+pub(super) async fn unpacked(source: &BundleSource<'_>, bundles: &Path) -> Result<PathBuf, String> {
     fs::create_dir_all(bundles)
         .map_err(|error| format!("the folder {} cannot be created ({error})", bundles.display()))?;
     let bundles = std::path::absolute(bundles).map_err(|error| error.to_string())?;
@@ -268,7 +268,7 @@ mod tests {
     }
 
     async fn unpacked_from(file: &Path, sha256: Option<String>, bundles: &Path) -> Result<PathBuf, String> {
-        let source = Source {
+        let source = BundleSource {
             location: file.to_str().unwrap(),
             sha256,
             args: &[],

@@ -9,7 +9,7 @@ use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::Program;
+use super::BundleProgram;
 
 /// The manifest's name in the archive.
 pub(super) const FILE: &str = "manifest.json";
@@ -25,10 +25,10 @@ const PLATFORM: &str = if cfg!(windows) {
 const SETTING: &str = "user_config.";
 
 /// The values of variables such as `${HOME}`. A setting may have several values, and one without a value is absent.
-type Variables = BTreeMap<String, Vec<String>>;
+type ManifestVariables = BTreeMap<String, Vec<String>>;
 
 /// The environment of a bundle.
-pub(super) struct Place<'a> {
+pub(super) struct BundleEnvironment<'a> {
     pub server: &'a str,
     /// The unpacked bundle.
     pub folder: &'a str,
@@ -37,13 +37,13 @@ pub(super) struct Place<'a> {
 
 #[derive(Debug, Deserialize)]
 pub(super) struct Manifest {
-    server: Server,
+    server: ManifestServer,
     user_config: Option<BTreeMap<String, Setting>>,
     compatibility: Option<Compatibility>,
 }
 
 #[derive(Debug, Deserialize)]
-struct Server {
+struct ManifestServer {
     #[serde(rename = "type")]
     kind: Option<String>,
     entry_point: Option<String>,
@@ -87,9 +87,9 @@ impl Manifest {
     /// The program to start, with the settings that `given` has.
     pub fn program(
         &self,
-        place: &Place<'_>,
+        place: &BundleEnvironment<'_>,
         given: &BTreeMap<String, SecretString>,
-    ) -> Result<Program, String> {
+    ) -> Result<BundleProgram, String> {
         let platforms = self
             .compatibility
             .as_ref()
@@ -133,7 +133,7 @@ impl Manifest {
         let others = others.map(|(name, value)| (name.clone(), value.clone()));
         let mut env = template.env(&variables);
         env.extend(others);
-        Ok(Program {
+        Ok(BundleProgram {
             command: template.command(&variables, place),
             args: template.args(&variables),
             folder: place.folder.to_owned(),
@@ -142,7 +142,7 @@ impl Manifest {
     }
 }
 
-impl Server {
+impl ManifestServer {
     /// The command line for this system.
     fn template(&self) -> Result<Template, String> {
         let config = self.mcp_config.clone().unwrap_or_default();
@@ -175,7 +175,7 @@ impl Server {
 }
 
 impl Template {
-    fn command(&self, variables: &Variables, place: &Place<'_>) -> String {
+    fn command(&self, variables: &ManifestVariables, place: &BundleEnvironment<'_>) -> String {
         let command = filled(&self.command, variables);
         let path = Path::new(&command);
         if path.components().count() > 1 && path.is_relative() {
@@ -185,7 +185,7 @@ impl Template {
     }
 
     /// The arguments. Several values of a setting are several arguments.
-    fn args(&self, variables: &Variables) -> Vec<String> {
+    fn args(&self, variables: &ManifestVariables) -> Vec<String> {
         let mut args: Vec<String> = Vec::new();
         for arg in &self.args {
             match setting_in(arg).map(|setting| variables.get(setting)) {
@@ -200,7 +200,7 @@ impl Template {
         args
     }
 
-    fn env(&self, variables: &Variables) -> BTreeMap<String, SecretString> {
+    fn env(&self, variables: &ManifestVariables) -> BTreeMap<String, SecretString> {
         let has_value = |text: &str| setting_in(text).is_none_or(|setting| variables.contains_key(setting));
         let env = self.env.iter().filter(|(_, text)| has_value(text));
         env.map(|(name, text)| (name.clone(), filled(text, variables).into()))
@@ -208,8 +208,8 @@ impl Template {
     }
 }
 
-impl Place<'_> {
-    fn variables(&self) -> Variables {
+impl BundleEnvironment<'_> {
+    fn variables(&self) -> ManifestVariables {
         let separator = std::path::MAIN_SEPARATOR;
         let below_home = |folder: &str| format!("{}{separator}{folder}", self.home);
         let variables = [
@@ -236,7 +236,7 @@ impl Setting {
         list.and_then(Result::ok).unwrap_or_else(|| vec![text.to_owned()])
     }
 
-    fn default_values(&self, variables: &Variables) -> Vec<String> {
+    fn default_values(&self, variables: &ManifestVariables) -> Vec<String> {
         let text_of = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let texts = match &self.default {
             None | Some(Value::Null) => Vec::new(),
@@ -294,7 +294,7 @@ fn setting_in(text: &str) -> Option<&str> {
 }
 
 /// A text with the values of its variables. Unknown variables stay; settings without a value are empty.
-fn filled(text: &str, variables: &Variables) -> String {
+fn filled(text: &str, variables: &ManifestVariables) -> String {
     let mut filled = String::new();
     let mut rest = text;
     while let Some((before, (name, behind))) = rest
@@ -319,20 +319,20 @@ mod tests {
 
     use super::*;
 
-    const PLACE: Place<'static> = Place {
+    const PLACE: BundleEnvironment<'static> = BundleEnvironment {
         server: "files",
         folder: "/data/bundles/a",
         home: "/home/ada",
     };
 
-    fn program(manifest: &Value, given: &[(&str, &str)]) -> Result<Program, String> {
+    fn program(manifest: &Value, given: &[(&str, &str)]) -> Result<BundleProgram, String> {
         let given = given
             .iter()
             .map(|(name, value)| ((*name).to_owned(), SecretString::from(*value)));
         Manifest::read(manifest.to_string().as_bytes())?.program(&PLACE, &given.collect())
     }
 
-    fn env(program: &Program) -> Vec<(&str, &str)> {
+    fn env(program: &BundleProgram) -> Vec<(&str, &str)> {
         let env = program.env.iter();
         env.map(|(name, value)| (name.as_str(), value.expose_secret()))
             .collect()

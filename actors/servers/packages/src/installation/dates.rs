@@ -4,13 +4,13 @@ use std::io;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_outbound::runner::Tool;
+use troupe_outbound::runner::PackageTool;
 use troupe_protocol::server::{DateSource, InstalledPackage};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
 use super::super::versions;
-use super::{Installation, Settings, npm, uv};
+use super::{Installation, InstallerSettings, npm, uv};
 
 /// Packages that are released together appear minutes apart, in any order.
 const RELEASE_TAKES: Duration = Duration::from_hours(1);
@@ -23,7 +23,7 @@ pub struct LibraryDate {
 
 /// How the versions of an installation were resolved. Empty for one that was made from a lock.
 #[derive(Default, Serialize, Deserialize)]
-pub struct Resolution {
+pub struct VersionResolution {
     pub package: Option<InstalledPackage>,
     /// The earlier date to try if the server crashes.
     pub fallback_date: Option<Timestamp>,
@@ -53,11 +53,11 @@ pub(super) struct DateChoice {
 async fn newest_release(
     installation: &Installation<'_>,
     wanted: &str,
-    settings: &Settings,
+    settings: &InstallerSettings,
 ) -> io::Result<Option<Release>> {
     match installation.runner.tool {
-        Tool::Npm => npm::newest_release(installation, wanted, settings).await,
-        Tool::Uv => Ok(uv::newest_release(installation, wanted, settings).await),
+        PackageTool::Npm => npm::newest_release(installation, wanted, settings).await,
+        PackageTool::Uv => Ok(uv::newest_release(installation, wanted, settings).await),
     }
 }
 
@@ -73,7 +73,7 @@ impl DateChoice {
     pub async fn of(
         installation: &Installation<'_>,
         date: LibraryDate,
-        settings: &Settings,
+        settings: &InstallerSettings,
     ) -> io::Result<Self> {
         // An option would override the administrator's own rule, which may be stricter.
         if settings.has_date {
@@ -119,8 +119,8 @@ impl DateChoice {
     pub async fn resolution(
         self,
         installation: &Installation<'_>,
-        settings: &Settings,
-    ) -> io::Result<Resolution> {
+        settings: &InstallerSettings,
+    ) -> io::Result<VersionResolution> {
         let runner = installation.runner;
         // A lock that cannot be shared is reported at the start.
         let lock = versions::read(runner.tool, &installation.folder.0).unwrap_or_default();
@@ -142,7 +142,7 @@ impl DateChoice {
             };
         }
         let released_at = release.and_then(|release| release.completed_at());
-        Ok(Resolution {
+        Ok(VersionResolution {
             package: Some(package),
             fallback_date: released_at.filter(|at| Some(*at) < self.as_of),
         })

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use troupe_outbound::runner::Tool;
+use troupe_outbound::runner::PackageTool;
 
 use super::super::versions::entries;
 use super::{Installation, Variables};
@@ -31,7 +31,7 @@ pub enum Interpreter {
 impl Interpreter {
     /// As it is now, for an installed folder.
     pub async fn of(installation: &Installation<'_>) -> io::Result<Self> {
-        if installation.runner.tool == Tool::Uv {
+        if installation.runner.tool == PackageTool::Uv {
             return Ok(python_of(installation).unwrap_or(Self::MissingPython));
         }
         if !installation.folder.of_scripts().exists() {

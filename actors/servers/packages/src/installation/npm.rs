@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::super::versions;
 use super::dates::{DateChoice, Release};
-use super::{Installation, Resolution, Settings, Versions, create_home, settings};
+use super::{Installation, InstallerSettings, VersionResolution, WantedVersions, create_home, settings};
 use troupe_processes::server_files::remove_folder;
 
 /// Where and how npm installs, whatever its settings say.
@@ -19,19 +19,19 @@ const NPM_OPTIONS: &str = "--prefix=. --global=false --location=project --save -
 
 pub(super) async fn install(
     installation: &Installation<'_>,
-    versions: Versions<'_>,
-) -> io::Result<(PathBuf, Resolution)> {
+    versions: WantedVersions<'_>,
+) -> io::Result<(PathBuf, VersionResolution)> {
     let folder = &installation.folder.0;
     let (download, scripts) = settings::npm::of(installation).await?;
     let mut options = download.options.clone();
     options.push("--ignore-scripts".to_owned());
     let resolution = match versions {
-        Versions::Locked(lock) => {
+        WantedVersions::Locked(lock) => {
             versions::write_for_npm(&lock.text, folder)?;
             installation.run(npm_line("ci", &options), &download).await?;
-            Resolution::default()
+            VersionResolution::default()
         }
-        Versions::AsOf(date) => {
+        WantedVersions::AsOf(date) => {
             fs::write(folder.join("package.json"), "{}")?;
             let choice = DateChoice::of(installation, date, &download).await?;
             options.extend(choice.as_of.map(|date| format!("--before={date}")));
@@ -64,7 +64,7 @@ pub(super) async fn install(
 pub(super) async fn newest_release(
     installation: &Installation<'_>,
     wanted: &str,
-    settings: &Settings,
+    settings: &InstallerSettings,
 ) -> io::Result<Option<Release>> {
     // With `name`, the answer is an object also where the registry has no `time`.
     let mut args = npm_line("view", &settings.options);
@@ -100,7 +100,7 @@ pub(super) async fn newest_release(
 async fn run_scripts(
     installation: &Installation<'_>,
     lock: &NpmLock,
-    mut settings: Settings,
+    mut settings: InstallerSettings,
 ) -> io::Result<()> {
     let root = &installation.folder.0;
     let mut required = Vec::new();

@@ -28,7 +28,7 @@ pub(super) type Variables = BTreeMap<String, String>;
 
 /// What one run of a tool gets.
 #[derive(Default)]
-pub(super) struct Settings {
+pub(super) struct InstallerSettings {
     pub options: Vec<String>,
     pub env: Variables,
     pub readable: Vec<PathBuf>,
@@ -97,15 +97,15 @@ impl Installation<'_> {
     }
 
     /// The variables of the node and of the server, and the certificates that the server's variables name.
-    async fn settings_of_variables(&self, has_credentials: bool) -> Settings {
+    async fn settings_of_variables(&self, has_credentials: bool) -> InstallerSettings {
         let chooses_proxy = self.chooses_proxy().await;
         let network = self.own(|name| is_for_network(name) && (chooses_proxy || !is_proxy(name)));
         let network = network
             .into_iter()
             .map(|(name, value)| (name.into(), value.into()));
-        let mut settings = Settings {
+        let mut settings = InstallerSettings {
             env: for_sandbox(has_credentials),
-            ..Settings::default()
+            ..InstallerSettings::default()
         };
         for (name, value) in inherited(has_credentials, network) {
             let name = name.to_string_lossy();

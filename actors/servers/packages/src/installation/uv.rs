@@ -10,7 +10,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::super::versions;
 use super::dates::{DateChoice, Release};
-use super::{Installation, Resolution, Settings, Versions, create_home, settings};
+use super::{Installation, InstallerSettings, VersionResolution, WantedVersions, create_home, settings};
 
 /// Options of `uv tool install` that `uv pip compile` does not have.
 const ONLY_FOR_TOOLS: [&str; 11] = [
@@ -31,12 +31,12 @@ const FOR_ANY_PYTHON: [&str; 3] = ["--no-deps", "--universal", "--python-version
 
 pub(super) async fn install(
     installation: &Installation<'_>,
-    versions: Versions<'_>,
-) -> io::Result<(PathBuf, Resolution)> {
+    versions: WantedVersions<'_>,
+) -> io::Result<(PathBuf, VersionResolution)> {
     let settings = settings::uv::of(installation).await?;
     let mut packages = installation.runner.packages.clone();
     let resolution = match versions {
-        Versions::Locked(lock) => {
+        WantedVersions::Locked(lock) => {
             fs::write(installation.folder.0.join("constraints.txt"), &lock.text)?;
             for package in &mut packages {
                 // uv would demand the latest version, whatever the constraints say.
@@ -47,9 +47,9 @@ pub(super) async fn install(
             let locked_date = lock.package.as_ref().and_then(|package| package.libraries_as_of);
             let date = if settings.has_date { None } else { locked_date };
             install_as_of(installation, &packages, date, &settings).await?;
-            Resolution::default()
+            VersionResolution::default()
         }
-        Versions::AsOf(date) => {
+        WantedVersions::AsOf(date) => {
             let mut choice = DateChoice::of(installation, date, &settings).await?;
             let installed = install_as_of(installation, &packages, choice.as_of, &settings).await;
             if installed.map_err(|error| choice.explain(error))? != choice.as_of {
@@ -66,7 +66,7 @@ async fn install_as_of(
     installation: &Installation<'_>,
     packages: &[String],
     date: Option<Timestamp>,
-    settings: &Settings,
+    settings: &InstallerSettings,
 ) -> io::Result<Option<Timestamp>> {
     // The server cannot write compiled files later.
     let words = ["tool", "install", "--link-mode=copy", "--compile-bytecode"].map(str::to_owned);
@@ -93,7 +93,7 @@ async fn install_as_of(
 pub(super) async fn newest_release(
     installation: &Installation<'_>,
     wanted: &str,
-    settings: &Settings,
+    settings: &InstallerSettings,
 ) -> Option<Release> {
     let found = releases(installation, wanted, &FOR_ANY_PYTHON, settings).await;
     found.unwrap_or_default().pop()
@@ -104,7 +104,7 @@ async fn releases(
     installation: &Installation<'_>,
     wanted: &str,
     options: &[&str],
-    settings: &Settings,
+    settings: &InstallerSettings,
 ) -> io::Result<Vec<Release>> {
     let mut requirement = wanted.to_owned();
     if installation.runner.package().is_some() {

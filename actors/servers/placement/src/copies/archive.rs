@@ -20,12 +20,12 @@ pub(crate) const BLOCK_BYTES: u64 = 512;
 pub(crate) const END: [u8; 1024] = [0; 1024];
 
 /// A file, folder or link, by its path within the folder of all homes.
-pub(crate) struct Entry {
+pub(crate) struct HomeEntry {
     pub path: PathBuf,
     pub metadata: Metadata,
 }
 
-impl Entry {
+impl HomeEntry {
     fn content_bytes(&self) -> u64 {
         if self.metadata.is_file() {
             self.metadata.len()
@@ -41,9 +41,9 @@ impl Entry {
 }
 
 /// A number that changes with the entries and their contents. A program can set the time of a modification, but not that of a change.
-pub(crate) fn stamp_of(entries: &[Entry]) -> u64 {
+pub(crate) fn stamp_of(entries: &[HomeEntry]) -> u64 {
     let mut hasher = DefaultHasher::new();
-    for Entry { path, metadata } in entries {
+    for HomeEntry { path, metadata } in entries {
         (path, metadata.ino(), metadata.mode()).hash(&mut hasher);
         // The times of a folder change with its entries, of which some are left out.
         if !metadata.is_dir() {
@@ -54,14 +54,14 @@ pub(crate) fn stamp_of(entries: &[Entry]) -> u64 {
 }
 
 /// The entries of homes, in the order of their paths.
-pub(crate) struct Listing {
+pub(crate) struct HomeListing {
     root: PathBuf,
-    pub entries: Vec<Entry>,
+    pub entries: Vec<HomeEntry>,
     /// The listing is incomplete if this exceeds its limit.
     pub bytes: u64,
 }
 
-impl Listing {
+impl HomeListing {
     /// Lists all homes in `root`.
     pub fn of(root: &Path, bytes_max: u64) -> io::Result<Self> {
         Self::of_paths(root, names_in(root, Path::new(""))?, bytes_max)
@@ -91,7 +91,7 @@ impl Listing {
             } else if is_of_package(&path, &metadata) {
                 continue;
             }
-            let entry = Entry { path, metadata };
+            let entry = HomeEntry { path, metadata };
             bytes = bytes.saturating_add(entry.bytes());
             if bytes > bytes_max {
                 return Ok(Self { root, entries, bytes });
@@ -101,7 +101,7 @@ impl Listing {
         // A folder of the package stays only if it leads to something else. In this order, that comes right before it.
         entries.sort_by(|one, other| other.path.cmp(&one.path));
         let mut last = PathBuf::new();
-        entries.retain(|Entry { path, metadata }| {
+        entries.retain(|HomeEntry { path, metadata }| {
             let is_kept = last.starts_with(path) || !is_of_package(path, metadata);
             if is_kept {
                 last.clone_from(path);
@@ -122,7 +122,7 @@ impl Listing {
 
     /// Writes the archive, and returns its ID.
     pub fn pack(&self, out: impl Write) -> io::Result<BlobId> {
-        let mut archive = tar::Builder::new(Digesting::new(BufWriter::new(out)));
+        let mut archive = tar::Builder::new(DigestStream::new(BufWriter::new(out)));
         for entry in &self.entries {
             if let Some(mut content) = self.begin_entry(entry, &mut archive)? {
                 io::copy(&mut content, archive.get_mut())?;
@@ -136,10 +136,10 @@ impl Listing {
     /// Writes an entry's header. Returns what must follow it, for a file.
     pub fn begin_entry<W: Write>(
         &self,
-        entry: &Entry,
+        entry: &HomeEntry,
         archive: &mut tar::Builder<W>,
     ) -> io::Result<Option<impl Read + use<W>>> {
-        let Entry { path, metadata } = entry;
+        let HomeEntry { path, metadata } = entry;
         let mut header = Header::new_gnu();
         header.set_metadata(metadata);
         header.set_uid(0);
@@ -212,7 +212,7 @@ fn has_vanished(error: &io::Error) -> bool {
 
 /// Unpacks an archive into an empty folder, and returns its ID. Its content is on the disk when this returns.
 pub(crate) fn unpack(archive: impl Read, folder: &Path) -> io::Result<BlobId> {
-    let mut read = Digesting::new(BufReader::new(archive));
+    let mut read = DigestStream::new(BufReader::new(archive));
     tar::Archive::new(&mut read).unpack(folder)?;
     io::copy(&mut read, &mut io::sink())?;
     #[cfg(target_os = "linux")]
@@ -239,12 +239,12 @@ pub(crate) fn homes_in(archive: &Path) -> io::Result<Vec<(String, u64)>> {
 }
 
 /// Passes bytes on, and computes their digest.
-pub(crate) struct Digesting<T> {
+pub(crate) struct DigestStream<T> {
     inner: T,
     digest: Sha256,
 }
 
-impl<T> Digesting<T> {
+impl<T> DigestStream<T> {
     pub fn new(inner: T) -> Self {
         let digest = Sha256::new();
         Self { inner, digest }
@@ -256,7 +256,7 @@ impl<T> Digesting<T> {
     }
 }
 
-impl<R: Read> Read for Digesting<R> {
+impl<R: Read> Read for DigestStream<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(buffer)?;
         self.digest.update(&buffer[..read]);
@@ -264,7 +264,7 @@ impl<R: Read> Read for Digesting<R> {
     }
 }
 
-impl<W: Write> Write for Digesting<W> {
+impl<W: Write> Write for DigestStream<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.inner.write(bytes)?;
         self.digest.update(&bytes[..written]);
@@ -308,7 +308,7 @@ mod tests {
         fs::set_permissions(&program, fs::Permissions::from_mode(0o750)).unwrap();
         symlink(folder.path().join("node"), home.join("link")).unwrap();
         let archive = folder.path().join("archive");
-        let id = Listing::of(&homes, u64::MAX)
+        let id = HomeListing::of(&homes, u64::MAX)
             .unwrap()
             .pack(File::create(&archive).unwrap())
             .unwrap();
@@ -332,7 +332,7 @@ mod tests {
             "note"
         );
         assert!(user.join("home/link").is_symlink() && !user.join("tmp").exists());
-        let again = Listing::of(arrived.path(), u64::MAX)
+        let again = HomeListing::of(arrived.path(), u64::MAX)
             .unwrap()
             .pack(io::sink())
             .unwrap();
@@ -342,7 +342,7 @@ mod tests {
     #[test]
     fn a_folder_that_becomes_a_link_during_the_copy_fails_it() {
         let (folder, homes) = homes();
-        let listing = Listing::of(&homes, u64::MAX).unwrap();
+        let listing = HomeListing::of(&homes, u64::MAX).unwrap();
         let notes = homes.join("1-shared/home/notes");
         fs::remove_dir_all(&notes).unwrap();
         symlink(folder.path().join("node"), &notes).unwrap();
@@ -361,7 +361,7 @@ mod tests {
             let time = std::time::UNIX_EPOCH + std::time::Duration::new(1, layer::mark(Path::new(copy)));
             File::open(folder.join(copy)).unwrap().set_modified(time).unwrap();
         }
-        let listing = Listing::of(&homes, u64::MAX).unwrap();
+        let listing = HomeListing::of(&homes, u64::MAX).unwrap();
         let paths = listing
             .entries
             .iter()
@@ -372,12 +372,12 @@ mod tests {
     #[test]
     fn the_stamp_changes_with_the_home_only() {
         let (_folder, homes) = homes();
-        let stamp = || Listing::of(&homes, u64::MAX).unwrap().stamp();
+        let stamp = || HomeListing::of(&homes, u64::MAX).unwrap().stamp();
         let before = stamp();
         fs::write(homes.join("1-shared/tmp/scratch"), "more scratch").unwrap();
         assert_eq!(stamp(), before);
         fs::write(homes.join("1-shared/home/notes/tmp/ä b.txt"), "longer note").unwrap();
         assert_ne!(stamp(), before);
-        assert!(Listing::of(&homes, 1_000).unwrap().bytes > 1_000);
+        assert!(HomeListing::of(&homes, 1_000).unwrap().bytes > 1_000);
     }
 }

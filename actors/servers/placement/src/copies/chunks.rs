@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use troupe_store::BlobId;
 
-use super::archive::{Entry, Listing, stamp_of};
+use super::archive::{HomeEntry, HomeListing, stamp_of};
 use super::chunker::{Chunk, ChunkStore, Chunker, KnownChunks};
 use crate::error::PlacementError;
 
@@ -30,15 +30,15 @@ struct CachedSegment {
 }
 
 /// A home as it was listed.
-pub(crate) struct Scan<'a> {
-    pub listing: &'a Listing,
+pub(crate) struct HomeScan<'a> {
+    pub listing: &'a HomeListing,
     /// When the listing began.
     pub listed_at: SystemTime,
     /// The files that a process had mapped into its memory after the listing.
     pub mapped_inodes: &'a HashSet<u64>,
 }
 
-impl Scan<'_> {
+impl HomeScan<'_> {
     /// The chunks of the home's archive, without its end. After an error, the cache has the segments that could be read.
     pub fn chunks(
         &self,
@@ -78,7 +78,7 @@ impl Scan<'_> {
     }
 
     /// Whether any change after the listing gives the entry another stamp.
-    fn shows_changes(&self, Entry { metadata, .. }: &Entry) -> bool {
+    fn shows_changes(&self, HomeEntry { metadata, .. }: &HomeEntry) -> bool {
         let seconds = u64::try_from(metadata.ctime()).unwrap_or_default();
         let nanoseconds = u32::try_from(metadata.ctime_nsec()).unwrap_or_default();
         let changed_at = UNIX_EPOCH + Duration::new(seconds, nanoseconds);
@@ -93,7 +93,7 @@ impl Scan<'_> {
 
     fn read(
         &self,
-        segment: &[Entry],
+        segment: &[HomeEntry],
         known: &KnownChunks<'_>,
         store: &mut impl ChunkStore,
     ) -> Result<Vec<Chunk>, PlacementError> {
@@ -113,12 +113,12 @@ impl Scan<'_> {
     }
 }
 
-fn is_large(entry: &Entry) -> bool {
+fn is_large(entry: &HomeEntry) -> bool {
     entry.bytes() >= SEGMENT_BYTES
 }
 
 /// Each entry decides by its own path and size whether a run ends with it, so a new entry changes one run.
-fn segments_of(entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
+fn segments_of(entries: &[HomeEntry]) -> impl Iterator<Item = &[HomeEntry]> {
     entries.chunk_by(|entry, next| {
         let mut hasher = DefaultHasher::new();
         entry.path.hash(&mut hasher);
@@ -193,8 +193,8 @@ mod tests {
             self.root.path().join(HOME).join("home").join(name)
         }
 
-        fn list(&self) -> Listing {
-            Listing::of_home(self.root.path(), HOME, u64::MAX).unwrap()
+        fn list(&self) -> HomeListing {
+            HomeListing::of_home(self.root.path(), HOME, u64::MAX).unwrap()
         }
 
         fn copy(&mut self) -> Vec<BlobId> {
@@ -202,7 +202,7 @@ mod tests {
         }
 
         /// Copies the home, and checks that the chunks are its archive.
-        fn copy_as_listed(&mut self, listing: &Listing) -> Vec<BlobId> {
+        fn copy_as_listed(&mut self, listing: &HomeListing) -> Vec<BlobId> {
             let ids = self.scan(listing);
             let mut archive = Vec::new();
             for id in &ids {
@@ -213,9 +213,9 @@ mod tests {
             ids
         }
 
-        fn scan(&mut self, listing: &Listing) -> Vec<BlobId> {
+        fn scan(&mut self, listing: &HomeListing) -> Vec<BlobId> {
             self.store.added_bytes = 0;
-            let scan = Scan {
+            let scan = HomeScan {
                 listing,
                 listed_at: SystemTime::now() + CLOCK_TICK,
                 mapped_inodes: &self.mapped_inodes,

@@ -19,16 +19,16 @@ use crate::record::HomeCopy;
 pub(crate) struct CopyState {
     pub claims: u64,
     homes: Mutex<BTreeMap<String, Arc<HomeState>>>,
-    pub publishing: tokio::sync::Mutex<Publishing>,
+    pub publishing: tokio::sync::Mutex<PublishState>,
 }
 
 /// The writing of copies into the server's record.
 #[derive(Default)]
-pub(crate) struct Publishing {
+pub(crate) struct PublishState {
     /// The latest copy of this claim, and what is in it.
     pub latest: Option<(HomeCopy, CopyIndex)>,
     pub not_before: Option<Instant>,
-    pub failure: Option<Failure>,
+    pub failure: Option<CopyFailure>,
 }
 
 #[derive(Default)]
@@ -51,13 +51,13 @@ pub(crate) struct HomeStatus {
     /// The last time at which the newest version was known to be current.
     pub current_at: Option<Timestamp>,
     pub bytes: u64,
-    pub last_look: Option<Look>,
-    pub failure: Option<Failure>,
+    pub last_look: Option<ChangeCheck>,
+    pub failure: Option<CopyFailure>,
 }
 
 /// A look for changes.
 #[derive(Clone, Copy)]
-pub(crate) struct Look {
+pub(crate) struct ChangeCheck {
     pub began: Instant,
     pub next_not_before: Instant,
     pub second: Option<NodeId>,
@@ -65,12 +65,12 @@ pub(crate) struct Look {
     pub needs_repeat: bool,
 }
 
-pub(crate) struct Failure {
+pub(crate) struct CopyFailure {
     pub since: Instant,
     pub reason: String,
 }
 
-impl Failure {
+impl CopyFailure {
     /// Keeps the time of the first failure in a row.
     pub fn note<T>(failure: &mut Option<Self>, outcome: &Result<T, PlacementError>) {
         let since = failure.take().map_or_else(Instant::now, |failure| failure.since);

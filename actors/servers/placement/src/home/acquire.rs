@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use troupe_connections::upstream::Homes;
+use troupe_connections::upstream::HomeManager;
 use troupe_protocol::api::Severity;
 use troupe_protocol::cluster::{ClusterFormat, Placement};
 use troupe_protocol::error::{Code, Coded};
@@ -20,9 +20,9 @@ use troupe_store::replicated::WRITE_WITHIN;
 use super::transfer::open_archive;
 use crate::copies::archive;
 use crate::error::PlacementError;
-use crate::needs::{HomesInUse, Needs};
+use crate::needs::{HomesInUse, ServerRequirements};
 use crate::record::{FilesRecord, HomeCopy};
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 /// How long a start waits for a placement, or for a node that has its files: longer than a failure takes to be noticed.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -31,14 +31,14 @@ const AGAIN_AFTER: Duration = Duration::from_millis(200);
 const BEGINNINGS_MAX: usize = 8;
 
 /// What a server's homes are to be on this node.
-enum Source {
+enum HomeSource {
     /// The folder that is there.
     Own,
     /// A copy, or an empty folder; with the event that says how it differs from what the server had.
     Replaced(Option<HomeCopy>, Option<(Severity, String)>),
 }
 
-impl Homes for Shared {
+impl HomeManager for PlacementContext {
     fn before_start<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             let ready = self.wait_until_ready(server).await;
@@ -58,7 +58,7 @@ impl Homes for Shared {
     }
 }
 
-impl Shared {
+impl PlacementContext {
     async fn wait_until_ready(&self, name: &ServerName) -> Result<(), PlacementError> {
         let mut epochs = self.cluster.epochs();
         let patience = Deadline::within(PATIENCE);
@@ -119,7 +119,7 @@ impl Shared {
     /// Makes this node the holder of the files of a server that it may run.
     pub async fn acquire(&self, name: &ServerName) -> Result<(), PlacementError> {
         let local = self.local(name);
-        let is_acquired = |needs: &Needs, placement: &Placement| {
+        let is_acquired = |needs: &ServerRequirements, placement: &Placement| {
             self.upstreams
                 .processes(name)
                 .watch_writes(self.watches_writes(needs));
@@ -187,7 +187,11 @@ impl Shared {
         }
     }
 
-    async fn acquire_home(&self, needs: &Needs, placement: &Placement) -> Result<(), PlacementError> {
+    async fn acquire_home(
+        &self,
+        needs: &ServerRequirements,
+        placement: &Placement,
+    ) -> Result<(), PlacementError> {
         let name = &needs.name;
         let folders = self.folders(&needs.name)?;
         let before = self.files.get(&needs.key())?;
@@ -202,9 +206,11 @@ impl Shared {
         let mut event = None;
         match source {
             // The only member claims nothing from others, and so starts even with a full disk.
-            Source::Own if after.has_home() && self.cluster.membership().members.len() == 1 => return Ok(()),
-            Source::Own => std::fs::create_dir_all(folders.homes())?,
-            Source::Replaced(copy, mut said) => {
+            HomeSource::Own if after.has_home() && self.cluster.membership().members.len() == 1 => {
+                return Ok(());
+            }
+            HomeSource::Own => std::fs::create_dir_all(folders.homes())?,
+            HomeSource::Replaced(copy, mut said) => {
                 let advice = self.replace_homes(name, copy, &mut after).await?;
                 if let (Some((_, text)), Some(advice)) = (&mut said, advice) {
                     *text = format!("{text} {advice}");
@@ -235,9 +241,9 @@ impl Shared {
     /// For a server whose homes no node has claimed yet. `None` if this node should not either.
     async fn first_source(
         &self,
-        needs: &Needs,
+        needs: &ServerRequirements,
         placement: &Placement,
-    ) -> Result<Option<Source>, PlacementError> {
+    ) -> Result<Option<HomeSource>, PlacementError> {
         let name = &needs.name;
         // It may have run there a moment ago: as a stateless server, or with release 0.3.
         if let Some(moving) = placement.moving.as_ref().filter(|moving| moving.to == self.own) {
@@ -245,32 +251,32 @@ impl Shared {
                 .release_at(moving.from, name, self.cluster.membership().epoch)
                 .await?
             {
-                return Ok(Some(Source::Replaced(Some(last), None)));
+                return Ok(Some(HomeSource::Replaced(Some(last), None)));
             }
         }
         let has_never_run = needs.stays_with_files && !self.folders(name)?.homes().exists();
         // It does not start here. Without a claim it is free to go to a node that can run it.
         let stays_free =
             has_never_run && (!needs.is_enabled || self.upstreams.cannot_run(name).await.is_some());
-        Ok((!stays_free).then_some(Source::Own))
+        Ok((!stays_free).then_some(HomeSource::Own))
     }
 
     async fn source(
         &self,
-        needs: &Needs,
+        needs: &ServerRequirements,
         placement: &Placement,
         files: &FilesRecord,
-    ) -> Result<Source, PlacementError> {
+    ) -> Result<HomeSource, PlacementError> {
         let name = &needs.name;
         let membership = self.cluster.membership();
         let node = self.cluster.name_of(self.own);
         let holder = self.cluster.name_of(files.holder);
         if files.is_held_by(self.own) && self.folders(name)?.homes().exists() {
-            return Ok(Source::Own);
+            return Ok(HomeSource::Own);
         }
         if !files.is_restored && files.holder != self.own && membership.is_alive(files.holder) {
             if let Some(last) = self.release_at(files.holder, name, membership.epoch).await? {
-                return Ok(Source::Replaced(Some(last), None));
+                return Ok(HomeSource::Replaced(Some(last), None));
             }
         }
         if needs.home_out_of_reach(&membership).is_some() && placement.forced_to != Some(self.own) {
@@ -281,7 +287,7 @@ impl Shared {
             let text = format!(
                 "{name} starts on {node} with an empty home folder: its files on {holder} are not available."
             );
-            return Ok(Source::Replaced(None, Some((Severity::Warning, text))));
+            return Ok(HomeSource::Replaced(None, Some((Severity::Warning, text))));
         };
         let event = if files.is_restored {
             (
@@ -296,7 +302,7 @@ impl Shared {
             );
             (Severity::Warning, text)
         };
-        Ok(Source::Replaced(Some(copy), Some(event)))
+        Ok(HomeSource::Replaced(Some(copy), Some(event)))
     }
 
     /// Puts a copy, or an empty folder, in the place of the homes on this node, and notes that in their record. Returns the advice
@@ -378,7 +384,7 @@ impl Shared {
         }
     }
 
-    async fn note_written_here(&self, needs: &Needs) -> Result<(), PlacementError> {
+    async fn note_written_here(&self, needs: &ServerRequirements) -> Result<(), PlacementError> {
         let before = self.files.get(&needs.key())?;
         let mut after = before.clone().unwrap_or_else(|| FilesRecord::new(self.own));
         after.written_on = Some(self.own);

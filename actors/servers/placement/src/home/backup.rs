@@ -13,15 +13,15 @@ use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
-use super::folders::{Folders, link};
+use super::folders::{ServerFolders, link};
 use super::transfer::write_archive;
 use crate::copies::archive::homes_in;
 use crate::copies::chunker::chunks_of;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, write_list};
 use crate::error::PlacementError;
-use crate::needs::Needs;
+use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, key_of};
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -61,11 +61,11 @@ impl SavedHomes {
     }
 }
 
-impl Shared {
+impl PlacementContext {
     pub async fn save_homes(&self) -> Result<SavedHomes, PlacementError> {
         let folder = self.upstreams.temporary_folder()?;
         let registry = self.registry.view();
-        let servers: Vec<Needs> = registry
+        let servers: Vec<ServerRequirements> = registry
             .entries()
             .filter_map(|entry| self.needs_of(entry))
             .collect();
@@ -151,7 +151,7 @@ impl Shared {
     async fn import(
         &self,
         archive: &Path,
-        folders: Folders,
+        folders: ServerFolders,
         copy: &HomeCopy,
     ) -> Result<HomeCopy, PlacementError> {
         let mut copy = copy.clone();

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
-use troupe_blobs::{BlobBatch, BlobService, Pins};
+use troupe_blobs::{BlobBatch, BlobPins, BlobService};
 use troupe_connections::upstream::{HomeProcesses, mapped_inodes};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
@@ -13,26 +13,26 @@ use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
-use crate::copies::archive::Listing;
-use crate::copies::chunks::{CLOCK_TICK, Scan, SegmentCache};
+use crate::copies::archive::HomeListing;
+use crate::copies::chunks::{CLOCK_TICK, HomeScan, SegmentCache};
 use crate::copies::index::{HomeVersion, write_list};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 /// A copy is given up if it would pause the processes for longer.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// How long a capture waits for a moment between calls, and may then hold new calls until short ones have ended.
 #[derive(Clone, Copy)]
-pub(super) struct Patience {
+pub(super) struct CaptureWait {
     pub wait: Duration,
     pub hold: Duration,
 }
 
-pub(super) struct Capture {
+pub(super) struct HomeCapture {
     pub version: HomeVersion,
-    pub pins: Pins,
+    pub pins: BlobPins,
     pub chunks: Vec<BlobId>,
     /// Present if an equal stamp proves that nothing has changed since.
     pub stamp: Option<u64>,
@@ -41,7 +41,7 @@ pub(super) struct Capture {
     read_at: Instant,
 }
 
-impl Capture {
+impl HomeCapture {
     /// Makes this the home's newest version, unless a backup has read a later one meanwhile.
     pub fn note_in(&self, state: &HomeState) {
         let mut status = state.status.lock();
@@ -57,17 +57,17 @@ impl Capture {
 
 /// Reads one home. Its owner holds the home's cache, so no other task pauses its processes.
 pub(super) struct HomeReader<'a> {
-    shared: &'a Shared,
+    shared: &'a PlacementContext,
     server: &'a ServerName,
     home: &'a str,
     root: PathBuf,
     cache: tokio::sync::MutexGuard<'a, SegmentCache>,
     /// What was read while the processes ran.
-    pins: Pins,
+    pins: BlobPins,
 }
 
 /// The part of a reading that blocks.
-struct Reading {
+struct BlockingRead {
     blobs: BlobService,
     root: PathBuf,
     home: String,
@@ -76,7 +76,7 @@ struct Reading {
     taken_at: Timestamp,
 }
 
-impl Shared {
+impl PlacementContext {
     pub(super) async fn home_reader<'a>(
         &'a self,
         server: &'a ServerName,
@@ -89,7 +89,7 @@ impl Shared {
             home,
             root: self.folders(server)?.homes(),
             cache: state.cache.lock().await,
-            pins: Pins::default(),
+            pins: BlobPins::default(),
         })
     }
 }
@@ -114,9 +114,9 @@ impl HomeReader<'_> {
     /// Pauses the processes, and stores what has changed since [`read_ahead`](Self::read_ahead).
     pub async fn capture(
         &mut self,
-        patience: Patience,
+        patience: CaptureWait,
         accepts_running_call: bool,
-    ) -> Result<Capture, PlacementError> {
+    ) -> Result<HomeCapture, PlacementError> {
         let calls = self.processes().calls;
         let held = calls.hold_when_idle(patience.wait, patience.hold).await;
         let is_during_call = held.is_none();
@@ -143,8 +143,8 @@ impl HomeReader<'_> {
         &mut self,
         processes: Vec<u32>,
         is_paused: bool,
-    ) -> Result<(Result<Capture, PlacementError>, BlobBatch), PlacementError> {
-        let reading = Reading {
+    ) -> Result<(Result<HomeCapture, PlacementError>, BlobBatch), PlacementError> {
+        let reading = BlockingRead {
             blobs: self.shared.blobs.clone(),
             root: self.root.clone(),
             home: self.home.to_owned(),
@@ -168,12 +168,12 @@ impl HomeReader<'_> {
     }
 }
 
-impl Reading {
-    fn read(&self, cache: &mut SegmentCache, batch: &mut BlobBatch) -> Result<Capture, PlacementError> {
+impl BlockingRead {
+    fn read(&self, cache: &mut SegmentCache, batch: &mut BlobBatch) -> Result<HomeCapture, PlacementError> {
         let listed_at = SystemTime::now();
-        let listing = Listing::of_home(&self.root, &self.home, u64::MAX)?;
+        let listing = HomeListing::of_home(&self.root, &self.home, u64::MAX)?;
         let mapped: HashSet<u64> = self.processes.iter().copied().flat_map(mapped_inodes).collect();
-        let scan = Scan {
+        let scan = HomeScan {
             listing: &listing,
             listed_at,
             mapped_inodes: &mapped,
@@ -181,16 +181,16 @@ impl Reading {
         let chunks = scan.chunks(cache, batch)?;
         let stamp = listing.stamp();
         // A process that is starting is not paused.
-        if self.is_paused && Listing::of_home(&self.root, &self.home, u64::MAX)?.stamp() != stamp {
+        if self.is_paused && HomeListing::of_home(&self.root, &self.home, u64::MAX)?.stamp() != stamp {
             return Err(PlacementError::Changed);
         }
-        Ok(Capture {
+        Ok(HomeCapture {
             version: HomeVersion {
                 list: write_list(&chunks, batch)?,
                 bytes: listing.bytes,
                 taken_at: self.taken_at,
             },
-            pins: Pins::default(),
+            pins: BlobPins::default(),
             chunks,
             stamp: scan.has_reliable_stamp().then_some(stamp),
             is_during_call: false,
@@ -200,6 +200,6 @@ impl Reading {
     }
 }
 
-async fn finish(batch: BlobBatch) -> Result<Pins, PlacementError> {
+async fn finish(batch: BlobBatch) -> Result<BlobPins, PlacementError> {
     try_blocking(move || Ok(batch.finish()?)).await
 }

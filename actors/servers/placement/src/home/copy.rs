@@ -14,15 +14,15 @@ use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 
-use super::capture::{Capture, PAUSE_MAX, Patience};
-use crate::copies::archive::Listing;
+use super::capture::{CaptureWait, HomeCapture, PAUSE_MAX};
+use crate::copies::archive::HomeListing;
 use crate::copies::chunker::CHUNK_BYTES_AVERAGE;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
-use crate::copies::state::{CopyState, Failure, HomeState, Look, Publishing};
+use crate::copies::state::{ChangeCheck, CopyFailure, CopyState, HomeState, PublishState};
 use crate::error::PlacementError;
-use crate::needs::Needs;
-use crate::record::{CopyLayout, FilesRecord, HomeCopy, Trouble};
-use crate::shared::Shared;
+use crate::needs::ServerRequirements;
+use crate::record::{CopyLayout, CopyProblem, FilesRecord, HomeCopy};
+use crate::shared::PlacementContext;
 
 /// The shortest time between two copies of a home.
 const COPY_EVERY: Duration = Duration::from_secs(2);
@@ -34,7 +34,7 @@ const LOOK_SHARE: u32 = 20;
 const PAUSE_SHARE: u32 = 10;
 /// The time between two looks at a home that is not copied, or that no process uses.
 const LOOK_AT_LEAST_EVERY: Duration = Duration::from_secs(30);
-const PATIENCE: Patience = Patience {
+const PATIENCE: CaptureWait = CaptureWait {
     wait: Duration::from_secs(1),
     hold: Duration::from_millis(100),
 };
@@ -55,9 +55,9 @@ fn time_to_send(bytes: u64) -> Duration {
     Duration::from_secs_f64(bytes as f64 / COPIED_BYTES_PER_S)
 }
 
-impl Shared {
+impl PlacementContext {
     /// The record of a server whose homes this node holds.
-    pub(super) fn held_files<'a>(&self, needs: &'a Needs) -> Option<&'a FilesRecord> {
+    pub(super) fn held_files<'a>(&self, needs: &'a ServerRequirements) -> Option<&'a FilesRecord> {
         needs
             .files
             .as_ref()
@@ -123,13 +123,13 @@ impl Shared {
             .while_here(name, self.copy_if_changed(name, home, &held, &state))
             .await;
         let mut status = state.status.lock();
-        Failure::note(&mut status.failure, &copied);
+        CopyFailure::note(&mut status.failure, &copied);
         let rest = match &copied {
             Ok(rest) => *rest,
             Err(PlacementError::PauseTooLong) => PAUSE_MAX * PAUSE_SHARE,
             Err(_) => began.elapsed().clamp(COPY_EVERY, LOOK_AT_LEAST_EVERY),
         };
-        status.last_look = Some(Look {
+        status.last_look = Some(ChangeCheck {
             began,
             next_not_before: Instant::now() + rest,
             second: held.second,
@@ -218,17 +218,21 @@ impl Shared {
         Ok(rest.max(COPY_EVERY))
     }
 
-    pub(super) async fn list_home(&self, name: &ServerName, home: &str) -> Result<Listing, PlacementError> {
+    pub(super) async fn list_home(
+        &self,
+        name: &ServerName,
+        home: &str,
+    ) -> Result<HomeListing, PlacementError> {
         let root = self.folders(name)?.homes();
         let home = home.to_owned();
         let bytes_max = self.home_bytes_max;
-        try_blocking(move || Ok(Listing::of_home(&root, &home, bytes_max)?)).await
+        try_blocking(move || Ok(HomeListing::of_home(&root, &home, bytes_max)?)).await
     }
 
     /// An estimate. A first version counts as nothing, so that the changes after it do not wait.
     async fn changed_bytes(
         &self,
-        capture: &Capture,
+        capture: &HomeCapture,
         earlier: Option<&HomeVersion>,
     ) -> Result<u64, PlacementError> {
         let Some(list) = earlier.map(|version| version.list.clone()) else {
@@ -246,7 +250,7 @@ impl Shared {
         &self,
         name: &ServerName,
         home: &str,
-        capture: &Capture,
+        capture: &HomeCapture,
         second: NodeId,
     ) -> Result<(), PlacementError> {
         if !self.has_chunked_copies() {
@@ -283,14 +287,14 @@ impl Shared {
             // Without a limit to its age, it would be worse than none.
             after.copy = None;
             after.revertible = None;
-            after.trouble = Some(Trouble::TooLarge);
+            after.trouble = Some(CopyProblem::TooLarge);
         } else if has_all_sizes || after.trouble.is_none() {
             if let Some(second) = held.second
                 && publishing.not_before.is_none_or(|at| Instant::now() >= at)
             {
                 let renewing = self.renew_index(name, &homes, second, &mut publishing, &mut after);
                 let renewed = self.while_here(name, renewing).await;
-                Failure::note(&mut publishing.failure, &renewed);
+                CopyFailure::note(&mut publishing.failure, &renewed);
                 if let Err(error) = renewed {
                     tracing::debug!(server = %name, %error, "cannot renew the copy of a server's files yet");
                     publishing.not_before = Some(Instant::now() + COPY_EVERY);
@@ -315,7 +319,7 @@ impl Shared {
         name: &ServerName,
         homes: &BTreeMap<String, Arc<HomeState>>,
         second: NodeId,
-        publishing: &mut Publishing,
+        publishing: &mut PublishState,
         files: &mut FilesRecord,
     ) -> Result<(), PlacementError> {
         let latest = publishing
@@ -407,10 +411,13 @@ fn copied_at(homes: &BTreeMap<String, Arc<HomeState>>, index: &CopyIndex) -> Opt
     Some(copied_at)
 }
 
-fn lasting_failure(homes: &BTreeMap<String, Arc<HomeState>>, publishing: &Publishing) -> Option<Trouble> {
-    let trouble = |failure: Option<&Failure>| {
+fn lasting_failure(
+    homes: &BTreeMap<String, Arc<HomeState>>,
+    publishing: &PublishState,
+) -> Option<CopyProblem> {
+    let trouble = |failure: Option<&CopyFailure>| {
         let failure = failure.filter(|failure| failure.since.elapsed() > FAILING_TOLERATED)?;
-        Some(Trouble::Failing(shortened(&failure.reason, REASON_CHARS_MAX)))
+        Some(CopyProblem::Failing(shortened(&failure.reason, REASON_CHARS_MAX)))
     };
     let of_home = homes
         .values()

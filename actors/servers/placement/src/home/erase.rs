@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use troupe_blobs::BlobService;
-use troupe_connections::upstream::Owner;
+use troupe_connections::upstream::ConnectionOwner;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 use troupe_store::files::remove_foreign_folder;
@@ -16,20 +16,20 @@ use super::snapshot::SNAPSHOTS;
 use crate::copies::archive::homes_in;
 use crate::copies::index::CopyIndex;
 use crate::error::PlacementError;
-use crate::needs::Needs;
+use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, HomeCopy};
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 /// The homes of a person.
 #[derive(Clone)]
-struct Unwanted {
+struct ErasedHomes {
     /// How their names end.
     endings: Vec<String>,
     spared_from: Option<SystemTime>,
     blobs: BlobService,
 }
 
-impl Unwanted {
+impl ErasedHomes {
     fn is_home(&self, name: &Path) -> bool {
         let name = name.to_string_lossy();
         self.endings.iter().any(|ending| name.ends_with(ending.as_str()))
@@ -87,7 +87,7 @@ impl Unwanted {
     }
 }
 
-impl Shared {
+impl PlacementContext {
     /// See [`PlacementHandle::erase_homes`](crate::PlacementHandle::erase_homes).
     pub async fn erase_homes(
         &self,
@@ -99,15 +99,15 @@ impl Shared {
         };
         let mut endings = Vec::new();
         for identity in identities {
-            endings.push(format!("-{}", Owner::Identity(identity).digest()));
+            endings.push(format!("-{}", ConnectionOwner::Identity(identity).digest()));
         }
-        let unwanted = Unwanted {
+        let unwanted = ErasedHomes {
             endings,
             spared_from,
             blobs: self.blobs.clone(),
         };
         let registry = self.registry.view();
-        let servers: Vec<Needs> = registry
+        let servers: Vec<ServerRequirements> = registry
             .entries()
             .filter_map(|entry| self.needs_of(entry))
             .collect();
@@ -119,7 +119,7 @@ impl Shared {
             let _folders = local.folders.write().await;
             let needs = name.as_ref().and_then(|name| self.needs(name));
             let clearing = unwanted.clone();
-            let needed = needs.as_ref().and_then(Needs::needed_copy).cloned();
+            let needed = needs.as_ref().and_then(ServerRequirements::needed_copy).cloned();
             let is_in_needed = try_blocking(move || clearing.clear(&folder, needed.as_ref())).await?;
             if is_in_needed && let Some(needs) = needs {
                 is_done = false;
@@ -136,7 +136,7 @@ impl Shared {
     }
 
     /// The copy has other people's homes, too, so it stays until its holder has renewed it, unless no second node takes a new one.
-    async fn drop_unrenewable_copy(&self, needs: &Needs) -> Result<(), PlacementError> {
+    async fn drop_unrenewable_copy(&self, needs: &ServerRequirements) -> Result<(), PlacementError> {
         let second = self.placement_of(needs).and_then(|placement| placement.second);
         let Some(before) = self.held_files(needs) else {
             return Ok(());

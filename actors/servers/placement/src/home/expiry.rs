@@ -11,12 +11,12 @@ use troupe_store::replicated::WRITE_WITHIN;
 
 use super::snapshot;
 use crate::error::PlacementError;
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 
 /// Never returns.
-pub(crate) async fn run(shared: Arc<Shared>) {
+pub(crate) async fn run(shared: Arc<PlacementContext>) {
     let mut ticker = Ticker::new(LOOK_EVERY);
     loop {
         ticker.tick().await;
@@ -26,7 +26,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     }
 }
 
-pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError> {
+pub(crate) async fn delete_expired(shared: &PlacementContext) -> Result<(), PlacementError> {
     shared.upstreams.remove_outdated_homes();
     let registry = &shared.registry;
     for summary in registry.set_aside().all()? {

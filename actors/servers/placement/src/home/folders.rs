@@ -18,10 +18,10 @@ use troupe_store::BlobId;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
 
-use crate::copies::archive::Listing;
+use crate::copies::archive::HomeListing;
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy};
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 pub(super) const SET_ASIDE: &str = ".set-aside";
 const COPIES: &str = "copies";
@@ -31,20 +31,20 @@ const UNUSED_COPY_KEPT: Duration = Duration::from_secs(30);
 
 /// The folder of one server on this node.
 #[derive(Debug, Clone)]
-pub(crate) struct Folders {
+pub(crate) struct ServerFolders {
     server: ServerName,
     folder: PathBuf,
 }
 
-impl Shared {
-    pub fn folders(&self, server: &ServerName) -> Result<Folders, PlacementError> {
+impl PlacementContext {
+    pub fn folders(&self, server: &ServerName) -> Result<ServerFolders, PlacementError> {
         let folder = self.upstreams.folder_of(server).ok_or(PlacementError::NotHere)?;
         let server = server.clone();
-        Ok(Folders { server, folder })
+        Ok(ServerFolders { server, folder })
     }
 }
 
-impl Folders {
+impl ServerFolders {
     /// For a server that is not registered yet.
     pub(super) fn named(mut self, folder: &str) -> Self {
         self.folder.set_file_name(folder);
@@ -113,10 +113,10 @@ impl Folders {
         if !homes.exists() {
             return Ok(None);
         }
-        let is_superseded = |listing: Listing| {
+        let is_superseded = |listing: HomeListing| {
             !listing.has_files() || listing.pack(io::sink()).is_ok_and(|id| superseded.contains(&id))
         };
-        if Listing::of(&homes, u64::MAX).is_ok_and(is_superseded) {
+        if HomeListing::of(&homes, u64::MAX).is_ok_and(is_superseded) {
             // In one step, so that no half of them is ever taken for the homes.
             fs::rename(&homes, self.temporary()?.path().join("deleted"))?;
             return Ok(None);

@@ -4,20 +4,20 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt};
-use troupe_blobs::Pins;
+use troupe_blobs::BlobPins;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 
-use super::capture::Patience;
+use super::capture::CaptureWait;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
-use crate::needs::Needs;
+use crate::needs::ServerRequirements;
 use crate::record::{FilesRecord, HomeCopy};
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
-const PATIENCE: Patience = Patience {
+const PATIENCE: CaptureWait = CaptureWait {
     wait: Duration::from_secs(2),
     hold: Duration::from_secs(2),
 };
@@ -32,10 +32,10 @@ struct QuietHome {
     versions: HomeVersions,
     /// Whether the version is an earlier one, or absent, because the home's calls did not end.
     is_outdated: bool,
-    _pins: Pins,
+    _pins: BlobPins,
 }
 
-impl Needs {
+impl ServerRequirements {
     /// The copy that the nodes must keep.
     pub(super) fn needed_copy(&self) -> Option<&HomeCopy> {
         if !self.is_carried() {
@@ -45,8 +45,8 @@ impl Needs {
     }
 }
 
-impl Shared {
-    /// See [`Question::Release`](crate::wire::Question::Release).
+impl PlacementContext {
+    /// See [`Question::Release`](crate::wire::PlacementRequest::Release).
     pub async fn release(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
         let local = self.local(name);
         let processes = self.upstreams.processes(name);
@@ -75,7 +75,7 @@ impl Shared {
         Ok(Some(copy))
     }
 
-    /// See [`Question::Copy`](crate::wire::Question::Copy).
+    /// See [`Question::Copy`](crate::wire::PlacementRequest::Copy).
     pub async fn copy_for_backup(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
         let local = self.local(name);
         let _folders = local.folders.read().await;
@@ -134,7 +134,7 @@ impl Shared {
     ) -> Result<QuietHome, PlacementError> {
         versions.during_call = None;
         let mut is_outdated = true;
-        let mut pins = Pins::default();
+        let mut pins = BlobPins::default();
         for _ in 0..ATTEMPTS_MAX {
             let mut reader = self.home_reader(server, &name, state).await?;
             let ahead = reader.read_ahead().await?.map(|(list, _)| list);

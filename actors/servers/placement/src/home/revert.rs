@@ -12,15 +12,15 @@ use troupe_store::replicated::WRITE_WITHIN;
 use crate::copies::archive;
 use crate::copies::index::{ArchiveReader, HomeVersion, HomeVersions};
 use crate::error::PlacementError;
-use crate::record::{CopyLayout, HomeCopy, Revertible};
-use crate::shared::Shared;
+use crate::record::{CopyLayout, HomeCopy, RevertibleFailover};
+use crate::shared::PlacementContext;
 
 const REVERTIBLE_FOR: Duration = Duration::from_hours(7 * 24);
 
 /// A copy in which a home was taken during a call.
 pub(super) struct CopyDuringCall {
     /// Absent if no such home has a version between calls.
-    pub revertible: Option<Revertible>,
+    pub revertible: Option<RevertibleFailover>,
 }
 
 impl CopyDuringCall {
@@ -37,7 +37,7 @@ impl CopyDuringCall {
     }
 }
 
-impl Shared {
+impl PlacementContext {
     /// For a copy on this node; `None` if all its homes were taken between calls.
     pub(super) async fn during_call(
         &self,
@@ -52,7 +52,7 @@ impl Shared {
         }
         let safer = index.homes.values().filter_map(HomeVersions::safer);
         let oldest = safer.map(|version| version.taken_at).min();
-        let revertible = oldest.map(|taken_at| Revertible {
+        let revertible = oldest.map(|taken_at| RevertibleFailover {
             copy: copy.id.clone(),
             taken_at,
             until: clock::now().plus(REVERTIBLE_FOR),

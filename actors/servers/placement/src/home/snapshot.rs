@@ -16,25 +16,25 @@ use troupe_sandbox::copy_missing;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
 
-use super::folders::{Folders, entries};
+use super::folders::{ServerFolders, entries};
 use crate::error::PlacementError;
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 pub(super) const SNAPSHOTS: &str = ".upgrades";
 const KEPT_FOR: Duration = Duration::from_hours(7 * 24);
 
 /// The homes of one server on this node, and their snapshots.
 pub struct HomeSnapshots {
-    shared: Arc<Shared>,
+    shared: Arc<PlacementContext>,
     server: ServerName,
-    folders: Folders,
+    folders: ServerFolders,
     /// The name of the home that all callers share.
     shared_home: String,
 }
 
 impl HomeSnapshots {
     /// `None` for a server without homes on this node.
-    pub(crate) fn of(shared: &Arc<Shared>, server: &ServerEntry) -> Option<Self> {
+    pub(crate) fn of(shared: &Arc<PlacementContext>, server: &ServerEntry) -> Option<Self> {
         let folders = shared.folders(&server.name).ok()?;
         folders.has_home_of(server.created_at).then(|| Self {
             shared: Arc::clone(shared),

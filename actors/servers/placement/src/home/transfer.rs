@@ -5,21 +5,21 @@ use std::fs::File;
 use std::io::{self, BufWriter, Read, Write};
 use std::path::Path;
 
-use troupe_blobs::{BlobError, BlobOwner, BlobService, Pins};
+use troupe_blobs::{BlobError, BlobOwner, BlobPins, BlobService};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
-use super::folders::{Folders, indexes_in, unfinished_in};
-use crate::copies::archive::Digesting;
+use super::folders::{ServerFolders, indexes_in, unfinished_in};
+use crate::copies::archive::DigestStream;
 use crate::copies::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy};
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
-impl Shared {
+impl PlacementContext {
     /// Whether all members know copies in chunks.
     pub(super) fn has_chunked_copies(&self) -> bool {
         self.cluster.membership().format() >= ClusterFormat::V5
@@ -66,10 +66,10 @@ impl Shared {
         &self,
         server: &ServerName,
         copy: &HomeCopy,
-    ) -> Result<Pins, PlacementError> {
+    ) -> Result<BlobPins, PlacementError> {
         if copy.layout == CopyLayout::Archive {
             self.fetch_archive(server, copy).await?;
-            return Ok(Pins::default());
+            return Ok(BlobPins::default());
         }
         let membership = self.cluster.membership();
         let mut nodes = copy.nodes.clone();
@@ -145,7 +145,7 @@ impl Shared {
 /// The archive of a copy that is on this node. Blocks.
 pub(super) fn open_archive(
     blobs: &BlobService,
-    folders: &Folders,
+    folders: &ServerFolders,
     copy: &HomeCopy,
 ) -> Result<Box<dyn Read>, PlacementError> {
     if copy.layout == CopyLayout::Archive {
@@ -165,7 +165,7 @@ pub(super) fn write_archive(
     blobs.check_space(index.bytes())?;
     let newest: Vec<HomeVersion> = index.newest().cloned().collect();
     let file = unfinished_in(folder)?;
-    let mut written = Digesting::new(BufWriter::new(file.as_file()));
+    let mut written = DigestStream::new(BufWriter::new(file.as_file()));
     let bytes = io::copy(&mut ArchiveReader::of(blobs, &newest)?, &mut written)?;
     written.flush()?;
     let id = written.id()?;
@@ -178,7 +178,7 @@ pub(super) fn write_archive(
     })
 }
 
-impl BlobOwner for Shared {
+impl BlobOwner for PlacementContext {
     /// The blobs of all copies that a folder on this node names, also of removed servers, and of the versions that wait for one.
     fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
         let mut needed = HashSet::new();

@@ -14,13 +14,13 @@ use troupe_store::BlobId;
 use super::folders::{renew, unfinished_in};
 use crate::error::PlacementError;
 use crate::record::HomeCopy;
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 const PIECE_BYTES: usize = 192 * 1024;
 /// Pieces under way at the same time, so that a distant node is hardly slower than a near one.
 const PIECES_AT_ONCE: usize = 16;
 
-impl Shared {
+impl PlacementContext {
     /// A piece of an archive on this node.
     pub async fn read_piece(
         &self,

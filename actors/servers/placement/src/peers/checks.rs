@@ -14,7 +14,7 @@ use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 
-use crate::shared::Shared;
+use crate::shared::PlacementContext;
 
 /// How long after the beginning of a server's first check questions wait for it.
 const FIRST_AWAITED: Duration = Duration::from_secs(1);
@@ -28,31 +28,31 @@ const NAMES_LOGGED_MAX: usize = 5;
 
 /// The result of a check.
 #[derive(Debug, Clone)]
-pub(super) struct Findings {
+pub(super) struct CheckFindings {
     pub cannot_run: Option<String>,
     pub has_home_folder: bool,
 }
 
 /// The latest check of each server. Cached.
 #[derive(Default)]
-pub(super) struct Checks {
+pub(super) struct ServerChecks {
     /// Dropping a set ends its only task.
-    latest: Mutex<HashMap<ServerName, (Check, JoinSet<()>)>>,
+    latest: Mutex<HashMap<ServerName, (ServerCheck, JoinSet<()>)>>,
     logged_at: Mutex<Option<Instant>>,
 }
 
 #[derive(Clone)]
-pub(super) struct Check {
+pub(super) struct ServerCheck {
     entry: Arc<ServerEntry>,
     began: Instant,
-    findings: watch::Receiver<Option<Findings>>,
+    findings: watch::Receiver<Option<CheckFindings>>,
     /// Of the check before, if the entry is still the same.
-    former: Option<Findings>,
+    former: Option<CheckFindings>,
 }
 
-impl Checks {
+impl ServerChecks {
     /// Begins a check of the server, unless one is running.
-    pub fn begin(&self, shared: &Shared, entry: Arc<ServerEntry>) -> Check {
+    pub fn begin(&self, shared: &PlacementContext, entry: Arc<ServerEntry>) -> ServerCheck {
         let mut latest = self.latest.lock();
         let mut former = None;
         if let Some((check, _)) = latest.get(&entry.name)
@@ -70,7 +70,7 @@ impl Checks {
         task.spawn(async move {
             sender.send_replace(Some(finding.await));
         });
-        let check = Check {
+        let check = ServerCheck {
             entry,
             began: Instant::now(),
             findings,
@@ -80,7 +80,7 @@ impl Checks {
         check
     }
 
-    pub fn forget_removed_servers(&self, shared: &Shared) {
+    pub fn forget_removed_servers(&self, shared: &PlacementContext) {
         let registry = shared.registry.view();
         let mut latest = self.latest.lock();
         latest.retain(|name, _| registry.entry(name.as_str()).is_some());
@@ -113,9 +113,9 @@ impl Checks {
     }
 }
 
-impl Check {
+impl ServerCheck {
     /// `None` if nothing is known yet.
-    pub async fn findings(mut self, deadline: Deadline) -> Option<Findings> {
+    pub async fn findings(mut self, deadline: Deadline) -> Option<CheckFindings> {
         let awaited = match self.former {
             Some(_) => LATER_AWAITED,
             None => FIRST_AWAITED,
@@ -128,7 +128,7 @@ impl Check {
         if self.began.elapsed() < FAILED_AFTER {
             return self.former;
         }
-        Some(Findings {
+        Some(CheckFindings {
             cannot_run: Some("the sandbox or a file system does not respond".to_owned()),
             has_home_folder: self.former.is_some_and(|former| former.has_home_folder),
         })
@@ -140,14 +140,14 @@ impl Check {
     }
 }
 
-fn find(shared: &Shared, entry: &ServerEntry) -> impl Future<Output = Findings> + use<> {
+fn find(shared: &PlacementContext, entry: &ServerEntry) -> impl Future<Output = CheckFindings> + use<> {
     let upstreams = shared.upstreams.clone();
     let folders = shared.folders(&entry.name);
     let name = entry.name.clone();
     let registered_at = entry.created_at;
     async move {
         let has_home = move || folders.is_ok_and(|folders| folders.has_home_of(registered_at));
-        Findings {
+        CheckFindings {
             has_home_folder: blocking(has_home).await.unwrap_or(false),
             cannot_run: upstreams.cannot_run(&name).await,
         }

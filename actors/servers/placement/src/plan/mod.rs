@@ -19,7 +19,7 @@ use troupe_protocol::cluster::{Address, EntityKind, MemberState, Membership, Pla
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 
-use crate::needs::Needs;
+use crate::needs::ServerRequirements;
 
 /// How long no planned move goes to a node at which one has failed.
 const FAILURE_COUNTS_MS: i64 = 10 * 60 * 1_000;
@@ -27,7 +27,7 @@ const FAILURE_COUNTS_MS: i64 = 10 * 60 * 1_000;
 /// What a node says about a server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Report {
+pub(crate) struct NodeReport {
     pub cannot_run: Option<String>,
     pub is_started: bool,
     pub is_idle: bool,
@@ -36,9 +36,9 @@ pub(crate) struct Report {
 
 /// The number of enabled servers on each node, after the moves that are under way.
 #[derive(Debug, Default)]
-pub(crate) struct Loads(BTreeMap<NodeId, usize>);
+pub(crate) struct NodeLoads(BTreeMap<NodeId, usize>);
 
-impl Loads {
+impl NodeLoads {
     pub fn add(&mut self, placement: &Placement) {
         for node in future_nodes(placement) {
             *self.0.entry(node).or_default() += 1;
@@ -89,19 +89,19 @@ pub(crate) fn give_up(placement: &mut Placement, reason: String, now: Timestamp)
 }
 
 /// What is known for the plan of one server.
-pub(crate) struct Plan<'a> {
-    pub needs: &'a Needs,
+pub(crate) struct PlanInput<'a> {
+    pub needs: &'a ServerRequirements,
     pub membership: &'a Membership,
     /// Of the nodes that have answered.
-    pub reports: &'a BTreeMap<NodeId, Report>,
+    pub reports: &'a BTreeMap<NodeId, NodeReport>,
     /// Without this server.
-    pub loads: &'a Loads,
+    pub loads: &'a NodeLoads,
     /// The nodes that have been up for long enough that their servers return.
     pub long_up: &'a BTreeSet<NodeId>,
     pub now: Timestamp,
 }
 
-impl Plan<'_> {
+impl PlanInput<'_> {
     /// The next placement; `None` while the server can have none.
     pub fn next(&self, current: Option<&Placement>) -> Option<Placement> {
         let mut placement = match current {

@@ -3,9 +3,9 @@
 use troupe_protocol::cluster::Placement;
 use troupe_protocol::id::NodeId;
 
-use super::Plan;
+use super::PlanInput;
 
-impl Plan<'_> {
+impl PlanInput<'_> {
     pub(super) fn place_single(&self, placement: &mut Placement) {
         if placement.nodes.len() > 1 {
             let reason = "it is no longer stateless".to_owned();

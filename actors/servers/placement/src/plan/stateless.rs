@@ -5,9 +5,9 @@
 use troupe_protocol::cluster::Placement;
 use troupe_protocol::id::NodeId;
 
-use super::Plan;
+use super::PlanInput;
 
-impl Plan<'_> {
+impl PlanInput<'_> {
     pub(super) fn place_replicas(&self, placement: &mut Placement) {
         self.resize(placement);
         for replica in 0..placement.nodes.len() {

@@ -3,7 +3,7 @@ use troupe_protocol::server::ServerName;
 use troupe_store::BlobId;
 
 use super::*;
-use crate::record::{FilesRecord, HomeCopy, Trouble};
+use crate::record::{CopyProblem, FilesRecord, HomeCopy};
 
 fn id(number: u8) -> NodeId {
     format!("{number:026}").parse().unwrap()
@@ -11,17 +11,17 @@ fn id(number: u8) -> NodeId {
 
 /// A cluster whose nodes can all run one server, which is idle.
 struct World {
-    needs: Needs,
+    needs: ServerRequirements,
     membership: Membership,
-    reports: BTreeMap<NodeId, Report>,
-    loads: Loads,
+    reports: BTreeMap<NodeId, NodeReport>,
+    loads: NodeLoads,
     long_up: BTreeSet<NodeId>,
     placement: Option<Placement>,
 }
 
 impl World {
     fn new(nodes: u8) -> Self {
-        let needs = Needs {
+        let needs = ServerRequirements {
             name: ServerName::new("notes").unwrap(),
             folder: "notes".to_owned(),
             former_names: Vec::new(),
@@ -42,7 +42,7 @@ impl World {
             needs,
             membership: Membership::default(),
             reports: BTreeMap::new(),
-            loads: Loads::default(),
+            loads: NodeLoads::default(),
             long_up: BTreeSet::new(),
             placement: None,
         };
@@ -63,9 +63,9 @@ impl World {
             joined_at: Timestamp::from_unix_ms(0),
         };
         self.membership.members.insert(id(number), member);
-        let report = Report {
+        let report = NodeReport {
             is_idle: true,
-            ..Report::default()
+            ..NodeReport::default()
         };
         self.reports.insert(id(number), report);
     }
@@ -74,7 +74,7 @@ impl World {
         self.membership.members.get_mut(&id(number)).unwrap().state = state;
     }
 
-    fn report(&mut self, number: u8) -> &mut Report {
+    fn report(&mut self, number: u8) -> &mut NodeReport {
         self.reports.get_mut(&id(number)).unwrap()
     }
 
@@ -83,7 +83,7 @@ impl World {
     }
 
     fn step(&mut self) -> Option<Placement> {
-        let plan = Plan {
+        let plan = PlanInput {
             needs: &self.needs,
             membership: &self.membership,
             reports: &self.reports,
@@ -129,7 +129,7 @@ fn copy_on(nodes: &[u8]) -> Option<HomeCopy> {
 #[test]
 fn a_new_server_goes_to_the_emptiest_node_that_can_run_it_and_stays_there() {
     let mut world = World::new(3);
-    world.loads = Loads([(id(1), 2), (id(2), 1)].into());
+    world.loads = NodeLoads([(id(1), 2), (id(2), 1)].into());
     world.report(3).cannot_run = Some("the program is missing".to_owned());
     assert_eq!(world.settle(), [id(2)]);
     world.join(4);
@@ -212,7 +212,7 @@ fn a_home_fails_over_only_from_a_copy_and_never_after_a_planned_stop() {
 
     files.copy = copy_on(&[1, 2, 3]);
     world.needs.files = Some(FilesRecord {
-        trouble: Some(Trouble::TooLarge),
+        trouble: Some(CopyProblem::TooLarge),
         ..files.clone()
     });
     assert_eq!(world.settle(), [id(1)]);
@@ -285,7 +285,7 @@ fn only_a_stateless_server_moves_for_balance_and_not_during_a_session() {
     let mut world = World::new(1);
     world.settle();
     world.join(2);
-    world.loads = Loads([(id(1), 1)].into());
+    world.loads = NodeLoads([(id(1), 1)].into());
     assert_eq!(world.settle(), [id(1)]);
     world.needs.is_stateless = true;
     world.needs.is_shared = false;

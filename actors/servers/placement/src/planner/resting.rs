@@ -8,24 +8,24 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::{Membership, Placement};
 use troupe_protocol::server::ServerName;
 
-use crate::needs::Needs;
+use crate::needs::ServerRequirements;
 
 /// Programs and paths come and go without notice.
 const ALL_ASKED_EVERY: Duration = Duration::from_secs(30);
 
-pub(super) struct Resting {
+pub(super) struct RestingServers {
     all_asked_at: Instant,
     membership: Arc<Membership>,
     servers: BTreeMap<ServerName, RestingServer>,
 }
 
 struct RestingServer {
-    needs: Needs,
+    needs: ServerRequirements,
     entry_revision: u64,
     placement_revision: u64,
 }
 
-impl Resting {
+impl RestingServers {
     pub fn new(membership: Arc<Membership>) -> Self {
         Self {
             all_asked_at: Instant::now(),
@@ -50,7 +50,7 @@ impl Resting {
     }
 
     /// For a placement that the plan has left as it is, with the reports of all nodes.
-    pub fn insert(&mut self, needs: &Needs, entry_revision: u64, placement: &Placement) {
+    pub fn insert(&mut self, needs: &ServerRequirements, entry_revision: u64, placement: &Placement) {
         // Its plan depends on the other servers, for balance.
         if needs.is_stateless {
             return;
@@ -63,7 +63,7 @@ impl Resting {
         self.servers.insert(needs.name.clone(), server);
     }
 
-    pub fn contains(&self, needs: &Needs, entry_revision: u64, placement: &Placement) -> bool {
+    pub fn contains(&self, needs: &ServerRequirements, entry_revision: u64, placement: &Placement) -> bool {
         self.servers.get(&needs.name).is_some_and(|server| {
             server.needs == *needs
                 && server.entry_revision == entry_revision

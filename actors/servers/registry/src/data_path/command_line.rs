@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use troupe_outbound::programs::is_for_installation;
-use troupe_outbound::runner::Runner;
+use troupe_outbound::runner::PackageRunner;
 use troupe_protocol::command_paths::is_relative;
 
 /// Programs whose first operand is the code that they run. Without a version at the end.
@@ -118,7 +118,7 @@ impl CommandLine {
             paths.extend(self.in_arguments(rest));
             return paths;
         }
-        if let Some(runner) = Runner::of(program, args) {
+        if let Some(runner) = PackageRunner::of(program, args) {
             return self.in_arguments(&runner.args);
         }
         if has(LAUNCHERS, name) {

@@ -16,7 +16,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ClearText, DataPath, Operation, Transport};
 
 use crate::secrets::SecretSealer;
-use crate::state::{Change, RegistryState};
+use crate::state::{RegistryChange, RegistryState};
 use command_line::{CommandLine, NamedPath};
 
 /// Stands for a secret that is personal, in a source outside of Troupe, or not set.
@@ -33,7 +33,7 @@ pub(crate) struct DataPaths<'a> {
 
 impl DataPaths<'_> {
     /// Completes the servers of a change that `state` has decided.
-    pub fn record_in(&self, change: &mut Change, state: &RegistryState) {
+    pub fn record_in(&self, change: &mut RegistryChange, state: &RegistryState) {
         if self.format < ClusterFormat::V5 {
             return;
         }

@@ -12,7 +12,7 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::validate::braced_names;
 use troupe_protocol::server::{Input, KeyValueInput, Package, Remote, ServerJson, TransportKind};
 
-pub(crate) use package::{Receiver, is_bare_flag};
+pub(crate) use package::{ArgumentReceiver, is_bare_flag};
 
 use super::missing::{MissingValue, escaped, inline};
 use super::{DraftTransport, DraftValue, DraftValues};
@@ -26,7 +26,7 @@ pub(crate) struct SuppliedValues {
 
 /// What a manifest says of how to reach its server.
 #[derive(Debug, Default, PartialEq)]
-pub(crate) struct Derived {
+pub(crate) struct DerivedTransport {
     /// Refers to the missing values as secrets.
     pub transport: Option<DraftTransport>,
     /// Required inputs without a value.
@@ -36,7 +36,7 @@ pub(crate) struct Derived {
 }
 
 /// How to reach the server of a manifest. Of several ways the first that lacks no input is taken, else the first.
-pub(crate) fn transport(manifest: &ServerJson, given: &SuppliedValues) -> Derived {
+pub(crate) fn transport(manifest: &ServerJson, given: &SuppliedValues) -> DerivedTransport {
     let mut ways = Vec::new();
     let mut notes = Vec::new();
     // The older transport is for servers that offer no other.
@@ -66,22 +66,22 @@ pub(crate) fn transport(manifest: &ServerJson, given: &SuppliedValues) -> Derive
     }
     let best = ways.iter().position(|way| way.missing.is_empty()).unwrap_or(0);
     let chosen = ways.into_iter().nth(best).unwrap_or_default();
-    Derived { notes, ..chosen }
+    DerivedTransport { notes, ..chosen }
 }
 
-fn from_remote(index: usize, remote: &Remote, given: &SuppliedValues) -> Result<Derived, String> {
+fn from_remote(index: usize, remote: &Remote, given: &SuppliedValues) -> Result<DerivedTransport, String> {
     if remote.kind == TransportKind::Stdio {
         return Err(format!("remotes[{index}].type must not be `stdio`"));
     }
-    let mut inputs = Inputs::default();
-    let url = inline(inputs.filled(&remote.url, &remote.variables, Braces::Variables, "the URL"));
+    let mut inputs = InputResolver::default();
+    let url = inline(inputs.filled(&remote.url, &remote.variables, BracePolicy::Variables, "the URL"));
     let mut headers = given.headers.clone();
     inputs.add("header", &remote.headers, &mut headers);
     let transport = match remote.kind {
         TransportKind::Sse => DraftTransport::Sse { url, headers },
         _ => DraftTransport::StreamableHttp { url, headers },
     };
-    Ok(Derived {
+    Ok(DerivedTransport {
         transport: Some(transport),
         missing: inputs.missing,
         notes: Vec::new(),
@@ -90,7 +90,7 @@ fn from_remote(index: usize, remote: &Remote, given: &SuppliedValues) -> Result<
 
 /// What `{name}` means where no variable of this name is declared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Braces {
+enum BracePolicy {
     /// Text, as the schema says.
     Text,
     /// A variable: braces make no sense in a URL or a header.
@@ -99,20 +99,20 @@ enum Braces {
 
 /// Finds the values of inputs and collects the missing ones.
 #[derive(Debug, Default)]
-struct Inputs {
+struct InputResolver {
     missing: Vec<MissingValue>,
 }
 
-impl Inputs {
+impl InputResolver {
     /// The value of an input as a template; nothing for an optional input without a value.
     fn value(&mut self, input: &Input, kind: &'static str, name: &str) -> Option<String> {
         let label = format!("the {} {name}", word_for(kind));
         let is_required = input.is_required == Some(true);
         if let Some(template) = &input.value {
             let braces = if kind == "header" {
-                Braces::Variables
+                BracePolicy::Variables
             } else {
-                Braces::Text
+                BracePolicy::Text
             };
             let variables = &input.variables;
             let lacking = braced_names(template)
@@ -139,7 +139,7 @@ impl Inputs {
         &mut self,
         template: &str,
         variables: &BTreeMap<String, Input>,
-        braces: Braces,
+        braces: BracePolicy,
         label: &str,
     ) -> String {
         let mut text = String::new();
@@ -204,10 +204,10 @@ fn word_for(kind: &str) -> &str {
 }
 
 /// Whether a name in braces stands for a missing value.
-fn lacks(variables: &BTreeMap<String, Input>, name: &str, braces: Braces) -> bool {
+fn lacks(variables: &BTreeMap<String, Input>, name: &str, braces: BracePolicy) -> bool {
     match variables.get(name) {
         Some(variable) => literal(variable).is_none(),
-        None => braces == Braces::Variables && is_identifier(name),
+        None => braces == BracePolicy::Variables && is_identifier(name),
     }
 }
 

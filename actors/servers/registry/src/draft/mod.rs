@@ -11,7 +11,7 @@ pub(crate) mod seal;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use troupe_adapters::openapi::{DOCUMENT_BYTES_MAX, Documents, missing_credential_note};
+use troupe_adapters::openapi::{DOCUMENT_BYTES_MAX, DescriptionStore, missing_credential_note};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::{
     ClearText, GrpcDescriptors, GrpcSource, NewServer, OpenApiDocument, OpenApiSource, ServerJson,
@@ -81,14 +81,14 @@ pub(crate) enum DraftTransport {
 
 /// A server to register.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Draft {
+pub(crate) struct ServerDraft {
     pub name: ServerName,
     pub manifest: ServerJson,
     pub transport: Option<DraftTransport>,
     pub enabled: bool,
 }
 
-impl Draft {
+impl ServerDraft {
     /// Checks what a user wants registered.
     pub fn from_new(new: NewServer) -> Result<Self, RegistryError> {
         let name = draft_name(&new)?;
@@ -338,7 +338,7 @@ fn document_of(source: &OpenApiSource) -> Result<Option<OpenApiDocument>, Regist
     };
     check_size("openapi.document", text)?;
     Ok(Some(OpenApiDocument {
-        digest: Documents::digest(text),
+        digest: DescriptionStore::digest(text),
         bytes: text.len() as u64,
         url: source.url.clone(),
         operations: source.operations.clone().unwrap_or_default(),
@@ -363,7 +363,7 @@ fn descriptors_of(source: &GrpcSource) -> Result<Option<GrpcDescriptors>, Regist
     };
     check_size("grpc.descriptors", text)?;
     Ok(Some(GrpcDescriptors {
-        digest: Documents::digest(text),
+        digest: DescriptionStore::digest(text),
         bytes: text.len() as u64,
         notes: source.notes.clone(),
         text: Some(Arc::from(text.as_str())),

@@ -16,7 +16,7 @@ use crate::secrets::SecretSealer;
 
 /// A transport that refers to secrets, and the secrets it needs sealed before it may be stored.
 #[derive(Debug)]
-pub(crate) struct Sealing {
+pub(crate) struct SealedTransport {
     pub transport: Transport,
     pub secrets: Vec<(SecretName, ClearText)>,
 }
@@ -28,7 +28,7 @@ pub(crate) fn seal(
     server: &ServerName,
     draft: DraftTransport,
     revision: Option<u64>,
-) -> Result<Sealing, RegistryError> {
+) -> Result<SealedTransport, RegistryError> {
     let mut secrets = Vec::new();
     let transport = match draft {
         DraftTransport::Stdio {
@@ -86,7 +86,7 @@ pub(crate) fn seal(
             }),
         },
     };
-    Ok(Sealing { transport, secrets })
+    Ok(SealedTransport { transport, secrets })
 }
 
 fn seal_values(

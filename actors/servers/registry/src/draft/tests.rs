@@ -13,7 +13,7 @@ fn new(value: serde_json::Value) -> NewServer {
 fn with_options(value: serde_json::Value) -> Result<Operation, RegistryError> {
     let new = new(value);
     let patch = options::of_new(&new);
-    Draft::from_new(new)?;
+    ServerDraft::from_new(new)?;
     let mut operation = Operation::default();
     options::apply(&mut operation, &patch)?;
     Ok(operation)
@@ -25,7 +25,7 @@ fn server() -> ServerName {
 
 #[test]
 fn a_command_is_enabled_at_once_and_a_manifest_when_it_is_complete() {
-    let draft = Draft::from_new(new(
+    let draft = ServerDraft::from_new(new(
         json!({"name": "time", "command": "uvx", "args": ["mcp-server-time"]}),
     ))
     .unwrap();
@@ -38,20 +38,20 @@ fn a_command_is_enabled_at_once_and_a_manifest_when_it_is_complete() {
             "environmentVariables": [{"name": "KEY", "isRequired": required}],
         }]}})
     };
-    assert!(Draft::from_new(new(manifest(false))).unwrap().enabled);
-    let incomplete = Draft::from_new(new(manifest(true))).unwrap();
+    assert!(ServerDraft::from_new(new(manifest(false))).unwrap().enabled);
+    let incomplete = ServerDraft::from_new(new(manifest(true))).unwrap();
     assert!(!incomplete.enabled && incomplete.transport.is_some());
     assert_eq!(incomplete.name.as_str(), "weather");
     let mut insisting = new(manifest(true));
     insisting.enabled = Some(true);
-    let error = Draft::from_new(insisting).unwrap_err().to_string();
+    let error = ServerDraft::from_new(insisting).unwrap_err().to_string();
     assert_eq!(
         error,
         "`enabled` cannot be true until these values are set: the variable KEY"
     );
     let mut given = new(manifest(true));
     given.env.insert("KEY".into(), "abc".into());
-    assert!(Draft::from_new(given).unwrap().enabled);
+    assert!(ServerDraft::from_new(given).unwrap().enabled);
 }
 
 #[test]
@@ -270,5 +270,8 @@ fn a_server_names_the_credentials_that_it_lacks_until_they_are_set() {
     );
     assert_eq!(patched(json!({"headers": {"X-Key": "1"}})), ["left out"]);
     shop.headers.insert("X-Key".to_owned(), "1".into());
-    assert_eq!(notes(Draft::from_new(shop).unwrap().transport), ["left out"]);
+    assert_eq!(
+        notes(ServerDraft::from_new(shop).unwrap().transport),
+        ["left out"]
+    );
 }

@@ -8,10 +8,10 @@ use serde_json::Map;
 use troupe_protocol::server::{AdvertisedTool, OfficialStatus, Repository, ServerJson};
 
 use super::super::error::RegistryError;
-use super::{Item, Read, advertise};
+use super::{ImportItem, ParsedImport, advertise};
 
 #[derive(Debug, Deserialize)]
-pub(super) struct Row {
+pub(super) struct CatalogRow {
     server: String,
     #[serde(default)]
     name: String,
@@ -30,14 +30,14 @@ pub(super) struct Row {
 /// Whether the first line is an entry of a catalogue.
 pub(super) fn is_catalog(content: &str) -> bool {
     let line = content.lines().find(|line| !line.trim().is_empty());
-    line.is_some_and(|line| serde_json::from_str::<Row>(line).is_ok())
+    line.is_some_and(|line| serde_json::from_str::<CatalogRow>(line).is_ok())
 }
 
-pub(super) fn read(content: &str) -> Result<Read, RegistryError> {
-    let mut read = Read::default();
+pub(super) fn read(content: &str) -> Result<ParsedImport, RegistryError> {
+    let mut read = ParsedImport::default();
     let lines = content.lines().filter(|line| !line.trim().is_empty());
     for (index, line) in lines.enumerate() {
-        match serde_json::from_str::<Row>(line) {
+        match serde_json::from_str::<CatalogRow>(line) {
             Ok(row) => {
                 let name = row.server.clone();
                 read.take(index, &name, Ok(item(index, row)));
@@ -58,7 +58,7 @@ pub(super) fn read(content: &str) -> Result<Read, RegistryError> {
     Ok(read)
 }
 
-pub(super) fn item(index: usize, row: Row) -> Item {
+pub(super) fn item(index: usize, row: CatalogRow) -> ImportItem {
     let mut notes = Vec::new();
     let repository = repository(&row.repository);
     if repository.is_none() && !row.repository.is_empty() {
@@ -83,7 +83,7 @@ pub(super) fn item(index: usize, row: Row) -> Item {
         .into_iter()
         .collect();
     let name_hints = vec![short, row.author, row.name, row.server];
-    Item {
+    ImportItem {
         index,
         name_hints,
         manifest,

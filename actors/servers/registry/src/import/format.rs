@@ -6,20 +6,20 @@ use super::super::error::RegistryError;
 use super::client;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Recognised {
+pub(super) enum DetectedFormat {
     /// The configuration of an MCP client.
     Client,
     /// Entries of an MCP registry.
     Registry,
 }
 
-pub(super) fn recognise(value: &Value) -> Result<Recognised, RegistryError> {
+pub(super) fn recognise(value: &Value) -> Result<DetectedFormat, RegistryError> {
     // A manifest may quote a client's configuration, and Continue's files have a name and a version.
     let is_manifest = ["packages", "remotes", "version_detail"]
         .iter()
         .any(|member| value.get(member).is_some());
     if !is_manifest && client::has_servers(value) {
-        return Ok(Recognised::Client);
+        return Ok(DetectedFormat::Client);
     }
     let is_registry = match value {
         Value::Array(entries) => entries.iter().any(is_entry),
@@ -30,7 +30,7 @@ pub(super) fn recognise(value: &Value) -> Result<Recognised, RegistryError> {
         _ => false,
     };
     if is_registry {
-        return Ok(Recognised::Registry);
+        return Ok(DetectedFormat::Registry);
     }
     Err(RegistryError::import(other_content(value).unwrap_or(
         "no MCP servers found. Import a server.json or the configuration file of an MCP client, such as \

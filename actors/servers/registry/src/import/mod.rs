@@ -36,8 +36,8 @@ use troupe_protocol::server::{
 use crate::draft::DraftTransport;
 use crate::draft::missing::MissingValue;
 use crate::error::RegistryError;
-use crate::proposal::{Entered, SandboxLimits};
-use format::Recognised;
+use crate::proposal::{EnteredValues, SandboxLimits};
+use format::DetectedFormat;
 pub use listing::{ListedVersion, entries_in};
 pub(crate) use plan::plan;
 pub(super) use server_json::name_hints;
@@ -64,7 +64,7 @@ pub struct ImportContext {
 
 /// A server that was read.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Item {
+pub(crate) struct ImportItem {
     /// Its place in the import, from 0.
     pub index: usize,
     /// Names it might have here, the best first.
@@ -89,18 +89,18 @@ pub(crate) struct Item {
 
 /// What was read, and what could not be.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Read {
-    pub items: Vec<Item>,
+pub(crate) struct ParsedImport {
+    pub items: Vec<ImportItem>,
     pub rejected: Vec<RejectedImport>,
     /// Entries that connect a client to Troupe: index and name.
     pub own: Vec<(usize, String)>,
     /// Servers that were registered by hand and may be replaced.
     pub replace: Vec<ServerName>,
     /// The values of the commands that are to run in the sandbox, by the index of their entry.
-    pub sandboxed: BTreeMap<usize, Entered>,
+    pub sandboxed: BTreeMap<usize, EnteredValues>,
 }
 
-impl Read {
+impl ParsedImport {
     fn reject(&mut self, index: usize, name: impl Into<String>, reason: impl Into<String>) {
         self.rejected.push(RejectedImport {
             index: as_u32(index),
@@ -110,7 +110,7 @@ impl Read {
     }
 
     /// Takes an entry that was read, or the reason why it could not be.
-    fn take(&mut self, index: usize, name: &str, item: Result<Item, String>) {
+    fn take(&mut self, index: usize, name: &str, item: Result<ImportItem, String>) {
         match item.and_then(checked) {
             Ok(item) => self.items.push(item),
             Err(reason) => self.reject(index, name, reason),
@@ -118,7 +118,7 @@ impl Read {
     }
 }
 
-pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Read, RegistryError> {
+pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<ParsedImport, RegistryError> {
     let content = source.content.trim_start_matches('\u{feff}');
     if content.trim().is_empty() {
         return Err(RegistryError::import("the file is empty"));
@@ -134,8 +134,8 @@ pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Rea
         None => {
             let value = text::parse(content)?;
             match format::recognise(&value)? {
-                Recognised::Client => client::read(&value, context, source.folder.as_deref()),
-                Recognised::Registry => server_json::read(value),
+                DetectedFormat::Client => client::read(&value, context, source.folder.as_deref()),
+                DetectedFormat::Registry => server_json::read(value),
             }
         }
     }?;
@@ -153,7 +153,7 @@ pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Rea
 }
 
 /// Makes an entry fit the official shape, keeping what had to be cut, and checks it.
-fn checked(mut item: Item) -> Result<Item, String> {
+fn checked(mut item: ImportItem) -> Result<ImportItem, String> {
     let manifest = &mut item.manifest;
     let mut originals = std::mem::take(&mut item.originals);
     if manifest.description.trim().is_empty() {
@@ -195,7 +195,7 @@ fn checked(mut item: Item) -> Result<Item, String> {
 }
 
 /// Drops what does not decide how the server runs from a manifest that does not fit a record.
-fn shrink_manifest(item: &mut Item) -> Result<(), String> {
+fn shrink_manifest(item: &mut ImportItem) -> Result<(), String> {
     type Step = (fn(&mut ServerJson), &'static str);
     let steps: [Step; 3] = [
         (
@@ -272,7 +272,7 @@ fn cut(text: &mut String, chars_max: usize, key: &str, originals: &mut Map<Strin
 }
 
 /// Drops schemas, then descriptions, of advertised tools that would make the manifest too large for a record.
-fn shrink_advertised_tools(item: &mut Item) {
+fn shrink_advertised_tools(item: &mut ImportItem) {
     type Step = (fn(&mut AdvertisedTool), &'static str);
     let steps: [Step; 2] = [
         (|tool| tool.input_schema = None, "the schemas of the tools"),

@@ -15,20 +15,20 @@ use super::super::draft::{self, DraftTransport, DraftValue, LOCAL_NAMESPACE};
 use super::super::error::RegistryError;
 use super::super::record::ServerRecord;
 use super::super::secrets::SecretSealer;
-use super::super::state::{Change, Publishing, Registration, RegistryState};
+use super::super::state::{PublishOutcome, Registration, RegistryChange, RegistryState};
 use super::reimport::{
     differences, is_imported, is_listed_by_troupe, keep_added_values, mark_imported, value_names,
 };
-use super::{ENTRIES_MAX, Item, Read, as_u32, sandbox};
+use super::{ENTRIES_MAX, ImportItem, ParsedImport, as_u32, sandbox};
 use crate::draft::derive::{self, SuppliedValues};
 use crate::draft::missing::{MissingValue, fill_own_variables, name_values, named};
 use crate::draft::seal;
 use crate::process;
-use crate::proposal::Entered;
+use crate::proposal::EnteredValues;
 
 /// What an import does.
-pub(crate) struct Plan {
-    pub change: Change,
+pub(crate) struct ImportPlan {
+    pub change: RegistryChange,
     pub secrets: Vec<(SecretName, ClearText)>,
     pub report: ImportReport,
 }
@@ -36,12 +36,12 @@ pub(crate) struct Plan {
 /// Decides how the entries change the registry. Entries that are registered with the same content are skipped.
 pub(crate) fn plan(
     state: &RegistryState,
-    read: Read,
+    read: ParsedImport,
     owner: &str,
     now: Timestamp,
     vault: &dyn SecretSealer,
-) -> Plan {
-    let mut planner = Planner {
+) -> ImportPlan {
+    let mut planner = ImportPlanner {
         work: state.clone(),
         vault,
         owner,
@@ -50,7 +50,7 @@ pub(crate) fn plan(
         replace: read.replace,
         sandboxed: read.sandboxed,
         touched: BTreeSet::new(),
-        change: Change::default(),
+        change: RegistryChange::default(),
         secrets: Vec::new(),
         report: ImportReport {
             rejected: read.rejected,
@@ -77,7 +77,7 @@ pub(crate) fn plan(
     planner.finish()
 }
 
-struct Planner<'a> {
+struct ImportPlanner<'a> {
     /// The registry with the changes so far.
     work: RegistryState,
     vault: &'a dyn SecretSealer,
@@ -87,29 +87,29 @@ struct Planner<'a> {
     shared_values: BTreeMap<String, SecretName>,
     /// Servers that were registered by hand and may be replaced.
     replace: Vec<ServerName>,
-    sandboxed: BTreeMap<usize, Entered>,
+    sandboxed: BTreeMap<usize, EnteredValues>,
     touched: BTreeSet<ServerName>,
-    change: Change,
+    change: RegistryChange,
     secrets: Vec<(SecretName, ClearText)>,
     report: ImportReport,
 }
 
 /// A missing value and the secret that is to hold it.
-type Unset = (MissingValue, SecretName);
+type UnsetSecret = (MissingValue, SecretName);
 
 /// The transport of an entry without its secrets.
 #[derive(Default)]
-struct Sealed {
+struct SealedEntry {
     transport: Option<Transport>,
     /// Secrets to encrypt.
     secrets: Vec<(SecretName, ClearText)>,
     /// Secrets that the user has to set.
-    unset: Vec<Unset>,
+    unset: Vec<UnsetSecret>,
     /// Placeholders whose values other servers of the file share.
     shared: Vec<(String, SecretName)>,
 }
 
-impl Planner<'_> {
+impl ImportPlanner<'_> {
     fn leave_out(&mut self, index: usize, name: &str) {
         self.report.skipped += 1;
         if let Some(name) = ServerName::from_any(name) {
@@ -121,12 +121,12 @@ impl Planner<'_> {
         }
     }
 
-    fn take(&mut self, item: Item) -> Result<(), RegistryError> {
+    fn take(&mut self, item: ImportItem) -> Result<(), RegistryError> {
         let record = self.work.by_manifest_name(&item.manifest.name).cloned();
         match record {
             // The server would call itself, or be replaced by the server of another cluster.
             Some(record) if is_listed_by_troupe(&item.manifest) => {
-                self.keep(&record.name, &record, Sealed::default());
+                self.keep(&record.name, &record, SealedEntry::default());
                 Ok(())
             }
             Some(record) if item.manifest.name.starts_with(LOCAL_NAMESPACE) => self.update(&record, item),
@@ -135,7 +135,7 @@ impl Planner<'_> {
         }
     }
 
-    fn register(&mut self, mut item: Item) -> Result<(), RegistryError> {
+    fn register(&mut self, mut item: ImportItem) -> Result<(), RegistryError> {
         let name = free_name(&self.work, &item.name_hints).ok_or_else(|| {
             RegistryError::field(
                 "name",
@@ -171,7 +171,7 @@ impl Planner<'_> {
     }
 
     /// Takes over a changed entry of a client's file.
-    fn update(&mut self, record: &ServerRecord, mut item: Item) -> Result<(), RegistryError> {
+    fn update(&mut self, record: &ServerRecord, mut item: ImportItem) -> Result<(), RegistryError> {
         let name = record.name.clone();
         let before = record.operation.transport.as_ref();
         let value_names = value_names(&mut item.transport);
@@ -245,15 +245,15 @@ impl Planner<'_> {
     }
 
     /// Publishes another version of a registry's entry.
-    fn publish(&mut self, record: &ServerRecord, mut item: Item) -> Result<(), RegistryError> {
+    fn publish(&mut self, record: &ServerRecord, mut item: ImportItem) -> Result<(), RegistryError> {
         let name = record.name.clone();
         if self.sandboxed.contains_key(&item.index) && record.operation.sandbox.is_none() {
             let note =
                 format!("the server stays without the sandbox; run `troupe server set {name} --sandbox`");
             self.note(item.index, &name, note);
         }
-        if self.work.check_version(record, &item.manifest)? == Publishing::Known {
-            self.keep(&name, record, Sealed::default());
+        if self.work.check_version(record, &item.manifest)? == PublishOutcome::Known {
+            self.keep(&name, record, SealedEntry::default());
             return Ok(());
         }
         // The server runs what its latest version says, unless it was changed by hand.
@@ -280,7 +280,7 @@ impl Planner<'_> {
                 let note = "the import keeps the command or URL that was set in Troupe";
                 item.notes.push(note.to_owned());
             }
-            sealed = Sealed::default();
+            sealed = SealedEntry::default();
         }
         self.report.updated_names.push(name.clone());
         self.accept(&name, &item, change, sealed);
@@ -291,11 +291,11 @@ impl Planner<'_> {
     fn sealed(
         &self,
         name: &ServerName,
-        item: &mut Item,
+        item: &mut ImportItem,
         record: Option<&ServerRecord>,
-    ) -> Result<Sealed, RegistryError> {
+    ) -> Result<SealedEntry, RegistryError> {
         let Some(mut draft) = item.transport.take() else {
-            return Ok(Sealed::default());
+            return Ok(SealedEntry::default());
         };
         let mut values = named(&item.missing, name)?;
         if item.shares_values {
@@ -341,7 +341,7 @@ impl Planner<'_> {
             .collect();
         let unset = values.into_iter().filter(|(_, secret)| is_unset(secret));
         let unset = unset.map(|(value, secret)| (value.clone(), secret)).collect();
-        Ok(Sealed {
+        Ok(SealedEntry {
             transport: Some(transport),
             secrets: sealing.secrets,
             unset,
@@ -376,7 +376,7 @@ impl Planner<'_> {
     }
 
     /// An entry that changes nothing. Values may still be missing.
-    fn keep(&mut self, name: &ServerName, record: &ServerRecord, sealed: Sealed) {
+    fn keep(&mut self, name: &ServerName, record: &ServerRecord, sealed: SealedEntry) {
         self.share(sealed.shared);
         self.report.skipped += 1;
         self.report.skipped_names.push(name.clone());
@@ -391,8 +391,14 @@ impl Planner<'_> {
         }
     }
 
-    fn accept(&mut self, name: &ServerName, item: &Item, mut change: Change, sealed: Sealed) {
-        let Sealed {
+    fn accept(
+        &mut self,
+        name: &ServerName,
+        item: &ImportItem,
+        mut change: RegistryChange,
+        sealed: SealedEntry,
+    ) {
+        let SealedEntry {
             secrets,
             unset,
             shared,
@@ -429,7 +435,7 @@ impl Planner<'_> {
         }
     }
 
-    fn ask_for(&mut self, server: &ServerName, unset: Vec<Unset>) {
+    fn ask_for(&mut self, server: &ServerName, unset: Vec<UnsetSecret>) {
         for (value, name) in unset {
             let asked = &mut self.report.missing_secrets;
             match asked.iter_mut().find(|asked| asked.name == name) {
@@ -452,7 +458,7 @@ impl Planner<'_> {
         });
     }
 
-    fn finish(mut self) -> Plan {
+    fn finish(mut self) -> ImportPlan {
         self.report.rejected.sort_by_key(|rejected| rejected.index);
         self.report.notes.sort_by_key(|note| note.index);
         let servers = self.work.servers();
@@ -466,8 +472,8 @@ impl Planner<'_> {
             .iter()
             .filter_map(|name| servers.get(name).cloned())
             .collect();
-        Plan {
-            change: Change { puts, ..self.change },
+        ImportPlan {
+            change: RegistryChange { puts, ..self.change },
             secrets: self.secrets,
             report: ImportReport {
                 disabled_names,
@@ -487,7 +493,7 @@ fn derived(name: &ServerName, manifest: &ServerJson) -> Result<Option<Transport>
     Ok(Some(seal::seal(name, draft, None)?.transport))
 }
 
-fn set_status(change: &mut Change, version: &str, status: OfficialStatus) {
+fn set_status(change: &mut RegistryChange, version: &str, status: OfficialStatus) {
     for record in &mut change.puts {
         let versions = Arc::make_mut(record).versions.iter_mut();
         for published in versions.filter(|published| published.manifest.version == version) {

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use troupe_protocol::server::{Sandbox, SandboxChange, ServerName};
 
-use super::Item;
+use super::ImportItem;
 use crate::draft::{DraftTransport, DraftValue};
-use crate::proposal::{Entered, SandboxLimits};
+use crate::proposal::{EnteredValues, SandboxLimits};
 
 /// The values of the commands, by the index of their entry. Blocks.
-pub(super) fn values_of(items: &[Item], limits: &SandboxLimits) -> BTreeMap<usize, Entered> {
+pub(super) fn values_of(items: &[ImportItem], limits: &SandboxLimits) -> BTreeMap<usize, EnteredValues> {
     let mut values = BTreeMap::new();
     for item in items {
         let Some(DraftTransport::Stdio {
@@ -23,14 +23,14 @@ pub(super) fn values_of(items: &[Item], limits: &SandboxLimits) -> BTreeMap<usiz
         };
         // The values of a registry's entry are its publisher's, who must not choose the permissions.
         if !item.shares_values {
-            values.insert(item.index, Entered::default());
+            values.insert(item.index, EnteredValues::default());
             continue;
         }
         let env = env.iter().map(|(name, value)| match value {
             DraftValue::Seal(text) => (name.clone(), text.clone()),
             DraftValue::Keep(template) => (name.clone(), template.as_str().into()),
         });
-        let entered = Entered::of_command(command, args, cwd.as_deref(), env.collect());
+        let entered = EnteredValues::of_command(command, args, cwd.as_deref(), env.collect());
         values.insert(item.index, entered.examined(limits));
     }
     values
@@ -39,7 +39,7 @@ pub(super) fn values_of(items: &[Item], limits: &SandboxLimits) -> BTreeMap<usiz
 /// The permissions to add to `granted`. Only an administrator allows writing, so that part becomes a note.
 pub(super) fn change(
     name: &ServerName,
-    entered: &Entered,
+    entered: &EnteredValues,
     granted: &Sandbox,
     notes: &mut Vec<String>,
 ) -> SandboxChange {

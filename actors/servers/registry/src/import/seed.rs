@@ -12,7 +12,7 @@ use troupe_protocol::server::{
 
 use super::super::error::RegistryError;
 use super::server_json::from_manifest;
-use super::{Item, Read};
+use super::{ImportItem, ParsedImport};
 
 mod inputs;
 
@@ -83,7 +83,7 @@ pub(super) fn is_entry(entry: &Value) -> bool {
             .any(|package| package.get("registry_name").is_some())
 }
 
-pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
+pub(super) fn read(content: Value) -> Result<ParsedImport, RegistryError> {
     let entries = match content {
         Value::Array(entries) => entries,
         Value::Object(mut page) => match page.remove("servers") {
@@ -100,7 +100,7 @@ pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
             ));
         }
     };
-    let mut read = Read::default();
+    let mut read = ParsedImport::default();
     for (index, entry) in entries.into_iter().enumerate() {
         let name = entry["name"].as_str().unwrap_or_default().to_owned();
         read.take(index, &name, item(index, entry));
@@ -108,7 +108,7 @@ pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
     Ok(read)
 }
 
-pub(super) fn item(index: usize, entry: Value) -> Result<Item, String> {
+pub(super) fn item(index: usize, entry: Value) -> Result<ImportItem, String> {
     let old: OldServer = serde_json::from_value(entry).map_err(|error| error.to_string())?;
     if old.name.is_empty() {
         return Err("the entry has no name".to_owned());

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use troupe_protocol::server::{Fault, FieldError, OfficialStatus, ServerJson};
 
 use super::super::error::RegistryError;
-use super::{Item, Read, seed};
+use super::{ImportItem, ParsedImport, seed};
 use crate::draft::derive::{self, SuppliedValues};
 
 /// Members that only inform people.
@@ -18,7 +18,7 @@ pub(super) const REGISTRY_META: [&str; 2] = [
     "x-io.modelcontextprotocol.registry",
 ];
 
-pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
+pub(super) fn read(content: Value) -> Result<ParsedImport, RegistryError> {
     let (entries, is_single) = match content {
         Value::Array(entries) => (entries, false),
         Value::Object(mut object) => match object.remove("servers") {
@@ -32,7 +32,7 @@ pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
             ));
         }
     };
-    let mut read = Read::default();
+    let mut read = ParsedImport::default();
     for (index, entry) in entries.into_iter().enumerate() {
         let status = status_of(&entry);
         let manifest = unwrapped(entry);
@@ -80,7 +80,7 @@ pub(super) fn status_of(entry: &Value) -> Option<String> {
     status.map(|status| (*status).to_owned())
 }
 
-fn with_status(mut item: Item, status: Option<&str>) -> Item {
+fn with_status(mut item: ImportItem, status: Option<&str>) -> ImportItem {
     if status == Some("deprecated") {
         item.status = OfficialStatus::Deprecated;
         item.notes
@@ -89,7 +89,7 @@ fn with_status(mut item: Item, status: Option<&str>) -> Item {
     item
 }
 
-pub(super) fn item(index: usize, manifest: Value, is_single: bool) -> Result<Item, String> {
+pub(super) fn item(index: usize, manifest: Value, is_single: bool) -> Result<ImportItem, String> {
     let mut manifest = in_current_form(manifest);
     let unnamed = without_unnamed(&mut manifest);
     let (manifest, mut notes) = lenient(manifest)?;
@@ -280,9 +280,9 @@ fn camel_case(object: &mut Map<String, Value>, members: &[&str]) {
 }
 
 /// The entry of a manifest, reached as the manifest says.
-pub(super) fn from_manifest(index: usize, manifest: ServerJson, enabled: bool) -> Item {
+pub(super) fn from_manifest(index: usize, manifest: ServerJson, enabled: bool) -> ImportItem {
     let derived = derive::transport(&manifest, &SuppliedValues::default());
-    Item {
+    ImportItem {
         index,
         name_hints: name_hints(&manifest.name),
         manifest,

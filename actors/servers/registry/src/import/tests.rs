@@ -11,8 +11,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::RecordBatch;
 
 use super::super::secrets::SecretSealer;
-use super::super::state::{Change, RegistryState};
-use super::plan::Plan;
+use super::super::state::{RegistryChange, RegistryState};
+use super::plan::ImportPlan;
 use super::*;
 
 mod clients;
@@ -63,7 +63,7 @@ impl Imports {
             ..ImportContext::default()
         };
         let read = read(&source, &context)?;
-        let Plan {
+        let ImportPlan {
             change,
             secrets,
             report,
@@ -211,7 +211,10 @@ fn seed_entry(number: usize) -> Value {
     entry
 }
 
-fn import(format: ImportFormat, content: impl Into<String>) -> Result<(RegistryState, Plan), RegistryError> {
+fn import(
+    format: ImportFormat,
+    content: impl Into<String>,
+) -> Result<(RegistryState, ImportPlan), RegistryError> {
     let source = ImportSource {
         format: Some(format),
         content: content.into(),
@@ -226,9 +229,9 @@ fn import(format: ImportFormat, content: impl Into<String>) -> Result<(RegistryS
         Timestamp::from_unix_ms(0),
         &Vault::default(),
     );
-    let change = Change {
+    let change = RegistryChange {
         puts: plan.change.puts.clone(),
-        ..Change::default()
+        ..RegistryChange::default()
     };
     state.apply(change);
     Ok((state, plan))

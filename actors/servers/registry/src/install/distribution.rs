@@ -9,7 +9,7 @@ use troupe_protocol::server::validate::braced_names;
 use troupe_protocol::server::{ArgumentKind, Input, Package, ServerJson, TransportKind, names_credential};
 
 use crate::draft::DraftTransport;
-use crate::draft::derive::{self, Receiver, SuppliedValues, is_bare_flag};
+use crate::draft::derive::{self, ArgumentReceiver, SuppliedValues, is_bare_flag};
 use crate::draft::missing::{escaped, fill_values, input_name};
 
 pub(super) const REMOTE: &str = "remote";
@@ -209,12 +209,12 @@ fn inputs_of(manifest: &mut ServerJson) -> Vec<(String, bool, &mut Input)> {
         let of_runner = package
             .runtime_arguments
             .iter_mut()
-            .map(|argument| (argument, Receiver::Runner));
+            .map(|argument| (argument, ArgumentReceiver::Runner));
         for (argument, receiver) in of_runner.chain(
             package
                 .package_arguments
                 .iter_mut()
-                .map(|argument| (argument, Receiver::Package)),
+                .map(|argument| (argument, ArgumentReceiver::Package)),
         ) {
             if argument.kind == ArgumentKind::Named && is_bare_flag(argument, receiver) {
                 continue;

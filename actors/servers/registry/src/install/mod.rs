@@ -25,7 +25,7 @@ use crate::draft::{DraftTransport, DraftValue, seal};
 use crate::error::RegistryError;
 use crate::import::name_hints;
 use crate::process;
-use crate::proposal::Entered;
+use crate::proposal::EnteredValues;
 use crate::state::Installation;
 use corrections::Corrections;
 use distribution::Distribution;
@@ -111,7 +111,7 @@ impl Installation {
         (catalog, manifest): (&ServerName, &ServerJson),
         via: Option<&str>,
         name: ServerName,
-        (request, entered): (&Install, &Entered),
+        (request, entered): (&Install, &EnteredValues),
         owner: &str,
     ) -> Result<Self, RegistryError> {
         let distribution = Distribution::choose(manifest, via).map_err(RegistryError::NotInstallable)?;
@@ -240,7 +240,7 @@ impl Installation {
         if missing.is_empty() {
             draft.check()?;
         }
-        let seal::Sealing { transport, secrets } = seal::seal(&self.name, draft, None)?;
+        let seal::SealedTransport { transport, secrets } = seal::seal(&self.name, draft, None)?;
         self.secrets.extend(secrets);
         let given = values
             .values()
@@ -314,7 +314,7 @@ impl Replacement {
     pub fn new(
         (server, origin): (&ServerEntry, &Origin),
         (old, new): (&ServerJson, &ServerJson),
-        (request, entered): (&Upgrade, &Entered),
+        (request, entered): (&Upgrade, &EnteredValues),
     ) -> Result<Self, RegistryError> {
         let current = &server.operation;
         let restored = if request.undo {

@@ -12,11 +12,11 @@ use super::corrections::Corrections;
 use super::distribution::Distribution;
 use crate::error::RegistryError;
 use crate::process;
-use crate::proposal::Entered;
+use crate::proposal::EnteredValues;
 
 /// What the values of a version propose. A value that is in the vault keeps what it proposed when it was entered.
 pub(super) fn targets(
-    entered: &Entered,
+    entered: &EnteredValues,
     distribution: &Distribution,
     (before, values): (Option<&InstalledVersion>, &BTreeMap<String, String>),
     corrections: &Corrections,

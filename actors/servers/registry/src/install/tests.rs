@@ -21,7 +21,7 @@ fn npm(more: Value) -> ServerJson {
 fn install(manifest: &ServerJson, request: Value) -> Result<Installation, String> {
     let name = ServerName::new("notes").unwrap();
     let request: Install = from_value(request).unwrap();
-    let mut entered = Entered::new(&request.values, &request.env, &request.args);
+    let mut entered = EnteredValues::new(&request.values, &request.env, &request.args);
     entered.can_allow_hosts = true;
     Installation::new(
         (&name, manifest),
@@ -154,7 +154,7 @@ fn upgrade(installed: &Installation, new: &ServerJson, request: Value) -> Result
     let change = RegistryState::default().install(installed, Timestamp::from_unix_ms(0));
     let server = change.unwrap().puts[0].entry().unwrap();
     let request: Upgrade = from_value(request).unwrap();
-    let entered = Entered::new(&request.values, &BTreeMap::new(), &[]);
+    let entered = EnteredValues::new(&request.values, &BTreeMap::new(), &[]);
     let origin = server.operation.origin.as_deref().unwrap();
     let replacement = Replacement::new((&server, origin), (&*server.manifest, new), (&request, &entered));
     let mut replacement = replacement.map_err(|error| error.to_string())?;

@@ -38,7 +38,7 @@ fn view_of(servers: &[(&str, &str, &[&str])]) -> RegistryView {
     RegistryView::new(&state, &RegistryView::default())
 }
 
-fn health(reports: &[(&str, HealthStatus, Option<f64>)]) -> Health {
+fn health(reports: &[(&str, HealthStatus, Option<f64>)]) -> HealthByServer {
     let report = |status, latency_ms| HealthReport {
         status,
         latency_ms,
@@ -71,7 +71,7 @@ fn a_search_finds_words_anywhere_and_puts_names_first() {
         ("git", "Repositories", &["code"]),
     ]);
     let mut health = health(&[]);
-    let found = |text: &str, health: &Health| -> Vec<String> {
+    let found = |text: &str, health: &HealthByServer| -> Vec<String> {
         let page = view
             .list(&query(json!({"search": text})), health, Audience::Others)
             .unwrap();
@@ -176,7 +176,7 @@ fn bad_parameters_are_named() {
         (json!({"search": "x".repeat(201)}), "search"),
     ] {
         let error = view
-            .list(&query(value), &Health::new(), Audience::Others)
+            .list(&query(value), &HealthByServer::new(), Audience::Others)
             .unwrap_err()
             .to_string();
         assert!(error.starts_with(&format!("`{parameter}` ")), "{error}");
@@ -205,7 +205,7 @@ fn a_search_of_the_whole_catalogue_finds_the_same_in_every_order() {
         .change,
     );
     let view = RegistryView::new(&state, &RegistryView::default());
-    let health = Health::new();
+    let health = HealthByServer::new();
     let searches = [
         "weather",
         "github issues",
@@ -248,7 +248,7 @@ fn an_error_is_listed_while_it_lasts() {
             ..HealthReport::default()
         })
     };
-    let health = Health::from([
+    let health = HealthByServer::from([
         (ServerName::new("time").unwrap(), failed(HealthStatus::Online, 0)),
         (ServerName::new("git").unwrap(), failed(HealthStatus::Offline, 3)),
     ]);

@@ -244,10 +244,10 @@ pub(crate) struct ServerHead {
 }
 
 /// A write to the registry's tree: a record to put, or nothing to remove the key.
-pub(crate) type Write = (String, Option<StoredRecord>);
+pub(crate) type RecordWrite = (String, Option<StoredRecord>);
 
 /// The writes that turn what is stored of a server into what it shall be. Unchanged versions are not written.
-pub(crate) fn server_writes(before: Option<&ServerRecord>, after: &ServerRecord) -> Vec<Write> {
+pub(crate) fn server_writes(before: Option<&ServerRecord>, after: &ServerRecord) -> Vec<RecordWrite> {
     let known = before
         .map(|before| before.versions.as_slice())
         .unwrap_or_default();
@@ -271,7 +271,7 @@ pub(crate) fn server_writes(before: Option<&ServerRecord>, after: &ServerRecord)
 }
 
 /// The writes that remove a server.
-pub(crate) fn removal_writes(record: &ServerRecord) -> Vec<Write> {
+pub(crate) fn removal_writes(record: &ServerRecord) -> Vec<RecordWrite> {
     let versions = record
         .versions
         .iter()
@@ -280,7 +280,7 @@ pub(crate) fn removal_writes(record: &ServerRecord) -> Vec<Write> {
 }
 
 /// The writes that remember what is left of a removed server, or forget it.
-pub(crate) fn deleted_writes(deleted: &DeletedServer, remember: bool) -> Vec<Write> {
+pub(crate) fn deleted_writes(deleted: &DeletedServer, remember: bool) -> Vec<RecordWrite> {
     let write = |version: &PublishedVersion| {
         let record = StoredRecord::Deleted {
             deleted_at: deleted.deleted_at,
@@ -309,13 +309,13 @@ fn deleted_key(version: &PublishedVersion) -> String {
 
 /// Puts servers together again from their records, whatever order those come in.
 #[derive(Debug, Default)]
-pub(crate) struct Assembly {
+pub(crate) struct RecordAssembler {
     heads: Vec<ServerHead>,
     versions: BTreeMap<String, Vec<PublishedVersion>>,
     deleted: BTreeMap<String, DeletedServer>,
 }
 
-impl Assembly {
+impl RecordAssembler {
     /// Takes a record as it was stored under its key.
     pub fn take(&mut self, key: &str, record: StoredRecord) {
         match record {
@@ -446,7 +446,7 @@ pub(crate) mod tests {
         assert_eq!(versions.len(), VERSIONS_MAX);
         assert_eq!(versions[..2], ["9999.0.0", "2.0.0"]);
         assert_eq!(versions.last(), Some(&"0.0.1"));
-        let removed: Vec<Write> = server_writes(Some(&before), &after)
+        let removed: Vec<RecordWrite> = server_writes(Some(&before), &after)
             .into_iter()
             .filter(|(_, record)| record.is_none())
             .collect();
@@ -465,7 +465,7 @@ pub(crate) mod tests {
             updated_at: now,
             versions: vec![published("2.0.0", 1), published("1.0.0", 2)],
         };
-        let mut assembly = Assembly::default();
+        let mut assembly = RecordAssembler::default();
         for (key, stored) in server_writes(None, &record).into_iter().rev() {
             assembly.take(&key, stored.unwrap());
         }

@@ -9,21 +9,21 @@ use troupe_protocol::server::{Operation, ServerName};
 use troupe_runtime::clock;
 use troupe_secrets::vault::ACCOUNTS;
 use troupe_store::life_cycle::ServerRemoval;
-use troupe_store::replicated::LooseRecord;
+use troupe_store::replicated::RawRecord;
 
 use super::RegistryDraft;
 use crate::belongings::{account_of, failed, secret_in, summary_of};
 use crate::draft::{LOCAL_NAMESPACE, local_manifest, seal};
 use crate::error::RegistryError;
 use crate::record::ServerRecord;
-use crate::set_aside::{Reason, SetAside};
+use crate::set_aside::{DeletionReason, SoftDeleted};
 use crate::state::{request_restart, updated};
 
 const FORMER_NAMES_MAX: usize = 8;
 
 impl RegistryDraft {
     /// What the changes so far take from servers and users.
-    pub fn taken(&self) -> &[SetAside] {
+    pub fn taken(&self) -> &[SoftDeleted] {
         &self.belongings.taken
     }
 
@@ -153,7 +153,7 @@ impl RegistryDraft {
         let copy = self.sealer.copy(from, to)?;
         // A token that is renewed meanwhile makes the copy worthless.
         self.batch.guards.extend(copy.guards);
-        for record in copy.changes.into_iter().filter_map(LooseRecord::of) {
+        for record in copy.changes.into_iter().filter_map(RawRecord::of) {
             self.belongings.put(record).map_err(failed)?;
         }
         Ok(())
@@ -177,14 +177,14 @@ impl RegistryDraft {
     ///
     /// # Errors
     /// When the store cannot read.
-    pub fn offers(&self) -> Result<Vec<SetAside>, RegistryError> {
+    pub fn offers(&self) -> Result<Vec<SoftDeleted>, RegistryError> {
         let mut all = self.belongings.aside.all().map_err(failed)?;
         all.retain(|summary| {
             let server = self.state.servers().get(summary.name.as_str());
             let is_offered = match summary.reason {
-                Reason::ServerRemoved => server.is_none_or(|server| summary.at <= server.created_at),
-                Reason::UserRemoved => true,
-                Reason::OriginChanged | Reason::Superseded => false,
+                DeletionReason::ServerRemoved => server.is_none_or(|server| summary.at <= server.created_at),
+                DeletionReason::UserRemoved => true,
+                DeletionReason::OriginChanged | DeletionReason::Superseded => false,
             };
             is_offered && summary.can_return()
         });
@@ -197,7 +197,7 @@ impl RegistryDraft {
     ///
     /// # Errors
     /// When the server is not registered, or has accounts or a login of its own.
-    pub fn restore(&mut self, offer: &SetAside) -> Result<(), RegistryError> {
+    pub fn restore(&mut self, offer: &SoftDeleted) -> Result<(), RegistryError> {
         if let Some(registered_at) = offer.registered_at {
             let name = ServerName::new(offer.name.as_str())?;
             let mut record = ServerRecord::clone(self.state.get(&name)?);
@@ -208,7 +208,7 @@ impl RegistryDraft {
                     "belongs to a server that has accounts or a login of its own by now; remove it first";
                 return Err(RegistryError::field("name", detail));
             }
-            let displaced = summary_of(Reason::Superseded, &record);
+            let displaced = summary_of(DeletionReason::Superseded, &record);
             record.created_at = registered_at;
             if offer.folder.is_some() {
                 self.belongings.set_aside(displaced, Vec::new()).map_err(failed)?;
@@ -226,8 +226,8 @@ impl RegistryDraft {
             ));
         }
         if !left.is_empty() && offer.registered_at.is_some() {
-            let waiting = SetAside {
-                reason: Reason::OriginChanged,
+            let waiting = SoftDeleted {
+                reason: DeletionReason::OriginChanged,
                 folder: None,
                 ..offer.clone()
             };

@@ -547,10 +547,10 @@ async fn a_change_that_is_about_something_else_leaves_the_document_of_another_no
         .register(serde_json::from_value(pets).unwrap(), &admin())
         .await
         .unwrap();
-    let documents = Documents::new(&bed.store);
+    let documents = DescriptionStore::new(&bed.store);
     let pets = name("pets");
-    let own = Documents::digest("openapi: 3.0.3");
-    let foreign = Documents::digest("openapi: 3.1.0");
+    let own = DescriptionStore::digest("openapi: 3.0.3");
+    let foreign = DescriptionStore::digest("openapi: 3.1.0");
     // Another node is writing a document, to which an entry will refer.
     documents.put(&pets, "openapi: 3.1.0").await.unwrap();
     let disabled = patch(json!({ "enabled": false }));
@@ -562,11 +562,15 @@ async fn a_change_that_is_about_something_else_leaves_the_document_of_another_no
     let newer = patch(json!({ "openapi": { "document": "openapi: 3.1.1" } }));
     bed.registry.update(&pets, newer).await.unwrap();
     assert!(documents.get(&pets, &foreign).is_err() && documents.get(&pets, &own).is_err());
-    assert!(documents.get(&pets, &Documents::digest("openapi: 3.1.1")).is_ok());
+    assert!(
+        documents
+            .get(&pets, &DescriptionStore::digest("openapi: 3.1.1"))
+            .is_ok()
+    );
     bed.registry.remove(&pets).await.unwrap();
     assert!(
         documents
-            .get(&pets, &Documents::digest("openapi: 3.1.1"))
+            .get(&pets, &DescriptionStore::digest("openapi: 3.1.1"))
             .is_err()
     );
 }

@@ -31,7 +31,7 @@ pub(crate) fn registration(server: &str, manifest_name: &str, version: &str) -> 
     }
 }
 
-fn apply(state: &mut RegistryState, change: Result<Change, RegistryError>) {
+fn apply(state: &mut RegistryState, change: Result<RegistryChange, RegistryError>) {
     state.apply(change.unwrap());
 }
 
@@ -184,7 +184,11 @@ pub(crate) enum Deed {
 }
 
 impl Deed {
-    pub(crate) fn decide(&self, state: &RegistryState, now: Timestamp) -> Result<Change, RegistryError> {
+    pub(crate) fn decide(
+        &self,
+        state: &RegistryState,
+        now: Timestamp,
+    ) -> Result<RegistryChange, RegistryError> {
         match self {
             Self::Register(server) => {
                 let registration = registration(&format!("s{server}"), &format!("a/s{server}"), "1.0.0");

@@ -12,24 +12,24 @@ use troupe_store::{RecordBatch, StoreError, WriteError};
 
 use super::{RegistryStorage, SERVER_PREFIX, VERSION_PREFIX};
 use crate::record::{
-    DeletedServer, ServerRecord, StoredRecord, Write, deleted_writes, manifest_key, removal_writes,
+    DeletedServer, RecordWrite, ServerRecord, StoredRecord, deleted_writes, manifest_key, removal_writes,
     server_key, server_writes,
 };
 use crate::set_aside;
-use crate::state::{Change, RegistryState};
+use crate::state::{RegistryChange, RegistryState};
 
 /// Small batches are written together up to this size.
 const TOGETHER_BYTES_MAX: usize = RECORD_BATCH_BYTES_MAX / 2;
 
 /// A part of what carries out a change; the parts are written in their order.
 #[derive(Debug)]
-pub(crate) struct Part {
+pub(crate) struct ChangePart {
     pub batch: RecordBatch,
     /// Whether the change has happened without it already, and this only clears away what is left.
     is_remainder: bool,
 }
 
-impl Part {
+impl ChangePart {
     fn of(batch: RecordBatch) -> Self {
         Self {
             batch,
@@ -51,9 +51,9 @@ impl RegistryStorage {
     pub fn parts(
         &self,
         state: &RegistryState,
-        change: &Change,
+        change: &RegistryChange,
         mut secrets: BTreeMap<ServerName, RecordBatch>,
-    ) -> Result<Vec<Part>, StoreError> {
+    ) -> Result<Vec<ChangePart>, StoreError> {
         let mut batches = Vec::new();
         for record in &change.puts {
             let sealed = secrets.remove(&record.name).unwrap_or_default();
@@ -62,7 +62,7 @@ impl RegistryStorage {
             let batch = self.put(state, record, change, sealed)?;
             push_together(&mut batches, if is_whole { vec![batch] } else { pieces(batch) });
         }
-        let mut parts: Vec<Part> = batches.into_iter().map(Part::of).collect();
+        let mut parts: Vec<ChangePart> = batches.into_iter().map(ChangePart::of).collect();
         for record in change.removes.iter().filter_map(|name| state.servers().get(name)) {
             parts.extend(self.removal(state, record, change, secrets.remove(&record.name))?);
         }
@@ -73,7 +73,7 @@ impl RegistryStorage {
         &self,
         state: &RegistryState,
         record: &ServerRecord,
-        change: &Change,
+        change: &RegistryChange,
         sealed: RecordBatch,
     ) -> Result<RecordBatch, StoreError> {
         let mut batch = self.guarded(&record.name);
@@ -107,15 +107,15 @@ impl RegistryStorage {
         &self,
         state: &RegistryState,
         record: &ServerRecord,
-        change: &Change,
+        change: &RegistryChange,
         dropped_secrets: Option<RecordBatch>,
-    ) -> Result<Vec<Part>, StoreError> {
+    ) -> Result<Vec<ChangePart>, StoreError> {
         let mut head = self.guarded(&record.name);
         head.append(dropped_secrets.unwrap_or_default());
         self.tree
             .remove_into(&mut head, &manifest_key(record.manifest_name()));
         let mut rest = RecordBatch::default();
-        let (heads, versions): (Vec<Write>, Vec<Write>) = removal_writes(record)
+        let (heads, versions): (Vec<RecordWrite>, Vec<RecordWrite>) = removal_writes(record)
             .into_iter()
             .partition(|(key, _)| key.starts_with(SERVER_PREFIX));
         self.all_into(&mut head, heads)?;
@@ -141,11 +141,11 @@ impl RegistryStorage {
         }
         if head.bytes() + rest.bytes() <= RECORD_BATCH_BYTES_MAX {
             head.append(rest);
-            return Ok(vec![Part::of(head)]);
+            return Ok(vec![ChangePart::of(head)]);
         }
         self.tree.guard_into(&mut rest, &server_key(&record.name), None);
-        let mut parts = vec![Part::of(head)];
-        parts.extend(pieces(rest).into_iter().map(Part::remainder));
+        let mut parts = vec![ChangePart::of(head)];
+        parts.extend(pieces(rest).into_iter().map(ChangePart::remainder));
         Ok(parts)
     }
 
@@ -155,7 +155,7 @@ impl RegistryStorage {
     }
 
     /// Writes a part of a change.
-    pub async fn write(&self, part: Part) -> Result<(), WriteError> {
+    pub async fn write(&self, part: ChangePart) -> Result<(), WriteError> {
         match self.store.write_whole(part.batch).await {
             // The same name was registered again, which removed the rest.
             Err(WriteError::Conflict(_)) if part.is_remainder => Ok(()),
@@ -170,13 +170,13 @@ impl RegistryStorage {
         batch
     }
 
-    fn all_into(&self, batch: &mut RecordBatch, writes: Vec<Write>) -> Result<(), StoreError> {
+    fn all_into(&self, batch: &mut RecordBatch, writes: Vec<RecordWrite>) -> Result<(), StoreError> {
         writes
             .into_iter()
             .try_for_each(|write| self.write_into(batch, write))
     }
 
-    fn write_into(&self, batch: &mut RecordBatch, (key, record): Write) -> Result<(), StoreError> {
+    fn write_into(&self, batch: &mut RecordBatch, (key, record): RecordWrite) -> Result<(), StoreError> {
         match record {
             Some(record) => self.tree.put_into(batch, &key, &record),
             None => {

@@ -114,7 +114,7 @@ async fn a_server_that_is_registered_during_the_removal_of_its_former_self_stays
     assert_eq!(read.servers()[&name].manifest_name(), "b/other");
 }
 
-async fn carry_out(kept: &mut RegistryStorage, state: &mut RegistryState, change: Change) -> usize {
+async fn carry_out(kept: &mut RegistryStorage, state: &mut RegistryState, change: RegistryChange) -> usize {
     let batches = kept.parts(state, &change, BTreeMap::new()).unwrap();
     let count = batches.len();
     for batch in batches {

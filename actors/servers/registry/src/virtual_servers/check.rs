@@ -30,13 +30,13 @@ const DEFINITION_BYTES_MAX: usize = 512 * 1024;
 /// The longest time a call may be allowed, in milliseconds.
 const TIMEOUT_MS_MAX: u64 = 3_600_000;
 
-type Checked = Result<(), VirtualServerError>;
+type CheckResult = Result<(), VirtualServerError>;
 
 /// Checks a definition, which is to be kept under this name.
 ///
 /// # Errors
 /// What is wrong, where, and what would be right.
-pub fn check(name: &ServerName, definition: &VirtualDefinition) -> Checked {
+pub fn check(name: &ServerName, definition: &VirtualDefinition) -> CheckResult {
     if let Some(other) = definition.name.as_ref().filter(|other| *other != name) {
         return Err(VirtualServerError::invalid(
             "`name`",
@@ -87,7 +87,7 @@ pub(super) fn place(index: usize, item: &VirtualItem) -> String {
     format!("items[{index}] ({}/{})", item.server, item.name)
 }
 
-fn checked_item(place: &str, item: &VirtualItem) -> Checked {
+fn checked_item(place: &str, item: &VirtualItem) -> CheckResult {
     let wrong = |reason: String| Err(VirtualServerError::invalid(place, reason));
     if item.name.is_empty() || item.name.len() > OWN_NAME_BYTES_MAX {
         return wrong(format!(
@@ -116,7 +116,7 @@ fn checked_item(place: &str, item: &VirtualItem) -> Checked {
     checked_arguments(place, item)
 }
 
-fn checked_new_name(place: &str, kind: VirtualKind, name: &str) -> Checked {
+fn checked_new_name(place: &str, kind: VirtualKind, name: &str) -> CheckResult {
     let wrong = |reason: &str| Err(VirtualServerError::invalid(place, reason));
     match kind {
         VirtualKind::Tool | VirtualKind::Prompt => {
@@ -139,7 +139,7 @@ fn checked_new_name(place: &str, kind: VirtualKind, name: &str) -> Checked {
     Ok(())
 }
 
-fn checked_arguments(place: &str, item: &VirtualItem) -> Checked {
+fn checked_arguments(place: &str, item: &VirtualItem) -> CheckResult {
     let wrong = |reason: String| Err(VirtualServerError::invalid(place, reason));
     let has_arguments = matches!(item.kind(), VirtualKind::Tool | VirtualKind::Prompt);
     if item.conceals_any() && !has_arguments {
@@ -172,7 +172,7 @@ fn checked_arguments(place: &str, item: &VirtualItem) -> Checked {
     Ok(())
 }
 
-fn checked_chars(field: &str, text: Option<&str>, chars_max: usize) -> Checked {
+fn checked_chars(field: &str, text: Option<&str>, chars_max: usize) -> CheckResult {
     match text.map(|text| text.chars().count()) {
         Some(count) if count > chars_max => Err(VirtualServerError::invalid(
             format!("`{field}`"),
@@ -188,7 +188,7 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn of(items: Value) -> Checked {
+    fn of(items: Value) -> CheckResult {
         let definition = serde_json::from_value(json!({ "items": items })).unwrap();
         check(&ServerName::new("desk").unwrap(), &definition)
     }

@@ -16,38 +16,38 @@ const NOTED_BYTES_MAX: usize = 128 * 1024 * 1024;
 const NOTE_BYTES: usize = 96;
 
 /// Keys, each after the name of its tree.
-type Keys = BTreeSet<(Arc<str>, Vec<u8>)>;
+type TreeKeys = BTreeSet<(Arc<str>, Vec<u8>)>;
 
 #[derive(Clone)]
-pub(crate) struct LiveEngine(Arc<Shared>);
+pub(crate) struct LiveEngine(Arc<LiveContext>);
 
-struct Shared {
-    /// Shared by writes and syncs, and held alone by a [`Pause`]. An error refuses all of them.
+struct LiveContext {
+    /// Shared by writes and syncs, and held alone by a [`WritePause`]. An error refuses all of them.
     gate: RwLock<Result<(), EngineError>>,
-    current: RwLock<Current>,
+    current: RwLock<CurrentDatabase>,
     /// The keys that were written, while a compaction runs.
-    noted: Mutex<Option<Noted>>,
+    noted: Mutex<Option<ChangedKeys>>,
     /// Writes that are under way or have failed.
     unfinished_writes: AtomicUsize,
 }
 
-struct Current {
+struct CurrentDatabase {
     engine: SledEngine,
     /// How many databases came before.
     generation: u64,
 }
 
 #[derive(Default)]
-struct Noted {
-    keys: Keys,
+struct ChangedKeys {
+    keys: TreeKeys,
     bytes: usize,
 }
 
 impl LiveEngine {
     pub(crate) fn new(engine: SledEngine) -> Self {
-        Self(Arc::new(Shared {
+        Self(Arc::new(LiveContext {
             gate: RwLock::new(Ok(())),
-            current: RwLock::new(Current {
+            current: RwLock::new(CurrentDatabase {
                 engine,
                 generation: 0,
             }),
@@ -58,11 +58,11 @@ impl LiveEngine {
 
     /// Begins or ends the noting of written keys.
     pub(super) fn set_noting(&self, is_noting: bool) {
-        *self.0.noted.lock() = is_noting.then(Noted::default);
+        *self.0.noted.lock() = is_noting.then(ChangedKeys::default);
     }
 
     /// The keys that were written since the last call.
-    pub(super) fn take_noted(&self) -> Result<Keys, EngineError> {
+    pub(super) fn take_noted(&self) -> Result<TreeKeys, EngineError> {
         match self.0.noted.lock().as_mut() {
             Some(noted) => Ok(std::mem::take(noted).keys),
             None => Err(EngineError(
@@ -72,14 +72,14 @@ impl LiveEngine {
     }
 
     /// Waits for the writes that are under way, and holds further ones back. Reads go on.
-    pub(super) fn pause(&self) -> Result<Pause<'_>, EngineError> {
+    pub(super) fn pause(&self) -> Result<WritePause<'_>, EngineError> {
         let gate = self.0.gate.write();
         (*gate).clone()?;
         // A failed batch may be visible in part, and a copy would make that part durable.
         if self.0.unfinished_writes.load(Ordering::SeqCst) > 0 {
             return Err(EngineError("a write has failed; restart the node".to_owned()));
         }
-        Ok(Pause {
+        Ok(WritePause {
             shared: &self.0,
             gate,
         })
@@ -87,12 +87,12 @@ impl LiveEngine {
 }
 
 /// Writes wait while this exists.
-pub(super) struct Pause<'a> {
-    shared: &'a Shared,
+pub(super) struct WritePause<'a> {
+    shared: &'a LiveContext,
     gate: RwLockWriteGuard<'a, Result<(), EngineError>>,
 }
 
-impl Pause<'_> {
+impl WritePause<'_> {
     /// Ends the pause with another database, and returns the former one.
     pub(super) fn switch_to(self, engine: SledEngine) -> SledEngine {
         let mut current = self.shared.current.write();
@@ -132,7 +132,7 @@ impl Engine for LiveEngine {
 
 #[derive(Clone)]
 struct LiveTree {
-    shared: Arc<Shared>,
+    shared: Arc<LiveContext>,
     name: Arc<str>,
 }
 
@@ -175,7 +175,7 @@ impl Tree for LiveTree {
     }
 
     fn range(&self, from: Bound<Vec<u8>>, to: Bound<Vec<u8>>) -> RawRange {
-        Box::new(Walk {
+        Box::new(ResumableScan {
             tree: self.clone(),
             from,
             to,
@@ -186,7 +186,7 @@ impl Tree for LiveTree {
 }
 
 /// A walk that goes on in the next database where it was in the former one.
-struct Walk {
+struct ResumableScan {
     tree: LiveTree,
     /// With `to`, the keys that are left.
     from: Bound<Vec<u8>>,
@@ -196,7 +196,7 @@ struct Walk {
     generation: Option<u64>,
 }
 
-impl Walk {
+impl ResumableScan {
     fn step(&mut self, from_end: bool) -> Option<<Self as Iterator>::Item> {
         let current = self.tree.shared.current.read();
         if self.generation != Some(current.generation) {
@@ -218,7 +218,7 @@ impl Walk {
     }
 }
 
-impl Iterator for Walk {
+impl Iterator for ResumableScan {
     type Item = Result<(Vec<u8>, Vec<u8>), EngineError>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -226,7 +226,7 @@ impl Iterator for Walk {
     }
 }
 
-impl DoubleEndedIterator for Walk {
+impl DoubleEndedIterator for ResumableScan {
     fn next_back(&mut self) -> Option<Self::Item> {
         self.step(true)
     }

@@ -43,7 +43,7 @@ use crate::sled_engine::{SledEngine, panic_text};
 use crate::{Store, StoreError, files};
 
 pub(crate) use live::LiveEngine;
-use live::Pause;
+use live::WritePause;
 use troupe_runtime::blocking;
 
 pub(crate) const DRAFT_FOLDER: &str = "store.compacting";
@@ -62,7 +62,7 @@ const LONG_ROUND_KEYS: usize = 8_192;
 
 /// What a compaction did.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Compacted {
+pub struct CompactionReport {
     /// The size of the former database.
     pub bytes_before: u64,
     /// The size of the new database.
@@ -71,7 +71,7 @@ pub struct Compacted {
     pub write_pause: Duration,
 }
 
-type Failure = Box<dyn Error>;
+type CompactionFailure = Box<dyn Error>;
 /// Is asked at each step; an error ends the compaction.
 type GoOn<'a> = &'a dyn Fn() -> Result<(), StoreError>;
 
@@ -81,7 +81,7 @@ impl Store {
     ///
     /// # Errors
     /// When the disk has no room for a copy of the records, or one of them cannot be read. The store stays usable.
-    pub async fn compact(&self) -> Result<Compacted, StoreError> {
+    pub async fn compact(&self) -> Result<CompactionReport, StoreError> {
         let waiting = Arc::new(());
         let store = self.clone();
         let caller = Arc::downgrade(&waiting);
@@ -98,7 +98,7 @@ impl Store {
         outcome.map_err(|error| failed(self.folder(), error.into()))?
     }
 
-    pub(crate) fn compact_while(&self, go_on: GoOn<'_>) -> Result<Compacted, StoreError> {
+    pub(crate) fn compact_while(&self, go_on: GoOn<'_>) -> Result<CompactionReport, StoreError> {
         let _alone = self.inner.compacting.lock();
         let live = &self.inner.live;
         let folder = self.folder();
@@ -115,7 +115,7 @@ impl Store {
         cleaned?;
         let bytes_after = live.bytes_on_disk();
         self.committer().set_bytes_on_disk(bytes_after);
-        Ok(Compacted {
+        Ok(CompactionReport {
             bytes_before,
             bytes_after,
             write_pause,
@@ -127,7 +127,7 @@ impl Store {
 pub(crate) fn clean_up(folder: &Path) -> Result<(), StoreError> {
     let [database, draft, replaced] =
         [DATABASE_FOLDER, DRAFT_FOLDER, REPLACED_FOLDER].map(|name| folder.join(name));
-    let clean = || -> Result<(), Failure> {
+    let clean = || -> Result<(), CompactionFailure> {
         if !replaced.try_exists()? && !draft.try_exists()? {
             return Ok(());
         }
@@ -149,7 +149,7 @@ fn remove_folder(folder: &Path) -> io::Result<()> {
     }
 }
 
-fn failed(folder: &Path, error: Failure) -> StoreError {
+fn failed(folder: &Path, error: CompactionFailure) -> StoreError {
     match error.downcast::<StoreError>() {
         Ok(error) => *error,
         Err(error) => StoreError::file(
@@ -177,7 +177,7 @@ fn refuse_little_space(folder: &Path) -> Result<(), StoreError> {
 }
 
 /// Returns how long writes paused.
-fn rewrite(live: &LiveEngine, folder: &Path, go_on: GoOn<'_>) -> Result<Duration, Failure> {
+fn rewrite(live: &LiveEngine, folder: &Path, go_on: GoOn<'_>) -> Result<Duration, CompactionFailure> {
     for path in [folder.join(DATABASE_FOLDER), database_file(folder)] {
         if path.is_symlink() {
             let reason = format!(
@@ -187,7 +187,7 @@ fn rewrite(live: &LiveEngine, folder: &Path, go_on: GoOn<'_>) -> Result<Duration
             return Err(reason.into());
         }
     }
-    let mut draft = Draft::new(folder.join(DRAFT_FOLDER), go_on)?;
+    let mut draft = NewDatabase::new(folder.join(DRAFT_FOLDER), go_on)?;
     let copied = draft.copy_all(live)?;
     draft = draft.reopen()?;
     let found = draft.count()?;
@@ -215,14 +215,14 @@ fn rewrite(live: &LiveEngine, folder: &Path, go_on: GoOn<'_>) -> Result<Duration
 }
 
 /// Puts the closed draft in the place of the database, and returns the former database.
-fn switch(pause: Pause<'_>, folder: &Path) -> Result<SledEngine, Failure> {
+fn switch(pause: WritePause<'_>, folder: &Path) -> Result<SledEngine, CompactionFailure> {
     let [database, draft, replaced] =
         [DATABASE_FOLDER, DRAFT_FOLDER, REPLACED_FOLDER].map(|name| folder.join(name));
     fs::rename(&database, &replaced)?;
     fs::rename(draft.join(DATABASE_FOLDER), &database)?;
     let engine = open(folder)?;
     files::sync_folder(folder)?;
-    let finish = || -> Result<(), Failure> {
+    let finish = || -> Result<(), CompactionFailure> {
         fs::rename(&replaced, &draft)?;
         Ok(files::sync_folder(folder)?)
     };
@@ -237,7 +237,7 @@ fn switch(pause: Pause<'_>, folder: &Path) -> Result<SledEngine, Failure> {
 }
 
 /// Opens a draft. Its failure is no reason to replace the node's database, as the engine's error would advise.
-fn open(folder: &Path) -> Result<SledEngine, Failure> {
+fn open(folder: &Path) -> Result<SledEngine, CompactionFailure> {
     match SledEngine::open(folder) {
         Err(StoreError::Unreadable { reason, .. }) => Err(reason.into()),
         opened => Ok(opened?),
@@ -245,15 +245,15 @@ fn open(folder: &Path) -> Result<SledEngine, Failure> {
 }
 
 /// The new database, until the switch.
-struct Draft<'a> {
+struct NewDatabase<'a> {
     engine: SledEngine,
     folder: PathBuf,
     go_on: GoOn<'a>,
     step_bytes: usize,
 }
 
-impl<'a> Draft<'a> {
-    fn new(folder: PathBuf, go_on: GoOn<'a>) -> Result<Self, Failure> {
+impl<'a> NewDatabase<'a> {
+    fn new(folder: PathBuf, go_on: GoOn<'a>) -> Result<Self, CompactionFailure> {
         let engine = open(&folder)?;
         SledEngine::settle(&folder)?;
         Ok(Self {
@@ -264,14 +264,14 @@ impl<'a> Draft<'a> {
         })
     }
 
-    fn reopen(self) -> Result<Self, Failure> {
+    fn reopen(self) -> Result<Self, CompactionFailure> {
         drop(self.engine);
         let engine = open(&self.folder)?;
         Ok(Self { engine, ..self })
     }
 
     /// Copies and syncs all trees; returns the number of records that are not empty.
-    fn copy_all(&mut self, live: &LiveEngine) -> Result<u64, Failure> {
+    fn copy_all(&mut self, live: &LiveEngine) -> Result<u64, CompactionFailure> {
         let mut records = 0;
         for name in live.tree_names() {
             self.engine.tree(&name)?; // also an empty one
@@ -290,7 +290,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Copies and syncs the keys that were written since the last round; returns their number.
-    fn copy_noted(&mut self, live: &LiveEngine) -> Result<usize, Failure> {
+    fn copy_noted(&mut self, live: &LiveEngine) -> Result<usize, CompactionFailure> {
         let noted = live.take_noted()?;
         let keys = noted.len();
         for (name, key) in noted {
@@ -302,7 +302,7 @@ impl<'a> Draft<'a> {
     }
 
     /// The number of records that are not empty.
-    fn count(&mut self) -> Result<u64, Failure> {
+    fn count(&mut self) -> Result<u64, CompactionFailure> {
         let mut records = 0;
         for name in self.engine.tree_names() {
             let tree = self.engine.tree(&name)?;
@@ -315,7 +315,7 @@ impl<'a> Draft<'a> {
         Ok(records)
     }
 
-    fn write(&mut self, tree: &str, key: Vec<u8>, value: Option<Vec<u8>>) -> Result<(), Failure> {
+    fn write(&mut self, tree: &str, key: Vec<u8>, value: Option<Vec<u8>>) -> Result<(), CompactionFailure> {
         let bytes = key.len() * WRITES_PER_KEY + value.as_ref().map_or(0, Vec::len);
         let change = match value {
             Some(value) => RawChange::Put { key, value },
@@ -325,7 +325,7 @@ impl<'a> Draft<'a> {
         self.advance(bytes)
     }
 
-    fn advance(&mut self, bytes: usize) -> Result<(), Failure> {
+    fn advance(&mut self, bytes: usize) -> Result<(), CompactionFailure> {
         self.step_bytes += bytes;
         if self.step_bytes >= STEP_BYTES {
             self.step_bytes = 0;

@@ -19,7 +19,7 @@ use super::batch::{Conflict, LogIndex, RecordBatch, RecordChange, RecordGuard, R
 use super::feed::{AppliedChanges, FEED_BATCHES_MAX, RecordKey};
 use super::index::Indexer;
 use super::redo;
-use super::snapshot::Beheld;
+use super::snapshot::SnapshotReader;
 use crate::StoreError;
 use crate::engine::{BULK_STEP_BYTES, BulkSync, Engine, EngineError, RawChange, RawRange, Tree};
 use crate::envelope::{self, RecordAddress};
@@ -60,16 +60,16 @@ pub(crate) struct ReplicatedCore {
     /// Each installation of a snapshot holds a clone. Locked while the spare raw tree is emptied.
     spare_claim: Mutex<Arc<()>>,
     /// Held while something is applied or a part of a snapshot is read.
-    applying: Mutex<Applied>,
+    applying: Mutex<AppliedState>,
     feed: broadcast::Sender<Arc<AppliedChanges>>,
     direct_writes: AtomicU64,
     records: Arc<RecordCheck>,
 }
 
 #[derive(Default)]
-pub(super) struct Applied {
+pub(super) struct AppliedState {
     /// Snapshots that are being read.
-    pub(super) beheld: Vec<std::sync::Weak<Mutex<Beheld>>>,
+    pub(super) beheld: Vec<std::sync::Weak<Mutex<SnapshotReader>>>,
     /// By the names of their trees.
     pub(super) indexers: HashMap<&'static str, Arc<Indexer>>,
 }
@@ -176,7 +176,7 @@ impl ReplicatedCore {
         let mut applied = self.applying.lock();
         let index = LogIndex(self.direct_writes.fetch_add(1, Ordering::Relaxed) + 1);
         let raw = self.raw();
-        let mut applying = Applying::new(raw.as_ref());
+        let mut applying = ApplyTransaction::new(raw.as_ref());
         if let Err(conflict) = applying.take(index, batch)? {
             return Ok(Err(conflict));
         }
@@ -188,11 +188,11 @@ impl ReplicatedCore {
     pub(super) fn apply<T>(
         &self,
         position: &[u8],
-        decide: impl FnOnce(&mut Applying<'_>) -> Result<T, EngineError>,
+        decide: impl FnOnce(&mut ApplyTransaction<'_>) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
         let mut applied = self.applying.lock();
         let raw = self.raw();
-        let mut applying = Applying::new(raw.as_ref());
+        let mut applying = ApplyTransaction::new(raw.as_ref());
         let answer = decide(&mut applying)?;
         self.carry_out(&mut applied, raw.as_ref(), applying, Some(position))?;
         Ok(answer)
@@ -200,12 +200,12 @@ impl ReplicatedCore {
 
     fn carry_out(
         &self,
-        applied: &mut Applied,
+        applied: &mut AppliedState,
         raw: &dyn Tree,
-        applying: Applying<'_>,
+        applying: ApplyTransaction<'_>,
         position: Option<&[u8]>,
     ) -> Result<(), EngineError> {
-        let Applying {
+        let ApplyTransaction {
             changed, announced, ..
         } = applying;
         applied.remember_before(raw, changed.keys())?;
@@ -249,7 +249,7 @@ impl ReplicatedCore {
         }
     }
 
-    pub(super) fn lock(&self) -> parking_lot::MutexGuard<'_, Applied> {
+    pub(super) fn lock(&self) -> parking_lot::MutexGuard<'_, AppliedState> {
         self.applying.lock()
     }
 
@@ -333,7 +333,7 @@ fn own_place() -> RecordAddress<'static> {
     }
 }
 
-impl Applied {
+impl AppliedState {
     /// The changes that store a position: the markers of the indexes, then the position itself.
     fn at(&self, position: &[u8]) -> Vec<RawChange> {
         let markers = self
@@ -349,13 +349,13 @@ impl Applied {
 }
 
 /// Entries that are being applied: reads see what the entries before have changed.
-pub struct Applying<'a> {
+pub struct ApplyTransaction<'a> {
     raw: &'a dyn Tree,
     changed: HashMap<Vec<u8>, Option<Vec<u8>>>,
     announced: Vec<AppliedChanges>,
 }
 
-impl<'a> Applying<'a> {
+impl<'a> ApplyTransaction<'a> {
     fn new(raw: &'a dyn Tree) -> Self {
         Self {
             raw,

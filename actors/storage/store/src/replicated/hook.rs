@@ -18,7 +18,7 @@ pub trait WriteHook: Send + Sync {
     ///
     /// # Errors
     /// When the batch must not be written.
-    fn prepare(&self, replacements: &[Replacement]) -> Result<Addition, WriteError>;
+    fn prepare(&self, replacements: &[Replacement]) -> Result<HookAddition, WriteError>;
 }
 
 /// A record before and after a batch.
@@ -29,7 +29,7 @@ pub struct Replacement {
 
 /// What is written together with a batch.
 #[derive(Default)]
-pub struct Addition {
+pub struct HookAddition {
     pub batch: RecordBatch,
     /// Runs once the batch is written.
     pub written: Option<Box<dyn FnOnce() + Send>>,
@@ -64,7 +64,7 @@ impl Store {
         &'a self,
         batch: RecordBatch,
         deadline: Deadline,
-        prepare: impl Fn(&RecordBatch) -> Result<Addition, WriteError> + Send + 'a,
+        prepare: impl Fn(&RecordBatch) -> Result<HookAddition, WriteError> + Send + 'a,
     ) -> BoxFuture<'a, Result<(), WriteError>> {
         Box::pin(async move {
             let turn = tokio::time::timeout_at(deadline.instant(), self.inner.turn.lock()).await;
@@ -97,7 +97,7 @@ impl Store {
     }
 
     /// The hook's addition, with guards on the former records that the hook has seen.
-    fn addition(&self, hook: &dyn WriteHook, batch: &RecordBatch) -> Result<Addition, WriteError> {
+    fn addition(&self, hook: &dyn WriteHook, batch: &RecordBatch) -> Result<HookAddition, WriteError> {
         let guarded: BTreeSet<_> = batch
             .guards
             .iter()

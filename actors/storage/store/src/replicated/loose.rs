@@ -11,14 +11,14 @@ use crate::{Store, StoreError};
 
 /// A record, and the place where it belongs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct LooseRecord {
+pub struct RawRecord {
     pub tree: String,
     pub key: String,
     schema: u16,
     pub value: serde_json::Value,
 }
 
-impl LooseRecord {
+impl RawRecord {
     /// The record that a change puts; `None` for a removal, or if it is damaged.
     pub fn of(change: RecordChange) -> Option<Self> {
         let RecordChange { tree, key, record } = change;
@@ -68,7 +68,7 @@ impl Store {
         tree: &'static str,
         pointer: &str,
         texts: &[String],
-    ) -> Result<Vec<LooseRecord>, StoreError> {
+    ) -> Result<Vec<RawRecord>, StoreError> {
         let mut records = self.loose_records(tree, "")?;
         records.retain(|record| {
             let found = record.value.pointer(pointer).and_then(|found| found.as_str());
@@ -81,12 +81,12 @@ impl Store {
     ///
     /// # Errors
     /// When the engine cannot read.
-    pub fn loose_records(&self, tree: &'static str, prefix: &str) -> Result<Vec<LooseRecord>, StoreError> {
+    pub fn loose_records(&self, tree: &'static str, prefix: &str) -> Result<Vec<RawRecord>, StoreError> {
         let from = Bound::Included(prefix.as_bytes().to_vec());
         let mut records = Vec::new();
         for record in self.core().range(tree, from, end_of_prefix(prefix)) {
             let (key, bytes) = record.map_err(|error| self.core().failed(&error))?;
-            records.extend(LooseRecord::of(RecordChange {
+            records.extend(RawRecord::of(RecordChange {
                 tree: tree.to_owned(),
                 key: String::from_utf8_lossy(&key).into_owned(),
                 record: Some(RecordBytes(bytes)),

@@ -38,9 +38,9 @@ pub use batch::{
 };
 pub(super) use core::{RAW_TREES, ReplicatedCore, raw_key, split_raw_key};
 pub use feed::{AppliedChanges, RecordKey, TreeChange, TreeFeed, nudge};
-pub use hook::{Addition, Replacement, WriteHook};
+pub use hook::{HookAddition, Replacement, WriteHook};
 pub use index::{Index, IndexKeys};
-pub use loose::LooseRecord;
+pub use loose::RawRecord;
 pub use snapshot::{Installation, ReplicatedSnapshot, SNAPSHOT_CHUNK_BYTES_MAX, records_of_chunk};
 pub use staged::staged_tree;
 pub use state::{Entries, ReplicatedState};

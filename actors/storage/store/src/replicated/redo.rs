@@ -8,7 +8,7 @@
 //! earlier release, which ignores redo records, has applied them from the log. Then only the redo record is removed.
 
 use super::core::{OWN_SCHEMA, OWN_TREE, POSITION_KEY, ReplicatedCore, raw_key};
-use super::snapshot::{Chunk, read_chunk};
+use super::snapshot::{SnapshotChunk, read_chunk};
 use crate::StoreError;
 use crate::engine::{EngineError, RawChange, Tree, steps};
 use crate::envelope::{self, RecordAddress};
@@ -74,7 +74,7 @@ fn place() -> RecordAddress<'static> {
 
 /// The redo record: a chunk as in snapshots. A removal has an empty record there; stored records are never empty.
 fn seal(before: &RawChange, steps: &[Vec<RawChange>]) -> Vec<u8> {
-    let mut chunk = Chunk::default();
+    let mut chunk = SnapshotChunk::default();
     for change in std::iter::once(before).chain(steps.iter().flatten()) {
         match change {
             RawChange::Put { key, value } => chunk.push(key, value),

@@ -1,7 +1,7 @@
 //! The whole replicated state at one position, in chunks, while writes continue; and its installation.
 //!
 //! The engine has no snapshots of its own. So one is read page by page, and whatever is about to change behind the
-//! reader's back is first remembered as it was (`Beheld`). When that becomes too much, the snapshot is given up, and
+//! reader's back is first remembered as it was (`SnapshotReader`). When that becomes too much, the snapshot is given up, and
 //! its reader starts again.
 //!
 //! A chunk is a row of records, then the CRC-32 of all that:
@@ -16,7 +16,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use super::batch::{LogIndex, RecordBytes, RecordChange};
-use super::core::{Applied, OWN_TREE, ReplicatedCore, split_raw_key};
+use super::core::{AppliedState, OWN_TREE, ReplicatedCore, split_raw_key};
 use crate::engine::{BulkSync, EngineError, RawChange, Tree};
 use crate::envelope::{self, RecordAddress};
 use crate::{Store, StoreError, UNREADABLE_RECORDS_MAX};
@@ -31,7 +31,7 @@ pub const SNAPSHOT_CHUNK_BYTES_MAX: usize = 224 * 1024;
 const REMEMBERED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// A snapshot that is being read.
-pub(super) struct Beheld {
+pub(super) struct SnapshotReader {
     /// The last key that was read.
     read: Option<Vec<u8>>,
     /// Records that were changed before they were read, as they had been at the snapshot's position.
@@ -42,7 +42,7 @@ pub(super) struct Beheld {
     void: Option<&'static str>,
 }
 
-impl Beheld {
+impl SnapshotReader {
     fn remember(&mut self, key: &[u8], record: Option<&[u8]>) {
         let is_read = self.read.as_deref().is_some_and(|read| read >= key);
         if self.void.is_some() || is_read || self.before.contains_key(key) {
@@ -73,7 +73,7 @@ fn bytes_of(key: &[u8], record: Option<&[u8]>) -> usize {
     key.len() + record.map_or(0, <[u8]>::len)
 }
 
-impl Applied {
+impl AppliedState {
     /// Ends the snapshots that are being read: the raw tree that they read is about to be emptied.
     pub(super) fn void_snapshots(&mut self) {
         for snapshot in self.beheld.drain(..).filter_map(|snapshot| snapshot.upgrade()) {
@@ -109,14 +109,14 @@ pub struct ReplicatedSnapshot {
     core: Arc<ReplicatedCore>,
     raw: Arc<dyn Tree>,
     position: Option<Vec<u8>>,
-    beheld: Arc<Mutex<Beheld>>,
+    beheld: Arc<Mutex<SnapshotReader>>,
     is_over: bool,
 }
 
 impl ReplicatedSnapshot {
     pub(super) fn of(core: &Arc<ReplicatedCore>) -> Result<Self, StoreError> {
         let mut applied = core.lock();
-        let beheld = Arc::new(Mutex::new(Beheld {
+        let beheld = Arc::new(Mutex::new(SnapshotReader {
             read: None,
             before: BTreeMap::new(),
             before_bytes: 0,
@@ -159,7 +159,7 @@ impl ReplicatedSnapshot {
         if let Some(reason) = beheld.void {
             return Err(StoreError::Overtaken { reason });
         }
-        let mut chunk = Chunk::default();
+        let mut chunk = SnapshotChunk::default();
         let from = match &beheld.read {
             Some(read) => Bound::Excluded(read.clone()),
             // The keys of the store's own records begin with a zero byte.
@@ -211,9 +211,9 @@ impl ReplicatedSnapshot {
 
 /// A chunk that is being filled.
 #[derive(Default)]
-pub(super) struct Chunk(Vec<u8>);
+pub(super) struct SnapshotChunk(Vec<u8>);
 
-impl Chunk {
+impl SnapshotChunk {
     pub(super) fn push(&mut self, key: &[u8], record: &[u8]) {
         for part in [key, record] {
             let bytes = u32::try_from(part.len()).unwrap_or(u32::MAX); // both are bounded far below

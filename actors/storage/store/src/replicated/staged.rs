@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::batch::{RecordBatch, RecordBytes, RecordChange, RecordGuard, RecordVersion, WriteError};
-use super::core::Applying;
+use super::core::ApplyTransaction;
 use super::tree::{ReplicatedTree, WRITE_WITHIN};
 use crate::engine::EngineError;
 use crate::envelope::{self, RecordAddress};
@@ -27,7 +27,7 @@ const REPEATED_WITHIN: Duration = Duration::from_secs(60);
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 /// A batch as JSON, with its records in Base64.
-type Packed = (Vec<RecordGuard>, Vec<(String, String, Option<String>)>);
+type EncodedBatch = (Vec<RecordGuard>, Vec<(String, String, Option<String>)>);
 
 /// The tree of the pieces, for the list of all trees.
 pub fn staged_tree(store: &Store) -> ReplicatedTree<String> {
@@ -115,7 +115,7 @@ impl Store {
                 change.record.map(|record| STANDARD.encode(record.0)),
             )
         });
-        let packed: Packed = (batch.guards, changes.collect());
+        let packed: EncodedBatch = (batch.guards, changes.collect());
         // As Base64, a piece can end anywhere, and its record is no longer than its text.
         let text = STANDARD.encode(serde_json::to_vec(&packed).unwrap_or_default());
         let pieces: Vec<_> = text.as_bytes().chunks(PIECE_BYTES_MAX).enumerate().collect();
@@ -137,7 +137,7 @@ impl Store {
     }
 }
 
-impl Applying<'_> {
+impl ApplyTransaction<'_> {
     /// The batch whose pieces these guards name; an empty one for all other guards.
     pub(super) fn staged(&self, guards: &[RecordGuard]) -> Result<RecordBatch, EngineError> {
         let damaged = || EngineError("a staged batch cannot be read".to_owned());
@@ -158,7 +158,7 @@ impl Applying<'_> {
             return Ok(RecordBatch::default());
         }
         let json = STANDARD.decode(text).map_err(|_| damaged())?;
-        let (guards, changes): Packed = serde_json::from_slice(&json).map_err(|_| damaged())?;
+        let (guards, changes): EncodedBatch = serde_json::from_slice(&json).map_err(|_| damaged())?;
         let changes = changes.into_iter().map(|(tree, key, record)| {
             let record = record.map(|record| STANDARD.decode(record)).transpose();
             Ok(RecordChange {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::broadcast;
 
 use super::batch::{Conflict, LogIndex, RecordBatch};
-use super::core::{Applying, ReplicatedCore};
+use super::core::{ApplyTransaction, ReplicatedCore};
 use super::feed::AppliedChanges;
 use super::snapshot::{Installation, ReplicatedSnapshot};
 use crate::{Store, StoreError};
@@ -104,7 +104,7 @@ impl ReplicatedState {
 /// Entries of the log that are being applied together.
 pub struct Entries<'a, 'b> {
     core: &'a ReplicatedCore,
-    applying: &'a mut Applying<'b>,
+    applying: &'a mut ApplyTransaction<'b>,
 }
 
 impl Entries<'_, '_> {

@@ -11,15 +11,15 @@ use super::{LogIndex, RecordBatch, ReplicatedState, ReplicatedWrites, WriteError
 use crate::Store;
 
 /// The log of some stores.
-pub struct Together {
+pub struct TestLog {
     states: Vec<ReplicatedState>,
     written: Mutex<u64>,
     refusal: Mutex<Option<fn() -> WriteError>>,
 }
 
 /// Lets stores replicate to each other. They keep each other open: call [`part`] before their folders are used again.
-pub fn join(stores: &[Store]) -> Arc<Together> {
-    let log = Arc::new(Together {
+pub fn join(stores: &[Store]) -> Arc<TestLog> {
+    let log = Arc::new(TestLog {
         states: stores.iter().map(Store::replicated_state).collect(),
         written: Mutex::new(0),
         refusal: Mutex::new(None),
@@ -35,14 +35,14 @@ pub fn part(stores: &[Store]) {
     stores.iter().for_each(Store::end_replication);
 }
 
-impl Together {
+impl TestLog {
     /// From now on nothing is written, and this is why; or it is written again.
     pub fn refuse(&self, refusal: Option<fn() -> WriteError>) {
         *self.refusal.lock() = refusal;
     }
 }
 
-impl ReplicatedWrites for Together {
+impl ReplicatedWrites for TestLog {
     fn write(&self, batch: RecordBatch, _: Deadline) -> BoxFuture<'_, Result<LogIndex, WriteError>> {
         Box::pin(async move {
             tokio::task::yield_now().await; // as a real one, let others in between

@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 
 use super::batch::{RecordBytes, RecordChange};
 use super::core::raw_key;
-use super::snapshot::Chunk;
+use super::snapshot::SnapshotChunk;
 use crate::envelope::{self, RecordAddress};
 
 impl RecordChange {
@@ -60,7 +60,7 @@ impl RecordChange {
 /// The chunk that holds these records: the reverse of [`records_of_chunk`](super::records_of_chunk). Nothing when there are
 /// none.
 pub fn chunk_of_records(records: &[RecordChange]) -> Option<Vec<u8>> {
-    let mut chunk = Chunk::default();
+    let mut chunk = SnapshotChunk::default();
     for change in records {
         if let Some(record) = &change.record {
             chunk.push(&raw_key(&change.tree, &change.key), &record.0);

@@ -15,8 +15,8 @@ use futures::future::BoxFuture;
 use tokio::task::JoinSet;
 use troupe_cluster::{
     identity::{
-        Applicant, ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, KeyFingerprint, Refusal,
-        TokenHash,
+        ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, JoinRefusal, JoiningNode,
+        KeyFingerprint, TokenHash,
     },
     link::{
         LinkContext, LinkService, LinkSettings, LinksHandle, NodePort, Peer, Service, ServiceError, links,
@@ -59,8 +59,8 @@ impl EnrolDesk for AdmitAll {
         &self,
         _: TokenHash,
         _: KeyFingerprint,
-        _: Applicant,
-    ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
+        _: JoiningNode,
+    ) -> BoxFuture<'static, Result<EnrolGrant, JoinRefusal>> {
         Box::pin(std::future::ready(Ok(EnrolGrant::default())))
     }
 
@@ -90,7 +90,7 @@ impl NodePair {
         one.links.enrol_with(Arc::new(AdmitAll));
         let addresses = vec![one.address.to_string()];
         let (join, _) = founder.invite(addresses, clock::precise(), INVITATION_VALID_FOR)?;
-        let applicant = Applicant {
+        let applicant = JoiningNode {
             node: to,
             name: "two".parse()?,
             generation: Generation(1),

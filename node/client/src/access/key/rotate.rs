@@ -14,7 +14,7 @@ use crate::Target;
 use crate::client::{ADMIN_KEY_FILE, Client, data_folder};
 use crate::error::CliError;
 use crate::output::Output;
-use crate::text_file::{Access, TextFile};
+use crate::text_file::{FileAccess, TextFile};
 
 #[derive(Debug, Args)]
 pub struct RotateArgs {
@@ -99,7 +99,7 @@ fn replace_key(path: &Path, hint: &str, new: &str) -> Result<bool, CliError> {
     let file = TextFile::read(path)?;
     let has_old = file.exists() && file.text().starts_with(hint.trim_end_matches('…'));
     if has_old {
-        file.replace(&format!("{new}\n"), Access::Owner)?;
+        file.replace(&format!("{new}\n"), FileAccess::Owner)?;
     }
     Ok(has_old)
 }

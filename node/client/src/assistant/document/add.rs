@@ -10,10 +10,10 @@ use clap::Args;
 use serde_json::json;
 use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
 
-use super::folder::{Folder, composed};
+use super::folder::{LocalFolder, composed};
 use super::upload::{self, fails_for_all};
 use super::words::{in_words, label, owner};
-use crate::assistant::offer::{self, Work};
+use crate::assistant::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -117,7 +117,7 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
         output.note(&format!("cannot add {} ({error})", file.display()));
     }
     if added.iter().any(upload::has_unread_images) {
-        offer::note(client, Work::Images, output).await;
+        offer::note(client, ModelWork::Images, output).await;
     }
     Ok(ExitCode::from(u8::from(has_failed)))
 }
@@ -182,10 +182,10 @@ fn replaced_path(file: &Path, known: &[Document]) -> Result<Option<String>, Stri
 }
 
 /// Lists a folder, and reports what it leaves out.
-fn read_folder(root: &Path, failures: &mut Failures, output: Output) -> Folder {
-    let folder = Folder::read(root).unwrap_or_else(|error| {
+fn read_folder(root: &Path, failures: &mut Failures, output: Output) -> LocalFolder {
+    let folder = LocalFolder::read(root).unwrap_or_else(|error| {
         failures.push((root.to_owned(), error.to_string()));
-        Folder::default()
+        LocalFolder::default()
     });
     for (path, reason) in &folder.skipped {
         output.note(&format!("skipped {} ({reason})", root.join(path).display()));

@@ -22,13 +22,13 @@ const EXTENSIONS: [&str; 37] = [
 pub(super) const CHANGED: &str = "the file changed while it was read";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct File {
+pub(super) struct LocalFile {
     pub location: PathBuf,
     size_bytes: u64,
     modified: Option<SystemTime>,
 }
 
-impl File {
+impl LocalFile {
     fn new(location: PathBuf, metadata: &Metadata) -> Self {
         Self {
             location,
@@ -56,21 +56,21 @@ impl File {
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Folder {
-    pub files: BTreeMap<String, File>,
+pub(super) struct LocalFolder {
+    pub files: BTreeMap<String, LocalFile>,
     /// Files and subfolders that are left out on purpose, with the reason.
     pub skipped: BTreeMap<String, &'static str>,
     /// Files and subfolders that cannot be read, with the reason.
     pub failures: BTreeMap<String, String>,
 }
 
-enum Entry {
-    File(File),
+enum FolderEntry {
+    File(LocalFile),
     Folder,
     Skipped(&'static str),
 }
 
-impl Folder {
+impl LocalFolder {
     /// Lists a folder. One without files is an error, because a disk that is not mounted looks the same.
     pub fn read(root: &Path) -> Result<Self, CliError> {
         let failed = |reason: String| CliError::Failed(format!("the folder {} {reason}", root.display()));
@@ -107,15 +107,15 @@ impl Folder {
                 format!("{parent}/{name}")
             };
             match examined {
-                Ok(Entry::Folder) => subfolders.push((entry.path(), path)),
-                Ok(Entry::File(_)) if self.files.contains_key(&path) => {
+                Ok(FolderEntry::Folder) => subfolders.push((entry.path(), path)),
+                Ok(FolderEntry::File(_)) if self.files.contains_key(&path) => {
                     let reason = "two files have this name in different Unicode forms; rename one";
                     self.failures.insert(path, reason.to_owned());
                 }
-                Ok(Entry::File(file)) => {
+                Ok(FolderEntry::File(file)) => {
                     self.files.insert(path, file);
                 }
-                Ok(Entry::Skipped(reason)) => {
+                Ok(FolderEntry::Skipped(reason)) => {
                     self.skipped.insert(path, reason);
                 }
                 Err(error) => {
@@ -130,16 +130,16 @@ impl Folder {
     }
 }
 
-fn examine(entry: &DirEntry, name: &str) -> io::Result<Entry> {
+fn examine(entry: &DirEntry, name: &str) -> io::Result<FolderEntry> {
     if name.starts_with('.') {
-        return Ok(Entry::Skipped("hidden"));
+        return Ok(FolderEntry::Skipped("hidden"));
     }
     if name.starts_with("~$") {
-        return Ok(Entry::Skipped("lock file"));
+        return Ok(FolderEntry::Skipped("lock file"));
     }
     let kind = entry.file_type()?;
     if kind.is_symlink() {
-        return Ok(Entry::Skipped("symbolic link"));
+        return Ok(FolderEntry::Skipped("symbolic link"));
     }
     let extension = name
         .rsplit_once('.')
@@ -147,18 +147,18 @@ fn examine(entry: &DirEntry, name: &str) -> io::Result<Entry> {
     let is_supported =
         kind.is_file() && extension.is_some_and(|extension| EXTENSIONS.contains(&extension.as_str()));
     if !is_supported && !kind.is_dir() {
-        return Ok(Entry::Skipped("unsupported format"));
+        return Ok(FolderEntry::Skipped("unsupported format"));
     }
     if entry.file_name().to_str().is_none() {
         return Err(io::Error::other("the name is not valid UTF-8; rename it"));
     }
     if kind.is_dir() {
-        return Ok(Entry::Folder);
+        return Ok(FolderEntry::Folder);
     }
-    let file = File::new(entry.path(), &entry.metadata()?);
+    let file = LocalFile::new(entry.path(), &entry.metadata()?);
     Ok(match file.size_bytes {
-        0 => Entry::Skipped("empty file"),
-        _ => Entry::File(file),
+        0 => FolderEntry::Skipped("empty file"),
+        _ => FolderEntry::File(file),
     })
 }
 
@@ -192,7 +192,7 @@ mod tests {
             ("new.txt", ""),
             ("share/.DS_Store", "f"),
         ]);
-        let folder = Folder::read(root.path()).unwrap();
+        let folder = LocalFolder::read(root.path()).unwrap();
         assert_eq!(Vec::from_iter(folder.files.keys()), ["A.PDF", "B\u{fc}ro/b.txt"]);
         let skipped = folder
             .skipped
@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(Vec::from_iter(skipped), wanted);
         assert!(folder.failures.is_empty());
         for without_files in ["share", "missing", "A.PDF"] {
-            assert!(Folder::read(&root.path().join(without_files)).is_err());
+            assert!(LocalFolder::read(&root.path().join(without_files)).is_err());
         }
     }
 
@@ -223,7 +223,7 @@ mod tests {
         symlink(outside.path().join("secret.txt"), root.path().join("out.txt")).unwrap();
         symlink(root.path(), root.path().join("circle")).unwrap();
         fs::write(root.path().join(std::ffi::OsStr::from_bytes(b"\xff.txt")), "d").unwrap();
-        let folder = Folder::read(root.path()).unwrap();
+        let folder = LocalFolder::read(root.path()).unwrap();
         assert_eq!(Vec::from_iter(folder.files.keys()), ["a.txt"]);
         assert_eq!(Vec::from_iter(folder.skipped.keys()), ["circle", "out.txt"]);
         assert_eq!(
@@ -235,7 +235,7 @@ mod tests {
     #[test]
     fn a_file_that_has_changed_has_no_checksum() {
         let root = folder_with(&[("a.txt", "abc")]);
-        let folder = Folder::read(root.path()).unwrap();
+        let folder = LocalFolder::read(root.path()).unwrap();
         let file = &folder.files["a.txt"];
         assert!(file.checksum().unwrap().starts_with("ba7816bf8f01cfea"));
         fs::write(&file.location, "abcd").unwrap();

@@ -7,7 +7,7 @@ pub(super) type Checksums = BTreeMap<String, String>;
 
 /// Paths, by what happens to them.
 #[derive(Debug, Default)]
-pub(super) struct Plan {
+pub(super) struct SyncPlan {
     pub add: Vec<String>,
     pub replace: Vec<String>,
     pub remove: Vec<String>,
@@ -16,7 +16,7 @@ pub(super) struct Plan {
     pub kept: Vec<(String, String)>,
 }
 
-impl Plan {
+impl SyncPlan {
     /// `unread` has the reason for each file and subfolder that exists but was not read.
     pub fn new(files: &Checksums, unread: &BTreeMap<String, String>, documents: &Checksums) -> Self {
         let mut plan = Self::default();
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn only_differences_are_touched() {
-        let plan = Plan::new(&map("a=1 b=2 c=3"), &map(""), &map("a=1 b=1 d=3"));
+        let plan = SyncPlan::new(&map("a=1 b=2 c=3"), &map(""), &map("a=1 b=1 d=3"));
         assert!(!plan.removes_most());
         assert_eq!(
             [plan.unchanged, plan.replace, plan.add, plan.remove],
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn what_was_not_read_is_not_removed() {
-        let plan = Plan::new(
+        let plan = SyncPlan::new(
             &map(""),
             &map("a=empty b/c=denied"),
             &map("a=1 ab=1 b/c/d/e=1 b/cd=1"),
@@ -79,7 +79,7 @@ mod tests {
     #[test]
     fn another_folder_is_noticed() {
         let removes_most =
-            |files, documents| Plan::new(&map(files), &map(""), &map(documents)).removes_most();
+            |files, documents| SyncPlan::new(&map(files), &map(""), &map(documents)).removes_most();
         assert!(removes_most("a=2 x=1 y=1 z=1", "a=1 b=1 c=1"));
         assert!(!removes_most("a=2", "a=1 b=1"));
         assert!(!removes_most("a=1", ""));

@@ -15,10 +15,10 @@ use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{Document, DocumentStatus};
 use troupe_protocol::{error::Code, text::counted};
 
-use super::folder::{CHANGED, File, Folder, composed};
-use super::plan::{Checksums, Plan};
+use super::folder::{CHANGED, LocalFile, LocalFolder, composed};
+use super::plan::{Checksums, SyncPlan};
 use super::upload::{self, fails_for_all};
-use crate::assistant::offer::{self, Work};
+use crate::assistant::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -51,7 +51,7 @@ pub struct SyncArgs {
 }
 
 pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Result<ExitCode, CliError> {
-    let mut mirror = Mirror {
+    let mut mirror = FolderMirror {
         client,
         args,
         output,
@@ -59,7 +59,7 @@ pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Res
         hashed: BTreeMap::new(),
         progress_at: Instant::now(),
     };
-    let folder = Folder::read(&args.folder)?;
+    let folder = LocalFolder::read(&args.folder)?;
     if args.watch {
         return Err(mirror.watch(folder).await);
     }
@@ -69,25 +69,25 @@ pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Res
 }
 
 /// The plan without the steps that have failed, and the failures by path.
-struct Report {
-    plan: Plan,
+struct SyncReport {
+    plan: SyncPlan,
     failures: BTreeMap<String, String>,
 }
 
-struct Mirror<'a> {
+struct FolderMirror<'a> {
     client: &'a Client,
     args: &'a SyncArgs,
     output: Output,
     is_first: bool,
     /// Checksums, with the size and time that the file had.
-    hashed: BTreeMap<String, (File, String)>,
+    hashed: BTreeMap<String, (LocalFile, String)>,
     progress_at: Instant,
 }
 
-impl Mirror<'_> {
+impl FolderMirror<'_> {
     /// Follows the folder until the key is refused or the output is closed. An error of the first sync ends it, too, unless the
     /// node is away.
-    async fn watch(&mut self, mut folder: Folder) -> CliError {
+    async fn watch(&mut self, mut folder: LocalFolder) -> CliError {
         // What was printed last, so that nothing is repeated.
         let mut left_out = None;
         let mut trouble = None::<String>;
@@ -95,7 +95,7 @@ impl Mirror<'_> {
         loop {
             match outcome {
                 Ok(report) => {
-                    let Plan {
+                    let SyncPlan {
                         add, replace, remove, ..
                     } = &report.plan;
                     let has_changes = add.len() + replace.len() + remove.len() > 0;
@@ -129,11 +129,11 @@ impl Mirror<'_> {
     }
 
     /// Polls the folder until it has changed and come to rest: a program that saves a file may delete it for a moment.
-    async fn wait_until_due(&self, folder: &mut Folder, mut is_due: bool) -> Result<(), CliError> {
+    async fn wait_until_due(&self, folder: &mut LocalFolder, mut is_due: bool) -> Result<(), CliError> {
         let until = Instant::now() + SYNC_EVERY;
         loop {
             sleep(POLL_EVERY).await;
-            let now = Folder::read(&self.args.folder)?;
+            let now = LocalFolder::read(&self.args.folder)?;
             let is_at_rest = now == *folder;
             // A folder that is being emptied or refilled lacks files of the last sync, and its paths change.
             let is_lacking = self.hashed.keys().any(|path| !now.files.contains_key(path));
@@ -146,7 +146,7 @@ impl Mirror<'_> {
         }
     }
 
-    async fn sync(&mut self, folder: &Folder) -> Result<Report, CliError> {
+    async fn sync(&mut self, folder: &LocalFolder) -> Result<SyncReport, CliError> {
         let mut documents = BTreeMap::new();
         let mut known = Checksums::new();
         let names: BTreeSet<&str> = folder
@@ -171,7 +171,7 @@ impl Mirror<'_> {
         for (path, reason) in &folder.skipped {
             unread.insert(path.clone(), (*reason).to_owned());
         }
-        let plan = Plan::new(&checksums, &unread, &known);
+        let plan = SyncPlan::new(&checksums, &unread, &known);
         self.check_removals(&plan, known.len())?;
         for (path, reason) in &plan.kept {
             failures.insert(
@@ -179,7 +179,7 @@ impl Mirror<'_> {
                 format!("{reason}; {STAYS} until you restore or delete the file or folder"),
             );
         }
-        let mut report = Report { plan, failures };
+        let mut report = SyncReport { plan, failures };
         if !self.args.dry_run {
             self.upload(folder, &mut documents, &mut report).await?;
             self.remove(&documents, &mut report).await?;
@@ -189,7 +189,7 @@ impl Mirror<'_> {
     }
 
     /// The checksums of the files. Only files with a new size or time are read.
-    fn hash(&mut self, folder: &Folder, failures: &mut BTreeMap<String, String>) -> Checksums {
+    fn hash(&mut self, folder: &LocalFolder, failures: &mut BTreeMap<String, String>) -> Checksums {
         self.hashed
             .retain(|path, (file, _)| folder.files.get(path) == Some(&*file));
         for (done, (path, file)) in folder.files.iter().enumerate() {
@@ -212,7 +212,7 @@ impl Mirror<'_> {
             .collect()
     }
 
-    fn check_removals(&self, plan: &Plan, documents: usize) -> Result<(), CliError> {
+    fn check_removals(&self, plan: &SyncPlan, documents: usize) -> Result<(), CliError> {
         if !plan.removes_most() || (self.args.yes && self.is_first) {
             return Ok(());
         }
@@ -232,11 +232,11 @@ impl Mirror<'_> {
 
     async fn upload(
         &mut self,
-        folder: &Folder,
+        folder: &LocalFolder,
         documents: &mut BTreeMap<String, Document>,
-        report: &mut Report,
+        report: &mut SyncReport,
     ) -> Result<(), CliError> {
-        let Report { plan, failures } = report;
+        let SyncReport { plan, failures } = report;
         // A file whose reading has failed may be readable now, for example with the local models.
         let is_retried = |path: &&String| self.is_first && documents[*path].status == DocumentStatus::Failed;
         let retried = plan.unchanged.iter().filter(is_retried);
@@ -278,14 +278,14 @@ impl Mirror<'_> {
     async fn remove(
         &mut self,
         documents: &BTreeMap<String, Document>,
-        report: &mut Report,
+        report: &mut SyncReport,
     ) -> Result<(), CliError> {
-        let Report { plan, failures } = report;
+        let SyncReport { plan, failures } = report;
         if plan.remove.is_empty() {
             return Ok(());
         }
         // The uploads may have taken long.
-        let now = Folder::read(&self.args.folder)?;
+        let now = LocalFolder::read(&self.args.folder)?;
         for (done, path) in plan.remove.iter().enumerate() {
             if now.files.contains_key(path) {
                 failures.insert(path.clone(), CHANGED.to_owned());
@@ -310,9 +310,9 @@ impl Mirror<'_> {
         &mut self,
         checksums: &Checksums,
         documents: &BTreeMap<String, Document>,
-        report: &mut Report,
+        report: &mut SyncReport,
     ) -> Result<(), CliError> {
-        let Report { plan, failures } = report;
+        let SyncReport { plan, failures } = report;
         let mut paths = plan.unchanged.clone();
         if !self.args.dry_run {
             paths.extend(plan.add.iter().chain(&plan.replace).cloned());
@@ -347,7 +347,7 @@ impl Mirror<'_> {
             failures.insert(path.clone(), failure);
         }
         if has_unread_images && self.is_first {
-            offer::note(self.client, Work::Images, self.output).await;
+            offer::note(self.client, ModelWork::Images, self.output).await;
         }
         Ok(())
     }
@@ -359,8 +359,8 @@ impl Mirror<'_> {
         }
     }
 
-    fn print(&self, report: &Report, folder: &Folder) -> Result<(), CliError> {
-        let Report { plan, failures } = report;
+    fn print(&self, report: &SyncReport, folder: &LocalFolder) -> Result<(), CliError> {
+        let SyncReport { plan, failures } = report;
         let mut skipped = Vec::new();
         let mut failed = Vec::new();
         for (file, reason) in &folder.skipped {

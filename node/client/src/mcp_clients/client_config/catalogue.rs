@@ -9,7 +9,7 @@ use std::{
 
 use clap::ValueEnum;
 
-use super::document::Syntax;
+use super::document::ConfigSyntax;
 use crate::error::CliError;
 use crate::program;
 
@@ -55,11 +55,11 @@ impl EntryStyle {
 
 /// What does not depend on the machine.
 #[derive(Debug, Clone, Copy)]
-pub struct Profile {
+pub struct ClientProfile {
     pub title: &'static str,
     /// Name of the program on the PATH.
     program: &'static str,
-    pub syntax: Syntax,
+    pub syntax: ConfigSyntax,
     /// The member of the file that contains the servers.
     pub servers: &'static str,
     pub style: EntryStyle,
@@ -69,7 +69,7 @@ pub struct Profile {
 
 /// Operating systems differ in the folders for settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum System {
+pub enum OperatingSystem {
     Linux,
     MacOs,
     Windows,
@@ -77,8 +77,8 @@ pub enum System {
 
 /// Folders of a person on a machine.
 #[derive(Debug, Clone)]
-pub struct Folders {
-    system: System,
+pub struct UserFolders {
+    system: OperatingSystem,
     home: PathBuf,
     /// Reads environment variables that name folders.
     variable: fn(&str) -> Option<PathBuf>,
@@ -91,7 +91,7 @@ impl McpClient {
         value.map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 
-    pub fn profile(self) -> Profile {
+    pub fn profile(self) -> ClientProfile {
         use EntryStyle::{Copilot, Opencode, Plain, Typed};
         let (title, program, servers, style, is_terminal) = match self {
             Self::ClaudeCode => ("Claude Code", "claude", "mcpServers", Typed, true),
@@ -108,10 +108,10 @@ impl McpClient {
             Self::Zed => ("Zed", "zed", "context_servers", Plain, false),
         };
         let syntax = match self {
-            Self::Codex => Syntax::Toml,
-            _ => Syntax::Json,
+            Self::Codex => ConfigSyntax::Toml,
+            _ => ConfigSyntax::Json,
         };
-        Profile {
+        ClientProfile {
             title,
             program,
             syntax,
@@ -128,7 +128,7 @@ impl McpClient {
     }
 
     /// The person's own configuration file.
-    pub fn file(self, folders: &Folders) -> PathBuf {
+    pub fn file(self, folders: &UserFolders) -> PathBuf {
         match self {
             Self::ClaudeCode => folders.named("CLAUDE_CONFIG_DIR", "").join(".claude.json"),
             Self::ClaudeDesktop => folders.desktop().join("Claude/claude_desktop_config.json"),
@@ -142,9 +142,9 @@ impl McpClient {
             Self::Vscode => folders.desktop().join("Code/User/mcp.json"),
             Self::Windsurf => folders.home.join(".codeium/windsurf/mcp_config.json"),
             Self::Zed => match folders.system {
-                System::Linux => folders.desktop().join("zed/settings.json"),
-                System::MacOs => folders.home.join(".config/zed/settings.json"),
-                System::Windows => folders.desktop().join("Zed/settings.json"),
+                OperatingSystem::Linux => folders.desktop().join("zed/settings.json"),
+                OperatingSystem::MacOs => folders.home.join(".config/zed/settings.json"),
+                OperatingSystem::Windows => folders.desktop().join("Zed/settings.json"),
             },
         }
     }
@@ -171,7 +171,7 @@ impl McpClient {
     }
 
     /// Whether the client's folder of settings exists, with anything but the configuration file in it.
-    pub fn has_folder(self, folders: &Folders) -> bool {
+    pub fn has_folder(self, folders: &UserFolders) -> bool {
         let file = self.file(folders);
         let folder = file.parent().filter(|folder| *folder != folders.home);
         let Some(Ok(items)) = folder.map(Path::read_dir) else {
@@ -191,7 +191,7 @@ fn opencode_file(folder: &Path) -> PathBuf {
     }
 }
 
-impl System {
+impl OperatingSystem {
     fn current() -> Self {
         if cfg!(target_os = "macos") {
             Self::MacOs
@@ -203,19 +203,19 @@ impl System {
     }
 }
 
-impl Folders {
+impl UserFolders {
     /// The folders of the person who runs this command.
     pub fn current() -> Result<Self, CliError> {
         let home = env::home_dir().filter(|home| home.is_absolute());
         let home =
             home.ok_or_else(|| CliError::Usage("HOME is not set; set it to your home folder".to_owned()))?;
-        Ok(Self::new(System::current(), home, |name| {
+        Ok(Self::new(OperatingSystem::current(), home, |name| {
             let folder = PathBuf::from(env::var_os(name)?);
             folder.is_absolute().then_some(folder)
         }))
     }
 
-    pub fn new(system: System, home: PathBuf, variable: fn(&str) -> Option<PathBuf>) -> Self {
+    pub fn new(system: OperatingSystem, home: PathBuf, variable: fn(&str) -> Option<PathBuf>) -> Self {
         Self {
             system,
             home,
@@ -234,9 +234,9 @@ impl Folders {
     /// Where desktop programs keep settings.
     fn desktop(&self) -> PathBuf {
         match self.system {
-            System::Linux => self.named("XDG_CONFIG_HOME", ".config"),
-            System::MacOs => self.home.join("Library/Application Support"),
-            System::Windows => self.named("APPDATA", "AppData/Roaming"),
+            OperatingSystem::Linux => self.named("XDG_CONFIG_HOME", ".config"),
+            OperatingSystem::MacOs => self.home.join("Library/Application Support"),
+            OperatingSystem::Windows => self.named("APPDATA", "AppData/Roaming"),
         }
     }
 }

@@ -7,14 +7,14 @@ use serde_json::Value;
 use super::{json::JsonDocument, toml::TomlDocument};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Syntax {
+pub enum ConfigSyntax {
     /// JSON; comments and trailing commas are allowed.
     Json,
     Toml,
 }
 
 /// The content of a configuration file. A path is a list of member names. Errors say what is wrong with the file.
-pub trait Document: fmt::Display {
+pub trait ConfigDocument: fmt::Display {
     /// The value at this path.
     fn get(&self, path: &[&str]) -> Result<Option<Value>, String>;
 
@@ -25,9 +25,9 @@ pub trait Document: fmt::Display {
     fn remove(&mut self, path: &[&str]) -> Result<(), String>;
 }
 
-pub fn parse(syntax: Syntax, text: &str) -> Result<Box<dyn Document>, String> {
+pub fn parse(syntax: ConfigSyntax, text: &str) -> Result<Box<dyn ConfigDocument>, String> {
     Ok(match syntax {
-        Syntax::Json => Box::new(JsonDocument::parse(text)?),
-        Syntax::Toml => Box::new(TomlDocument::parse(text)?),
+        ConfigSyntax::Json => Box::new(JsonDocument::parse(text)?),
+        ConfigSyntax::Toml => Box::new(TomlDocument::parse(text)?),
     })
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use troupe_protocol::access::KeyId;
 
-use super::{catalogue::EntryStyle, document::Document};
+use super::{catalogue::EntryStyle, document::ConfigDocument};
 use crate::mcp_clients::client_key;
 use crate::mcp_clients::connect::LEGACY_URLS_FLAG;
 
@@ -26,7 +26,7 @@ pub struct ConnectCommand {
 /// What happened to the entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Change {
+pub enum EntryChange {
     Added,
     Updated,
     Unchanged,
@@ -69,10 +69,10 @@ impl ConnectCommand {
     /// Says what is wrong with the file, or that another entry has this name.
     pub fn write(
         &self,
-        document: &mut dyn Document,
+        document: &mut dyn ConfigDocument,
         path: [&str; 2],
         style: EntryStyle,
-    ) -> Result<Change, String> {
+    ) -> Result<EntryChange, String> {
         let [servers, name] = path;
         let variables = style.variables();
         let mut members = self.members(style);
@@ -81,18 +81,18 @@ impl ConnectCommand {
                 members[variables] = json!({ KEY_VARIABLE: key });
             }
             document.set(&path, &members)?;
-            return Ok(Change::Added);
+            return Ok(EntryChange::Added);
         };
         if !starts_troupe(&existing) {
             return Err(format!(
                 "the file already has an entry {name:?} for another program; choose another name with --name"
             ));
         }
-        let mut change = Change::Unchanged;
+        let mut change = EntryChange::Unchanged;
         for (member, value) in members.as_object().into_iter().flatten() {
             if existing.get(member) != Some(value) {
                 document.set(&[servers, name, member.as_str()], value)?;
-                change = Change::Updated;
+                change = EntryChange::Updated;
             }
         }
         let key_path = [servers, name, variables, KEY_VARIABLE];
@@ -102,7 +102,7 @@ impl ConnectCommand {
                 Some(key) => document.set(&key_path, &json!(key))?,
                 None => document.remove(&key_path)?,
             }
-            change = Change::Updated;
+            change = EntryChange::Updated;
         }
         Ok(change)
     }

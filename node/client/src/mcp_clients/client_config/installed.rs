@@ -3,20 +3,20 @@
 use std::path::Path;
 
 use super::{
-    catalogue::{Folders, McpClient, Profile},
+    catalogue::{ClientProfile, McpClient, UserFolders},
     document, troupe_entries,
 };
 use crate::text_file::TextFile;
 
 /// Whether a client seems to be installed: its program is on the PATH, or it has settings. A file that contains only entries of
 /// Troupe is no sign of the client.
-pub fn is_installed(client: McpClient, folders: &Folders) -> bool {
+pub fn is_installed(client: McpClient, folders: &UserFolders) -> bool {
     client.has_program()
         || client.has_folder(folders)
         || has_other_settings(&client.file(folders), client.profile())
 }
 
-fn has_other_settings(file: &Path, profile: Profile) -> bool {
+fn has_other_settings(file: &Path, profile: ClientProfile) -> bool {
     if !file.is_file() {
         return false;
     }

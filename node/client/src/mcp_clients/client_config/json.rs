@@ -8,7 +8,7 @@ use jsonc_parser::{
 };
 use serde_json::Value;
 
-use super::document::Document;
+use super::document::ConfigDocument;
 
 /// Comments and trailing commas are common in settings of editors. Anything else that is not JSON is an error.
 const OPTIONS: ParseOptions = ParseOptions {
@@ -33,7 +33,7 @@ impl JsonDocument {
     }
 }
 
-impl Document for JsonDocument {
+impl ConfigDocument for JsonDocument {
     fn get(&self, path: &[&str]) -> Result<Option<Value>, String> {
         let Some(mut found) = self.0.value() else {
             return Ok(None);

@@ -28,9 +28,9 @@ use serde_json::Value;
 use troupe_protocol::{access::KeyId, error::Code};
 
 use self::{
-    catalogue::{Folders, McpClient, Profile},
-    document::Document,
-    entry::{Change, ConnectCommand, KEY_VARIABLE},
+    catalogue::{ClientProfile, McpClient, UserFolders},
+    document::ConfigDocument,
+    entry::{ConnectCommand, EntryChange, KEY_VARIABLE},
     installed::is_installed,
 };
 use super::client_key;
@@ -39,7 +39,7 @@ use crate::Target;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table};
-use crate::text_file::{Access, TextFile};
+use crate::text_file::{FileAccess, TextFile};
 
 const NAME_DEFAULT: &str = "troupe";
 const NEW_FILE_MODE: u32 = 0o600;
@@ -109,16 +109,16 @@ pub struct ListArgs {
 
 /// The result of a change.
 #[derive(Debug, Serialize, Deserialize)]
-struct Edited {
+struct EditResult {
     client: String,
     file: PathBuf,
     name: String,
-    change: Change,
+    change: EntryChange,
     dry_run: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Listed {
+struct ListedClient {
     client: String,
     is_installed: bool,
     /// Names of the entries that start Troupe.
@@ -188,7 +188,7 @@ async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode
     {
         command.keep_key(entry, profile.style);
     }
-    let is_installed = is_installed(args.client, &Folders::current()?); // before the command creates a folder for the client
+    let is_installed = is_installed(args.client, &UserFolders::current()?); // before the command creates a folder for the client
     let mut own_key = None;
     // Otherwise `troupe connect` does not read the administrator key.
     if command.key.is_none() && (target.node.is_none() || target.data.is_some()) {
@@ -212,8 +212,8 @@ async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode
     if args.edit.dry_run {
         return show_dry_run(&edited, output, preview(&command, profile, &name)?);
     }
-    output.show(to_json(&edited)?, |edited: Edited| {
-        let state = if change == Change::Unchanged {
+    output.show(to_json(&edited)?, |edited: EditResult| {
+        let state = if change == EntryChange::Unchanged {
             "was already connected"
         } else {
             "is connected"
@@ -279,7 +279,7 @@ async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<Ex
         None => return Err(file.no_entry(&args.name)),
     }
     file.document.remove(&path).map_err(|what| file.refused(&what))?;
-    let edited = file.edited(&args.name, Change::Removed);
+    let edited = file.edited(&args.name, EntryChange::Removed);
     if args.edit.dry_run {
         return show_dry_run(&edited, output, format!("remove the entry {:?}", args.name));
     }
@@ -287,7 +287,7 @@ async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<Ex
     if let Some(id) = entry.as_ref().and_then(entry::own_key) {
         client_key::revoke(target, id, output).await;
     }
-    output.show(to_json(&edited)?, |edited: Edited| {
+    output.show(to_json(&edited)?, |edited: EditResult| {
         format!(
             "{} is disconnected: removed entry {:?} from {}\n{} to apply the change.",
             profile.title,
@@ -300,7 +300,7 @@ async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<Ex
 }
 
 fn list(args: &ListArgs, output: Output) -> Result<ExitCode, CliError> {
-    let folders = Folders::current()?;
+    let folders = UserFolders::current()?;
     let project = if args.project {
         Some(working_directory()?)
     } else {
@@ -316,7 +316,7 @@ fn list(args: &ListArgs, output: Output) -> Result<ExitCode, CliError> {
             listed.push(inspect(*client, file, &folders));
         }
     }
-    output.show(to_json(&listed)?, |clients: Vec<Listed>| {
+    output.show(to_json(&listed)?, |clients: Vec<ListedClient>| {
         let mut table = Table::new(&["client", "installed", "connected", "file"]);
         let mut problems = String::new();
         for client in clients {
@@ -336,7 +336,7 @@ fn list(args: &ListArgs, output: Output) -> Result<ExitCode, CliError> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn inspect(client: McpClient, file: PathBuf, folders: &Folders) -> Listed {
+fn inspect(client: McpClient, file: PathBuf, folders: &UserFolders) -> ListedClient {
     let profile = client.profile();
     let entries = TextFile::read(&file)
         .map_err(|error| error.to_string())
@@ -356,7 +356,7 @@ fn inspect(client: McpClient, file: PathBuf, folders: &Folders) -> Listed {
         }
         Err(what) => (Vec::new(), Some(what)),
     };
-    Listed {
+    ListedClient {
         client: client.name(),
         is_installed: is_installed(client, folders),
         entries,
@@ -370,7 +370,7 @@ struct ConfigFile {
     client: McpClient,
     path: PathBuf,
     text: TextFile,
-    document: Box<dyn Document>,
+    document: Box<dyn ConfigDocument>,
     is_dry_run: bool,
 }
 
@@ -384,7 +384,7 @@ impl ConfigFile {
                 ))
             })?
         } else {
-            client.file(&Folders::current()?)
+            client.file(&UserFolders::current()?)
         };
         let text = TextFile::read(&path)?;
         let document =
@@ -399,12 +399,12 @@ impl ConfigFile {
     }
 
     /// Adds or updates the entry, and writes the file if necessary.
-    fn put(&mut self, command: &ConnectCommand, name: &str) -> Result<Change, CliError> {
+    fn put(&mut self, command: &ConnectCommand, name: &str) -> Result<EntryChange, CliError> {
         let profile = self.client.profile();
         let change = command
             .write(&mut *self.document, [profile.servers, name], profile.style)
             .map_err(|what| self.refused(&what))?;
-        if change != Change::Unchanged && !self.is_dry_run {
+        if change != EntryChange::Unchanged && !self.is_dry_run {
             self.write(command.key.is_some())?;
         }
         Ok(change)
@@ -412,15 +412,15 @@ impl ConfigFile {
 
     fn write(&self, has_key: bool) -> Result<(), CliError> {
         let access = if has_key {
-            Access::Owner
+            FileAccess::Owner
         } else {
-            Access::Keep { new: NEW_FILE_MODE }
+            FileAccess::Keep { new: NEW_FILE_MODE }
         };
         self.text.replace(&self.document.to_string(), access)
     }
 
-    fn edited(&self, name: &str, change: Change) -> Edited {
-        Edited {
+    fn edited(&self, name: &str, change: EntryChange) -> EditResult {
+        EditResult {
             client: self.client.name(),
             file: self.path.clone(),
             name: name.to_owned(),
@@ -452,7 +452,10 @@ impl ConfigFile {
 }
 
 /// Entries of a file that start Troupe.
-fn troupe_entries(document: &dyn Document, profile: Profile) -> Result<Vec<(String, Value)>, String> {
+fn troupe_entries(
+    document: &dyn ConfigDocument,
+    profile: ClientProfile,
+) -> Result<Vec<(String, Value)>, String> {
     let servers = document.get(&[profile.servers])?;
     let entries = servers.as_ref().and_then(Value::as_object).into_iter().flatten();
     let of_troupe = entries.filter(|(_, entry)| entry::starts_troupe(entry));
@@ -478,7 +481,7 @@ fn entry_name(args: &AddArgs) -> Result<String, CliError> {
 }
 
 /// The entry as it looks in an empty file, without the key.
-fn preview(command: &ConnectCommand, profile: Profile, name: &str) -> Result<String, CliError> {
+fn preview(command: &ConnectCommand, profile: ClientProfile, name: &str) -> Result<String, CliError> {
     let command = ConnectCommand {
         key: command.key.as_ref().map(|_| "…".to_owned()),
         ..command.clone()
@@ -490,13 +493,13 @@ fn preview(command: &ConnectCommand, profile: Profile, name: &str) -> Result<Str
     Ok(document.to_string())
 }
 
-fn show_dry_run(edited: &Edited, output: Output, preview: String) -> Result<ExitCode, CliError> {
-    output.show(to_json(edited)?, |_: Edited| preview)?;
+fn show_dry_run(edited: &EditResult, output: Output, preview: String) -> Result<ExitCode, CliError> {
+    output.show(to_json(edited)?, |_: EditResult| preview)?;
     output.note(&format!("not written to {} (--dry-run)", edited.file.display()));
     Ok(ExitCode::SUCCESS)
 }
 
-fn reload(profile: Profile) -> String {
+fn reload(profile: ClientProfile) -> String {
     if profile.is_terminal {
         format!("Start a new session of {}", profile.title)
     } else {

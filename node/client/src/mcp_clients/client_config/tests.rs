@@ -2,8 +2,8 @@
 use serde_json::json;
 
 use super::{
-    catalogue::{EntryStyle, System},
-    document::Syntax,
+    catalogue::{EntryStyle, OperatingSystem},
+    document::ConfigSyntax,
     *,
 };
 
@@ -15,13 +15,17 @@ fn command() -> ConnectCommand {
     }
 }
 
-fn added(command: &ConnectCommand, syntax: Syntax, text: &str) -> Result<(Change, String), String> {
+fn added(
+    command: &ConnectCommand,
+    syntax: ConfigSyntax,
+    text: &str,
+) -> Result<(EntryChange, String), String> {
     let mut document = document::parse(syntax, text)?;
     let change = command.write(&mut *document, ["servers", "troupe"], EntryStyle::Plain)?;
     Ok((change, document.to_string()))
 }
 
-fn removed(syntax: Syntax, text: &str) -> String {
+fn removed(syntax: ConfigSyntax, text: &str) -> String {
     let mut document = document::parse(syntax, text).unwrap();
     document.remove(&["servers", "troupe"]).unwrap();
     document.to_string()
@@ -40,23 +44,23 @@ fn an_entry_is_added_and_removed_in_place() {
         ),
     ];
     for (before, after) in cases {
-        let (change, text) = added(&command(), Syntax::Json, before).unwrap();
-        assert_eq!((change, text.as_str()), (Change::Added, after));
-        let again = added(&command(), Syntax::Json, &text).unwrap();
-        assert_eq!(again, (Change::Unchanged, text.clone()));
-        assert_eq!(removed(Syntax::Json, &text), before);
+        let (change, text) = added(&command(), ConfigSyntax::Json, before).unwrap();
+        assert_eq!((change, text.as_str()), (EntryChange::Added, after));
+        let again = added(&command(), ConfigSyntax::Json, &text).unwrap();
+        assert_eq!(again, (EntryChange::Unchanged, text.clone()));
+        assert_eq!(removed(ConfigSyntax::Json, &text), before);
     }
     let before =
         "# mine\nmodel = \"o\"\n\n[servers.docs]\ncommand = 'uvx' # docs\n\n[other]\nx = 1979-05-27\n# end\n";
-    let (change, text) = added(&command(), Syntax::Toml, before).unwrap();
-    assert_eq!(change, Change::Added);
+    let (change, text) = added(&command(), ConfigSyntax::Toml, before).unwrap();
+    assert_eq!(change, EntryChange::Added);
     assert_eq!(
         text,
         "# mine\nmodel = \"o\"\n\n[servers.docs]\ncommand = 'uvx' # docs\n\n[servers.troupe]\ncommand = \"/opt/troupe\"\nargs = [\"connect\"]\n\n[other]\nx = 1979-05-27\n# end\n"
     );
-    let again = added(&command(), Syntax::Toml, &text).unwrap();
-    assert_eq!(again, (Change::Unchanged, text.clone()));
-    assert_eq!(removed(Syntax::Toml, &text), before);
+    let again = added(&command(), ConfigSyntax::Toml, &text).unwrap();
+    assert_eq!(again, (EntryChange::Unchanged, text.clone()));
+    assert_eq!(removed(ConfigSyntax::Toml, &text), before);
 }
 
 #[test]
@@ -80,9 +84,9 @@ fn an_entry_fits_into_any_valid_file() {
         "a = 1\r\n[b]\r\n",
     ];
     let files = json_files
-        .map(|text| (Syntax::Json, text))
+        .map(|text| (ConfigSyntax::Json, text))
         .into_iter()
-        .chain(toml_files.map(|text| (Syntax::Toml, text)));
+        .chain(toml_files.map(|text| (ConfigSyntax::Toml, text)));
     for (syntax, text) in files {
         let mut expected = document::parse(syntax, text)
             .unwrap()
@@ -100,17 +104,21 @@ fn an_entry_fits_into_any_valid_file() {
 #[test]
 fn a_faulty_file_is_refused_with_the_place_of_the_fault() {
     for (syntax, text, expected) in [
-        (Syntax::Json, "{\n  \"a\": 1\n  \"b\": 2\n}", "line 2"),
-        (Syntax::Json, "{\"servers\": {", "line 1"),
-        (Syntax::Json, "[]", "must contain one JSON object"),
-        (Syntax::Json, "{\"servers\": []}", "\"servers\" must be an object"),
+        (ConfigSyntax::Json, "{\n  \"a\": 1\n  \"b\": 2\n}", "line 2"),
+        (ConfigSyntax::Json, "{\"servers\": {", "line 1"),
+        (ConfigSyntax::Json, "[]", "must contain one JSON object"),
         (
-            Syntax::Json,
+            ConfigSyntax::Json,
+            "{\"servers\": []}",
+            "\"servers\" must be an object",
+        ),
+        (
+            ConfigSyntax::Json,
             "{\"servers\": {}, \"servers\": {}}",
             "\"servers\" occurs twice",
         ),
-        (Syntax::Toml, "a = 1\nb = \n", "line 2"),
-        (Syntax::Toml, "[[servers]]\n", "\"servers\" must be a table"),
+        (ConfigSyntax::Toml, "a = 1\nb = \n", "line 2"),
+        (ConfigSyntax::Toml, "[[servers]]\n", "\"servers\" must be a table"),
     ] {
         let refused = added(&command(), syntax, text).unwrap_err();
         assert!(refused.contains(expected), "{text:?}: {refused}");
@@ -122,8 +130,8 @@ fn an_update_keeps_what_others_added() {
     let old = json!({ "servers": { "troupe": {
         "command": "troupe", "args": ["connect"], "env": { "TROUPE_KEY": "trp_old", "LANG": "C" }, "trust": true,
     } } });
-    let (change, text) = added(&command(), Syntax::Json, &old.to_string()).unwrap();
-    assert_eq!(change, Change::Updated);
+    let (change, text) = added(&command(), ConfigSyntax::Json, &old.to_string()).unwrap();
+    assert_eq!(change, EntryChange::Updated);
     let new: Value = serde_json::from_str(&text).unwrap();
     let expected =
         json!({ "command": "/opt/troupe", "args": ["connect"], "env": { "LANG": "C" }, "trust": true });
@@ -133,7 +141,7 @@ fn an_update_keeps_what_others_added() {
         key: Some("trp_new".to_owned()),
         ..command()
     };
-    let (_, text) = added(&with_key, Syntax::Json, &text).unwrap();
+    let (_, text) = added(&with_key, ConfigSyntax::Json, &text).unwrap();
     let new: Value = serde_json::from_str(&text).unwrap();
     assert_eq!(
         new["servers"]["troupe"]["env"],
@@ -161,15 +169,19 @@ fn entries_that_start_troupe_are_recognised() {
         assert_eq!(entry::starts_troupe(&entry), expected, "{entry}");
     }
     let foreign = r#"{"servers": {"troupe": {"command": "other"}}}"#;
-    let refused = added(&command(), Syntax::Json, foreign).unwrap_err();
+    let refused = added(&command(), ConfigSyntax::Json, foreign).unwrap_err();
     assert!(refused.contains("--name"), "{refused}");
 }
 
 #[test]
 fn each_client_has_its_file() {
     let files = |client: McpClient| {
-        let [linux, mac, windows] = [System::Linux, System::MacOs, System::Windows]
-            .map(|system| client.file(&Folders::new(system, PathBuf::from("~"), |_| None)));
+        let [linux, mac, windows] = [
+            OperatingSystem::Linux,
+            OperatingSystem::MacOs,
+            OperatingSystem::Windows,
+        ]
+        .map(|system| client.file(&UserFolders::new(system, PathBuf::from("~"), |_| None)));
         let project = client.project_file(Path::new("")).unwrap_or_default();
         [linux, mac, windows, project].map(|file| file.display().to_string())
     };
@@ -282,7 +294,7 @@ fn an_entry_keeps_its_key_when_it_gets_the_flag_for_urls() {
 
 #[test]
 fn a_variable_moves_the_file() {
-    let folders = Folders::new(System::Linux, PathBuf::from("/home/ada"), |name| {
+    let folders = UserFolders::new(OperatingSystem::Linux, PathBuf::from("/home/ada"), |name| {
         Some(Path::new("/elsewhere").join(name))
     });
     assert_eq!(

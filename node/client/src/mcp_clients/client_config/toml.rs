@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value;
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table};
 
-use super::document::Document;
+use super::document::ConfigDocument;
 
 pub struct TomlDocument {
     document: DocumentMut,
@@ -27,7 +27,7 @@ impl TomlDocument {
     }
 }
 
-impl Document for TomlDocument {
+impl ConfigDocument for TomlDocument {
     fn get(&self, path: &[&str]) -> Result<Option<Value>, String> {
         let mut item = self.document.as_item();
         for (depth, name) in path.iter().enumerate() {

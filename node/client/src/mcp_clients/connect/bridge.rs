@@ -26,7 +26,7 @@ use troupe_protocol::{
 };
 use url::Url;
 
-use super::line::Line;
+use super::line::ClientLine;
 use super::members;
 use super::session::{Session, Sessions};
 use crate::Target;
@@ -142,7 +142,7 @@ impl Bridge {
     }
 
     /// Sends a request. The client gets the response, or the reason why there is none.
-    pub async fn ask(&self, line: &Line) {
+    pub async fn ask(&self, line: &ClientLine) {
         if let Err(why) = self.try_ask(line).await
             && let Some(answer) = line.failure(&why)
         {
@@ -151,7 +151,7 @@ impl Bridge {
     }
 
     /// Forwards a notification or a response.
-    pub async fn notify(self: &Arc<Self>, line: &Line) {
+    pub async fn notify(self: &Arc<Self>, line: &ClientLine) {
         if self.sessions.current().is_none() && line.version.is_none() {
             return note("dropped a message, because the MCP client has not initialized a session");
         }
@@ -178,7 +178,7 @@ impl Bridge {
         let _ = request.timeout(END_WITHIN).send().await; // it expires anyway
     }
 
-    async fn try_ask(&self, line: &Line) -> Result<(), String> {
+    async fn try_ask(&self, line: &ClientLine) -> Result<(), String> {
         if line.is_initialize() {
             return self.initialize(line, true).await;
         }
@@ -187,7 +187,7 @@ impl Bridge {
     }
 
     /// Starts a session.
-    async fn initialize(&self, line: &Line, is_told: bool) -> Result<(), String> {
+    async fn initialize(&self, line: &ClientLine, is_told: bool) -> Result<(), String> {
         let response = self.post(line, None).await?;
         let id = response.headers().get(header::SESSION_ID).cloned();
         let version = self.pass_on(line, response, is_told).await?;
@@ -199,7 +199,7 @@ impl Bridge {
     }
 
     /// Sends a line in the session, which is created again if the node no longer knows it.
-    async fn post_in_session(&self, line: &Line) -> Result<Response, String> {
+    async fn post_in_session(&self, line: &ClientLine) -> Result<Response, String> {
         let session = if line.version.is_none() {
             self.sessions.current()
         } else {
@@ -239,7 +239,7 @@ impl Bridge {
     }
 
     /// Sends a line to the first node that answers, and waits until one does.
-    async fn post(&self, line: &Line, session: Option<&Session>) -> Result<Response, String> {
+    async fn post(&self, line: &ClientLine, session: Option<&Session>) -> Result<Response, String> {
         let until = Instant::now() + NODE_WAIT_MAX;
         let mut attempts = 0;
         loop {
@@ -265,7 +265,11 @@ impl Bridge {
         }
     }
 
-    async fn try_post(&self, line: &Line, session: Option<&Session>) -> Result<Response, DeliveryError> {
+    async fn try_post(
+        &self,
+        line: &ClientLine,
+        session: Option<&Session>,
+    ) -> Result<Response, DeliveryError> {
         let way = self.way()?;
         let mut request = self
             .request(Method::POST, &way)
@@ -340,7 +344,7 @@ impl Bridge {
     /// Prints the messages of a response up to the result. Returns the agreed revision if the request was `initialize`.
     async fn pass_on(
         &self,
-        line: &Line,
+        line: &ClientLine,
         response: Response,
         is_told: bool,
     ) -> Result<Option<String>, String> {

@@ -9,7 +9,7 @@ use troupe_protocol::{
 
 /// A message as the client wrote it.
 #[derive(Debug, Clone)]
-pub struct Line {
+pub struct ClientLine {
     pub text: String,
     pub kind: Kind,
     /// The ID of a request or a response, as the client wrote it.
@@ -24,7 +24,7 @@ pub struct Line {
     pub cancels: Option<String>,
 }
 
-impl Line {
+impl ClientLine {
     /// Reads a line.
     ///
     /// # Errors
@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn a_modern_message_repeats_itself_in_headers() {
         let text = r#"{"jsonrpc":"2.0","id":7,"method":"tools/call","params":{"name":"größer","_meta":{"io.modelcontextprotocol/protocolVersion":"2026-07-28"}}}"#;
-        let line = Line::read(text.as_bytes()).unwrap();
+        let line = ClientLine::read(text.as_bytes()).unwrap();
         let headers = line.headers();
         assert_eq!(headers[header::METHOD], "tools/call");
         assert_eq!(headers[header::PROTOCOL_VERSION], "2026-07-28");
@@ -120,25 +120,25 @@ mod tests {
     #[test]
     fn a_legacy_message_needs_no_headers_of_its_own() {
         let text = r#"{"jsonrpc":"2.0","id":"a","method":"initialize","params":{}}"#;
-        let line = Line::read(text.as_bytes()).unwrap();
+        let line = ClientLine::read(text.as_bytes()).unwrap();
         assert!(line.is_initialize() && line.headers().is_empty());
         let answer = line.failure("no node").unwrap();
-        assert!(Line::read(answer.as_bytes()).unwrap().id.as_deref() == Some("\"a\""));
+        assert!(ClientLine::read(answer.as_bytes()).unwrap().id.as_deref() == Some("\"a\""));
     }
 
     #[test]
     fn what_is_no_message_is_answered() {
-        let answer = Line::read(b"{\"jsonrpc\":\"2.0\",\"id\":4}").unwrap_err();
+        let answer = ClientLine::read(b"{\"jsonrpc\":\"2.0\",\"id\":4}").unwrap_err();
         assert!(
             answer.contains("\"id\":4") && answer.contains("-32600"),
             "{answer}"
         );
-        assert!(Line::read(b"hello").unwrap_err().contains("-32700"));
+        assert!(ClientLine::read(b"hello").unwrap_err().contains("-32700"));
     }
 
     #[test]
     fn a_cancellation_names_its_request() {
         let text = br#"{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":"x"}}"#;
-        assert_eq!(Line::read(text).unwrap().cancels.as_deref(), Some("\"x\""));
+        assert_eq!(ClientLine::read(text).unwrap().cancels.as_deref(), Some("\"x\""));
     }
 }

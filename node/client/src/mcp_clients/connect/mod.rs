@@ -24,7 +24,7 @@ use tokio::{
 use troupe_protocol::access::KeyId;
 use troupe_protocol::jsonrpc::{Kind, MESSAGE_BYTES_MAX};
 
-use self::{bridge::Bridge, line::Line};
+use self::{bridge::Bridge, line::ClientLine};
 use super::client_key;
 use crate::Target;
 use crate::error::CliError;
@@ -71,7 +71,7 @@ pub async fn run(target: &Target, args: ConnectArgs) -> Result<ExitCode, CliErro
 /// Handles lines until the input ends, and finishes running requests.
 async fn serve(bridge: Arc<Bridge>) -> Result<(), CliError> {
     let mut input = BufReader::new(tokio::io::stdin());
-    let mut requests = Requests::default();
+    let mut requests = RunningRequests::default();
     let looking = Arc::clone(&bridge);
     requests.tasks.spawn(async move { looking.look_for_node().await });
     let mut bytes = Vec::new();
@@ -92,11 +92,11 @@ async fn serve(bridge: Arc<Bridge>) -> Result<(), CliError> {
     Ok(())
 }
 
-async fn take_line(bridge: &Arc<Bridge>, requests: &mut Requests, bytes: &[u8]) {
+async fn take_line(bridge: &Arc<Bridge>, requests: &mut RunningRequests, bytes: &[u8]) {
     if bytes.trim_ascii().is_empty() {
         return;
     }
-    let line = match Line::read(bytes) {
+    let line = match ClientLine::read(bytes) {
         Ok(line) => line,
         Err(answer) => return bridge.print(&answer).await,
     };
@@ -120,7 +120,7 @@ async fn take_line(bridge: &Arc<Bridge>, requests: &mut Requests, bytes: &[u8]) 
 
 /// Running requests, by the ID that the client wrote.
 #[derive(Default)]
-struct Requests {
+struct RunningRequests {
     tasks: JoinSet<()>,
     by_id: HashMap<String, InHand>,
 }
@@ -130,8 +130,8 @@ struct InHand {
     is_modern: bool,
 }
 
-impl Requests {
-    fn start(&mut self, bridge: Arc<Bridge>, line: Line) {
+impl RunningRequests {
+    fn start(&mut self, bridge: Arc<Bridge>, line: ClientLine) {
         let id = line.id.clone().unwrap_or_default();
         let is_modern = line.version.is_some();
         let task = self.tasks.spawn(async move { bridge.ask(&line).await });

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use http::HeaderValue;
 use parking_lot::Mutex;
 
-use super::line::Line;
+use super::line::ClientLine;
 
 /// A session of a node.
 #[derive(Debug, PartialEq, Eq)]
@@ -26,8 +26,8 @@ pub struct Sessions {
 #[derive(Debug, Default)]
 struct SessionState {
     current: Option<Arc<Session>>,
-    initialize: Option<Line>,
-    initialized: Option<Line>,
+    initialize: Option<ClientLine>,
+    initialized: Option<ClientLine>,
 }
 
 impl Sessions {
@@ -36,19 +36,19 @@ impl Sessions {
     }
 
     /// A node created a session in response to this line.
-    pub fn begin(&self, initialize: &Line, session: Session) {
+    pub fn begin(&self, initialize: &ClientLine, session: Session) {
         let mut kept = self.kept.lock();
         kept.current = Some(Arc::new(session));
         kept.initialize = Some(initialize.clone());
     }
 
     /// The client has sent its first message in the session.
-    pub fn note_initialized(&self, line: &Line) {
+    pub fn note_initialized(&self, line: &ClientLine) {
         self.kept.lock().initialized = Some(line.clone());
     }
 
     /// The lines that started the session.
-    pub fn beginning(&self) -> Option<(Line, Option<Line>)> {
+    pub fn beginning(&self) -> Option<(ClientLine, Option<ClientLine>)> {
         let kept = self.kept.lock();
         Some((kept.initialize.clone()?, kept.initialized.clone()))
     }

@@ -4,17 +4,17 @@ use axum::{body::Body, extract::Request};
 use http::{HeaderValue, Method, header};
 use serde_json::json;
 use troupe_edge::{ApiError, ApiResult, Caller, peer};
-use troupe_policy::data_owner::{ServiceError, Step};
+use troupe_policy::data_owner::{MaintenanceStep, ServiceError};
 use troupe_protocol::{
     access::{AuditId, AuditPage, Principal},
     cluster::Member,
     error::Code,
     id::NodeId,
 };
-use troupe_removal::Peers;
+use troupe_removal::HandoverPeers;
 use troupe_runtime::Deadline;
 
-use super::{Answer, PARAMETER, ask, with_query};
+use super::{PARAMETER, PeerResult, ask, with_query};
 use crate::state::ApiState;
 
 const PAGE_EVENTS: u32 = 500;
@@ -23,8 +23,8 @@ const ATTEMPTS_MAX: usize = 5;
 /// Other nodes, as this caller reaches them.
 pub struct ApiPeers<'a>(pub &'a ApiState, pub &'a Caller);
 
-impl Peers for ApiPeers<'_> {
-    fn audit_page(&self, node: NodeId, cursor: Option<AuditId>) -> Step<'_, AuditPage> {
+impl HandoverPeers for ApiPeers<'_> {
+    fn audit_page(&self, node: NodeId, cursor: Option<AuditId>) -> MaintenanceStep<'_, AuditPage> {
         let Self(state, caller) = *self;
         // Operators may drain, and only administrators read the audit log: the node reads it for itself.
         let own = Caller {
@@ -34,7 +34,7 @@ impl Peers for ApiPeers<'_> {
         Box::pin(async move { audit_page(state, &own, node, cursor).await.map_err(unreachable) })
     }
 
-    fn copy_at<'a>(&'a self, other: NodeId, leaving: &'a Member, deadline: Deadline) -> Step<'a> {
+    fn copy_at<'a>(&'a self, other: NodeId, leaving: &'a Member, deadline: Deadline) -> MaintenanceStep<'a> {
         let Self(state, caller) = *self;
         Box::pin(async move {
             copy_at(state, caller, other, leaving, deadline)
@@ -62,7 +62,7 @@ async fn audit_page(
     for _ in 0..ATTEMPTS_MAX {
         let path = "/api/v1/audit";
         let answer = ask(state, caller, node, path, &query).await;
-        if let Answer::Given(page) = answer.parsed(node, path) {
+        if let PeerResult::Given(page) = answer.parsed(node, path) {
             return Ok(page);
         }
     }

@@ -11,7 +11,7 @@ use troupe_protocol::{
     upstream::{CallInFlight, LogLine},
 };
 
-use super::Gathered;
+use super::PeerResponses;
 
 /// An item that can name its node.
 pub trait Located {
@@ -53,7 +53,7 @@ pub fn located<T: Located>(mut items: Vec<T>, node: NodeId) -> Vec<T> {
 }
 
 /// Concatenates lists.
-pub fn joined<T>(here: Vec<T>, others: Gathered<Page<T>>) -> Page<T> {
+pub fn joined<T>(here: Vec<T>, others: PeerResponses<Page<T>>) -> Page<T> {
     let mut items = here;
     let mut total = items.len() as u64;
     for (_, page) in others.answers {
@@ -69,7 +69,7 @@ pub fn joined<T>(here: Vec<T>, others: Gathered<Page<T>>) -> Page<T> {
 }
 
 /// Running calls, oldest first. A call that one node has forwarded to another appears once.
-pub fn calls(here: Vec<CallInFlight>, others: Gathered<Page<CallInFlight>>) -> Page<CallInFlight> {
+pub fn calls(here: Vec<CallInFlight>, others: PeerResponses<Page<CallInFlight>>) -> Page<CallInFlight> {
     let mut page = joined(here, others);
     let mut first_nodes = BTreeMap::new();
     page.items.sort_by_key(|call| (call.since, call.node));
@@ -88,7 +88,7 @@ pub fn calls(here: Vec<CallInFlight>, others: Gathered<Page<CallInFlight>>) -> P
 }
 
 /// Merges log lines by time. Nodes of release 0.1 repeat the lines of the node that runs the server.
-pub fn log_lines(here: Vec<LogLine>, others: Gathered<Page<LogLine>>) -> Page<LogLine> {
+pub fn log_lines(here: Vec<LogLine>, others: PeerResponses<Page<LogLine>>) -> Page<LogLine> {
     let mut lines = here;
     for (_, page) in others.answers {
         let known = lines.len();
@@ -162,7 +162,7 @@ pub fn trace(id: CorrelationId, parts: Vec<Trace>, unanswered: Vec<NodeId>) -> O
 }
 
 /// Dead letters, newest first.
-pub fn dead_letters(here: DeadLetters, others: Gathered<DeadLetters>, items_max: usize) -> DeadLetters {
+pub fn dead_letters(here: DeadLetters, others: PeerResponses<DeadLetters>, items_max: usize) -> DeadLetters {
     let mut merged = here;
     for (_, letters) in others.answers {
         merged.total += letters.total;
@@ -175,7 +175,7 @@ pub fn dead_letters(here: DeadLetters, others: Gathered<DeadLetters>, items_max:
 }
 
 /// Merges audit events, newest first. Events older than the end of any node's page are left for the next page.
-pub fn audit(here: AuditPage, others: Gathered<AuditPage>, limit: usize) -> AuditPage {
+pub fn audit(here: AuditPage, others: PeerResponses<AuditPage>, limit: usize) -> AuditPage {
     let mut pages = vec![here];
     pages.extend(others.answers.into_iter().map(|(_, page)| page));
     let broken_off = pages.iter().filter_map(|page| page.next_cursor).max();
@@ -231,7 +231,7 @@ mod tests {
             level: None,
             text: text.to_owned(),
         };
-        let others = Gathered {
+        let others = PeerResponses {
             answers: vec![
                 (
                     node(1),
@@ -336,7 +336,7 @@ mod tests {
     }
 
     fn merged(here: AuditPage, there: AuditPage, limit: usize) -> (Vec<u128>, Option<u128>) {
-        let others = Gathered {
+        let others = PeerResponses {
             answers: vec![(node(2), there)],
             unanswered: Vec::new(),
         };
@@ -371,7 +371,7 @@ mod tests {
             total,
             ..DeadLetters::default()
         };
-        let others = Gathered {
+        let others = PeerResponses {
             answers: vec![(node(2), letters(5))],
             unanswered: vec![node(3)],
         };

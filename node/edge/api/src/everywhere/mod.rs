@@ -50,39 +50,39 @@ const ALL: &str = "all";
 
 /// The default scope of a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Default {
+enum DefaultScope {
     All,
     ThisNode,
 }
 
 /// The paths that accept the parameter.
-const OBSERVED: &[(&str, Default)] = &[
-    ("/api/v1/actors", Default::All),
-    ("/api/v1/actors/summary", Default::All),
-    ("/api/v1/actors/tree", Default::All),
-    ("/api/v1/actors/{id}", Default::ThisNode),
-    ("/api/v1/actors/{id}/{command}", Default::ThisNode),
-    ("/api/v1/traces", Default::All),
-    ("/api/v1/traces/{correlation_id}", Default::All),
-    ("/api/v1/dead-letters", Default::All),
-    ("/api/v1/calls", Default::All),
-    ("/api/v1/calls/{id}", Default::ThisNode),
-    ("/api/v1/call-statistics", Default::All),
-    ("/api/v1/audit", Default::All),
-    ("/api/v1/servers/{name}/log", Default::All),
-    ("/api/v1/accounts/{server}/log", Default::All),
-    ("/api/v1/overview", Default::All),
-    ("/api/v1/doctor", Default::ThisNode),
-    ("/api/v1/records", Default::ThisNode),
-    ("/api/v1/records/{tree}/{key}", Default::ThisNode),
-    ("/api/v1/status", Default::ThisNode),
-    ("/api/v1/log", Default::ThisNode),
-    ("/api/v1/secret-sources", Default::ThisNode),
+const OBSERVED: &[(&str, DefaultScope)] = &[
+    ("/api/v1/actors", DefaultScope::All),
+    ("/api/v1/actors/summary", DefaultScope::All),
+    ("/api/v1/actors/tree", DefaultScope::All),
+    ("/api/v1/actors/{id}", DefaultScope::ThisNode),
+    ("/api/v1/actors/{id}/{command}", DefaultScope::ThisNode),
+    ("/api/v1/traces", DefaultScope::All),
+    ("/api/v1/traces/{correlation_id}", DefaultScope::All),
+    ("/api/v1/dead-letters", DefaultScope::All),
+    ("/api/v1/calls", DefaultScope::All),
+    ("/api/v1/calls/{id}", DefaultScope::ThisNode),
+    ("/api/v1/call-statistics", DefaultScope::All),
+    ("/api/v1/audit", DefaultScope::All),
+    ("/api/v1/servers/{name}/log", DefaultScope::All),
+    ("/api/v1/accounts/{server}/log", DefaultScope::All),
+    ("/api/v1/overview", DefaultScope::All),
+    ("/api/v1/doctor", DefaultScope::ThisNode),
+    ("/api/v1/records", DefaultScope::ThisNode),
+    ("/api/v1/records/{tree}/{key}", DefaultScope::ThisNode),
+    ("/api/v1/status", DefaultScope::ThisNode),
+    ("/api/v1/log", DefaultScope::ThisNode),
+    ("/api/v1/secret-sources", DefaultScope::ThisNode),
 ];
 
 /// The scope of a request, as far as this node handles it. An extractor.
 #[derive(Debug, Clone)]
-pub enum Scope {
+pub enum RequestScope {
     Here,
     /// All nodes, with the path and query (without `node`) for the others.
     Everywhere {
@@ -92,7 +92,7 @@ pub enum Scope {
     },
 }
 
-impl<S: Send + Sync> FromRequestParts<S> for Scope {
+impl<S: Send + Sync> FromRequestParts<S> for RequestScope {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
@@ -107,11 +107,11 @@ pub async fn direct(State(state): State<ApiState>, mut request: Request, next: N
     };
     match aim(&state, request.uri(), default) {
         Err(refused) => refused.into_response(),
-        Ok(Aim::Other(node)) => match hand_over(&state, node, request).await {
+        Ok(ScopeTarget::Other(node)) => match hand_over(&state, node, request).await {
             Ok(response) => response,
             Err(failed) => failed.into_response(),
         },
-        Ok(Aim::Us { scope, uri }) => {
+        Ok(ScopeTarget::Us { scope, uri }) => {
             if let Some(uri) = uri {
                 *request.uri_mut() = uri;
             }
@@ -121,41 +121,41 @@ pub async fn direct(State(state): State<ApiState>, mut request: Request, next: N
     }
 }
 
-fn default_of(request: &Request) -> Option<Default> {
+fn default_of(request: &Request) -> Option<DefaultScope> {
     let route = request.extensions().get::<MatchedPath>()?;
     let observed = OBSERVED.iter().find(|(path, _)| *path == route.as_str());
     observed.map(|(_, default)| *default)
 }
 
-enum Aim {
+enum ScopeTarget {
     Other(NodeId),
     /// This node responds; with the URI for the handler, if it differs.
     Us {
-        scope: Scope,
+        scope: RequestScope,
         uri: Option<Uri>,
     },
 }
 
-fn aim(state: &ApiState, uri: &Uri, default: Default) -> ApiResult<Aim> {
+fn aim(state: &ApiState, uri: &Uri, default: DefaultScope) -> ApiResult<ScopeTarget> {
     let pairs = url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
     let (named, rest): (Vec<_>, Vec<_>) = pairs
         .into_owned()
         .partition(|(parameter, _)| parameter == PARAMETER);
     let named = named.first().map(|(_, node)| node.as_str());
-    let everywhere = || Scope::Everywhere {
+    let everywhere = || RequestScope::Everywhere {
         path: uri.path().to_owned(),
         query: rest.clone(),
     };
     let scope = match (named, default) {
-        (None, Default::All) | (Some(ALL), _) => everywhere(),
-        (None, Default::ThisNode) => Scope::Here,
+        (None, DefaultScope::All) | (Some(ALL), _) => everywhere(),
+        (None, DefaultScope::ThisNode) => RequestScope::Here,
         (Some(name_or_id), _) => match member(state, name_or_id)?.id {
-            id if id == state.node_id => Scope::Here,
-            other => return Ok(Aim::Other(other)),
+            id if id == state.node_id => RequestScope::Here,
+            other => return Ok(ScopeTarget::Other(other)),
         },
     };
     let uri = named.map(|_| with_query(uri.path(), &rest)).transpose()?;
-    Ok(Aim::Us { scope, uri })
+    Ok(ScopeTarget::Us { scope, uri })
 }
 
 fn with_query(path: &str, query: &[(String, String)]) -> ApiResult<Uri> {
@@ -205,21 +205,21 @@ async fn hand_over(state: &ApiState, node: NodeId, request: Request) -> ApiResul
 }
 
 /// Responses of the other nodes, and the nodes that did not respond.
-pub struct Gathered<T> {
+pub struct PeerResponses<T> {
     pub answers: Vec<(NodeId, T)>,
     /// Nodes that did not respond.
     pub unanswered: Vec<NodeId>,
 }
 
-impl Scope {
+impl RequestScope {
     /// Asks the other nodes if the scope includes them. `change` adapts the query.
     pub async fn ask_others<T: DeserializeOwned>(
         &self,
         state: &ApiState,
         caller: &Caller,
         change: fn(&mut Vec<(String, String)>),
-    ) -> Gathered<T> {
-        let mut gathered = Gathered {
+    ) -> PeerResponses<T> {
+        let mut gathered = PeerResponses {
             answers: Vec::new(),
             unanswered: Vec::new(),
         };
@@ -228,9 +228,9 @@ impl Scope {
         };
         for (node, answer) in ask_members(state, caller, path, query, change).await {
             match answer.parsed(node, path) {
-                Answer::Given(answer) => gathered.answers.push((node, answer)),
-                Answer::Nothing => {}
-                Answer::Missing => gathered.unanswered.push(node),
+                PeerResult::Given(answer) => gathered.answers.push((node, answer)),
+                PeerResult::Nothing => {}
+                PeerResult::Missing => gathered.unanswered.push(node),
             }
         }
         gathered
@@ -244,7 +244,7 @@ async fn ask_members(
     path: &str,
     query: &[(String, String)],
     change: fn(&mut Vec<(String, String)>),
-) -> Vec<(NodeId, Answer<Bytes>)> {
+) -> Vec<(NodeId, PeerResult<Bytes>)> {
     let membership = state.cluster.membership();
     let others = membership
         .members
@@ -255,7 +255,7 @@ async fn ask_members(
         change(&mut query);
         query.push((PARAMETER.to_owned(), member.id.to_string()));
         let answer = match member.state {
-            MemberState::Down => Answer::Missing,
+            MemberState::Down => PeerResult::Missing,
             _ => ask(state, caller, member.id, path, &query).await,
         };
         (member.id, answer)
@@ -276,7 +276,7 @@ pub fn whole_list(query: &mut Vec<(String, String)>) {
 pub fn as_it_is(_: &mut Vec<(String, String)>) {}
 
 /// The result of a request to one node.
-enum Answer<T> {
+enum PeerResult<T> {
     Given(T),
     /// The node has nothing at this path.
     Nothing,
@@ -284,19 +284,19 @@ enum Answer<T> {
     Missing,
 }
 
-impl Answer<Bytes> {
+impl PeerResult<Bytes> {
     /// The JSON in the response of `node` for `path`. A response that cannot be read counts as missing.
-    fn parsed<T: DeserializeOwned>(self, node: NodeId, path: &str) -> Answer<T> {
+    fn parsed<T: DeserializeOwned>(self, node: NodeId, path: &str) -> PeerResult<T> {
         let bytes = match self {
             Self::Given(bytes) => bytes,
-            Self::Nothing => return Answer::Nothing,
-            Self::Missing => return Answer::Missing,
+            Self::Nothing => return PeerResult::Nothing,
+            Self::Missing => return PeerResult::Missing,
         };
         match serde_json::from_slice(&bytes) {
-            Ok(answer) => Answer::Given(answer),
+            Ok(answer) => PeerResult::Given(answer),
             Err(error) => {
                 log_missing(node, path, &ApiError::new(Code::Internal, error.to_string()));
-                Answer::Missing
+                PeerResult::Missing
             }
         }
     }
@@ -312,7 +312,7 @@ async fn ask(
     node: NodeId,
     path: &str,
     query: &[(String, String)],
-) -> Answer<Bytes> {
+) -> PeerResult<Bytes> {
     let within = Deadline::within(state.cluster.with_stall(ANSWER_TIMEOUT));
     let asked = async {
         let mut request = Request::new(Body::empty());
@@ -327,7 +327,7 @@ async fn ask(
         let body = body.map_err(|error| ApiError::new(Code::NodeUnreachable, error.to_string()))?;
         let bytes = body.to_bytes();
         if status == StatusCode::NOT_FOUND {
-            return Ok(Answer::Nothing);
+            return Ok(PeerResult::Nothing);
         }
         if !status.is_success() {
             return Err(ApiError::new(
@@ -335,17 +335,17 @@ async fn ask(
                 format!("the node returned HTTP {status}"),
             ));
         }
-        Ok(Answer::Given(bytes))
+        Ok(PeerResult::Given(bytes))
     };
     match tokio::time::timeout_at(within.instant(), asked).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => {
             log_missing(node, path, &error);
-            Answer::Missing
+            PeerResult::Missing
         }
         Err(_) => {
             tracing::debug!(%node, path, "another node did not respond in time; its results are missing");
-            Answer::Missing
+            PeerResult::Missing
         }
     }
 }

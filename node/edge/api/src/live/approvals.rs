@@ -9,13 +9,13 @@ use troupe_protocol::{access::Principal, call_approval::CallApproval, live::Live
 use troupe_store::TreeFeed;
 
 use super::text_of;
-use crate::live_channels::Text;
+use crate::live_channels::EventText;
 use crate::state::ApiState;
 
 /// Minimum time between two events for one client.
 const EVENT_INTERVAL: Duration = Duration::from_millis(200);
 
-struct Follower {
+struct ApprovalFollower {
     state: ApiState,
     principal: Principal,
     approvals: TreeFeed,
@@ -25,11 +25,11 @@ struct Follower {
 }
 
 /// Events from now on. The first one comes at once, because the list may have changed since the client has read it.
-pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Text> + Send + use<> {
+pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = EventText> + Send + use<> {
     // Subscribe before the list is read, so that no change is missed.
     let approvals = state.approvals.follow();
     let policy = state.access.policy().changes();
-    let follower = Follower {
+    let follower = ApprovalFollower {
         seen: listed(state, principal),
         state: state.clone(),
         principal: principal.clone(),
@@ -44,7 +44,7 @@ pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Tex
     first.chain(changes)
 }
 
-impl Follower {
+impl ApprovalFollower {
     /// Returns when the list has changed and all nodes show it; `None` when the store is gone.
     async fn next_change(&mut self) -> Option<()> {
         loop {

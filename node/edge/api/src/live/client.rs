@@ -24,7 +24,7 @@ use troupe_protocol::{
 use troupe_runtime::Ticker;
 
 use super::{approvals, documents, lagged, shown, text_of};
-use crate::live_channels::Text;
+use crate::live_channels::EventText;
 use crate::state::ApiState;
 use crate::viewer::Viewer;
 
@@ -38,7 +38,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 const ROLE_LOST: &str =
     "the key was revoked or has expired, or the user is deactivated or has a lower role now";
 
-type Events = Pin<Box<dyn Stream<Item = Text> + Send>>;
+type Events = Pin<Box<dyn Stream<Item = EventText> + Send>>;
 
 /// Opens a WebSocket on which the client subscribes to topics and receives events.
 #[utoipa::path(
@@ -159,7 +159,7 @@ impl Client {
     }
 
     /// Handles a message of the client; returns an event if the message is invalid.
-    fn heard(&mut self, message: Message) -> Option<Text> {
+    fn heard(&mut self, message: Message) -> Option<EventText> {
         self.heard = Instant::now();
         let text = match message {
             Message::Text(text) => text,
@@ -254,6 +254,6 @@ impl Client {
     }
 }
 
-fn refused(detail: String) -> Option<Text> {
+fn refused(detail: String) -> Option<EventText> {
     text_of(&LiveEvent::Refused { detail })
 }

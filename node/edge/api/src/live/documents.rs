@@ -14,28 +14,28 @@ use troupe_protocol::{
 };
 
 use super::text_of;
-use crate::live_channels::Text;
+use crate::live_channels::EventText;
 use crate::owners;
 use crate::state::ApiState;
 
 /// Minimum interval between two events, which show the current state.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-struct Follower {
+struct DocumentFollower {
     state: ApiState,
     principal: Principal,
     changes: watch::Receiver<()>,
     /// Who joins or leaves a group gains or loses documents.
     policy_changes: watch::Receiver<u64>,
     seen: HashMap<DocumentId, Document>,
-    to_tell: VecDeque<Text>,
+    to_tell: VecDeque<EventText>,
 }
 
 /// Events from now on.
-pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Text> + Send + use<> {
+pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = EventText> + Send + use<> {
     let changes = state.documents.changes();
     let policy_changes = state.access.policy().changes();
-    let follower = Follower {
+    let follower = DocumentFollower {
         seen: listed(state, principal),
         state: state.clone(),
         principal: principal.clone(),
@@ -60,7 +60,7 @@ pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Tex
     })
 }
 
-impl Follower {
+impl DocumentFollower {
     fn look(&mut self) {
         let now = listed(&self.state, &self.principal);
         let removed = self.seen.keys().filter(|id| !now.contains_key(id));

@@ -17,7 +17,7 @@ use troupe_protocol::{access::Principal, error::Code, live::LiveEvent, server::A
 use utoipa::IntoParams;
 
 use super::shown;
-use crate::live_channels::Text;
+use crate::live_channels::EventText;
 use crate::state::ApiState;
 
 /// Interval at which the caller's credentials are checked, because they can expire.
@@ -72,7 +72,7 @@ async fn ended(state: ApiState, principal: Principal) {
     }
 }
 
-fn line_of(text: &Text) -> Bytes {
+fn line_of(text: &EventText) -> Bytes {
     let mut line = BytesMut::with_capacity(text.len() + 1);
     line.put_slice(text.as_bytes());
     line.put_u8(b'\n');

@@ -33,7 +33,7 @@ pub use client::*;
 pub use feed::*;
 
 use crate::everywhere::located;
-use crate::live_channels::{Channel, Published, Text};
+use crate::live_channels::{Channel, EventText, PublishedEvent};
 use crate::state::ApiState;
 use crate::status;
 
@@ -49,7 +49,7 @@ pub enum HubMessage {
 }
 
 /// Turns news of the node's parts into events for live clients.
-struct Hub {
+struct LiveHub {
     state: ApiState,
 }
 
@@ -57,10 +57,10 @@ struct Hub {
 pub fn child(state: &ApiState, path: ActorPath) -> ChildSpec {
     let mailbox = Mailbox::new(&state.system, path, MAILBOX_MESSAGES_MAX);
     let state = state.clone();
-    ChildSpec::actor(mailbox, move || Hub { state: state.clone() })
+    ChildSpec::actor(mailbox, move || LiveHub { state: state.clone() })
 }
 
-impl Actor for Hub {
+impl Actor for LiveHub {
     type Message = HubMessage;
     const KIND: &'static str = "live";
 
@@ -214,16 +214,16 @@ fn send(channel: &Channel, event: impl FnOnce() -> LiveEvent) {
     let event = event();
     if let Some(text) = text_of(&event) {
         // The last subscriber may have left in the meantime.
-        let _ = channel.send(Arc::new(Published { event, text }));
+        let _ = channel.send(Arc::new(PublishedEvent { event, text }));
     }
 }
 
 /// The events of a queue from now on, as the principal may see them.
-fn shown(channel: &Channel, state: &ApiState, principal: &Principal) -> BoxStream<'static, Text> {
+fn shown(channel: &Channel, state: &ApiState, principal: &Principal) -> BoxStream<'static, EventText> {
     let state = state.clone();
     let principal = principal.clone();
     let text_for_viewer =
-        move |published: Arc<Published>| match state.viewer(&principal).event(&published.event)? {
+        move |published: Arc<PublishedEvent>| match state.viewer(&principal).event(&published.event)? {
             Cow::Borrowed(_) => Some(published.text.clone()),
             Cow::Owned(changed) => text_of(&changed),
         };
@@ -232,11 +232,11 @@ fn shown(channel: &Channel, state: &ApiState, principal: &Principal) -> BoxStrea
         .boxed()
 }
 
-fn lagged(BroadcastStreamRecvError::Lagged(events): BroadcastStreamRecvError) -> Option<Text> {
+fn lagged(BroadcastStreamRecvError::Lagged(events): BroadcastStreamRecvError) -> Option<EventText> {
     text_of(&LiveEvent::Lagged { events })
 }
 
-fn text_of(event: &LiveEvent) -> Option<Text> {
+fn text_of(event: &LiveEvent) -> Option<EventText> {
     match serde_json::to_string(event) {
         Ok(text) => Some(text.into()),
         Err(error) => {

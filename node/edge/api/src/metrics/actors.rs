@@ -12,9 +12,13 @@ use troupe_protocol::{
 };
 use troupe_runtime::metrics::KindTotals;
 
-use super::{Figures, label};
+use super::{MetricsBuilder, label};
 
-pub fn add(figures: &mut Figures, reports: &[ActorReport], totals: &BTreeMap<&'static str, KindTotals>) {
+pub fn add(
+    figures: &mut MetricsBuilder,
+    reports: &[ActorReport],
+    totals: &BTreeMap<&'static str, KindTotals>,
+) {
     let mut by_kind: BTreeMap<&str, Vec<&ActorReport>> = BTreeMap::new();
     for report in reports {
         by_kind.entry(&report.kind).or_default().push(report);

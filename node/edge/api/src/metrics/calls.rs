@@ -4,9 +4,9 @@ use troupe_policy::CallFigures;
 use troupe_protocol::call_fault::fault;
 use troupe_protocol::metric::MetricKind;
 
-use super::Figures;
+use super::MetricsBuilder;
 
-pub fn add(figures: &mut Figures, calls: &CallFigures) {
+pub fn add(figures: &mut MetricsBuilder, calls: &CallFigures) {
     let by_tool = figures.family(
         MetricKind::Counter,
         "troupe_calls",

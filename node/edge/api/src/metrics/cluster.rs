@@ -5,9 +5,9 @@ use troupe_protocol::{
     metric::MetricKind::{Counter, Gauge},
 };
 
-use super::{Figures, label};
+use super::{MetricsBuilder, label};
 
-pub fn add(figures: &mut Figures, status: &ClusterStatus, lost_leases: u64) {
+pub fn add(figures: &mut MetricsBuilder, status: &ClusterStatus, lost_leases: u64) {
     let own = status.members.iter().find(|known| known.is_self);
     let log = &status.log;
     figures.gauge(
@@ -55,7 +55,7 @@ pub fn add(figures: &mut Figures, status: &ClusterStatus, lost_leases: u64) {
     links(figures, status);
 }
 
-fn links(figures: &mut Figures, status: &ClusterStatus) {
+fn links(figures: &mut MetricsBuilder, status: &ClusterStatus) {
     let links = status.members.iter();
     let links = links.filter_map(|known| Some((&known.member.name, known.link.as_ref()?)));
     let links: Vec<_> = links.map(|(name, link)| (label("node", name), link)).collect();

@@ -4,9 +4,9 @@ use troupe_multimodal::endpoint::usage::EndpointTotals;
 use troupe_protocol::metric::{MetricKind, MetricValue};
 use troupe_providers::models::LanguageModels;
 
-use super::{Figures, label};
+use super::{MetricsBuilder, label};
 
-pub fn add(figures: &mut Figures, models: &LanguageModels) {
+pub fn add(figures: &mut MetricsBuilder, models: &LanguageModels) {
     if models.all.is_empty() {
         return;
     }

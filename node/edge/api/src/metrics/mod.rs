@@ -44,9 +44,9 @@ pub async fn metrics(State(state): State<ApiState>, headers: HeaderMap) -> Respo
 
 /// Metrics as they are gathered.
 #[derive(Default)]
-struct Figures(Vec<MetricFamily>);
+struct MetricsBuilder(Vec<MetricFamily>);
 
-impl Figures {
+impl MetricsBuilder {
     fn gauge(&mut self, name: &'static str, help: &'static str, value: impl Into<MetricValue>) {
         self.family(MetricKind::Gauge, name, help).add(Vec::new(), value);
     }
@@ -76,7 +76,7 @@ fn unix_seconds(time: Timestamp) -> u64 {
 /// All metrics of the node.
 pub async fn gather(state: &ApiState) -> Vec<MetricFamily> {
     let cluster = state.cluster.status().await;
-    let mut figures = Figures::default();
+    let mut figures = MetricsBuilder::default();
     let status = status::status_within(state, &cluster).await;
     node(&mut figures, state, &status);
     storage::add(&mut figures, state, &status);
@@ -94,7 +94,7 @@ pub async fn gather(state: &ApiState) -> Vec<MetricFamily> {
     figures.0
 }
 
-fn capacity(figures: &mut Figures, state: &ApiState) {
+fn capacity(figures: &mut MetricsBuilder, state: &ApiState) {
     let usage = crate::capacity::usage(state);
     let used = figures.family(
         MetricKind::Gauge,
@@ -116,7 +116,7 @@ fn capacity(figures: &mut Figures, state: &ApiState) {
     }
 }
 
-fn node(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
+fn node(figures: &mut MetricsBuilder, state: &ApiState, status: &NodeStatus) {
     let build = figures.family(
         MetricKind::Gauge,
         "troupe_build_info",
@@ -193,7 +193,7 @@ fn node(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
 }
 
 /// Which servers respond to health checks. All nodes know the same.
-fn servers(figures: &mut Figures, state: &ApiState) {
+fn servers(figures: &mut MetricsBuilder, state: &ApiState) {
     let up = figures.family(
         MetricKind::Gauge,
         "troupe_server_up",
@@ -212,7 +212,7 @@ fn servers(figures: &mut Figures, state: &ApiState) {
 }
 
 /// The judgement of `troupe status`. All nodes have the same warnings about calls.
-async fn warnings(figures: &mut Figures, state: &ApiState, others: &[Warning]) {
+async fn warnings(figures: &mut MetricsBuilder, state: &ApiState, others: &[Warning]) {
     let of_calls = status::call_warnings(state).await;
     let failing = state.history.failing_servers().await;
     let by_server = figures.family(
@@ -250,7 +250,7 @@ async fn warnings(figures: &mut Figures, state: &ApiState, others: &[Warning]) {
 }
 
 /// Requests to the configured endpoints, by purpose.
-fn endpoints(figures: &mut Figures, state: &ApiState) {
+fn endpoints(figures: &mut MetricsBuilder, state: &ApiState) {
     let asked: Vec<(&str, EndpointTotals)> = [
         ("planner", state.language_model.totals()),
         ("embedding", state.router.embedder().endpoint_totals()),
@@ -308,7 +308,7 @@ fn endpoints(figures: &mut Figures, state: &ApiState) {
 }
 
 /// The TLS certificate, if the port has one.
-fn certificate(figures: &mut Figures, state: &ApiState) {
+fn certificate(figures: &mut MetricsBuilder, state: &ApiState) {
     let Some(status) = state.certificates.as_ref().map(CertificateStore::status) else {
         return;
     };

@@ -3,9 +3,9 @@
 use std::time::Duration;
 use troupe_runtime::clock;
 
-use super::Figures;
+use super::MetricsBuilder;
 
-pub(super) fn add(figures: &mut Figures, uptime: Duration) {
+pub(super) fn add(figures: &mut MetricsBuilder, uptime: Duration) {
     let started = clock::unix_ms() as f64 / 1e3 - uptime.as_secs_f64();
     figures.gauge(
         "process_start_time_seconds",

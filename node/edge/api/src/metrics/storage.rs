@@ -2,11 +2,11 @@
 
 use troupe_protocol::{api::NodeStatus, metric::MetricKind};
 
-use super::{Figures, label, unix_seconds};
+use super::{MetricsBuilder, label, unix_seconds};
 use crate::disk::DiskSpace;
 use crate::state::ApiState;
 
-pub fn add(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
+pub fn add(figures: &mut MetricsBuilder, state: &ApiState, status: &NodeStatus) {
     if let Some(space) = DiskSpace::of(state.store.folder()) {
         figures.gauge(
             "troupe_disk_free_bytes",
@@ -38,7 +38,7 @@ pub fn add(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
     secret_sources(figures, state);
 }
 
-fn backups(figures: &mut Figures, state: &ApiState) {
+fn backups(figures: &mut MetricsBuilder, state: &ApiState) {
     if state.config.backup.folder.is_empty() {
         return;
     }
@@ -60,7 +60,7 @@ fn backups(figures: &mut Figures, state: &ApiState) {
     );
 }
 
-fn secret_sources(figures: &mut Figures, state: &ApiState) {
+fn secret_sources(figures: &mut MetricsBuilder, state: &ApiState) {
     let sources = state.vault.sources();
     if sources.is_empty() {
         return;

@@ -11,21 +11,21 @@ use troupe_protocol::{
     error::Code,
 };
 
-pub use super::error::{Kind, OauthError};
+pub use super::error::{OAuthErrorKind, OauthError};
 use super::parameters::{DEFAULT_ADDRESS, Parameters};
 use crate::state::ApiState;
 
 const SHA_256_BYTES: usize = 32;
 
 /// A request with a known client and one of its redirect URIs. Only such a request is answered with a redirect.
-pub struct Authorization {
+pub struct AuthorizationRequest {
     parameters: Parameters,
     issuer: String,
     client_id: String,
     client: RequestingClient,
 }
 
-impl Authorization {
+impl AuthorizationRequest {
     pub async fn read(state: &ApiState, headers: &HeaderMap, query: &str) -> ApiResult<Self> {
         super::check_on(state)?;
         let invalid = |error: OauthError| ApiError::new(Code::InvalidField, error.description);
@@ -47,15 +47,15 @@ impl Authorization {
     pub fn terms(&self, state: &ApiState) -> Result<(Grant, CodeTerms), OauthError> {
         let parameters = &self.parameters;
         if let Some(reason) = state.site_refusal(&self.client.site) {
-            return Err(Kind::AccessDenied.because(reason));
+            return Err(OAuthErrorKind::AccessDenied.because(reason));
         }
         if parameters.require("response_type")? != "code" {
-            return Err(Kind::UnsupportedResponseType.because("`response_type` must be `code`"));
+            return Err(OAuthErrorKind::UnsupportedResponseType.because("`response_type` must be `code`"));
         }
         let challenge = parameters.get("code_challenge").unwrap_or_default();
         let hash = URL_SAFE_NO_PAD.decode(challenge).unwrap_or_default();
         if parameters.get("code_challenge_method") != Some("S256") || hash.len() != SHA_256_BYTES {
-            return Err(Kind::InvalidRequest.because(
+            return Err(OAuthErrorKind::InvalidRequest.because(
                 "the client must use PKCE: `code_challenge_method` S256, and a `code_challenge` of 43 characters",
             ));
         }

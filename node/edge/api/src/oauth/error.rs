@@ -12,7 +12,7 @@ use troupe_identity::client::{ClientError, MetadataError};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Kind {
+pub enum OAuthErrorKind {
     AccessDenied,
     InvalidClient,
     InvalidClientMetadata,
@@ -26,7 +26,7 @@ pub enum Kind {
     UnsupportedResponseType,
 }
 
-impl Kind {
+impl OAuthErrorKind {
     pub fn because(self, description: impl Into<String>) -> OauthError {
         OauthError {
             kind: self,
@@ -37,7 +37,7 @@ impl Kind {
 
 #[derive(Debug)]
 pub struct OauthError {
-    kind: Kind,
+    kind: OAuthErrorKind,
     pub description: String,
 }
 
@@ -57,12 +57,12 @@ impl OauthError {
 impl From<AccessError> for OauthError {
     fn from(error: AccessError) -> Self {
         match error {
-            AccessError::Grant(reason) => Kind::InvalidGrant.because(reason),
-            AccessError::TooMany(reason) => Kind::TooManyRequests.because(reason),
+            AccessError::Grant(reason) => OAuthErrorKind::InvalidGrant.because(reason),
+            AccessError::TooMany(reason) => OAuthErrorKind::TooManyRequests.because(reason),
             other => {
                 // The text can name nodes and files, and the caller may be a stranger.
                 tracing::warn!(error = %other, "OAuth request failed");
-                Kind::TemporarilyUnavailable
+                OAuthErrorKind::TemporarilyUnavailable
                     .because("the cluster cannot complete the request now; retry later")
             }
         }
@@ -74,8 +74,10 @@ impl From<ClientError> for OauthError {
         match error {
             ClientError::Access(error) => error.into(),
             // Clients discard their tokens after `invalid_client`.
-            ClientError::Unreachable { .. } => Kind::TemporarilyUnavailable.because(error.to_string()),
-            error => Kind::InvalidClient.because(error.to_string()),
+            ClientError::Unreachable { .. } => {
+                OAuthErrorKind::TemporarilyUnavailable.because(error.to_string())
+            }
+            error => OAuthErrorKind::InvalidClient.because(error.to_string()),
         }
     }
 }
@@ -83,8 +85,8 @@ impl From<ClientError> for OauthError {
 impl From<MetadataError> for OauthError {
     fn from(error: MetadataError) -> Self {
         let kind = match error {
-            MetadataError::Invalid(_) => Kind::InvalidClientMetadata,
-            MetadataError::RedirectUri(_) => Kind::InvalidRedirectUri,
+            MetadataError::Invalid(_) => OAuthErrorKind::InvalidClientMetadata,
+            MetadataError::RedirectUri(_) => OAuthErrorKind::InvalidRedirectUri,
         };
         kind.because(error.to_string())
     }
@@ -93,8 +95,8 @@ impl From<MetadataError> for OauthError {
 impl From<ApiError> for OauthError {
     fn from(error: ApiError) -> Self {
         let kind = match error.problem().status {
-            429 | 500.. => Kind::TemporarilyUnavailable,
-            _ => Kind::InvalidRequest,
+            429 | 500.. => OAuthErrorKind::TemporarilyUnavailable,
+            _ => OAuthErrorKind::InvalidRequest,
         };
         kind.because(&error.problem().detail)
     }
@@ -104,14 +106,16 @@ impl IntoResponse for OauthError {
     fn into_response(self) -> Response {
         let (error, description) = self.fields();
         let (status, header) = match self.kind {
-            Kind::InvalidClient => (
+            OAuthErrorKind::InvalidClient => (
                 StatusCode::UNAUTHORIZED,
                 Some((header::WWW_AUTHENTICATE, "Basic realm=\"troupe\"")),
             ),
-            Kind::TemporarilyUnavailable => {
+            OAuthErrorKind::TemporarilyUnavailable => {
                 (StatusCode::SERVICE_UNAVAILABLE, Some((header::RETRY_AFTER, "1")))
             }
-            Kind::TooManyRequests => (StatusCode::TOO_MANY_REQUESTS, Some((header::RETRY_AFTER, "60"))),
+            OAuthErrorKind::TooManyRequests => {
+                (StatusCode::TOO_MANY_REQUESTS, Some((header::RETRY_AFTER, "60")))
+            }
             _ => (StatusCode::BAD_REQUEST, None),
         };
         let body = Json(json!({ "error": error, "error_description": description }));

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use troupe_edge::address::resources::mcp_address;
 use url::{Url, form_urlencoded};
 
-use super::error::{Kind, OauthError};
+use super::error::{OAuthErrorKind, OauthError};
 
 /// The MCP address of a client that names none.
 pub const DEFAULT_ADDRESS: &str = "/mcp";
@@ -20,7 +20,7 @@ impl Parameters {
         for (name, value) in form_urlencoded::parse(encoded) {
             if !value.is_empty() && parameters.insert(name.to_string(), value.into_owned()).is_some() {
                 let reason = format!("the parameter `{name}` occurs twice; send each parameter once");
-                return Err(Kind::InvalidRequest.because(reason));
+                return Err(OAuthErrorKind::InvalidRequest.because(reason));
             }
         }
         Ok(Self(parameters))
@@ -33,7 +33,7 @@ impl Parameters {
     pub fn require(&self, name: &str) -> Result<&str, OauthError> {
         self.get(name).ok_or_else(|| {
             let reason = format!("the parameter `{name}` is missing; send it form-encoded");
-            Kind::InvalidRequest.because(reason)
+            OAuthErrorKind::InvalidRequest.because(reason)
         })
     }
 
@@ -43,7 +43,7 @@ impl Parameters {
             return Ok(None);
         };
         let address = address_in(resource, issuer).ok_or_else(|| {
-            Kind::InvalidTarget.because(format!(
+            OAuthErrorKind::InvalidTarget.because(format!(
                 "`resource` must be {issuer}/mcp, {issuer}/mcp/servers/NAME or {issuer}/mcp/virtual/NAME"
             ))
         })?;

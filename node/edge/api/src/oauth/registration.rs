@@ -13,7 +13,7 @@ use troupe_identity::client::{ClientMetadata, site_of};
 use troupe_runtime::clock;
 use url::Url;
 
-use super::error::{Kind, OauthError};
+use super::error::{OAuthErrorKind, OauthError};
 use crate::state::ApiState;
 
 pub async fn register(
@@ -26,7 +26,9 @@ pub async fn register(
     let mut client = json!(metadata);
     check_sites(&state, &client["redirect_uris"])?;
     if !state.registrations.admits(from, Instant::now()) {
-        return Err(Kind::TooManyRequests.because("too many clients have registered; retry in a minute"));
+        return Err(
+            OAuthErrorKind::TooManyRequests.because("too many clients have registered; retry in a minute")
+        );
     }
     let (id, secret) = state.access.register_client(metadata).await?;
     client["client_id"] = json!(id);
@@ -50,5 +52,5 @@ fn check_sites(state: &ApiState, redirect_uris: &Value) -> Result<(), OauthError
             None => return Ok(()),
         }
     }
-    Err(Kind::InvalidRedirectUri.because(refusal))
+    Err(OAuthErrorKind::InvalidRedirectUri.because(refusal))
 }

@@ -13,7 +13,7 @@ use troupe_identity::access::AuthenticatedClient;
 use troupe_identity::client::{ClientProof, client_id_of_assertion};
 use troupe_protocol::access::{Grant, Principal};
 
-use super::error::{Kind, OauthError};
+use super::error::{OAuthErrorKind, OauthError};
 use super::parameters::Parameters;
 use super::{REVOCATION_PATH, TOKEN_PATH};
 use crate::state::ApiState;
@@ -22,7 +22,7 @@ const ASSERTION_TYPE: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-be
 
 /// Exchanges a code or a refresh token for tokens.
 pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Json<Value>, OauthError> {
-    let form = Form::read(&state, request).await?;
+    let form = TokenForm::read(&state, request).await?;
     let parameters = &form.parameters;
     let client_id = form.client_id.as_str();
     let (presented, verifier) = match parameters.require("grant_type")? {
@@ -33,7 +33,7 @@ pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Js
         "refresh_token" => (parameters.require("refresh_token")?, None),
         _ => {
             let reason = "`grant_type` must be `authorization_code` or `refresh_token`";
-            return Err(Kind::UnsupportedGrantType.because(reason));
+            return Err(OAuthErrorKind::UnsupportedGrantType.because(reason));
         }
     };
     let Some((grant, principal, client)) = form.grant_of(&state, presented).await? else {
@@ -43,7 +43,7 @@ pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Js
     let address = parameters.address(&form.issuer)?;
     if address.is_some_and(|address| address != grant.address) {
         let reason = format!("`resource` must be {}{}, as approved", form.issuer, grant.address);
-        return Err(Kind::InvalidTarget.because(reason));
+        return Err(OAuthErrorKind::InvalidTarget.because(reason));
     }
     let redirect_uri = parameters.get("redirect_uri");
     let tokens = match verifier {
@@ -65,7 +65,7 @@ pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Js
 
 /// Ends the grant of a token. An unknown token is no error.
 pub async fn revoke(State(state): State<ApiState>, request: Request) -> Result<(), OauthError> {
-    let form = Form::read(&state, request).await?;
+    let form = TokenForm::read(&state, request).await?;
     let token = form.parameters.require("token")?;
     if form.grant_of(&state, token).await?.is_some() {
         state.access.end_grant(token, &form.client_id).await?;
@@ -75,12 +75,13 @@ pub async fn revoke(State(state): State<ApiState>, request: Request) -> Result<(
 
 /// Refuses a grant whose tokens would not work.
 fn check_usable(state: &ApiState, grant: &Grant, principal: Option<Principal>) -> Result<(), OauthError> {
-    let principal = principal.ok_or_else(|| Kind::InvalidGrant.because("the user is deactivated"))?;
+    let principal =
+        principal.ok_or_else(|| OAuthErrorKind::InvalidGrant.because("the user is deactivated"))?;
     if let Some(reason) = state.site_refusal(&grant.site) {
-        return Err(Kind::InvalidGrant.because(reason));
+        return Err(OAuthErrorKind::InvalidGrant.because(reason));
     }
     let vouched = state.check_vouched(&principal);
-    vouched.map_err(|refusal| Kind::InvalidGrant.because(&refusal.problem().detail))
+    vouched.map_err(|refusal| OAuthErrorKind::InvalidGrant.because(&refusal.problem().detail))
 }
 
 /// The error for an unknown code or token. A client whose registration has expired registers again only after `invalid_client`.
@@ -89,12 +90,12 @@ async fn unknown_grant(state: &ApiState, client_id: &str) -> OauthError {
     if !has_document && let Err(error) = state.oauth_clients.find(client_id).await {
         return error.into();
     }
-    Kind::InvalidGrant
+    OAuthErrorKind::InvalidGrant
         .because("the code or token is unknown, expired or revoked; ask the user to sign in again")
 }
 
 /// A request of a client that is not authenticated yet.
-struct Form {
+struct TokenForm {
     parameters: Parameters,
     issuer: String,
     client_id: String,
@@ -102,7 +103,7 @@ struct Form {
     secret: Option<String>,
 }
 
-impl Form {
+impl TokenForm {
     async fn read(state: &ApiState, request: Request) -> Result<Self, OauthError> {
         let issuer = state.address.issuer_for(request.headers());
         let (basic_id, secret) = basic_credentials(request.headers()).unzip();
@@ -115,7 +116,9 @@ impl Form {
             None => parameters.require("client_id")?.to_owned(),
         };
         if parameters.get("client_id").is_some_and(|id| id != client_id) {
-            return Err(Kind::InvalidClient.because("`client_id` must name the client of the credentials"));
+            return Err(
+                OAuthErrorKind::InvalidClient.because("`client_id` must name the client of the credentials")
+            );
         }
         Ok(Self {
             parameters,
@@ -135,7 +138,9 @@ impl Form {
             return Ok(None);
         };
         if grant.client_id != self.client_id {
-            return Err(Kind::InvalidGrant.because("the code or token was issued to another client"));
+            return Err(
+                OAuthErrorKind::InvalidGrant.because("the code or token was issued to another client")
+            );
         }
         let endpoints = ["", TOKEN_PATH, REVOCATION_PATH].map(|path| format!("{}{path}", self.issuer));
         let audiences = endpoints.each_ref().map(String::as_str);
@@ -151,7 +156,7 @@ impl Form {
         if let Some(assertion) = self.parameters.get("client_assertion") {
             if self.parameters.get("client_assertion_type") != Some(ASSERTION_TYPE) {
                 let reason = format!("`client_assertion_type` must be {ASSERTION_TYPE}");
-                return Err(Kind::InvalidRequest.because(reason));
+                return Err(OAuthErrorKind::InvalidRequest.because(reason));
             }
             return Ok(ClientProof::Assertion(assertion.to_owned()));
         }

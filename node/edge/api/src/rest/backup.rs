@@ -88,7 +88,7 @@ async fn back_up(
     let name = format!("troupe-{}.backup", prepared.origin().position);
     let (pieces, body) = mpsc::channel(PIECES_WAITING_MAX);
     blocking(move || {
-        if let Err(error) = prepared.write(Outgoing(&pieces)) {
+        if let Err(error) = prepared.write(BodyWriter(&pieces)) {
             tracing::warn!(%error, "backup download incomplete");
             let _ = pieces.blocking_send(Err(io::Error::other(error.to_string()))); // the client may have left
         }
@@ -104,9 +104,9 @@ async fn back_up(
 }
 
 /// The body of a response, written by a blocking thread.
-struct Outgoing<'a>(&'a mpsc::Sender<io::Result<Bytes>>);
+struct BodyWriter<'a>(&'a mpsc::Sender<io::Result<Bytes>>);
 
-impl Write for Outgoing<'_> {
+impl Write for BodyWriter<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let sent = self.0.blocking_send(Ok(Bytes::copy_from_slice(bytes)));
         sent.map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "the client disconnected"))?;

@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 use http::{HeaderValue, StatusCode, header};
 use tokio_util::io::ReaderStream;
-use troupe_blobs::{BlobStream, BlobTransport, Served};
+use troupe_blobs::{BlobStream, BlobTransport, ServedBlob};
 use troupe_edge::peer::{PeerClient, try_send};
 use troupe_edge::{ApiError, ApiPath, ApiResult, Caller};
 use troupe_protocol::{access::Principal, error::Code, id::NodeId};
@@ -46,8 +46,8 @@ async fn give_blob(
     let missing = || ApiError::new(Code::NotFound, format!("this node does not have the file {id}"));
     let blob: BlobId = id.parse().map_err(|_| missing())?;
     let (bytes, body) = match state.blobs.serve(&blob).await?.ok_or_else(missing)? {
-        Served::Content(content) => (content.len() as u64, Body::from(content)),
-        Served::File { file, bytes } => {
+        ServedBlob::Content(content) => (content.len() as u64, Body::from(content)),
+        ServedBlob::File { file, bytes } => {
             let pieces = ReaderStream::with_capacity(tokio::fs::File::from_std(file), PIECE_BYTES);
             (bytes, Body::from_stream(pieces))
         }

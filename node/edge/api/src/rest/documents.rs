@@ -7,7 +7,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderValue, StatusCode, header};
-use troupe_documents::{NewDocument, Search};
+use troupe_documents::{NewDocument, SearchRequest};
 use troupe_edge::body::{BodyLimits, content_length, read_body_of};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
@@ -209,8 +209,8 @@ async fn search_documents(
     }))
 }
 
-fn search_of(query: &str) -> ApiResult<Search> {
-    let mut search = Search::default();
+fn search_of(query: &str) -> ApiResult<SearchRequest> {
+    let mut search = SearchRequest::default();
     let malformed = |error: String| ApiError::new(Code::InvalidField, error);
     for (name, value) in form_urlencoded::parse(query.as_bytes()) {
         let invalid = |reason: String| {

@@ -17,7 +17,7 @@ use crate::state::ApiState;
 
 const LINES_MAX: usize = 2_000;
 
-static KEPT: Mutex<Ring> = Mutex::new(Ring::new());
+static KEPT: Mutex<LineBuffer> = Mutex::new(LineBuffer::new());
 
 /// Which lines to show.
 #[derive(Debug, Default, Deserialize, IntoParams)]
@@ -34,13 +34,13 @@ struct NodeLogQuery {
 }
 
 /// The latest lines with their cursors. A cursor is a time in microseconds, so that it stays valid when the node restarts.
-struct Ring {
+struct LineBuffer {
     lines: VecDeque<(u64, NodeLogLine)>,
     /// Cursor of the latest dropped line.
     dropped: u64,
 }
 
-impl Ring {
+impl LineBuffer {
     const fn new() -> Self {
         Self {
             lines: VecDeque::new(),
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_cursor_returns_each_line_once_whatever_the_clock_does() {
-        let mut ring = Ring::new();
+        let mut ring = LineBuffer::new();
         let mut cursor = 0;
         for at_ms in [5, 5, 3, 9] {
             let new = line(at_ms, NodeLogLevel::Info, "same");
@@ -137,14 +137,14 @@ mod tests {
             assert_eq!((log.items, log.has_gap), (vec![new], false));
             cursor = log.cursor;
         }
-        let mut restarted = Ring::new();
+        let mut restarted = LineBuffer::new();
         restarted.push(line(10, NodeLogLevel::Info, "after a restart"));
         assert_eq!(restarted.read(&after(cursor)).items.len(), 1);
     }
 
     #[test]
     fn the_oldest_lines_are_dropped_and_reported() {
-        let mut ring = Ring::new();
+        let mut ring = LineBuffer::new();
         ring.push(line(1, NodeLogLevel::Info, "dropped"));
         let cursor = ring.cursor();
         for _ in 0..LINES_MAX {

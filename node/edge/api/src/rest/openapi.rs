@@ -8,7 +8,7 @@ use axum::{
 };
 use http::{HeaderMap, Method, header};
 use troupe_edge::auth::SESSION_COOKIE;
-use troupe_edge::rules::{Access, access_of};
+use troupe_edge::rules::{RouteAccess, access_of};
 use troupe_protocol::api::MemberCommand;
 use troupe_protocol::call_record::CallRecordQuery;
 use troupe_protocol::{access::Role, error::Problem};
@@ -94,7 +94,7 @@ pub fn document() -> OpenApi {
         .build();
     for (path, item) in &mut document.paths.paths {
         for (method, operation) in operations(item) {
-            if let Access::Role(role) | Access::Delegated(role, _) = access_of(&method, path) {
+            if let RouteAccess::Role(role) | RouteAccess::Delegated(role, _) = access_of(&method, path) {
                 require(operation, role);
             }
             operation

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use troupe_edge::body::{BodyLimits, read_body};
 use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, peer};
 use troupe_glazyr::messages::FramePlace;
-use troupe_glazyr::{ScreenPicture, Want};
+use troupe_glazyr::{ScreenPicture, WantedParts};
 use troupe_protocol::{
     error::Code,
     known_fields::KnownFields,
@@ -66,12 +66,17 @@ async fn show_screen(
 ) -> ApiResult<Json<ScreenContext>> {
     let context = match query.max_age_ms {
         None => state.glazyr.newest(&caller.principal).await?,
-        Some(max_age_ms) => look(&state, &caller, Want::WORDS, max_age_ms).await?,
+        Some(max_age_ms) => look(&state, &caller, WantedParts::WORDS, max_age_ms).await?,
     };
     Ok(Json(context))
 }
 
-async fn look(state: &ApiState, caller: &Caller, want: Want, max_age_ms: u64) -> ApiResult<ScreenContext> {
+async fn look(
+    state: &ApiState,
+    caller: &Caller,
+    want: WantedParts,
+    max_age_ms: u64,
+) -> ApiResult<ScreenContext> {
     let max_age = Duration::from_millis(max_age_ms);
     let looked = state
         .glazyr
@@ -147,9 +152,9 @@ async fn show_frame(
     ApiQuery(query): ApiQuery<LookQuery>,
 ) -> ApiResult<Response> {
     if let Some(max_age_ms) = query.max_age_ms {
-        let want = Want {
+        let want = WantedParts {
             frame: true,
-            ..Want::WORDS
+            ..WantedParts::WORDS
         };
         look(&state, &caller, want, max_age_ms).await?;
     }

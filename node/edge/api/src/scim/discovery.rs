@@ -9,7 +9,7 @@ use troupe_protocol::error::Code;
 
 use super::patch::OPERATIONS_MAX;
 use super::response::{PAGE_RESOURCES_MAX, respond, respond_list};
-use super::schema::{Attribute, Form, RESOURCES, Resource};
+use super::schema::{Attribute, AttributeType, RESOURCES, Resource};
 use crate::state::ApiState;
 
 pub async fn features(State(state): State<ApiState>) -> Response {
@@ -81,21 +81,21 @@ fn describe(attribute: &Attribute, is_key: bool) -> Value {
     let mut described = json!({
         "name": attribute.name,
         "type": "string",
-        "multiValued": matches!(attribute.form, Form::List(_)),
+        "multiValued": matches!(attribute.form, AttributeType::List(_)),
         "required": is_key,
-        "caseExact": matches!(attribute.form, Form::Exact | Form::Reference(_)),
+        "caseExact": matches!(attribute.form, AttributeType::Exact | AttributeType::Reference(_)),
         "mutability": if attribute.is_read_only { "readOnly" } else { "readWrite" },
         "returned": "default",
         "uniqueness": if is_key { "server" } else { "none" },
     });
     match attribute.form {
-        Form::Text | Form::Exact => {}
-        Form::Boolean => described["type"] = json!("boolean"),
-        Form::Reference(to) => {
+        AttributeType::Text | AttributeType::Exact => {}
+        AttributeType::Boolean => described["type"] = json!("boolean"),
+        AttributeType::Reference(to) => {
             described["type"] = json!("reference");
             described["referenceTypes"] = json!([to]);
         }
-        Form::Complex(parts) | Form::List(parts) => {
+        AttributeType::Complex(parts) | AttributeType::List(parts) => {
             described["type"] = json!("complex");
             described["subAttributes"] = parts.iter().map(|part| describe(part, false)).collect();
         }

@@ -35,15 +35,15 @@ impl From<Unsupported> for ApiError {
     }
 }
 
-type Compiled = Result<Condition, Unsupported>;
+type CompiledFilter = Result<Condition, Unsupported>;
 
 impl Condition {
-    pub fn parse(resource: &Resource, text: &str) -> Compiled {
+    pub fn parse(resource: &Resource, text: &str) -> CompiledFilter {
         let filter = text.parse().ok().or_else(|| comparison_after_brackets(text));
         Self::of_filter(resource, &filter.ok_or(Unsupported::Syntax)?)
     }
 
-    fn of_filter(resource: &Resource, filter: &Filter) -> Compiled {
+    fn of_filter(resource: &Resource, filter: &Filter) -> CompiledFilter {
         let each = |filters: &[Filter]| -> Result<Vec<Self>, Unsupported> {
             filters
                 .iter()
@@ -64,7 +64,7 @@ impl Condition {
     }
 
     /// The filter in the brackets after the name of a list.
-    pub fn of_elements(resource: &Resource, list: &Attribute, filter: &ValFilter) -> Compiled {
+    pub fn of_elements(resource: &Resource, list: &Attribute, filter: &ValFilter) -> CompiledFilter {
         let each = |filters: &[ValFilter]| -> Result<Vec<Self>, Unsupported> {
             filters
                 .iter()
@@ -79,7 +79,11 @@ impl Condition {
         }
     }
 
-    fn of_comparison(resource: &Resource, among: &'static [Attribute], comparison: &AttrExp) -> Compiled {
+    fn of_comparison(
+        resource: &Resource,
+        among: &'static [Attribute],
+        comparison: &AttrExp,
+    ) -> CompiledFilter {
         let AttrExp::Comparison(path, CompareOp::Eq, value) = comparison else {
             return Err(Unsupported::Syntax);
         };

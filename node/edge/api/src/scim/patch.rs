@@ -11,7 +11,7 @@ use troupe_edge::{ApiError, ApiResult};
 use troupe_protocol::error::Code;
 
 use super::filter::{Condition, Unsupported};
-use super::schema::{Attribute, Form, Object, Resource, field, find, invalid_value, tidy};
+use super::schema::{Attribute, AttributeType, Object, Resource, field, find, invalid_value, tidy};
 
 /// Each operation can pass over all members of a group.
 pub const OPERATIONS_MAX: usize = 1_000;
@@ -25,7 +25,7 @@ enum Op {
 }
 
 /// What a path names: `attribute[filter].part`.
-struct Target {
+struct PatchTarget {
     attribute: &'static Attribute,
     filter: Option<Condition>,
     part: Option<&'static Attribute>,
@@ -58,7 +58,7 @@ pub fn patched(resource: &Resource, mut object: Object, body: &Object) -> ApiRes
         let value = field(operation, "value").unwrap_or(&Value::Null);
         match (field(operation, "path"), value) {
             (Some(Value::String(path)), _) => {
-                let Some(target) = Target::of(resource, path)? else {
+                let Some(target) = PatchTarget::of(resource, path)? else {
                     continue;
                 };
                 if target.attribute.is_read_only {
@@ -88,7 +88,7 @@ fn apply_each(resource: &Resource, object: &mut Object, op: Op, values: &Object)
             && path.eq_ignore_ascii_case(resource.urn)
         {
             apply_each(resource, object, op, nested)?;
-        } else if let Some(target) = Target::of(resource, path)?
+        } else if let Some(target) = PatchTarget::of(resource, path)?
             && !target.attribute.is_read_only
         {
             target.apply(object, op, value)?;
@@ -111,7 +111,7 @@ fn finish(resource: &Resource, mut object: Object, missing: Code) -> ApiResult<O
     Ok(object)
 }
 
-impl Target {
+impl PatchTarget {
     /// `None` if Troupe does not keep what the path names.
     fn of(resource: &Resource, path: &str) -> ApiResult<Option<Self>> {
         let path = resource.local(path.trim());
@@ -122,7 +122,8 @@ impl Target {
         let mut part_name = path.split_once('.').map(|(_, part)| part.to_owned());
         let mut filter = None;
         if path.contains('[') {
-            let (Ok(PatchPath::Value(parsed)), Form::List(_)) = (path.parse::<PatchPath>(), attribute.form)
+            let (Ok(PatchPath::Value(parsed)), AttributeType::List(_)) =
+                (path.parse::<PatchPath>(), attribute.form)
             else {
                 let detail =
                     format!("the path of `{name}` is invalid; an example is emails[type eq \"work\"].value");
@@ -152,7 +153,7 @@ impl Target {
         let is_removal = op == Op::Remove || value.is_null();
         match self.attribute.form {
             _ if op == Op::Add && value.is_null() => {}
-            Form::List(_) => {
+            AttributeType::List(_) => {
                 let mut elements = match held.take() {
                     Value::Array(elements) => elements,
                     _ => Vec::new(),
@@ -164,7 +165,7 @@ impl Target {
                 }
                 *held = Value::Array(elements);
             }
-            Form::Complex(_) => self.change_parts(held, is_removal, value)?,
+            AttributeType::Complex(_) => self.change_parts(held, is_removal, value)?,
             _ if is_removal => *held = Value::Null,
             _ => *held = self.attribute.read(value)?,
         }

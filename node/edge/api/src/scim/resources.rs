@@ -9,12 +9,12 @@ use axum::{
 use http::{HeaderMap, StatusCode, header, request::Parts};
 use serde_json::Value;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
-use troupe_identity::access::{AccessError, Provision, Provisioned, ProvisionedKind};
+use troupe_identity::access::{AccessError, ProvisionRequest, ProvisionedKind, ProvisionedResource};
 use troupe_protocol::{
     access::{AccountSubject, UserId},
     error::Code,
 };
-use troupe_setup::references::Target;
+use troupe_setup::references::ReferenceTarget;
 
 use super::filter::{Condition, Unsupported};
 use super::patch;
@@ -27,7 +27,7 @@ use crate::state::ApiState;
 const ATTEMPTS_MAX: usize = 64;
 
 /// A request for one kind of resource. An extractor.
-pub struct Call {
+pub struct ResourceRequest {
     state: ApiState,
     caller: Caller,
     resource: &'static Resource,
@@ -37,7 +37,7 @@ pub struct Call {
     base: String,
 }
 
-impl FromRequestParts<ApiState> for Call {
+impl FromRequestParts<ApiState> for ResourceRequest {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> ApiResult<Self> {
@@ -64,11 +64,11 @@ fn base_url(state: &ApiState, headers: &HeaderMap) -> String {
     format!("{}/scim/v2", state.address.url_for(headers))
 }
 
-pub async fn list(call: Call) -> ApiResult<Response> {
+pub async fn list(call: ResourceRequest) -> ApiResult<Response> {
     page(&call.state, &[call.resource], &call.query, &call.base).await
 }
 
-pub async fn search(call: Call, ApiJson(query): ApiJson<Object>) -> ApiResult<Response> {
+pub async fn search(call: ResourceRequest, ApiJson(query): ApiJson<Object>) -> ApiResult<Response> {
     page(&call.state, &[call.resource], &query, &call.base).await
 }
 
@@ -80,11 +80,11 @@ pub async fn search_all(
     page(&state, &RESOURCES, &query, &base_url(&state, &headers)).await
 }
 
-pub async fn show(call: Call) -> ApiResult<Response> {
+pub async fn show(call: ResourceRequest) -> ApiResult<Response> {
     Ok(call.respond(&call.stored().await?))
 }
 
-pub async fn create(call: Call, ApiJson(body): ApiJson<Object>) -> ApiResult<Response> {
+pub async fn create(call: ResourceRequest, ApiJson(body): ApiJson<Object>) -> ApiResult<Response> {
     let attributes = patch::whole(call.resource, &body)?;
     let name = attributes.get(call.resource.key).and_then(Value::as_str);
     let action = call.action("user.create", "group.put");
@@ -107,13 +107,13 @@ pub async fn create(call: Call, ApiJson(body): ApiJson<Object>) -> ApiResult<Res
         .into_response())
 }
 
-pub async fn replace(call: Call, ApiJson(body): ApiJson<Object>) -> ApiResult<Response> {
+pub async fn replace(call: ResourceRequest, ApiJson(body): ApiJson<Object>) -> ApiResult<Response> {
     let replaced = call.update(|_| patch::whole(call.resource, &body)).await?;
     Ok(call.respond(&replaced))
 }
 
-pub async fn change(call: Call, ApiJson(body): ApiJson<Object>) -> ApiResult<Response> {
-    let edit = |stored: &Provisioned| {
+pub async fn change(call: ResourceRequest, ApiJson(body): ApiJson<Object>) -> ApiResult<Response> {
+    let edit = |stored: &ProvisionedResource| {
         patch::patched(call.resource, complete(call.resource, stored, &call.base), &body)
     };
     let changed = call.update(edit).await?;
@@ -124,7 +124,7 @@ pub async fn change(call: Call, ApiJson(body): ApiJson<Object>) -> ApiResult<Res
     Ok(call.respond(&changed))
 }
 
-pub async fn remove(call: Call) -> ApiResult<StatusCode> {
+pub async fn remove(call: ResourceRequest) -> ApiResult<StatusCode> {
     let name = call.name_of(&call.stored().await?);
     let mut limited_groups: Vec<String> = call
         .state
@@ -133,7 +133,7 @@ pub async fn remove(call: Call) -> ApiResult<StatusCode> {
         .into_iter()
         .map(|group| group.name)
         .collect();
-    limited_groups.retain(|group| !limits_with(&call.state, Target::Group, group).is_empty());
+    limited_groups.retain(|group| !limits_with(&call.state, ReferenceTarget::Group, group).is_empty());
     let audited = call.state.auditing(
         &call.caller,
         call.action("user.deactivate", "group.remove"),
@@ -151,8 +151,8 @@ pub async fn remove(call: Call) -> ApiResult<StatusCode> {
     Ok(StatusCode::NO_CONTENT)
 }
 
-impl Call {
-    fn respond(&self, stored: &Provisioned) -> Response {
+impl ResourceRequest {
+    fn respond(&self, stored: &ProvisionedResource) -> Response {
         respond(&selected(
             self.resource,
             complete(self.resource, stored, &self.base),
@@ -167,7 +167,7 @@ impl Call {
         }
     }
 
-    fn name_of(&self, stored: &Provisioned) -> String {
+    fn name_of(&self, stored: &ProvisionedResource) -> String {
         let name = stored.attributes.get(self.resource.key).and_then(Value::as_str);
         name.unwrap_or_default().to_owned()
     }
@@ -180,7 +180,7 @@ impl Call {
         ApiError::new(Code::NotFound, detail)
     }
 
-    async fn stored(&self) -> ApiResult<Provisioned> {
+    async fn stored(&self) -> ApiResult<ProvisionedResource> {
         let stored = self
             .state
             .access
@@ -190,7 +190,10 @@ impl Call {
     }
 
     /// Writes what `edit` makes of the resource, and begins again if another request has changed it meanwhile.
-    async fn update(&self, edit: impl Fn(&Provisioned) -> ApiResult<Object>) -> ApiResult<Provisioned> {
+    async fn update(
+        &self,
+        edit: impl Fn(&ProvisionedResource) -> ApiResult<Object>,
+    ) -> ApiResult<ProvisionedResource> {
         let mut stored = self.stored().await?;
         let action = self.action("user.change", "group.put");
         let audited = self.state.auditing(&self.caller, action, &self.name_of(&stored));
@@ -209,13 +212,13 @@ impl Call {
                 "other requests keep changing the resource; retry",
             ))
         };
-        let updated: ApiResult<Provisioned> = attempts.await;
+        let updated: ApiResult<ProvisionedResource> = attempts.await;
         audited.ended(&updated.as_ref().map_err(|error| error.problem()));
         updated
     }
 
     /// Applies a change, and reports the parts that have no effect.
-    async fn write(&self, change: Provision) -> Result<Provisioned, AccessError> {
+    async fn write(&self, change: ProvisionRequest) -> Result<ProvisionedResource, AccessError> {
         let mut skipped: BTreeSet<String> = change.members.iter().cloned().collect();
         let written = self
             .state
@@ -251,7 +254,11 @@ impl Call {
         Ok(written)
     }
 
-    async fn provision(&self, former: Option<&Provisioned>, mut attributes: Object) -> ApiResult<Provision> {
+    async fn provision(
+        &self,
+        former: Option<&ProvisionedResource>,
+        mut attributes: Object,
+    ) -> ApiResult<ProvisionRequest> {
         let listed = attributes.remove("members").unwrap_or_default();
         let mut members = Vec::new();
         for member in listed.as_array().into_iter().flatten() {
@@ -267,7 +274,7 @@ impl Call {
         } else {
             None
         };
-        Ok(Provision {
+        Ok(ProvisionRequest {
             kind: self.resource.kind,
             former: former.map(|former| (former.id.clone(), former.version)),
             account: self.account(subject).await?,
@@ -342,7 +349,7 @@ async fn candidates(
     state: &ApiState,
     resource: &Resource,
     condition: Option<&Condition>,
-) -> ApiResult<Vec<Provisioned>> {
+) -> ApiResult<Vec<ProvisionedResource>> {
     let implied = condition.map(Condition::implied).unwrap_or_default();
     if let Some(id) = implied.get("id").and_then(Value::as_str) {
         return Ok(Vec::from_iter(state.access.provisioned(resource.kind, id).await?));

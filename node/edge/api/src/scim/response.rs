@@ -5,7 +5,7 @@ use http::header;
 use scim_v2::schema_urns;
 use serde_json::{Value, json};
 use troupe_edge::scim_problem::SCIM_JSON;
-use troupe_identity::access::Provisioned;
+use troupe_identity::access::ProvisionedResource;
 
 use super::schema::{Object, Resource, field};
 
@@ -28,7 +28,7 @@ pub fn respond_list(page: &[Value], start: usize, total: usize) -> Response {
 }
 
 /// A resource with all its attributes. `base` is the URL of `/scim/v2`.
-pub fn complete(resource: &Resource, stored: &Provisioned, base: &str) -> Object {
+pub fn complete(resource: &Resource, stored: &ProvisionedResource, base: &str) -> Object {
     let mut object = Object::new();
     object.insert("schemas".to_owned(), json!([resource.urn]));
     object.insert("id".to_owned(), json!(stored.id));

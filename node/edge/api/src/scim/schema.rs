@@ -25,12 +25,12 @@ pub struct Resource {
 
 pub struct Attribute {
     pub name: &'static str,
-    pub form: Form,
+    pub form: AttributeType,
     pub is_read_only: bool,
 }
 
 #[derive(Clone, Copy)]
-pub enum Form {
+pub enum AttributeType {
     /// Text that is compared without regard to case.
     Text,
     Exact,
@@ -42,7 +42,7 @@ pub enum Form {
     List(&'static [Attribute]),
 }
 
-const fn writable(name: &'static str, form: Form) -> Attribute {
+const fn writable(name: &'static str, form: AttributeType) -> Attribute {
     Attribute {
         name,
         form,
@@ -50,7 +50,7 @@ const fn writable(name: &'static str, form: Form) -> Attribute {
     }
 }
 
-const fn read_only(name: &'static str, form: Form) -> Attribute {
+const fn read_only(name: &'static str, form: AttributeType) -> Attribute {
     Attribute {
         name,
         form,
@@ -59,25 +59,25 @@ const fn read_only(name: &'static str, form: Form) -> Attribute {
 }
 
 const NAME: &[Attribute] = &[
-    writable("formatted", Form::Text),
-    writable("givenName", Form::Text),
-    writable("middleName", Form::Text),
-    writable("familyName", Form::Text),
+    writable("formatted", AttributeType::Text),
+    writable("givenName", AttributeType::Text),
+    writable("middleName", AttributeType::Text),
+    writable("familyName", AttributeType::Text),
 ];
 const EMAIL: &[Attribute] = &[
-    writable("value", Form::Text),
-    writable("type", Form::Text),
-    writable("primary", Form::Boolean),
+    writable("value", AttributeType::Text),
+    writable("type", AttributeType::Text),
+    writable("primary", AttributeType::Boolean),
 ];
 const MEMBER: &[Attribute] = &[
-    writable("value", Form::Exact),
-    writable("$ref", Form::Reference("User")),
-    read_only("display", Form::Text),
+    writable("value", AttributeType::Exact),
+    writable("$ref", AttributeType::Reference("User")),
+    read_only("display", AttributeType::Text),
 ];
 const MEMBERSHIP: &[Attribute] = &[
-    read_only("value", Form::Exact),
-    read_only("$ref", Form::Reference("Group")),
-    read_only("display", Form::Text),
+    read_only("value", AttributeType::Exact),
+    read_only("$ref", AttributeType::Reference("Group")),
+    read_only("display", AttributeType::Text),
 ];
 
 pub const USER: Resource = Resource {
@@ -88,14 +88,14 @@ pub const USER: Resource = Resource {
     key: "userName",
     related: ("groups", "Groups"),
     attributes: &[
-        read_only("id", Form::Exact),
-        writable("externalId", Form::Exact),
-        writable("userName", Form::Text),
-        writable("active", Form::Boolean),
-        writable("displayName", Form::Text),
-        writable("name", Form::Complex(NAME)),
-        writable("emails", Form::List(EMAIL)),
-        read_only("groups", Form::List(MEMBERSHIP)),
+        read_only("id", AttributeType::Exact),
+        writable("externalId", AttributeType::Exact),
+        writable("userName", AttributeType::Text),
+        writable("active", AttributeType::Boolean),
+        writable("displayName", AttributeType::Text),
+        writable("name", AttributeType::Complex(NAME)),
+        writable("emails", AttributeType::List(EMAIL)),
+        read_only("groups", AttributeType::List(MEMBERSHIP)),
     ],
 };
 
@@ -107,10 +107,10 @@ pub const GROUP: Resource = Resource {
     key: "displayName",
     related: ("members", "Users"),
     attributes: &[
-        read_only("id", Form::Exact),
-        writable("externalId", Form::Exact),
-        writable("displayName", Form::Text),
-        writable("members", Form::List(MEMBER)),
+        read_only("id", AttributeType::Exact),
+        writable("externalId", AttributeType::Exact),
+        writable("displayName", AttributeType::Text),
+        writable("members", AttributeType::List(MEMBER)),
     ],
 };
 
@@ -146,7 +146,7 @@ impl Resource {
 impl Attribute {
     pub fn parts(&self) -> &'static [Attribute] {
         match self.form {
-            Form::Complex(parts) | Form::List(parts) => parts,
+            AttributeType::Complex(parts) | AttributeType::List(parts) => parts,
             _ => &[],
         }
     }
@@ -156,18 +156,17 @@ impl Attribute {
         let wrong =
             |expected: &str| invalid_value(format!("the attribute `{}` must be {expected}", self.name));
         match (self.form, value) {
-            (_, Value::Null) | (Form::Reference(_), _) => Ok(Value::Null),
-            (Form::Text | Form::Exact, Value::String(_)) | (Form::Boolean, Value::Bool(_)) => {
-                Ok(value.clone())
-            }
-            (Form::Text | Form::Exact, _) => Err(wrong("a string")),
+            (_, Value::Null) | (AttributeType::Reference(_), _) => Ok(Value::Null),
+            (AttributeType::Text | AttributeType::Exact, Value::String(_))
+            | (AttributeType::Boolean, Value::Bool(_)) => Ok(value.clone()),
+            (AttributeType::Text | AttributeType::Exact, _) => Err(wrong("a string")),
             // Entra ID sends "True" and "False".
-            (Form::Boolean, _) => {
+            (AttributeType::Boolean, _) => {
                 let text = value.as_str().unwrap_or_default().to_ascii_lowercase();
                 text.parse().map(Value::Bool).map_err(|_| wrong("true or false"))
             }
-            (Form::Complex(_), _) => self.read_parts(value).map(Value::Object),
-            (Form::List(_), _) => {
+            (AttributeType::Complex(_), _) => self.read_parts(value).map(Value::Object),
+            (AttributeType::List(_), _) => {
                 let given = value
                     .as_array()
                     .map_or(std::slice::from_ref(value), Vec::as_slice);
@@ -199,7 +198,7 @@ impl Attribute {
 
     pub fn are_equal(&self, one: &Value, other: &Value) -> bool {
         match (self.form, one, other) {
-            (Form::Text, Value::String(one), Value::String(other)) => {
+            (AttributeType::Text, Value::String(one), Value::String(other)) => {
                 one.to_lowercase() == other.to_lowercase()
             }
             _ => one == other,

@@ -3,7 +3,7 @@
 use troupe_protocol::api::{ClusterCounts, Remedy, Severity, Warning, WarningScope};
 use troupe_protocol::cluster::{ClusterStatus, ClusterWarning, MemberState, Role};
 
-use super::withdrawal::Withdrawals;
+use super::withdrawal::WithdrawnNodes;
 
 pub(crate) const MEMBER_DOWN: &str = "member_down";
 
@@ -21,7 +21,7 @@ pub fn counts_of(status: &ClusterStatus) -> ClusterCounts {
 }
 
 /// The cluster's warnings in the format of the node status.
-pub(crate) fn warnings_of(status: &ClusterStatus, withdrawals: &Withdrawals) -> Vec<Warning> {
+pub(crate) fn warnings_of(status: &ClusterStatus, withdrawals: &WithdrawnNodes) -> Vec<Warning> {
     status
         .warnings
         .iter()
@@ -29,7 +29,7 @@ pub(crate) fn warnings_of(status: &ClusterStatus, withdrawals: &Withdrawals) -> 
         .collect()
 }
 
-fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &Withdrawals) -> Warning {
+fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &WithdrawnNodes) -> Warning {
     use WarningScope::{Cluster, Node};
     let name_of = |node| {
         let mut members = status.members.iter().map(|known| &known.member);

@@ -53,7 +53,7 @@ const CHANGING_PATHS: [&str; 20] = [
 
 /// The warnings of a handler about its own change, as an extension of the response.
 #[derive(Clone)]
-pub(crate) struct Cautions(pub Vec<String>);
+pub(crate) struct ChangeWarnings(pub Vec<String>);
 
 /// The current findings as warnings; none for other callers than administrators.
 pub(crate) async fn warnings(state: &ApiState, principal: &Principal) -> Vec<Warning> {
@@ -101,7 +101,7 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
         None => None,
     };
     let mut response = next.run(request).await;
-    let cautions = response.extensions_mut().remove::<Cautions>();
+    let cautions = response.extensions_mut().remove::<ChangeWarnings>();
     let mut texts = cautions.map(|cautions| cautions.0).unwrap_or_default();
     if response.status().is_success()
         && let Some((caller, before)) = caller.zip(before)

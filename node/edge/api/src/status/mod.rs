@@ -11,7 +11,7 @@ pub(crate) mod withdrawal;
 
 use axum::{Json, extract::State};
 use troupe_edge::{Caller, certificates::CertificateStore};
-use troupe_multimodal::speech::language::Spoken;
+use troupe_multimodal::speech::language::LanguageHint;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Remedy, Warning, WarningScope},
@@ -121,7 +121,7 @@ pub async fn status_within(state: &ApiState, cluster: &ClusterStatus) -> NodeSta
         ready: state.is_ready(),
         warnings,
         model: index.model,
-        hearing: state.speech.hears(Spoken::Usual),
+        hearing: state.speech.hears(LanguageHint::Usual),
         speaking: state.speech.speaks(),
         reading: state.vision.reads(),
         planner: index.planner,

@@ -1,6 +1,6 @@
 //! What the judge of calls needs to know of the servers.
 
-use troupe_monitoring::history::{Offer, Offers, ServerKind};
+use troupe_monitoring::history::{ActiveServer, ActiveServers, ServerKind};
 use troupe_protocol::access::SecretName;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::server::{ServerEntry, Transport, name::BUILTIN_SERVER};
@@ -15,9 +15,9 @@ pub fn offer_to_history(state: &ApiState) {
     state.history.follow_offers(Box::new(offers));
 }
 
-fn offers_of(state: &ApiState) -> Offers {
+fn offers_of(state: &ApiState) -> ActiveServers {
     let held = state.guards.held();
-    let mut offers = Offers::new();
+    let mut offers = ActiveServers::new();
     for entry in state.registry.view().enabled() {
         let mut offer = offer_without_tools(state, entry);
         offer.has_held_tools = held.contains_key(&entry.name);
@@ -31,14 +31,14 @@ fn offers_of(state: &ApiState) -> Offers {
             offer.tools.insert(tool.name.clone());
         }
     }
-    offers.insert(BUILTIN_SERVER.to_owned(), Offer::default());
+    offers.insert(BUILTIN_SERVER.to_owned(), ActiveServer::default());
     offers
 }
 
-pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Offer {
+pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> ActiveServer {
     let micros = |at: Timestamp| at.as_jiff().as_microsecond();
     let operation = &entry.operation;
-    let mut offer = Offer {
+    let mut offer = ActiveServer {
         kind: if operation.is_process() {
             ServerKind::Process
         } else {
@@ -49,7 +49,7 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Offe
         has_personal_accounts: state.upstreams.has_personal_accounts(&entry.name),
         credentials: credentials_of(entry),
         changed_us: micros(entry.updated_at).max(operation.restarted_at.map_or(0, micros)),
-        ..Offer::default()
+        ..ActiveServer::default()
     };
     for secret in operation.transport.iter().flat_map(Transport::secrets) {
         match state.vault.info(&secret) {

@@ -17,7 +17,7 @@ use troupe_runtime::warnings::warnings;
 
 use super::cluster::warnings_of;
 use super::{setup, sharing, withdrawal};
-use crate::capacity::{self, Usage};
+use crate::capacity::{self, CapacityUsage};
 use crate::disk::DiskSpace;
 use crate::state::ApiState;
 
@@ -32,7 +32,11 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(backup_warning(&state.backups.last()));
     warnings.extend(state.compaction.warning());
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
-    warnings.extend(capacity::usage(state).into_iter().filter_map(Usage::warning));
+    warnings.extend(
+        capacity::usage(state)
+            .into_iter()
+            .filter_map(CapacityUsage::warning),
+    );
     warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));
     warnings.extend(state.vault.lacks_key().then(absent_key_warning));
     warnings.extend(state.lasting_keys_warning());

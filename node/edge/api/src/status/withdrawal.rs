@@ -26,7 +26,7 @@ pub(crate) const LINK_DOWN: &str = "link_down";
 pub(crate) const DISK_FAILED: &str = "disk_failed";
 
 /// The warnings of the members that are down, but run.
-pub(crate) type Withdrawals = BTreeMap<NodeId, Warning>;
+pub(crate) type WithdrawnNodes = BTreeMap<NodeId, Warning>;
 
 /// Not a `ClusterWarning`, because released clients cannot read a new kind of those.
 pub(crate) fn own_warning(state: &ApiState) -> Option<Warning> {
@@ -98,7 +98,7 @@ pub fn serve_withdrawals(state: &ApiState) {
 }
 
 /// Sends nothing while all members are up.
-pub(crate) async fn of_members(state: &ApiState, cluster: &ClusterStatus) -> Withdrawals {
+pub(crate) async fn of_members(state: &ApiState, cluster: &ClusterStatus) -> WithdrawnNodes {
     let deadline = Deadline::within(ANSWERED_WITHIN);
     let members = || cluster.members.iter().map(|known| &known.member);
     let mut requests = Vec::new();

@@ -29,7 +29,7 @@ const CLIENT_INTERFACES: [&str; 3] = ["/mcp/", "/v0.1/", "/v1/"];
 /// The addresses of this node.
 #[derive(Debug, Clone)]
 pub struct NodeAddress {
-    public: Option<Public>,
+    public: Option<PublicUrl>,
     listen: SocketAddr,
     certificates: Option<CertificateStore>,
     has_container_network: bool,
@@ -37,7 +37,7 @@ pub struct NodeAddress {
 
 /// `https://example.org/troupe`, and its parts.
 #[derive(Debug, Clone)]
-struct Public {
+struct PublicUrl {
     /// Without a slash at the end.
     url: String,
     origin: String,
@@ -58,7 +58,7 @@ pub struct CookieScope {
 impl NodeAddress {
     /// The addresses of a node that listens here, with its public address if it has one.
     pub fn new(public_url: Option<&Url>, listen: SocketAddr) -> Self {
-        let public = public_url.map(|url| Public {
+        let public = public_url.map(|url| PublicUrl {
             url: url.as_str().trim_end_matches('/').to_owned(),
             origin: url.origin().ascii_serialization(),
             host: url.host_str().unwrap_or_default().to_owned(),

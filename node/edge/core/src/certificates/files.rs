@@ -24,7 +24,7 @@ const READ_INTERVAL: Duration = Duration::from_secs(2);
 pub struct CertificateFiles(TlsConfig);
 
 /// What the files contain.
-struct Contents {
+struct FileContents {
     chain: Vec<u8>,
     key: SecretString,
 }
@@ -45,16 +45,16 @@ impl CertificateFiles {
         Ok(store)
     }
 
-    fn read(&self) -> Result<Contents, ConfigError> {
+    fn read(&self) -> Result<FileContents, ConfigError> {
         let file = &self.0.certificate_file;
         let chain = fs::read(file).map_err(|error| {
             ConfigError::Conflict(format!("cannot read {file} (edge.tls.certificate_file): {error}"))
         })?;
         let key = read_secret_file("edge.tls.key_file", &self.0.key_file)?;
-        Ok(Contents { chain, key })
+        Ok(FileContents { chain, key })
     }
 
-    fn install(&self, contents: Contents, store: &CertificateStore) -> Result<(), ConfigError> {
+    fn install(&self, contents: FileContents, store: &CertificateStore) -> Result<(), ConfigError> {
         let key = contents.key.expose_secret().as_bytes();
         let installed = Certificate::from_pem(&contents.chain, key)
             .and_then(|certificate| store.install(certificate, clock::precise()));
@@ -83,13 +83,13 @@ impl CertificateFiles {
 /// Decides when changed contents are to be loaded: once, and only after two equal reads, because files are replaced one
 /// after the other.
 #[derive(Debug, Default)]
-struct Changes {
+struct ChangeDetector {
     loaded: u64,
     last: u64,
 }
 
-impl Changes {
-    fn is_due(&mut self, read: &Result<Contents, ConfigError>) -> bool {
+impl ChangeDetector {
+    fn is_due(&mut self, read: &Result<FileContents, ConfigError>) -> bool {
         let mut hasher = DefaultHasher::new();
         match read {
             Ok(contents) => (&contents.chain, contents.key.expose_secret()).hash(&mut hasher),
@@ -112,10 +112,10 @@ pub enum ReloadMessage {
 }
 
 /// Reloads changed certificate files. Its state is cached.
-struct Reload {
+struct ReloadActor {
     files: CertificateFiles,
     store: CertificateStore,
-    changes: Changes,
+    changes: ChangeDetector,
 }
 
 /// The actor at `path`.
@@ -126,14 +126,14 @@ pub fn child(
     store: CertificateStore,
 ) -> ChildSpec {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-    ChildSpec::actor(mailbox, move || Reload {
+    ChildSpec::actor(mailbox, move || ReloadActor {
         files: files.clone(),
         store: store.clone(),
-        changes: Changes::default(),
+        changes: ChangeDetector::default(),
     })
 }
 
-impl Actor for Reload {
+impl Actor for ReloadActor {
     type Message = ReloadMessage;
     const KIND: &'static str = "certificate";
 
@@ -170,12 +170,12 @@ mod tests {
     #[test]
     fn changed_files_are_loaded_once_after_two_equal_reads() {
         let contents = |chain: &str, key: &str| {
-            Ok(Contents {
+            Ok(FileContents {
                 chain: chain.into(),
                 key: key.into(),
             })
         };
-        let mut changes = Changes::default();
+        let mut changes = ChangeDetector::default();
         let mut is_due = |read| changes.is_due(&read);
         let missing = || Err(ConfigError::Conflict("cannot read".to_owned()));
         assert!(!is_due(contents("a", "a")) && is_due(contents("a", "a")));

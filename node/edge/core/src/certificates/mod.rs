@@ -31,10 +31,10 @@ const EXPIRY_WARNING_PART: i32 = 5;
 
 /// Shared by all connections; cheap to clone.
 #[derive(Clone, Default)]
-pub struct CertificateStore(Arc<RwLock<State>>);
+pub struct CertificateStore(Arc<RwLock<CertificateState>>);
 
 #[derive(Default)]
-struct State {
+struct CertificateState {
     current: Option<Arc<Certificate>>,
     /// Why there is no newer certificate.
     failure: Option<String>,
@@ -51,9 +51,9 @@ struct Acme {
 impl CertificateStore {
     /// For a certificate that an authority issues for these hosts.
     pub fn with_authority(hosts: Vec<String>, challenges: Challenges) -> Self {
-        Self(Arc::new(RwLock::new(State {
+        Self(Arc::new(RwLock::new(CertificateState {
             acme: Some(Acme { hosts, challenges }),
-            ..State::default()
+            ..CertificateState::default()
         })))
     }
 

@@ -149,7 +149,7 @@ pub async fn try_send(
 }
 
 /// Completes when the node counts as down: a connection that waits for a response would not notice.
-fn lost(peers: &PeerClient, node: NodeId) -> Lost {
+fn lost(peers: &PeerClient, node: NodeId) -> ConnectionLost {
     match peers.cluster.links() {
         Some(links) => Box::pin(links.lost(node)),
         None => Box::pin(std::future::pending()),
@@ -180,32 +180,32 @@ fn continue_trace(headers: &mut HeaderMap) {
 }
 
 /// A connection to another node. It makes progress only while it is polled.
-struct Connection {
+struct PeerConnection {
     sender: http1::SendRequest<Body>,
-    work: Work,
+    work: ConnectionDriver,
     /// When it was last used.
     used: Instant,
 }
 
 /// The future that drives the connection.
-type Work = Pin<Box<dyn Future<Output = hyper::Result<()>> + Send>>;
+type ConnectionDriver = Pin<Box<dyn Future<Output = hyper::Result<()>> + Send>>;
 
 /// See [`lost`].
-type Lost = Pin<Box<dyn Future<Output = ()> + Send>>;
+type ConnectionLost = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// Idle connections to other nodes.
 #[derive(Default)]
-struct IdleConnections(Mutex<HashMap<NodeId, Vec<Connection>>>);
+struct IdleConnections(Mutex<HashMap<NodeId, Vec<PeerConnection>>>);
 
 impl IdleConnections {
-    fn take(&self, node: NodeId) -> Option<Connection> {
+    fn take(&self, node: NodeId) -> Option<PeerConnection> {
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let of_node = waiting.get_mut(&node)?;
         of_node.retain(|connection| connection.used.elapsed() < IDLE_TIME_MAX);
         of_node.pop()
     }
 
-    fn put(&self, node: NodeId, mut connection: Connection) {
+    fn put(&self, node: NodeId, mut connection: PeerConnection) {
         connection.used = Instant::now();
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         waiting.retain(|_, connections| {
@@ -219,14 +219,14 @@ impl IdleConnections {
     }
 }
 
-async fn connect(peers: &PeerClient, node: NodeId, deadline: Deadline) -> Result<Connection, PeerError> {
+async fn connect(peers: &PeerClient, node: NodeId, deadline: Deadline) -> Result<PeerConnection, PeerError> {
     let unreachable = || PeerError::Unreachable(peers.cluster.name_of(node));
     let links = peers.cluster.links().ok_or_else(unreachable)?;
     let by = deadline.earlier(Deadline::within(CONNECT_TIME_MAX));
     let stream = links.connect_http(node, by).await.map_err(|_| unreachable())?;
     let handshake = http1::handshake(TokioIo::new(stream)).await;
     let (sender, connection) = handshake.map_err(|_| unreachable())?;
-    Ok(Connection {
+    Ok(PeerConnection {
         sender,
         work: Box::pin(connection),
         used: Instant::now(),
@@ -243,7 +243,7 @@ enum ExchangeError {
 async fn exchange(
     peers: &PeerClient,
     node: NodeId,
-    mut connection: Connection,
+    mut connection: PeerConnection,
     request: Request,
 ) -> Result<Response, ExchangeError> {
     let is_ready = tokio::select! {
@@ -276,7 +276,7 @@ async fn exchange(
         ))),
     })?;
     Ok(response.map(|body| {
-        Body::new(Driven {
+        Body::new(BodyWithConnection {
             peers: peers.clone(),
             node,
             connection: (!has_ended).then_some(connection),
@@ -288,15 +288,15 @@ async fn exchange(
 
 /// A response body with its connection. Once the body is complete, the connection becomes idle and can be reused. Dropping the
 /// body earlier closes the connection and thereby ends the request at the other node. Reading fails when the other node is lost.
-struct Driven {
+struct BodyWithConnection {
     peers: PeerClient,
     node: NodeId,
-    connection: Option<Connection>,
-    lost: Lost,
+    connection: Option<PeerConnection>,
+    lost: ConnectionLost,
     body: Incoming,
 }
 
-impl HttpBody for Driven {
+impl HttpBody for BodyWithConnection {
     type Data = Bytes;
     type Error = BoxError;
 
@@ -331,7 +331,7 @@ impl HttpBody for Driven {
     }
 }
 
-impl Drop for Driven {
+impl Drop for BodyWithConnection {
     fn drop(&mut self) {
         if let Some(connection) = self.connection.take()
             && self.body.is_end_stream()

@@ -39,7 +39,7 @@ impl ForwardedRequests {
         if method != Method::POST {
             return response.await;
         }
-        let counted = Counted::new(&self.0);
+        let counted = RequestGuard::new(&self.0);
         response.await.map(|body| {
             Body::new(CountedBody {
                 body,
@@ -51,16 +51,16 @@ impl ForwardedRequests {
 
 /// One request in progress.
 #[derive(Debug)]
-struct Counted(Arc<watch::Sender<usize>>);
+struct RequestGuard(Arc<watch::Sender<usize>>);
 
-impl Counted {
+impl RequestGuard {
     fn new(requests: &Arc<watch::Sender<usize>>) -> Self {
         requests.send_modify(|requests| *requests += 1);
         Self(Arc::clone(requests))
     }
 }
 
-impl Drop for Counted {
+impl Drop for RequestGuard {
     fn drop(&mut self) {
         self.0
             .send_modify(|requests| *requests = requests.saturating_sub(1));
@@ -70,7 +70,7 @@ impl Drop for Counted {
 /// The response body of a request in progress.
 struct CountedBody {
     body: Body,
-    _counted: Counted,
+    _counted: RequestGuard,
 }
 
 impl HttpBody for CountedBody {

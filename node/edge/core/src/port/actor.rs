@@ -17,14 +17,14 @@ pub enum EdgeMessage {
 }
 
 /// Owns the listening socket and every connection.
-pub struct Edge {
+pub struct ListenerActor {
     port: Port,
     limits: ConnectionLimits,
     /// Bound once: a restarted actor listens on the same socket, so no client is refused during a restart.
     listener: Arc<StdListener>,
 }
 
-impl Edge {
+impl ListenerActor {
     /// The edge on a bound socket.
     pub fn new(port: Port, limits: ConnectionLimits, listener: Arc<StdListener>) -> Self {
         Self {
@@ -39,7 +39,7 @@ impl Edge {
     }
 }
 
-impl Actor for Edge {
+impl Actor for ListenerActor {
     type Message = EdgeMessage;
     const KIND: &'static str = "edge";
 

@@ -21,17 +21,17 @@ const LAST_READ_WITHIN: Duration = Duration::from_millis(100);
 /// The timer of one connection.
 #[derive(Default)]
 pub struct ConnectionTimer {
-    alarm: Arc<Mutex<Alarm>>,
+    alarm: Arc<Mutex<ReusedTimer>>,
 }
 
 /// Created when first needed.
-type Alarm = Option<Pin<Box<Sleep>>>;
+type ReusedTimer = Option<Pin<Box<Sleep>>>;
 
 /// A timeout of the connection; there is only one at a time.
-struct Until {
+struct ConnectionTimeout {
     deadline: tokio::time::Instant,
     is_extended: bool,
-    alarm: Arc<Mutex<Alarm>>,
+    alarm: Arc<Mutex<ReusedTimer>>,
 }
 
 impl rt::Timer for ConnectionTimer {
@@ -40,7 +40,7 @@ impl rt::Timer for ConnectionTimer {
     }
 
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn rt::Sleep>> {
-        Box::pin(Until {
+        Box::pin(ConnectionTimeout {
             deadline: deadline.into(),
             is_extended: false,
             alarm: Arc::clone(&self.alarm),
@@ -52,9 +52,9 @@ impl rt::Timer for ConnectionTimer {
     }
 }
 
-impl rt::Sleep for Until {}
+impl rt::Sleep for ConnectionTimeout {}
 
-impl Future for Until {
+impl Future for ConnectionTimeout {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {

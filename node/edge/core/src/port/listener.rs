@@ -29,7 +29,7 @@ use troupe_protocol::error::{Code, Problem};
 use troupe_runtime::boxed_future;
 
 use super::{
-    Answered, Port,
+    Port, ResponseFuture,
     alarm::ConnectionTimer,
     head_limit::{self, ExplainedRefusals},
     stall::CutWhenStalled,
@@ -200,7 +200,7 @@ async fn serve_connection(
 pub async fn serve_http1(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: SocketAddr,
-    answer: impl Fn(axum::extract::Request) -> Answered,
+    answer: impl Fn(axum::extract::Request) -> ResponseFuture,
     limits: ConnectionLimits,
     stop: CancellationToken,
 ) {

@@ -20,7 +20,7 @@ use crate::state::EdgeState;
 use axum::extract::{ConnectInfo, Request};
 use axum::response::Response;
 use futures::future::BoxFuture;
-pub use pages::Pages;
+pub use pages::PageRouter;
 use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::pin::Pin;
@@ -34,7 +34,7 @@ pub struct FinalSlash;
 /// What the port needs of the MCP endpoints beside their routes.
 pub trait McpEndpoints: Send + Sync {
     /// Answers the message of a client, after the same checks as for all other requests. Any other request is handed back.
-    fn answer_message(&self, request: Request) -> ControlFlow<Answered, Request>;
+    fn answer_message(&self, request: Request) -> ControlFlow<ResponseFuture, Request>;
 
     /// Ends the sessions, with their running calls, of owners who have lost their access. Runs until cancelled.
     fn end_sessions_without_owner(&self) -> BoxFuture<'static, ()>;
@@ -46,13 +46,13 @@ pub trait McpEndpoints: Send + Sync {
 #[derive(Clone)]
 pub struct Port {
     pub state: EdgeState,
-    pub pages: Pages,
+    pub pages: PageRouter,
     pub mcp: Arc<dyn McpEndpoints>,
 }
 
 impl Port {
     /// Responds to a request of the client at this address.
-    pub fn answer(&self, peer: SocketAddr, mut request: Request) -> Answered {
+    pub fn answer(&self, peer: SocketAddr, mut request: Request) -> ResponseFuture {
         if let Some(uri) = self.state.address.without_path(request.uri()) {
             if request.uri().path().ends_with('/') {
                 request.extensions_mut().insert(FinalSlash);
@@ -76,4 +76,4 @@ impl Port {
 }
 
 /// A pending response. Boxed, so that an idle connection reserves no memory for it.
-pub type Answered = Pin<Box<dyn Future<Output = Response> + Send>>;
+pub type ResponseFuture = Pin<Box<dyn Future<Output = Response> + Send>>;

@@ -26,7 +26,7 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 
 use crate::ApiError;
 use crate::peer::FromNode;
-use crate::port::Pages;
+use crate::port::PageRouter;
 use crate::port::alarm::ConnectionTimer;
 use crate::state::EdgeState;
 
@@ -51,12 +51,12 @@ pub enum PeersMessage {
 
 struct Peers {
     state: EdgeState,
-    pages: Pages,
+    pages: PageRouter,
     streams: PeerStreams,
 }
 
 /// The actor at `path`.
-pub fn child(state: &EdgeState, path: ActorPath, pages: Pages, streams: PeerStreams) -> ChildSpec {
+pub fn child(state: &EdgeState, path: ActorPath, pages: PageRouter, streams: PeerStreams) -> ChildSpec {
     let mailbox = Mailbox::new(&state.system, path, MAILBOX_MESSAGES_MAX);
     let state = state.clone();
     ChildSpec::actor(mailbox, move || Peers {
@@ -100,7 +100,7 @@ impl Actor for Peers {
 /// Serves incoming streams. Those over the limit are refused immediately instead of waiting.
 pub async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     state: EdgeState,
-    pages: Pages,
+    pages: PageRouter,
     connections_max: usize,
     mut streams: impl Stream<Item = (NodeId, S)> + Unpin,
 ) {

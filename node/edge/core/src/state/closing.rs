@@ -21,7 +21,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Whether this node was closed.
 #[derive(Default)]
-pub struct Closed(AtomicBool);
+pub struct ClosedFlag(AtomicBool);
 
 impl EdgeContext {
     /// Whether this node is about to be removed. The end of its drain opens it again.

@@ -36,15 +36,15 @@ use troupe_store::StoreError;
 
 use crate::Caller;
 use crate::address::NodeAddress;
-use crate::audited::Audited;
+use crate::audited::AuditScope;
 use crate::body::BodyBudget;
 use crate::certificates::CertificateStore;
 use crate::connections::ConnectionCounts;
-use crate::origin::Neighbourhood;
+use crate::origin::OriginPolicy;
 use crate::peer::{ForwardedRequests, PeerClient};
 use crate::per_minute::PerMinute;
 use crate::scim_reports::ScimReports;
-use closing::{Closed, serve_closing};
+use closing::{ClosedFlag, serve_closing};
 
 /// How long a request waits for the start of this node.
 const START_WAIT_MAX: Duration = Duration::from_secs(10);
@@ -58,7 +58,7 @@ const OAUTH_BODIES_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// Why a name was not found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Missing {
+pub enum MissingReason {
     /// The name does not exist.
     Unknown,
     /// This node is still starting.
@@ -70,7 +70,7 @@ pub enum Missing {
 pub struct EdgeState(OpaqueArc<EdgeContext>);
 
 /// The handles that all routes use.
-pub struct Handles {
+pub struct EdgeHandles {
     pub node_id: NodeId,
     /// The name of the node.
     pub node_name: NodeName,
@@ -96,13 +96,13 @@ pub struct Handles {
 pub struct EdgeContext {
     /// The settings in force.
     pub config: Config,
-    pub handles: Handles,
+    pub handles: EdgeHandles,
     /// The path of the edge in the supervision tree.
     pub edge_path: ActorPath,
     /// The addresses at which people and clients reach the node.
     pub address: NodeAddress,
     /// The accepted hosts and origins.
-    pub neighbourhood: Neighbourhood,
+    pub neighbourhood: OriginPolicy,
     /// When the node started.
     pub started: Instant,
     /// Open and refused connections.
@@ -126,7 +126,7 @@ pub struct EdgeContext {
     /// The memory budget of request bodies.
     pub bodies: BodyBudget,
     /// See [`is_closed`](Self::is_closed).
-    pub closed: Closed,
+    pub closed: ClosedFlag,
     /// Cancelled when the node begins to leave: it still responds while other nodes take over its work.
     pub leaving: CancellationToken,
     /// Cancelled when the node begins to stop; streams then end.
@@ -142,22 +142,22 @@ impl std::ops::Deref for EdgeState {
 }
 
 impl std::ops::Deref for EdgeContext {
-    type Target = Handles;
+    type Target = EdgeHandles;
 
-    fn deref(&self) -> &Handles {
+    fn deref(&self) -> &EdgeHandles {
         &self.handles
     }
 }
 
 impl EdgeState {
     /// The state for these settings.
-    pub fn new(config: Config, handles: Handles, edge_path: ActorPath) -> Self {
+    pub fn new(config: Config, handles: EdgeHandles, edge_path: ActorPath) -> Self {
         let edge = &config.edge;
         let certificates = handles.certificates.clone();
         let address = NodeAddress::new(config.public_url().as_ref(), edge.listen)
             .with_certificates(certificates.clone());
         let neighbourhood =
-            Neighbourhood::new(edge.listen, &address, &edge.hosts_allowed, &edge.origins_allowed)
+            OriginPolicy::new(edge.listen, &address, &edge.hosts_allowed, &edge.origins_allowed)
                 .with_certificates(certificates);
         handles.upstreams.set_ui_url(address.url());
         let forwarded_requests = ForwardedRequests::default();
@@ -183,7 +183,7 @@ impl EdgeState {
             live_clients: Arc::default(),
             has_been_ready: AtomicBool::new(false),
             bodies: BodyBudget::default(),
-            closed: Closed::default(),
+            closed: ClosedFlag::default(),
             leaving: CancellationToken::new(),
             stopping: CancellationToken::new(),
         }));
@@ -232,15 +232,15 @@ impl EdgeState {
 
     /// Returns what `find` finds. During the start of this node, the search is repeated until all registered items have been
     /// read.
-    pub async fn find<T>(&self, find: impl Fn() -> Option<T>) -> Result<T, Missing> {
+    pub async fn find<T>(&self, find: impl Fn() -> Option<T>) -> Result<T, MissingReason> {
         let deadline = self.work_deadline().earlier(Deadline::within(START_WAIT_MAX));
         loop {
             // In this order, items that are read in the meantime are found.
             let has_started = self.has_started();
             match find() {
                 Some(found) => return Ok(found),
-                None if has_started => return Err(Missing::Unknown),
-                None if deadline.is_over() => return Err(Missing::NotReadYet),
+                None if has_started => return Err(MissingReason::Unknown),
+                None if deadline.is_over() => return Err(MissingReason::NotReadYet),
                 None => tokio::time::sleep(START_LOOK).await,
             }
         }
@@ -270,8 +270,13 @@ impl EdgeState {
     }
 
     /// Starts an audit event. Call it before the action, so that the action is logged whatever becomes of the request.
-    pub fn auditing(&self, caller: &Caller, action: impl Into<Cow<'static, str>>, subject: &str) -> Audited {
-        Audited::begin(&self.audit_log, &caller.principal, action, subject)
+    pub fn auditing(
+        &self,
+        caller: &Caller,
+        action: impl Into<Cow<'static, str>>,
+        subject: &str,
+    ) -> AuditScope {
+        AuditScope::begin(&self.audit_log, &caller.principal, action, subject)
     }
 
     /// Logs a completed action with its result.

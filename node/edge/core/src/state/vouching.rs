@@ -1,8 +1,8 @@
 //! What authorization servers state about accounts, and what follows for the keys of their users.
 
-use troupe_identity::access::{ProofTerms, Statement};
+use troupe_identity::access::{AccountStatement, ProofTerms};
 use troupe_identity::issuer::TokenError;
-use troupe_policy::audit::Act;
+use troupe_policy::audit::AuditedAction;
 use troupe_protocol::{
     access::{Principal, Role, UserId},
     api::{Remedy, Severity, Warning, WarningScope},
@@ -26,7 +26,7 @@ impl EdgeState {
             Err(_) => None,
         };
         if let Some((name, account, role)) = stated {
-            let statement = Statement {
+            let statement = AccountStatement {
                 name,
                 account,
                 role,
@@ -40,7 +40,7 @@ impl EdgeState {
                 .meet(statement, terms, || self.issuers.is_of_first(account));
             if is_sign_in {
                 let by = Principal::of_account(name, role.unwrap_or(Role::User), account.clone());
-                Box::pin(Act::run(&by, "session.open", name, meeting)).await?;
+                Box::pin(AuditedAction::run(&by, "session.open", name, meeting)).await?;
             } else {
                 meeting.await?;
             }

@@ -14,12 +14,12 @@ mod transcript;
 use std::time::Duration;
 
 use troupe_protocol::{access::Principal, language_model::ModelUsage};
-use troupe_providers::{ChatMessage, ChatRequest, Ending, ToolChoice};
+use troupe_providers::{ChatMessage, ChatRequest, FinishReason, ToolChoice};
 use troupe_runtime::Deadline;
 
 pub use request::{Housekeeping, Prompt};
 
-use crate::models::Selection;
+use crate::models::ModelSelection;
 use crate::state::OpenAiState;
 
 /// Timeout of the language model. Rules answer immediately, and chat programs do not wait for long.
@@ -29,7 +29,7 @@ const MODEL_TIME_MAX: Duration = Duration::from_secs(20);
 pub async fn answer(
     state: &OpenAiState,
     request: &Housekeeping,
-    selected: &Selection,
+    selected: &ModelSelection,
     principal: &Principal,
 ) -> (String, Option<ModelUsage>) {
     let (text, usage) = by_model(state, request, selected, principal).await.unzip();
@@ -51,7 +51,7 @@ pub async fn answer(
 async fn by_model(
     state: &OpenAiState,
     request: &Housekeeping,
-    selected: &Selection,
+    selected: &ModelSelection,
     principal: &Principal,
 ) -> Option<(String, ModelUsage)> {
     let models = state.router.language_models().all();
@@ -79,7 +79,7 @@ async fn by_model(
         meter.spent(principal, &usage).await;
     }
     match replied {
-        Ok(reply) => (reply.ending == Ending::Complete).then_some((reply.text, usage)),
+        Ok(reply) => (reply.ending == FinishReason::Complete).then_some((reply.text, usage)),
         Err(error) => {
             tracing::debug!(%error, "the language model did not answer a background request; the phrasebook answered");
             None

@@ -1,7 +1,7 @@
 //! A turn as events of a Realtime response. Pure: takes events of the conversation, returns events for the client.
 //!
 //! Each call is an item, and the message with the answer follows the calls. A spoken answer is synthesised sentence by sentence:
-//! [`Spoken::next_sentence`] returns the next sentence, and [`Spoken::said`] takes its audio.
+//! [`SpokenResponse::next_sentence`] returns the next sentence, and [`SpokenResponse::said`] takes its audio.
 //!
 //! Of an interrupted answer, all written text counts, whether or not it was played: the conversation continues from the answer of
 //! the router.
@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::Value;
-use troupe_multimodal::speech::sentences::Sentences;
+use troupe_multimodal::speech::sentences::SentenceSplitter;
 use troupe_multimodal::speech::sound::{SPOKEN_HZ, pcm};
 use troupe_protocol::{
     conversation::{ConversationEvent, ToolCall, Turn},
@@ -36,7 +36,7 @@ const DELTA_SAMPLES: usize = SPOKEN_HZ as usize / 2;
 
 /// Why a response ends early.
 #[derive(Debug)]
-pub enum Stop {
+pub enum StopReason {
     /// The client cancelled it.
     Client,
     /// The person has started to speak.
@@ -47,7 +47,7 @@ pub enum Stop {
 
 /// A response in progress.
 #[derive(Debug)]
-pub struct Spoken {
+pub struct SpokenResponse {
     response: Response,
     prompt_bytes: u64,
     /// What the language model has used for the turn.
@@ -64,7 +64,7 @@ pub struct Spoken {
     /// Its length in UTF-16 code units.
     units: usize,
     /// Written text that is still to be synthesised.
-    unsaid: Sentences,
+    unsaid: SentenceSplitter,
     sentences: VecDeque<String>,
     /// The sentence that is being synthesised.
     saying: Option<String>,
@@ -72,7 +72,7 @@ pub struct Spoken {
     is_written: bool,
 }
 
-impl Spoken {
+impl SpokenResponse {
     /// A response in this format, after this item.
     pub fn new(
         modality: Modality,
@@ -102,7 +102,7 @@ impl Spoken {
             text: String::new(),
             written: String::new(),
             units: 0,
-            unsaid: Sentences::default(),
+            unsaid: SentenceSplitter::default(),
             sentences: VecDeque::new(),
             saying: None,
             is_written: false,
@@ -197,7 +197,7 @@ impl Spoken {
     }
 
     /// Ends the response early.
-    pub fn stop(&mut self, why: Stop) -> Vec<EventBody> {
+    pub fn stop(&mut self, why: StopReason) -> Vec<EventBody> {
         let mut events = Vec::new();
         // The conversation continues from the written text, whether or not it was played.
         if self.is_written {
@@ -209,9 +209,9 @@ impl Spoken {
             }
         }
         let (status, reason, error) = match why {
-            Stop::Client => (Status::Cancelled, Some("client_cancelled"), None),
-            Stop::Speech => (Status::Cancelled, Some("turn_detected"), None),
-            Stop::Failed(error) => (Status::Failed, None, Some(error)),
+            StopReason::Client => (Status::Cancelled, Some("client_cancelled"), None),
+            StopReason::Speech => (Status::Cancelled, Some("turn_detected"), None),
+            StopReason::Failed(error) => (Status::Failed, None, Some(error)),
         };
         let details = StatusDetails {
             kind: status,

@@ -9,14 +9,14 @@ use tokio::time::Instant;
 use troupe_edge::Caller;
 use troupe_edge::body::BodyPermit;
 use troupe_edge::state::LiveClient;
-use troupe_multimodal::speech::listener::Heard;
+use troupe_multimodal::speech::listener::SpeechEvent;
 use troupe_multimodal::speech::{Priority, SpeechError, Transcript};
 use troupe_protocol::{
     conversation::ConversationEvent,
     error::Code,
     id::CorrelationId,
     openai::realtime::{
-        ClientEvent, GivenItem, ResponseWish,
+        ClientEvent, GivenItem, ResponseOptions,
         server::{AudioUsage, EventBody, RealtimeError, ServerEvent},
     },
     routing::ModelState,
@@ -26,12 +26,12 @@ use troupe_runtime::Ticker;
 use troupe_runtime::trace::new_correlation_id;
 
 use super::{
-    answer::{Spoken, Stop},
-    ears::{Ears, hold, whole},
+    answer::{SpokenResponse, StopReason},
+    ears::{AudioInput, hold, whole},
     pending::PendingAnswer,
-    talk::{Talk, new_id},
+    talk::{VoiceSession, new_id},
 };
-use crate::error::{Answer, Refusal};
+use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::state::OpenAiState;
 use crate::turn::InHand;
 use crate::voices;
@@ -43,63 +43,63 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 const UTTERANCES_MAX: usize = 8;
 
 /// One client.
-pub struct Client {
+pub struct RealtimeClient {
     state: OpenAiState,
     caller: Caller,
-    talk: Talk,
+    talk: VoiceSession,
     /// Present after the first audio.
-    ears: Option<Ears>,
+    ears: Option<AudioInput>,
     /// The ID of the next recording.
     next_item: String,
-    understanding: FuturesOrdered<BoxFuture<'static, Understood>>,
+    understanding: FuturesOrdered<BoxFuture<'static, TranscribedSpeech>>,
     /// The trace of the next turn, from speech recognition to speech output.
     next_trace: CorrelationId,
     /// The next response, which waits for all transcripts and for the current response.
     pending: PendingAnswer,
-    answering: Option<Answering>,
+    answering: Option<RunningResponse>,
     /// When the client last sent something.
     heard: Instant,
     _place: LiveClient,
 }
 
 /// The response in progress. Dropping it cancels the turn.
-struct Answering {
+struct RunningResponse {
     /// Present until the text is complete.
     turn: Option<InHand>,
     trace: CorrelationId,
-    spoken: Spoken,
+    spoken: SpokenResponse,
     /// The sentence that is being synthesised.
     saying: Option<BoxFuture<'static, Result<Vec<f32>, SpeechError>>>,
 }
 
 /// A recording of speech.
-struct Understood {
+struct TranscribedSpeech {
     item_id: String,
     transcript: Result<Transcript, SpeechError>,
 }
 
 /// The next event for a client.
-enum Next {
+enum NextEvent {
     Stopping,
     Ping,
     /// Keys, users or rules have changed.
     RightsChanged,
     Received(Option<Result<Message, axum::Error>>),
-    Understood(Understood),
-    Turn(Box<Answer<ConversationEvent>>),
+    Understood(TranscribedSpeech),
+    Turn(Box<HandlerResult<ConversationEvent>>),
     Said(Result<Vec<f32>, SpeechError>),
 }
 
 /// Why the node closes a connection.
-type Ended = Option<(u16, &'static str)>;
+type CloseReason = Option<(u16, &'static str)>;
 
-impl Client {
+impl RealtimeClient {
     /// A client without input.
     pub fn new(state: OpenAiState, caller: Caller, model: String, place: LiveClient) -> Self {
         let voice = state.speech.speaks();
         let mute = (voice.state != ModelState::Ready).then_some(voice.detail);
         Self {
-            talk: Talk::new(model, mute),
+            talk: VoiceSession::new(model, mute),
             ears: None,
             next_item: new_id("item"),
             next_trace: new_correlation_id(),
@@ -123,7 +123,7 @@ impl Client {
         }
     }
 
-    async fn converse(&mut self, socket: &mut WebSocket) -> Ended {
+    async fn converse(&mut self, socket: &mut WebSocket) -> CloseReason {
         let mut ping = Ticker::immediate(PING_INTERVAL);
         let stopping = self.state.stopping.clone();
         let mut changes = self.state.access.policy().changes();
@@ -134,37 +134,37 @@ impl Client {
                 return None;
             }
             let next = tokio::select! {
-                () = stopping.cancelled() => Next::Stopping,
-                _ = ping.tick() => Next::Ping,
-                Ok(()) = changes.changed() => Next::RightsChanged,
-                received = socket.recv() => Next::Received(received),
-                Some(understood) = self.understanding.next() => Next::Understood(understood),
+                () = stopping.cancelled() => NextEvent::Stopping,
+                _ = ping.tick() => NextEvent::Ping,
+                Ok(()) = changes.changed() => NextEvent::RightsChanged,
+                received = socket.recv() => NextEvent::Received(received),
+                Some(understood) = self.understanding.next() => NextEvent::Understood(understood),
                 next = next_of(&mut self.answering) => next,
             };
             events = match next {
-                Next::Stopping => return Some((close_code::AWAY, "the node is stopping")),
-                Next::Ping if self.heard.elapsed() > SILENCE_MAX => {
+                NextEvent::Stopping => return Some((close_code::AWAY, "the node is stopping")),
+                NextEvent::Ping if self.heard.elapsed() > SILENCE_MAX => {
                     return Some((close_code::POLICY, "ping timeout"));
                 }
-                Next::Ping | Next::RightsChanged if !self.may_stay() => {
+                NextEvent::Ping | NextEvent::RightsChanged if !self.may_stay() => {
                     return Some((
                         close_code::POLICY,
                         "the key was revoked or has expired, or the user is deactivated",
                     ));
                 }
-                Next::RightsChanged => Vec::new(),
-                Next::Ping => {
+                NextEvent::RightsChanged => Vec::new(),
+                NextEvent::Ping => {
                     if self.send(socket, Message::Ping(Default::default())).await {
                         Vec::new()
                     } else {
                         return None;
                     }
                 }
-                Next::Received(Some(Ok(message))) => self.received(message).await,
-                Next::Received(_) => return None,
-                Next::Understood(understood) => self.understood(understood),
-                Next::Turn(event) => self.on_turn(*event).await,
-                Next::Said(sound) => self.said(sound),
+                NextEvent::Received(Some(Ok(message))) => self.received(message).await,
+                NextEvent::Received(_) => return None,
+                NextEvent::Understood(understood) => self.understood(understood),
+                NextEvent::Turn(event) => self.on_turn(*event).await,
+                NextEvent::Said(sound) => self.said(sound),
             };
             events.extend(self.go_on().await);
         }
@@ -176,7 +176,7 @@ impl Client {
             Message::Text(text) => text,
             Message::Binary(_) => {
                 let detail = "binary messages are not supported; send events as JSON text";
-                return vec![refused(&Refusal::new(Code::MalformedJson, detail), None)];
+                return vec![refused(&OpenAiRefusal::new(Code::MalformedJson, detail), None)];
             }
             Message::Ping(_) | Message::Pong(_) | Message::Close(_) => return Vec::new(),
         };
@@ -187,7 +187,7 @@ impl Client {
         done.unwrap_or_else(|refusal| vec![refused(&refusal, event_id(&text))])
     }
 
-    async fn on_event(&mut self, event: ClientEvent) -> Answer<Vec<EventBody>> {
+    async fn on_event(&mut self, event: ClientEvent) -> HandlerResult<Vec<EventBody>> {
         match event {
             ClientEvent::ResponseCreate { response } => {
                 if let Some(answering) = &self.answering {
@@ -195,7 +195,7 @@ impl Client {
                     let detail = format!(
                         "response {id} is still in progress; wait for its end, or send `response.cancel`"
                     );
-                    return Err(Refusal::new(Code::TurnInProgress, detail));
+                    return Err(OpenAiRefusal::new(Code::TurnInProgress, detail));
                 }
                 self.pending.ask(response.unwrap_or_default());
                 Ok(Vec::new())
@@ -220,7 +220,7 @@ impl Client {
                 if let Some(better) = voice.map(|_| self.state.speech.embedded().has_voices())
                     && better.state != ModelState::Ready
                 {
-                    return Err(Refusal::new(Code::ModelMissing, better.detail));
+                    return Err(OpenAiRefusal::new(Code::ModelMissing, better.detail));
                 }
                 self.talk.on(ClientEvent::SessionUpdate { session })
             }
@@ -228,11 +228,11 @@ impl Client {
         }
     }
 
-    fn ears(&mut self) -> Answer<&mut Ears> {
+    fn ears(&mut self) -> HandlerResult<&mut AudioInput> {
         if self.ears.is_none() {
             let hearing = self.state.speech.hears(self.talk.spoken());
             if hearing.state != ModelState::Ready {
-                return Err(Refusal::new(Code::ModelMissing, hearing.detail));
+                return Err(OpenAiRefusal::new(Code::ModelMissing, hearing.detail));
             }
         }
         match &mut self.ears {
@@ -240,19 +240,19 @@ impl Client {
             none => {
                 let speech = self.state.speech.clone();
                 let budget = self.state.budgets.sound.clone();
-                Ok(none.insert(Ears::new(speech, budget)?))
+                Ok(none.insert(AudioInput::new(speech, budget)?))
             }
         }
     }
 
-    async fn hear(&mut self, audio: &str) -> Answer<Vec<EventBody>> {
+    async fn hear(&mut self, audio: &str) -> HandlerResult<Vec<EventBody>> {
         let detection = self.talk.session.audio.input.turn_detection.clone();
         let heard = self.ears()?.hear(audio, detection.as_ref()).await?;
         let detection = detection.unwrap_or_default();
         let mut events = Vec::new();
         for heard in heard {
             match heard {
-                Heard::Started { at_ms } => {
+                SpeechEvent::Started { at_ms } => {
                     events.push(EventBody::SpeechStarted {
                         item_id: self.next_item.clone(),
                         audio_start_ms: at_ms,
@@ -260,10 +260,10 @@ impl Client {
                     if detection.interrupt_response
                         && let Some(answering) = self.answering.take()
                     {
-                        events.extend(self.stopped(answering, Stop::Speech));
+                        events.extend(self.stopped(answering, StopReason::Speech));
                     }
                 }
-                Heard::Stopped { at_ms, sound } => {
+                SpeechEvent::Stopped { at_ms, sound } => {
                     events.push(EventBody::SpeechStopped {
                         item_id: self.next_item.clone(),
                         audio_end_ms: at_ms,
@@ -278,7 +278,7 @@ impl Client {
     }
 
     /// Commits the recorded audio as a message.
-    fn commit(&mut self, sound: Vec<f32>, wants_answer: bool) -> Answer<Vec<EventBody>> {
+    fn commit(&mut self, sound: Vec<f32>, wants_answer: bool) -> HandlerResult<Vec<EventBody>> {
         let previous_item_id = self.talk.last_id();
         let item_id = std::mem::replace(&mut self.next_item, new_id("item"));
         let listened = self.listen_to(item_id.clone(), sound, wants_answer)?;
@@ -290,12 +290,17 @@ impl Client {
         Ok(events)
     }
 
-    fn listen_to(&mut self, item_id: String, sound: Vec<f32>, wants_answer: bool) -> Answer<Vec<EventBody>> {
+    fn listen_to(
+        &mut self,
+        item_id: String,
+        sound: Vec<f32>,
+        wants_answer: bool,
+    ) -> HandlerResult<Vec<EventBody>> {
         if self.understanding.len() >= UTTERANCES_MAX {
             let detail = format!(
                 "the limit of {UTTERANCES_MAX} utterances that wait for transcription is reached; retry later"
             );
-            return Err(Refusal::new(Code::TooManyRequests, detail));
+            return Err(OpenAiRefusal::new(Code::TooManyRequests, detail));
         }
         let mut held = BodyPermit::default();
         hold(&mut held, sound.len(), &self.state.budgets.sound)?;
@@ -307,13 +312,13 @@ impl Client {
             let listening = state.speech.transcribe(sound.into(), spoken, Priority::Live);
             let transcript = traced(&state, "transcribe", trace, listening).await;
             drop(held);
-            Understood { item_id, transcript }
+            TranscribedSpeech { item_id, transcript }
         }));
         self.pending.heard(wants_answer);
         Ok(events)
     }
 
-    fn understood(&mut self, understood: Understood) -> Vec<EventBody> {
+    fn understood(&mut self, understood: TranscribedSpeech) -> Vec<EventBody> {
         let item_id = understood.item_id;
         let has_words = |transcript: &Transcript| !transcript.text.is_empty();
         self.pending
@@ -321,7 +326,7 @@ impl Client {
         let transcript = match understood.transcript {
             Ok(transcript) => transcript,
             Err(error) => {
-                let error = Refusal::from(error).body().error;
+                let error = OpenAiRefusal::from(error).body().error;
                 return vec![EventBody::NotTranscribed {
                     item_id,
                     content_index: 0,
@@ -369,7 +374,7 @@ impl Client {
     }
 
     /// Starts the response to the last message.
-    async fn answer(&mut self, wish: ResponseWish) -> Answer<Vec<EventBody>> {
+    async fn answer(&mut self, wish: ResponseOptions) -> HandlerResult<Vec<EventBody>> {
         let modality = self.talk.modality(&wish)?;
         let said = self.talk.said(&wish)?;
         let bytes = said.bytes;
@@ -378,9 +383,9 @@ impl Client {
         let begun = InHand::begin(&self.state, &self.caller.principal, model, said);
         let turn = traced(&self.state, "response.create", trace, begun).await?;
         let conversation = turn.conversation_id().to_string();
-        let spoken = Spoken::new(modality, conversation, wish.metadata, bytes, self.talk.last_id());
+        let spoken = SpokenResponse::new(modality, conversation, wish.metadata, bytes, self.talk.last_id());
         let events = spoken.opening();
-        self.answering = Some(Answering {
+        self.answering = Some(RunningResponse {
             turn: Some(turn),
             trace,
             spoken,
@@ -389,13 +394,13 @@ impl Client {
         Ok(events)
     }
 
-    fn cancel(&mut self, id: Option<&str>) -> Answer<Vec<EventBody>> {
-        let is_it = |answering: &mut Answering| id.is_none_or(|id| id == answering.spoken.id());
+    fn cancel(&mut self, id: Option<&str>) -> HandlerResult<Vec<EventBody>> {
+        let is_it = |answering: &mut RunningResponse| id.is_none_or(|id| id == answering.spoken.id());
         match self.answering.take_if(is_it) {
-            Some(answering) => Ok(self.stopped(answering, Stop::Client)),
+            Some(answering) => Ok(self.stopped(answering, StopReason::Client)),
             // The response that is about to start has no ID yet.
             None if id.is_none() && self.pending.cancel() => Ok(Vec::new()),
-            None => Err(Refusal::at(
+            None => Err(OpenAiRefusal::at(
                 "response_id",
                 "must be the ID of a response that is in progress",
             )),
@@ -403,25 +408,25 @@ impl Client {
     }
 
     /// The events for a response that ends early. Its text becomes part of the conversation.
-    fn stopped(&mut self, mut answering: Answering, why: Stop) -> Vec<EventBody> {
+    fn stopped(&mut self, mut answering: RunningResponse, why: StopReason) -> Vec<EventBody> {
         let events = answering.spoken.stop(why);
         self.talk.take_in(answering.spoken.into_output());
         events
     }
 
-    async fn on_turn(&mut self, event: Answer<ConversationEvent>) -> Vec<EventBody> {
+    async fn on_turn(&mut self, event: HandlerResult<ConversationEvent>) -> Vec<EventBody> {
         let Some(mut answering) = self.answering.take() else {
             return Vec::new();
         };
         let event = match event {
             Ok(event) => event,
-            Err(refusal) => return self.stopped(answering, Stop::Failed(refusal.body().error)),
+            Err(refusal) => return self.stopped(answering, StopReason::Failed(refusal.body().error)),
         };
         if let ConversationEvent::TurnEnded { turn } = &event
             && let Some(written) = answering.turn.take()
             && let Err(refusal) = written.ended(turn).await
         {
-            return self.stopped(answering, Stop::Failed(refusal.body().error));
+            return self.stopped(answering, StopReason::Failed(refusal.body().error));
         }
         let events = answering.spoken.on(&event);
         self.keep(answering);
@@ -435,14 +440,19 @@ impl Client {
         answering.saying = None;
         let events = match sound {
             Ok(sound) => answering.spoken.said(&sound),
-            Err(error) => return self.stopped(answering, Stop::Failed(Refusal::from(error).body().error)),
+            Err(error) => {
+                return self.stopped(
+                    answering,
+                    StopReason::Failed(OpenAiRefusal::from(error).body().error),
+                );
+            }
         };
         self.keep(answering);
         events
     }
 
     /// Continues a response, or stores its result.
-    fn keep(&mut self, answering: Answering) {
+    fn keep(&mut self, answering: RunningResponse) {
         if answering.spoken.is_over() {
             self.talk.take_in(answering.spoken.into_output())
         } else {
@@ -494,8 +504,8 @@ async fn traced<T, E>(
 }
 
 /// The next event of a response. Cancel-safe.
-async fn next_of(answering: &mut Option<Answering>) -> Next {
-    let Some(Answering { turn, saying, .. }) = answering else {
+async fn next_of(answering: &mut Option<RunningResponse>) -> NextEvent {
+    let Some(RunningResponse { turn, saying, .. }) = answering else {
         return pending().await;
     };
     let written = async {
@@ -511,8 +521,8 @@ async fn next_of(answering: &mut Option<Answering>) -> Next {
         }
     };
     tokio::select! {
-        event = written => Next::Turn(Box::new(event)),
-        sound = said => Next::Said(sound),
+        event = written => NextEvent::Turn(Box::new(event)),
+        sound = said => NextEvent::Said(sound),
     }
 }
 
@@ -528,14 +538,14 @@ fn sound_in(item: &GivenItem) -> Option<&str> {
     }
 }
 
-fn read(text: &str) -> Answer<ClientEvent> {
+fn read(text: &str) -> HandlerResult<ClientEvent> {
     serde_json::from_str(text).map_err(|error| {
         let code = if error.is_data() {
             Code::InvalidField
         } else {
             Code::MalformedJson
         };
-        Refusal::new(code, error.to_string())
+        OpenAiRefusal::new(code, error.to_string())
     })
 }
 
@@ -548,7 +558,7 @@ fn event_id(text: &str) -> Option<String> {
     serde_json::from_str::<Named>(text).ok()?.event_id
 }
 
-fn refused(refusal: &Refusal, event_id: Option<String>) -> EventBody {
+fn refused(refusal: &OpenAiRefusal, event_id: Option<String>) -> EventBody {
     let error = refusal.body().error;
     EventBody::Error {
         error: RealtimeError { error, event_id },

@@ -2,8 +2,8 @@
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use troupe_edge::body::{BodyBudget, BodyPermit};
-use troupe_multimodal::speech::activity::Memory;
-use troupe_multimodal::speech::listener::{Heard, Hearing, Listener};
+use troupe_multimodal::speech::activity::DetectorState;
+use troupe_multimodal::speech::listener::{DetectionSettings, SpeechEvent, UtteranceDetector};
 use troupe_multimodal::speech::sound::resample::Resampler;
 use troupe_multimodal::speech::sound::{HEARD_HZ, pcm};
 use troupe_multimodal::speech::{Priority, Speech};
@@ -12,7 +12,7 @@ use troupe_protocol::{
     openai::realtime::session::{SAMPLE_RATE_HZ, TurnDetection},
 };
 
-use crate::error::{Answer, Refusal};
+use crate::error::{HandlerResult, OpenAiRefusal};
 
 /// Maximum length of uncommitted audio; longer audio ends as after a pause of the speaker.
 const KEPT_SECONDS_MAX: u32 = 120;
@@ -20,23 +20,23 @@ const KEPT_SECONDS_MAX: u32 = 120;
 const SAMPLES_MIN: usize = HEARD_HZ as usize / 10;
 
 /// The audio input of a session.
-pub struct Ears {
+pub struct AudioInput {
     speech: Speech,
-    listener: Listener,
-    memory: Memory,
+    listener: UtteranceDetector,
+    memory: DetectorState,
     resampler: Resampler,
     /// The audio budget of all clients, and the part that this client uses.
     budget: BodyBudget,
     held: BodyPermit,
 }
 
-impl Ears {
+impl AudioInput {
     /// An input without audio.
-    pub fn new(speech: Speech, budget: BodyBudget) -> Answer<Self> {
+    pub fn new(speech: Speech, budget: BodyBudget) -> HandlerResult<Self> {
         Ok(Self {
             speech,
-            listener: Listener::default(),
-            memory: Memory::default(),
+            listener: UtteranceDetector::default(),
+            memory: DetectorState::default(),
             resampler: resampler()?,
             budget,
             held: BodyPermit::default(),
@@ -44,17 +44,21 @@ impl Ears {
     }
 
     /// Adds audio; returns whether speech has started or ended, if the node detects that.
-    pub async fn hear(&mut self, audio: &str, detection: Option<&TurnDetection>) -> Answer<Vec<Heard>> {
+    pub async fn hear(
+        &mut self,
+        audio: &str,
+        detection: Option<&TurnDetection>,
+    ) -> HandlerResult<Vec<SpeechEvent>> {
         let mut samples = Vec::new();
         let resampled = self.resampler.push(&samples_of("audio", audio)?, &mut samples);
-        resampled.map_err(|reason| Refusal::new(Code::Internal, reason))?;
+        resampled.map_err(|reason| OpenAiRefusal::new(Code::Internal, reason))?;
         let samples_kept = self.listener.kept_samples() + samples.len();
         hold(&mut self.held, samples_kept, &self.budget)?;
         let Some(detection) = detection else {
             if self.listener.kept_seconds() >= KEPT_SECONDS_MAX {
                 let detail =
                     format!("the audio buffer is full ({KEPT_SECONDS_MAX} s); commit or clear the buffer");
-                return Err(Refusal::new(Code::SoundTooLong, detail));
+                return Err(OpenAiRefusal::new(Code::SoundTooLong, detail));
             }
             self.listener.keep(&samples);
             return Ok(Vec::new());
@@ -71,7 +75,7 @@ impl Ears {
             .await;
         let (probabilities, memory) = looked?;
         self.memory = memory;
-        let hearing = Hearing {
+        let hearing = DetectionSettings {
             threshold: detection.threshold,
             before_ms: detection.prefix_padding_ms,
             silence_ms: detection.silence_duration_ms,
@@ -85,16 +89,16 @@ impl Ears {
     }
 
     /// All uncommitted audio.
-    pub fn take(&mut self) -> Answer<Vec<f32>> {
+    pub fn take(&mut self) -> HandlerResult<Vec<f32>> {
         let mut rest = Vec::new();
         let finished = self.resampler.finish(&mut rest);
-        finished.map_err(|reason| Refusal::new(Code::Internal, reason))?;
+        finished.map_err(|reason| OpenAiRefusal::new(Code::Internal, reason))?;
         let mut samples = self.listener.take();
         self.give_back();
         samples.extend(rest);
         if samples.len() < SAMPLES_MIN {
             let reason = "has less than 100 ms of audio; append more audio";
-            return Err(Refusal::at("input_audio_buffer", reason));
+            return Err(OpenAiRefusal::at("input_audio_buffer", reason));
         }
         Ok(samples)
     }
@@ -112,38 +116,38 @@ impl Ears {
 }
 
 /// Reserves memory for this much audio in the budget of all clients.
-pub fn hold(held: &mut BodyPermit, samples: usize, budget: &BodyBudget) -> Answer<()> {
+pub fn hold(held: &mut BodyPermit, samples: usize, budget: &BodyBudget) -> HandlerResult<()> {
     if held.has_room_for(samples * size_of::<f32>(), budget) {
         Ok(())
     } else {
         let detail = "the node has reached its memory limit for audio; retry later";
-        Err(Refusal::new(Code::TooManyRequests, detail))
+        Err(OpenAiRefusal::new(Code::TooManyRequests, detail))
     }
 }
 
 /// The audio of an item that contains all of it.
-pub fn whole(param: &str, audio: &str) -> Answer<Vec<f32>> {
+pub fn whole(param: &str, audio: &str) -> HandlerResult<Vec<f32>> {
     let mut samples = Vec::new();
     let mut resampler = resampler()?;
     let given = samples_of(param, audio)?;
     let resampled = resampler
         .push(&given, &mut samples)
         .and_then(|()| resampler.finish(&mut samples));
-    resampled.map_err(|reason| Refusal::new(Code::Internal, reason))?;
+    resampled.map_err(|reason| OpenAiRefusal::new(Code::Internal, reason))?;
     Ok(samples)
 }
 
-fn resampler() -> Answer<Resampler> {
-    Resampler::new(SAMPLE_RATE_HZ, HEARD_HZ).map_err(|reason| Refusal::new(Code::Internal, reason))
+fn resampler() -> HandlerResult<Resampler> {
+    Resampler::new(SAMPLE_RATE_HZ, HEARD_HZ).map_err(|reason| OpenAiRefusal::new(Code::Internal, reason))
 }
 
-fn samples_of(param: &str, audio: &str) -> Answer<Vec<f32>> {
+fn samples_of(param: &str, audio: &str) -> HandlerResult<Vec<f32>> {
     let bytes = STANDARD
         .decode(audio)
-        .map_err(|error| Refusal::at(param, format!("is not valid Base64 ({error})")))?;
+        .map_err(|error| OpenAiRefusal::at(param, format!("is not valid Base64 ({error})")))?;
     match bytes.len() % 2 {
         0 => Ok(pcm::decode(&bytes)),
-        _ => Err(Refusal::at(
+        _ => Err(OpenAiRefusal::at(
             param,
             "ends in the middle of a sample; each sample has two bytes",
         )),

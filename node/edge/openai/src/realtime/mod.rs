@@ -21,11 +21,11 @@ use troupe_edge::{ApiQuery, Caller};
 use troupe_protocol::error::Code;
 
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     models,
 };
 use crate::state::OpenAiState;
-use client::Client;
+use client::RealtimeClient;
 
 /// Maximum size of a client event: more than a minute of audio.
 const EVENT_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -34,7 +34,7 @@ const PROTOCOL: &str = "realtime";
 
 /// The query parameters.
 #[derive(Debug, Deserialize)]
-pub struct Wish {
+pub struct SessionQuery {
     model: Option<String>,
     intent: Option<String>,
 }
@@ -43,26 +43,29 @@ pub struct Wish {
 pub async fn open(
     State(state): State<OpenAiState>,
     caller: Caller,
-    ApiQuery(wish): ApiQuery<Wish>,
+    ApiQuery(wish): ApiQuery<SessionQuery>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Answer<Response> {
+) -> HandlerResult<Response> {
     if wish.intent.is_some() {
-        return Err(Refusal::at("intent", "is not supported; use `model` instead"));
+        return Err(OpenAiRefusal::at(
+            "intent",
+            "is not supported; use `model` instead",
+        ));
     }
     let model = wish.model.unwrap_or_else(|| models::ROUTER.to_owned());
     models::select(&state, &model)?;
     let upgrade = upgrade.map_err(|refused| {
         let detail = format!("this path requires a WebSocket upgrade: {}", refused.body_text());
-        Refusal::new(Code::InvalidField, detail)
+        OpenAiRefusal::new(Code::InvalidField, detail)
     })?;
     let place = state.enter_live().ok_or_else(|| {
         let detail = "the node has reached its limit of live clients (edge.live_clients_max); retry";
-        Refusal::new(Code::TooManyRequests, detail)
+        OpenAiRefusal::new(Code::TooManyRequests, detail)
     })?;
     let upgrade = upgrade
         .protocols([PROTOCOL])
         .max_message_size(EVENT_BYTES_MAX)
         .max_frame_size(EVENT_BYTES_MAX);
-    let client = Client::new(state, caller, model, place);
+    let client = RealtimeClient::new(state, caller, model, place);
     Ok(upgrade.on_upgrade(|socket| client.run(socket)).into_response())
 }

@@ -2,19 +2,19 @@
 
 use std::collections::VecDeque;
 
-use troupe_protocol::openai::realtime::ResponseWish;
+use troupe_protocol::openai::realtime::ResponseOptions;
 
 /// The next answer.
 #[derive(Debug, Default)]
 pub struct PendingAnswer {
-    wanted: Option<ResponseWish>,
+    wanted: Option<ResponseOptions>,
     /// For each recording without a transcript, in order: whether it requires a response.
     not_understood: VecDeque<bool>,
 }
 
 impl PendingAnswer {
     /// The client requests a response.
-    pub fn ask(&mut self, wish: ResponseWish) {
+    pub fn ask(&mut self, wish: ResponseOptions) {
         self.wanted = Some(wish);
     }
 
@@ -32,7 +32,7 @@ impl PendingAnswer {
     }
 
     /// The parameters of the response, once it can start: all earlier recordings are transcribed.
-    pub fn take(&mut self) -> Option<ResponseWish> {
+    pub fn take(&mut self) -> Option<ResponseOptions> {
         self.wanted.take_if(|_| self.not_understood.is_empty())
     }
 
@@ -58,7 +58,7 @@ mod tests {
         pending.understood(true);
         assert_eq!(pending.take(), None);
         pending.understood(true);
-        assert_eq!(pending.take(), Some(ResponseWish::default()));
+        assert_eq!(pending.take(), Some(ResponseOptions::default()));
         assert_eq!(pending.take(), None, "it is given once");
         pending.heard(true);
         pending.understood(false);
@@ -80,7 +80,7 @@ mod tests {
         assert!(pending.take().is_some(), "later speech gets a response");
 
         pending.heard(true);
-        pending.ask(ResponseWish::default());
+        pending.ask(ResponseOptions::default());
         assert!(pending.cancel());
         pending.understood(true);
         assert_eq!(pending.take(), None);

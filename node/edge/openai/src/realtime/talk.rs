@@ -1,13 +1,13 @@
 //! Settings and items of a session. Pure.
 
 use serde_json::Value;
-use troupe_multimodal::speech::language::{Language, NoLanguage, Spoken};
+use troupe_multimodal::speech::language::{Language, LanguageHint, NoLanguage};
 use troupe_protocol::{
     error::Code,
     openai::{
         question::{ChatQuestion, Speaker, joined},
         realtime::{
-            ClientEvent, GivenItem, GivenPart, ResponseWish,
+            ClientEvent, GivenItem, GivenPart, ResponseOptions,
             server::{EventBody, Item, Part, Status},
             session::{
                 Audio, AudioFormat, AudioInput, AudioOutput, Modality, SAMPLE_RATE_HZ, Session,
@@ -17,7 +17,7 @@ use troupe_protocol::{
     },
 };
 
-use crate::error::{Answer, Refusal};
+use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::voices;
 
 /// Maximum number of items of a session.
@@ -37,20 +37,21 @@ pub fn new_id(kind: &str) -> String {
     format!("{kind}_{}", ulid::Ulid::generate())
 }
 
-fn spoken(transcription: Option<&Value>) -> Answer<Spoken> {
+fn spoken(transcription: Option<&Value>) -> HandlerResult<LanguageHint> {
     let stated = transcription.and_then(|wanted| wanted.get("language")?.as_str());
     let Some(language) = stated.filter(|language| !language.is_empty()) else {
-        return Ok(Spoken::Usual);
+        return Ok(LanguageHint::Usual);
     };
     let language: Result<Language, _> = language.parse();
-    let refused =
-        |error: NoLanguage| Refusal::at("session.audio.input.transcription.language", error.to_string());
-    language.map(Spoken::In).map_err(refused)
+    let refused = |error: NoLanguage| {
+        OpenAiRefusal::at("session.audio.input.transcription.language", error.to_string())
+    };
+    language.map(LanguageHint::In).map_err(refused)
 }
 
 /// A session.
 #[derive(Debug)]
-pub struct Talk {
+pub struct VoiceSession {
     /// The settings.
     pub session: Session,
     /// Why speech output is unavailable, if so.
@@ -62,7 +63,7 @@ pub struct Talk {
     asked: Option<String>,
 }
 
-impl Talk {
+impl VoiceSession {
     /// A session with this model, without items. Answers are spoken unless speech output is unavailable.
     pub fn new(model: String, mute: Option<String>) -> Self {
         let modality = match mute {
@@ -103,7 +104,7 @@ impl Talk {
     }
 
     /// Applies an event that concerns only the session; returns the events for the client.
-    pub fn on(&mut self, event: ClientEvent) -> Answer<Vec<EventBody>> {
+    pub fn on(&mut self, event: ClientEvent) -> HandlerResult<Vec<EventBody>> {
         match event {
             ClientEvent::SessionUpdate { session } => {
                 self.set(*session)?;
@@ -141,7 +142,7 @@ impl Talk {
     }
 
     /// The language that people speak.
-    pub fn spoken(&self) -> Spoken {
+    pub fn spoken(&self) -> LanguageHint {
         // Invalid values were rejected earlier.
         spoken(self.session.audio.input.transcription.as_ref()).unwrap_or_default()
     }
@@ -158,7 +159,7 @@ impl Talk {
     }
 
     /// The format of the response.
-    pub fn modality(&self, wish: &ResponseWish) -> Answer<Modality> {
+    pub fn modality(&self, wish: &ResponseOptions) -> HandlerResult<Modality> {
         let wanted = wish.output_modalities.as_deref();
         wanted.map_or(Ok(self.session.output_modalities[0]), |wanted| {
             self.able("response.output_modalities", wanted)
@@ -166,10 +167,10 @@ impl Talk {
     }
 
     /// The question, which counts as asked from now on, and the messages before it.
-    pub fn said(&mut self, wish: &ResponseWish) -> Answer<ChatQuestion> {
+    pub fn said(&mut self, wish: &ResponseOptions) -> HandlerResult<ChatQuestion> {
         if wish.conversation.as_deref() == Some("none") || wish.input.is_some() {
             let reason = "must be \"auto\", and `response.input` must be left out";
-            return Err(Refusal::at("response.conversation", reason));
+            return Err(OpenAiRefusal::at("response.conversation", reason));
         }
         // The answer will need memory, too.
         self.check_room_for(0)?;
@@ -202,7 +203,7 @@ impl Talk {
         }
         let Some((place, id)) = question else {
             let reason = "requires a user message; add a message with `conversation.item.create`";
-            return Err(Refusal::at("response", reason));
+            return Err(OpenAiRefusal::at("response", reason));
         };
         self.asked = Some(id.clone());
         let bytes = before.iter().map(|(_, text)| text.len() as u64).sum();
@@ -220,7 +221,7 @@ impl Talk {
     }
 
     /// Adds a message after the named item, at the beginning (`root`), or at the end.
-    pub fn add(&mut self, given: &GivenItem, after: Option<&str>) -> Answer<Vec<EventBody>> {
+    pub fn add(&mut self, given: &GivenItem, after: Option<&str>) -> HandlerResult<Vec<EventBody>> {
         let item = item_of(given)?;
         self.check_room(&item)?;
         let place = match after {
@@ -236,11 +237,11 @@ impl Talk {
         Ok(added(item, previous_item_id))
     }
 
-    fn check_room(&self, item: &Item) -> Answer<()> {
+    fn check_room(&self, item: &Item) -> HandlerResult<()> {
         self.check_room_for(held_by(item))?;
         let id = item.id();
         match self.place_of(id) {
-            Ok(_) => Err(Refusal::at(
+            Ok(_) => Err(OpenAiRefusal::at(
                 "item.id",
                 format!("must be unique, but {id:?} already exists"),
             )),
@@ -249,7 +250,7 @@ impl Talk {
     }
 
     /// Whether there is room for another item of this size.
-    fn check_room_for(&self, bytes: usize) -> Answer<()> {
+    fn check_room_for(&self, bytes: usize) -> HandlerResult<()> {
         if self.items.len() < ITEMS_MAX && self.held_bytes + bytes <= MESSAGES_BYTES_MAX {
             return Ok(());
         }
@@ -257,11 +258,11 @@ impl Talk {
             "the session is full (limits: {ITEMS_MAX} items, {MESSAGES_BYTES_MAX} bytes of messages); delete \
              some items, or open another session"
         );
-        Err(Refusal::new(Code::BodyTooLarge, detail))
+        Err(OpenAiRefusal::new(Code::BodyTooLarge, detail))
     }
 
     /// Adds a recording, whose transcript is not known yet.
-    pub fn add_sound(&mut self, id: String) -> Answer<Vec<EventBody>> {
+    pub fn add_sound(&mut self, id: String) -> HandlerResult<Vec<EventBody>> {
         let previous_item_id = self.last_id();
         let heard = Part {
             kind: "input_audio",
@@ -291,32 +292,32 @@ impl Talk {
         }
     }
 
-    fn able(&self, param: &str, wanted: &[Modality]) -> Answer<Modality> {
+    fn able(&self, param: &str, wanted: &[Modality]) -> HandlerResult<Modality> {
         match (wanted, &self.mute) {
             ([Modality::Text], _) => Ok(Modality::Text),
             ([Modality::Audio], None) => Ok(Modality::Audio),
-            ([Modality::Audio], Some(reason)) => Err(Refusal::new(Code::ModelMissing, reason.clone())),
-            _ => Err(Refusal::at(param, "must be [\"text\"] or [\"audio\"]")),
+            ([Modality::Audio], Some(reason)) => Err(OpenAiRefusal::new(Code::ModelMissing, reason.clone())),
+            _ => Err(OpenAiRefusal::at(param, "must be [\"text\"] or [\"audio\"]")),
         }
     }
 
-    fn place_of(&self, id: &str) -> Answer<usize> {
+    fn place_of(&self, id: &str) -> HandlerResult<usize> {
         let place = self.items.iter().position(|item| item.id() == id);
-        place.ok_or_else(|| Refusal::at("item_id", format!("is {id:?}, but this item does not exist")))
+        place.ok_or_else(|| OpenAiRefusal::at("item_id", format!("is {id:?}, but this item does not exist")))
     }
 
-    fn set(&mut self, change: SessionChange) -> Answer<()> {
+    fn set(&mut self, change: SessionChange) -> HandlerResult<()> {
         let mut session = self.session.clone();
         if let Some(kind) = change.kind.filter(|kind| kind != "realtime") {
             let reason = format!("must be \"realtime\", not {kind:?}");
-            return Err(Refusal::at("session.type", reason));
+            return Err(OpenAiRefusal::at("session.type", reason));
         }
         if let Some(model) = change.model.filter(|model| *model != session.model) {
             let reason = format!(
                 "cannot change from `{}` to `{model}`; open another session",
                 session.model
             );
-            return Err(Refusal::at("session.model", reason));
+            return Err(OpenAiRefusal::at("session.model", reason));
         }
         if let Some(wanted) = &change.output_modalities {
             session.output_modalities = [self.able("session.output_modalities", wanted)?];
@@ -326,7 +327,7 @@ impl Talk {
             .is_some_and(|choice| choice != "auto" && choice != "none")
         {
             let reason = "must be \"auto\" or \"none\", because client-side functions are not supported";
-            return Err(Refusal::at("session.tool_choice", reason));
+            return Err(OpenAiRefusal::at("session.tool_choice", reason));
         }
         if let Some(instructions) = change.instructions {
             session.instructions = instructions;
@@ -353,7 +354,7 @@ impl Talk {
         if let Some(speed) = output.speed {
             if !SPEED.contains(&speed) {
                 let reason = format!("must be {} to {}, not {speed}", SPEED.start(), SPEED.end());
-                return Err(Refusal::at("session.audio.output.speed", reason));
+                return Err(OpenAiRefusal::at("session.audio.output.speed", reason));
             }
             session.audio.output.speed = speed;
         }
@@ -375,7 +376,7 @@ fn added(item: Item, previous_item_id: Option<String>) -> Vec<EventBody> {
     ]
 }
 
-fn pcm(param: &str, format: AudioFormat) -> Answer<AudioFormat> {
+fn pcm(param: &str, format: AudioFormat) -> HandlerResult<AudioFormat> {
     if format.kind == "audio/pcm" && format.rate == SAMPLE_RATE_HZ {
         Ok(format)
     } else {
@@ -383,21 +384,21 @@ fn pcm(param: &str, format: AudioFormat) -> Answer<AudioFormat> {
             "must be `audio/pcm` at {SAMPLE_RATE_HZ} Hz, not `{}` at {} Hz",
             format.kind, format.rate
         );
-        Err(Refusal::at(param, reason))
+        Err(OpenAiRefusal::at(param, reason))
     }
 }
 
-fn item_of(given: &GivenItem) -> Answer<Item> {
+fn item_of(given: &GivenItem) -> HandlerResult<Item> {
     if given.kind != "message" {
         let reason = format!("must be \"message\", not {:?}", given.kind);
-        return Err(Refusal::at("item.type", reason));
+        return Err(OpenAiRefusal::at("item.type", reason));
     }
     let role = match given.role.as_deref() {
         Some("user") => "user",
         Some("assistant") => "assistant",
         Some("system") => "system",
         _ => {
-            return Err(Refusal::at(
+            return Err(OpenAiRefusal::at(
                 "item.role",
                 "must be \"user\", \"assistant\" or \"system\"",
             ));
@@ -406,7 +407,7 @@ fn item_of(given: &GivenItem) -> Answer<Item> {
     let parts = given.content.iter().enumerate();
     let content: Vec<Part> = parts
         .map(|(place, part)| part_of(place, part))
-        .collect::<Answer<_>>()?;
+        .collect::<HandlerResult<_>>()?;
     Ok(Item::Message {
         id: given.id.clone().unwrap_or_else(|| new_id("item")),
         object: "realtime.item",
@@ -416,7 +417,7 @@ fn item_of(given: &GivenItem) -> Answer<Item> {
     })
 }
 
-fn part_of(place: usize, part: &GivenPart) -> Answer<Part> {
+fn part_of(place: usize, part: &GivenPart) -> HandlerResult<Part> {
     let kind = match part.kind.as_str() {
         "input_text" | "text" => "input_text",
         "output_text" => "output_text",
@@ -424,7 +425,7 @@ fn part_of(place: usize, part: &GivenPart) -> Answer<Part> {
         "input_audio" if part.transcript.is_some() => "input_audio",
         other => {
             let reason = format!("has the unsupported type {other:?}; only text is supported");
-            return Err(Refusal::at(format!("item.content[{place}]"), reason));
+            return Err(OpenAiRefusal::at(format!("item.content[{place}]"), reason));
         }
     };
     Ok(Part {

@@ -32,9 +32,9 @@ use troupe_protocol::{
 use troupe_runtime::clock;
 use ulid::Ulid;
 
-use self::{place::ResponsePlace, teller::Head};
+use self::{place::ResponsePlace, teller::ResponseHead};
 use super::{
-    error::{Answer, Refusal},
+    error::{HandlerResult, OpenAiRefusal},
     housekeeping::{self, Housekeeping, Prompt},
     models, pieces,
     turn::{Continuation, InHand},
@@ -46,14 +46,14 @@ pub async fn create(
     State(state): State<OpenAiState>,
     caller: Caller,
     ApiJson(request): ApiJson<ResponseRequest>,
-) -> Answer<Response> {
+) -> HandlerResult<Response> {
     let format = request.text.as_ref().and_then(|text| text.format.as_ref());
     if let Some(asked) = Housekeeping::of(&prompt_of(&request), format) {
         let selected = models::select(&state, &request.model)?;
         let (answer, usage) = housekeeping::answer(&state, &asked, &selected, &caller.principal).await;
         return Ok(without_turn(&request, &answer, usage.as_ref()));
     }
-    let said = request.said().map_err(Refusal::unsupported)?;
+    let said = request.said().map_err(OpenAiRefusal::unsupported)?;
     let prompt_bytes = said.bytes;
     let previous = previous(&state, &request, &caller).await?;
     let continuation = Continuation {
@@ -66,11 +66,11 @@ pub async fn create(
         conversation_id: turn.conversation_id(),
         turn_id: turn.turn_id(),
     };
-    let mut teller = teller::Teller::new(place, head(&request, prompt_bytes));
+    let mut teller = teller::ResponseEncoder::new(place, head(&request, prompt_bytes));
     if request.streams() {
         return Ok(pieces::response(turn, teller));
     }
-    let turn = turn.until_ended().await.map_err(Refusal::after_beginning)?;
+    let turn = turn.until_ended().await.map_err(OpenAiRefusal::after_beginning)?;
     teller.on(&ConversationEvent::TurnEnded { turn });
     Ok(Json(teller.into_response()).into_response())
 }
@@ -80,7 +80,7 @@ async fn previous(
     state: &OpenAiState,
     request: &ResponseRequest,
     caller: &Caller,
-) -> Answer<Option<ResponsePlace>> {
+) -> HandlerResult<Option<ResponsePlace>> {
     let stated = request
         .previous_response_id
         .as_deref()
@@ -100,7 +100,7 @@ async fn previous(
                 "is {id:?}, but this response does not exist; send the earlier messages in `input` \
                  instead"
             );
-            Err(Refusal::at("previous_response_id", reason).coded("previous_response_not_found"))
+            Err(OpenAiRefusal::at("previous_response_id", reason).coded("previous_response_not_found"))
         }
         // The earlier messages come with the request.
         None => Ok(None),
@@ -109,7 +109,7 @@ async fn previous(
 
 /// Parameters of a request for a response.
 #[derive(Debug, Deserialize)]
-pub struct Reading {
+pub struct ResponseQuery {
     #[serde(default)]
     stream: bool,
 }
@@ -119,21 +119,21 @@ pub async fn show(
     State(state): State<OpenAiState>,
     caller: Caller,
     ApiPath(id): ApiPath<String>,
-    ApiQuery(reading): ApiQuery<Reading>,
-) -> Answer<Json<Body>> {
+    ApiQuery(reading): ApiQuery<ResponseQuery>,
+) -> HandlerResult<Json<Body>> {
     if reading.stream {
         let reason = "must be false, because only a new response can be streamed";
-        return Err(Refusal::at("stream", reason));
+        return Err(OpenAiRefusal::at("stream", reason));
     }
     let (place, model, turn, previous) = stored(&state, &caller, &id).await?;
-    let head = Head {
+    let head = ResponseHead {
         model: model.clone(),
         created_at: seconds(turn.at.unix_ms()),
         previous_response_id: previous.map(|turn_id| ResponsePlace { turn_id, ..place }.response_id(&model)),
         prompt_bytes: turn.question.len() as u64,
         options: ResponseOptions::default(),
     };
-    let mut teller = teller::Teller::new(place, head);
+    let mut teller = teller::ResponseEncoder::new(place, head);
     let is_cancelled = turn.status == TurnStatus::Cancelled;
     teller.on(&if turn.status.is_final() && !is_cancelled {
         ConversationEvent::TurnEnded { turn }
@@ -151,7 +151,7 @@ pub async fn input_items(
     State(state): State<OpenAiState>,
     caller: Caller,
     ApiPath(id): ApiPath<String>,
-) -> Answer<Json<ItemList>> {
+) -> HandlerResult<Json<ItemList>> {
     let (place, _, turn, _) = stored(&state, &caller, &id).await?;
     let question_id = place.question_id();
     let question = Item::Message {
@@ -174,7 +174,7 @@ pub async fn delete(
     State(state): State<OpenAiState>,
     caller: Caller,
     ApiPath(id): ApiPath<String>,
-) -> Answer<Json<DeletedResponse>> {
+) -> HandlerResult<Json<DeletedResponse>> {
     let (place, _) = ResponsePlace::of(&id).ok_or_else(|| not_found(&id))?;
     let deleted = state
         .conversations
@@ -192,7 +192,7 @@ async fn stored(
     state: &OpenAiState,
     caller: &Caller,
     id: &str,
-) -> Answer<(ResponsePlace, String, Turn, Option<TurnId>)> {
+) -> HandlerResult<(ResponsePlace, String, Turn, Option<TurnId>)> {
     let (place, model) = ResponsePlace::of(id).ok_or_else(|| not_found(id))?;
     let found = state
         .conversations
@@ -208,22 +208,22 @@ fn position(place: ResponsePlace) -> TurnPosition {
     }
 }
 
-fn refused(error: &ConversationError, id: &str) -> Refusal {
+fn refused(error: &ConversationError, id: &str) -> OpenAiRefusal {
     match error.code() {
         Code::ConversationNotFound => not_found(id),
-        code => Refusal::new(code, error.to_string()),
+        code => OpenAiRefusal::new(code, error.to_string()),
     }
 }
 
-fn not_found(id: &str) -> Refusal {
+fn not_found(id: &str) -> OpenAiRefusal {
     let detail =
         format!("response {id:?} does not exist; the response may have expired, or `store` was false");
-    Refusal::new(Code::NotFound, detail)
+    OpenAiRefusal::new(Code::NotFound, detail)
 }
 
-fn head(request: &ResponseRequest, prompt_bytes: u64) -> Head {
+fn head(request: &ResponseRequest, prompt_bytes: u64) -> ResponseHead {
     let usual = ResponseOptions::default();
-    Head {
+    ResponseHead {
         model: request.model.clone(),
         created_at: clock::unix_s(),
         previous_response_id: request.previous_response_id.clone(),
@@ -261,7 +261,7 @@ fn without_turn(request: &ResponseRequest, answer: &str, usage: Option<&ModelUsa
     };
     let mut head = head(request, request.input.to_string().len() as u64);
     head.options.store = false;
-    let mut teller = teller::Teller::new(place, head);
+    let mut teller = teller::ResponseEncoder::new(place, head);
     let mut events = teller.opening();
     events.extend(teller.answer(answer, usage));
     if request.streams() {
@@ -271,7 +271,7 @@ fn without_turn(request: &ResponseRequest, answer: &str, usage: Option<&ModelUsa
     }
 }
 
-impl pieces::Teller for teller::Teller {
+impl pieces::StreamEncoder for teller::ResponseEncoder {
     fn begin(&mut self) -> String {
         frames(&self.opening())
     }
@@ -280,10 +280,10 @@ impl pieces::Teller for teller::Teller {
         frames(&self.on(event))
     }
 
-    fn fail(&mut self, refusal: &Refusal) -> String {
+    fn fail(&mut self, refusal: &OpenAiRefusal) -> String {
         let error = refusal.body().error;
         let is_for_load = error.kind == "rate_limit_error";
-        frames(&teller::Teller::fail(self, error.message, is_for_load))
+        frames(&teller::ResponseEncoder::fail(self, error.message, is_for_load))
     }
 }
 

@@ -16,7 +16,7 @@ use crate::stream::{is_closed, output_of, rest_of};
 
 /// A response while its turn runs.
 #[derive(Debug)]
-pub struct Teller {
+pub struct ResponseEncoder {
     place: ResponsePlace,
     response: Response,
     prompt_bytes: u64,
@@ -33,7 +33,7 @@ pub struct Teller {
 
 /// What a response has from its request.
 #[derive(Debug, Clone)]
-pub struct Head {
+pub struct ResponseHead {
     pub model: String,
     pub created_at: i64,
     pub previous_response_id: Option<String>,
@@ -41,8 +41,8 @@ pub struct Head {
     pub options: ResponseOptions,
 }
 
-impl Teller {
-    pub fn new(place: ResponsePlace, head: Head) -> Self {
+impl ResponseEncoder {
+    pub fn new(place: ResponsePlace, head: ResponseHead) -> Self {
         Self {
             response: Response {
                 id: place.response_id(&head.model),

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::*;
 
-fn head(functions: usize) -> Head {
-    Head {
+fn head(functions: usize) -> ChunkHead {
+    ChunkHead {
         id: "chatcmpl-1".to_owned(),
         created: 7,
         model: "troupe".to_owned(),
@@ -47,7 +47,7 @@ fn to_json(chunks: Vec<Chunk>) -> Vec<Value> {
 }
 
 /// All chunks of a turn, as JSON lines.
-fn everything(mut teller: Teller) -> String {
+fn everything(mut teller: ChunkEncoder) -> String {
     let mut chunks = teller.opening();
     chunks.extend(teller.on(&ConversationEvent::TurnStarted { turn: turn(1) }));
     for steps in 2..=4 {
@@ -95,12 +95,12 @@ fn a_turn_becomes_chat_completion_chunks() {
         line(r#"{"content":"in 東京 😀."}"#, "null", ""),
         line("{}", r#""stop""#, &format!(",{OVER}")),
     ];
-    assert_eq!(everything(Teller::new(head(0), false)), expected.join("\n"));
+    assert_eq!(everything(ChunkEncoder::new(head(0), false)), expected.join("\n"));
 }
 
 #[test]
 fn usage_is_null_until_the_last_chunk() {
-    let sent = everything(Teller::new(head(0), true));
+    let sent = everything(ChunkEncoder::new(head(0), true));
     let lines: Vec<Value> = sent
         .lines()
         .map(|line| serde_json::from_str(line).unwrap())
@@ -114,7 +114,7 @@ fn usage_is_null_until_the_last_chunk() {
 
 #[test]
 fn repeated_and_missed_chunks_do_not_change_the_answer() {
-    let mut teller = Teller::new(head(0), false);
+    let mut teller = ChunkEncoder::new(head(0), false);
     let mut chunks = teller.on(&piece(0, "It is "));
     chunks.extend(teller.on(&piece(0, "It is ")));
     chunks.extend(teller.on(&piece(18, "😀.")));
@@ -135,7 +135,7 @@ fn an_answer_that_was_sent_after_thoughts_is_not_repeated() {
 
 #[test]
 fn missed_steps_are_sent_at_the_end() {
-    let mut teller = Teller::new(head(2), false);
+    let mut teller = ChunkEncoder::new(head(2), false);
     assert_eq!(teller.opening().len(), 2, "a note about the client's functions");
     let chunks = to_json(teller.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
     let activities: Vec<&str> = chunks
@@ -167,7 +167,7 @@ fn a_completion_matches_its_chunks() {
 
 #[test]
 fn a_different_text_of_another_node_is_sent_from_the_beginning() {
-    let mut teller = Teller::new(head(0), false);
+    let mut teller = ChunkEncoder::new(head(0), false);
     let mut chunks = teller.on(&piece(0, "The time is"));
     chunks.extend(teller.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
     let contents: String = to_json(chunks)

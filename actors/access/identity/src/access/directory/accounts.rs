@@ -6,17 +6,17 @@ use std::time::{Duration, Instant};
 use troupe_protocol::access::{Account, Principal, Role, User, UserId};
 use troupe_runtime::clock;
 
-use super::proofs::Standing;
-use super::{DirectoryMessage, ProofTerms, Statement};
-use crate::access::{Access, AccessError, AccessHandle};
+use super::proofs::AccountStanding;
+use super::{AccountStatement, DirectoryMessage, ProofTerms};
+use crate::access::{AccessActor, AccessError, AccessHandle};
 
 /// How long a request with a token waits until its statement is stored. Tokens also work at a node that cannot write.
 const STORED_WITHIN: Duration = Duration::from_secs(2);
 /// A statement that was not stored is reported again after this time.
 const REPORTED_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
-/// A [`Statement`] on its way to the actor.
-pub struct Report {
+/// A [`AccountStatement`] on its way to the actor.
+pub struct StatementReport {
     name: String,
     account: Account,
     role: Option<Role>,
@@ -27,16 +27,16 @@ pub struct Report {
 
 /// What came of a statement.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Noted {
+pub enum StatementOutcome {
     Nothing,
     Stored,
 }
 
 /// The statements that were reported and are not stored: when, and with which role.
 #[derive(Default)]
-pub(in crate::access) struct Reported(HashMap<UserId, (Instant, Option<Role>)>);
+pub(in crate::access) struct PendingStatements(HashMap<UserId, (Instant, Option<Role>)>);
 
-impl Reported {
+impl PendingStatements {
     fn is_due(&mut self, account: UserId, role: Option<Role>, now: Instant) -> bool {
         self.0
             .retain(|_, (at, _)| now.duration_since(*at) < REPORTED_AGAIN_AFTER);
@@ -49,9 +49,9 @@ impl Reported {
     }
 }
 
-impl Access {
-    pub(super) async fn meet(&mut self, report: &Report) -> Result<Noted, AccessError> {
-        let statement = Statement {
+impl AccessActor {
+    pub(super) async fn meet(&mut self, report: &StatementReport) -> Result<StatementOutcome, AccessError> {
+        let statement = AccountStatement {
             name: &report.name,
             account: &report.account,
             role: report.role,
@@ -60,17 +60,17 @@ impl Access {
         self.change(|access, batch| {
             let directory = access.state.directory();
             let Some(mut met) = directory.met(statement, report.terms, clock::now()) else {
-                return Ok(Noted::Nothing);
+                return Ok(StatementOutcome::Nothing);
             };
             if directory.user(met.user.id).is_none() && access.kept.directory.is_barred(met.user.id)? {
-                return Ok(Noted::Nothing);
+                return Ok(StatementOutcome::Nothing);
             }
             if report.is_of_scim_provider {
                 access.meet_provisioned(batch, &mut met, &report.name)?;
             }
             let before = directory.user(met.user.id);
             access.kept.directory.put_met(batch, &met, before)?;
-            Ok(Noted::Stored)
+            Ok(StatementOutcome::Stored)
         })
         .await
     }
@@ -83,7 +83,7 @@ impl AccessHandle {
     /// When the statement of a sign-in cannot be stored.
     pub async fn meet(
         &self,
-        statement: Statement<'_>,
+        statement: AccountStatement<'_>,
         terms: ProofTerms,
         is_of_scim_provider: impl FnOnce() -> bool,
     ) -> Result<(), AccessError> {
@@ -98,7 +98,7 @@ impl AccessHandle {
         if !statement.is_sign_in && !self.reported.lock().is_due(id, statement.role, Instant::now()) {
             return Ok(());
         }
-        let report = Box::new(Report {
+        let report = Box::new(StatementReport {
             name: statement.name.to_owned(),
             account: statement.account.clone(),
             role: statement.role,
@@ -111,7 +111,7 @@ impl AccessHandle {
             return storing.await.map(drop);
         }
         let stored = tokio::time::timeout(STORED_WITHIN, storing).await;
-        if matches!(stored, Ok(Ok(Noted::Stored))) {
+        if matches!(stored, Ok(Ok(StatementOutcome::Stored))) {
             self.reported.lock().0.remove(&id);
         }
         Ok(())
@@ -196,7 +196,7 @@ impl AccessHandle {
             || user.is_some_and(|sponsor| !sponsor.is_deactivated && principal.role <= sponsor.role);
         let at = match user.and_then(|user| view.standings.get(&user.id)) {
             None if is_backed => return Ok(()),
-            Some(Standing::VouchedAt(at)) if is_backed => *at,
+            Some(AccountStanding::VouchedAt(at)) if is_backed => *at,
             _ => return Err(AccessError::AccountWithoutRole { user: name() }),
         };
         let is_exceeded = |age_max: Duration| {
@@ -223,7 +223,7 @@ mod tests {
 
     #[test]
     fn a_statement_that_cannot_be_stored_is_not_reported_with_each_request() {
-        let mut reported = Reported::default();
+        let mut reported = PendingStatements::default();
         let start = Instant::now();
         let [ada, bob] = [1, 2].map(|id| UserId::from_ulid(Ulid(id)));
         let admin = Some(Role::Admin);

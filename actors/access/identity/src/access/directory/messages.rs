@@ -6,13 +6,13 @@ use troupe_protocol::access::{
     UserId, UserPatch,
 };
 
-use super::accounts::{Noted, Report};
-use super::provisioning::{Provision, ProvisionedKind};
+use super::accounts::{StatementOutcome, StatementReport};
+use super::provisioning::{ProvisionRequest, ProvisionedKind};
 use super::state::rules_naming;
 use crate::access::{AccessError, AccessHandle, AccessMessage};
 use troupe_runtime::Reply;
 
-type Changed<T> = Reply<Result<T, AccessError>>;
+type DirectoryChanged<T> = Reply<Result<T, AccessError>>;
 
 /// A change of users, groups or rules.
 pub enum DirectoryMessage {
@@ -20,47 +20,47 @@ pub enum DirectoryMessage {
         new: NewUser,
         account: Option<UserId>,
         by: Principal,
-        reply: Changed<User>,
+        reply: DirectoryChanged<User>,
     },
     ChangeUser {
         name: String,
         patch: UserPatch,
-        reply: Changed<User>,
+        reply: DirectoryChanged<User>,
     },
     /// Also ends the user's keys and sessions.
     RemoveUser {
         name: String,
-        reply: Changed<User>,
+        reply: DirectoryChanged<User>,
     },
     EraseUser {
         name: String,
-        reply: Changed<Vec<String>>,
+        reply: DirectoryChanged<Vec<String>>,
     },
     /// Create a code that signs the user in once.
     Invite {
         name: String,
-        reply: Changed<SecretString>,
+        reply: DirectoryChanged<SecretString>,
     },
     /// Link an account, which was a separate user, to a user.
     LinkAccount {
         name: String,
         account: String,
-        reply: Changed<User>,
+        reply: DirectoryChanged<User>,
     },
     UnlinkAccount {
         name: String,
         account: String,
-        reply: Changed<User>,
+        reply: DirectoryChanged<User>,
     },
     /// Create a group, or change its claims.
     PutGroup {
         new: NewGroup,
         by: Principal,
-        reply: Changed<Group>,
+        reply: DirectoryChanged<Group>,
     },
     RemoveGroup {
         name: String,
-        reply: Changed<()>,
+        reply: DirectoryChanged<()>,
     },
     AddRule {
         new: NewAccessRule,
@@ -68,38 +68,38 @@ pub enum DirectoryMessage {
         opens: Vec<String>,
         is_dry_run: bool,
         by: Principal,
-        reply: Changed<AccessRule>,
+        reply: DirectoryChanged<AccessRule>,
     },
     RemoveRule {
         id: RuleId,
-        reply: Changed<AccessRule>,
+        reply: DirectoryChanged<AccessRule>,
     },
     /// Replace the default, unless its `closed` stays the same.
     SetDefault {
         new: AccessDefault,
-        reply: Changed<AccessDefault>,
+        reply: DirectoryChanged<AccessDefault>,
     },
     /// Remove a server from those that the default leaves open.
     ForgetServer {
         name: String,
-        reply: Changed<()>,
+        reply: DirectoryChanged<()>,
     },
     /// Store what an authorization server states about an account.
     Meet {
-        report: Box<Report>,
-        reply: Changed<Noted>,
+        report: Box<StatementReport>,
+        reply: DirectoryChanged<StatementOutcome>,
     },
     Provision {
-        change: Box<Provision>,
+        change: Box<ProvisionRequest>,
         by: String,
         /// The ID of the user or group.
-        reply: Changed<String>,
+        reply: DirectoryChanged<String>,
     },
     Deprovision {
         kind: ProvisionedKind,
         id: String,
         limited_groups: Vec<String>,
-        reply: Changed<bool>,
+        reply: DirectoryChanged<bool>,
     },
 }
 
@@ -289,7 +289,7 @@ impl AccessHandle {
 
     pub(super) async fn change_directory<T: Send>(
         &self,
-        message: impl FnOnce(Changed<T>) -> DirectoryMessage,
+        message: impl FnOnce(DirectoryChanged<T>) -> DirectoryMessage,
     ) -> Result<T, AccessError> {
         self.change(|reply| AccessMessage::Directory(message(reply)))
             .await

@@ -29,14 +29,14 @@ use troupe_protocol::access::{
 };
 use troupe_runtime::clock;
 
-pub(super) use accounts::Reported;
+pub(super) use accounts::PendingStatements;
 pub use messages::DirectoryMessage;
-pub(super) use proofs::{ProofRecord, Standing};
-pub use proofs::{ProofTerms, Statement};
-pub use provisioning::{Provision, Provisioned, ProvisionedKind};
+pub(super) use proofs::{AccountStanding, ProofRecord};
+pub use proofs::{AccountStatement, ProofTerms};
+pub use provisioning::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
 pub use setup::DirectoryDraft;
 pub use state::INVITATION_TTL;
-pub(super) use state::{Directory, InvitationRecord};
+pub(super) use state::{InvitationRecord, UserDirectory};
 pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE, USERS_TREE};
 
 use troupe_store::RecordBatch;
@@ -44,9 +44,9 @@ use troupe_store::RecordBatch;
 use super::state::AccessState;
 use super::storage::AccessTrees;
 use super::token::{Token, TokenKind};
-use super::{Access, AccessError};
+use super::{AccessActor, AccessError};
 
-impl Access {
+impl AccessActor {
     pub(super) async fn handle_directory(&mut self, message: DirectoryMessage) {
         match message {
             DirectoryMessage::CreateUser {

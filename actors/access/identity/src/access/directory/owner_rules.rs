@@ -4,9 +4,9 @@ use troupe_policy::erasure::Erasure;
 use troupe_protocol::access::{AccessRule, NewAccessRule, Role, RuleApprover, RuleCaller, RuleEffect, User};
 use troupe_protocol::time::Timestamp;
 
-use super::state::{Directory, NAMES_MAX, is_in_condition};
+use super::state::{NAMES_MAX, UserDirectory, is_in_condition};
 
-impl Directory {
+impl UserDirectory {
     /// The rules of owners that name this user or group, without the name.
     pub fn owner_rules_without(&self, gone: &RuleCaller, now: Timestamp) -> Vec<AccessRule> {
         let mut changed = Vec::new();

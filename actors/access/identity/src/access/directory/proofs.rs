@@ -11,14 +11,14 @@ use troupe_policy::{GroupRemoval, PersonFacts};
 use troupe_protocol::access::{Account, Role, User, UserId, UserKind};
 use troupe_protocol::time::Timestamp;
 
-use super::state::Directory;
+use super::state::UserDirectory;
 
 /// A proof that changes nothing else is stored at most this often, because each write involves all nodes.
 const RENEWED_AFTER_MAX: Duration = Duration::from_secs(3_600);
 
 /// What an authorization server states about an account, at a sign-in or in a token.
 #[derive(Debug, Clone, Copy)]
-pub struct Statement<'a> {
+pub struct AccountStatement<'a> {
     /// The name of the account's principal.
     pub name: &'a str,
     pub account: &'a Account,
@@ -70,7 +70,7 @@ impl ProofRecord {
 
 /// Whether authorization servers vouch for a user with accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::access) enum Standing {
+pub(in crate::access) enum AccountStanding {
     VouchedAt(Timestamp),
     /// No account of the user has a role.
     WithoutRole,
@@ -78,13 +78,13 @@ pub(in crate::access) enum Standing {
 
 /// The records to write after a statement.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::access) struct Met {
+pub(in crate::access) struct StatementRecords {
     /// The account's user, changed or not.
     pub user: User,
     pub proof: ProofRecord,
 }
 
-impl Statement<'_> {
+impl AccountStatement<'_> {
     /// The ID of the account's own user.
     pub(in crate::access) fn id(&self) -> Option<UserId> {
         UserId::of_account(&self.account.id)
@@ -127,9 +127,14 @@ impl Statement<'_> {
     }
 }
 
-impl Directory {
+impl UserDirectory {
     /// The records to write after this statement, if there are any.
-    pub fn met(&self, statement: Statement<'_>, terms: ProofTerms, now: Timestamp) -> Option<Met> {
+    pub fn met(
+        &self,
+        statement: AccountStatement<'_>,
+        terms: ProofTerms,
+        now: Timestamp,
+    ) -> Option<StatementRecords> {
         let id = statement.id()?;
         let known = self.user(id);
         let before = self.proofs.get(&id);
@@ -166,11 +171,11 @@ impl Directory {
         };
         let others = self.proofs_of(&user).filter(|other| other.account != id);
         user.claims = groups_of(std::iter::once(&proof).chain(others));
-        Some(Met { user, proof })
+        Some(StatementRecords { user, proof })
     }
 
     /// A new user for an account; `None` if there is no room.
-    fn user_of_account(&self, id: UserId, statement: Statement<'_>, now: Timestamp) -> Option<User> {
+    fn user_of_account(&self, id: UserId, statement: AccountStatement<'_>, now: Timestamp) -> Option<User> {
         if self.users.len() >= self.capacity.users_max {
             return None;
         }
@@ -224,14 +229,14 @@ impl Directory {
     }
 
     /// `None` for a user without accounts.
-    pub fn standing(&self, user: &User) -> Option<Standing> {
+    pub fn standing(&self, user: &User) -> Option<AccountStanding> {
         let proofs = self.proofs_of(user);
         let latest = proofs.map(|proof| proof.role.map(|_| proof.stated_at)).max();
         match latest {
-            Some(at) => Some(at.map_or(Standing::WithoutRole, Standing::VouchedAt)),
+            Some(at) => Some(at.map_or(AccountStanding::WithoutRole, AccountStanding::VouchedAt)),
             // Releases before 0.3 stored no proofs.
             None => (is_made_for_account(user) || !user.accounts.is_empty())
-                .then_some(Standing::VouchedAt(user.created_at)),
+                .then_some(AccountStanding::VouchedAt(user.created_at)),
         }
     }
 }

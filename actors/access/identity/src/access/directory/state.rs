@@ -42,7 +42,7 @@ impl InvitationRecord {
 }
 
 #[derive(Debug, Default)]
-pub(in crate::access) struct Directory {
+pub(in crate::access) struct UserDirectory {
     pub rules: BTreeMap<RuleId, AccessRule>,
     pub users: BTreeMap<UserId, User>,
     /// The users to which accounts were linked, by the users that the accounts were before.
@@ -56,7 +56,7 @@ pub(in crate::access) struct Directory {
     pub proofs: HashMap<UserId, ProofRecord>,
 }
 
-impl Directory {
+impl UserDirectory {
     pub fn user_named(&self, name: &str) -> Result<&User, AccessError> {
         let found = self.users.values().find(|user| user.name == name);
         found.ok_or_else(|| AccessError::UserNotFound {

@@ -6,9 +6,9 @@ use troupe_protocol::access::{
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
 
-use super::proofs::{Met, ProofRecord};
+use super::proofs::{ProofRecord, StatementRecords};
 use super::provisioning::ProvisionedTrees;
-use super::state::{Directory, InvitationRecord};
+use super::state::{InvitationRecord, UserDirectory};
 use crate::access::AccessError;
 use crate::access::token::TokenHash;
 
@@ -118,8 +118,8 @@ impl DirectoryTrees {
         }
     }
 
-    pub fn read(&self) -> Result<Directory, StoreError> {
-        let mut directory = Directory::default();
+    pub fn read(&self) -> Result<UserDirectory, StoreError> {
+        let mut directory = UserDirectory::default();
         for record in self.rules.scan_prefix("") {
             let rule = record?.1;
             directory.rules.insert(rule.id, rule);
@@ -150,7 +150,7 @@ impl DirectoryTrees {
     }
 
     /// Takes a record that has changed.
-    pub fn take(&self, tree: &str, key: &str, directory: &mut Directory) -> Result<(), StoreError> {
+    pub fn take(&self, tree: &str, key: &str, directory: &mut UserDirectory) -> Result<(), StoreError> {
         match tree {
             RULES_TREE => match (self.rules.get(key)?, key.parse()) {
                 (Some(rule), _) => drop(directory.rules.insert(rule.id, rule)),
@@ -195,7 +195,7 @@ impl DirectoryTrees {
     pub fn put_met(
         &self,
         batch: &mut RecordBatch,
-        met: &Met,
+        met: &StatementRecords,
         before: Option<&User>,
     ) -> Result<(), AccessError> {
         match before {

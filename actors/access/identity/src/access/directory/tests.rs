@@ -9,7 +9,7 @@ use troupe_protocol::access::{
 };
 use troupe_protocol::time::Timestamp;
 
-use super::state::Directory;
+use super::state::UserDirectory;
 use crate::access::AccessError;
 
 mod proofs;
@@ -29,8 +29,8 @@ fn new_user(name: &str, groups: &[&str]) -> NewUser {
 }
 
 /// Ada of the group sales.
-fn directory() -> Directory {
-    let mut directory = Directory::default();
+fn directory() -> UserDirectory {
+    let mut directory = UserDirectory::default();
     let sales = NewGroup {
         name: "sales".to_owned(),
         claims: None,

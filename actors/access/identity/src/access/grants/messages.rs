@@ -13,7 +13,9 @@ use troupe_runtime::Reply;
 use troupe_runtime::clock;
 
 use super::key::NewGrant;
-use super::tokens::{ACCESS_TTL, AuthenticatedClient, CodeTerms, Exchange, Presented, Refusal};
+use super::tokens::{
+    ACCESS_TTL, AuthenticatedClient, CodeTerms, PresentedCredential, TokenRefusal, TokenRequest,
+};
 use crate::access::token::{Token, TokenHash, TokenKind};
 use crate::access::{AccessError, AccessHandle, AccessMessage};
 use crate::client_metadata::ClientMetadata;
@@ -39,7 +41,7 @@ pub enum GrantMessage {
     /// Exchange a code or a refresh token for a new pair of tokens.
     Exchange {
         id: KeyId,
-        exchange: Box<Exchange>,
+        exchange: Box<TokenRequest>,
         reply: Reply<Result<(), AccessError>>,
     },
     /// End a grant at the request of its client.
@@ -130,11 +132,11 @@ impl AccessHandle {
         redirect_uri: Option<&str>,
         verifier: &str,
     ) -> Result<GrantTokens, AccessError> {
-        Token::parse(TokenKind::GrantCode, code).ok_or(Refusal::Unknown)?;
+        Token::parse(TokenKind::GrantCode, code).ok_or(TokenRefusal::Unknown)?;
         if !VERIFIER_CHARS.contains(&verifier.len()) {
-            return Err(Refusal::Verifier.into());
+            return Err(TokenRefusal::Verifier.into());
         }
-        let presented = Presented::Code {
+        let presented = PresentedCredential::Code {
             redirect_uri: redirect_uri.map(str::to_owned),
             challenge: URL_SAFE_NO_PAD.encode(Sha256::digest(verifier.as_bytes())),
         };
@@ -151,8 +153,8 @@ impl AccessHandle {
         refresh: &str,
         client: AuthenticatedClient,
     ) -> Result<GrantTokens, AccessError> {
-        let family = Token::family_of(refresh).ok_or(Refusal::Unknown)?;
-        let presented = Presented::Refresh(TokenHash::of(refresh));
+        let family = Token::family_of(refresh).ok_or(TokenRefusal::Unknown)?;
+        let presented = PresentedCredential::Refresh(TokenHash::of(refresh));
         self.issue_tokens(refresh, client, presented, family).await
     }
 
@@ -169,7 +171,7 @@ impl AccessHandle {
         };
         let id = key.id;
         if key.grant.is_none_or(|grant| grant.client_id != client_id) {
-            return Err(Refusal::OtherClient.into());
+            return Err(TokenRefusal::OtherClient.into());
         }
         self.change(|reply| AccessMessage::Grant(GrantMessage::End { id, reply }))
             .await
@@ -191,13 +193,16 @@ impl AccessHandle {
         &self,
         code_or_token: &str,
         client: AuthenticatedClient,
-        presented: Presented,
+        presented: PresentedCredential,
         family: Token,
     ) -> Result<GrantTokens, AccessError> {
-        let (key, _) = self.find_grant(code_or_token).await?.ok_or(Refusal::Unknown)?;
+        let (key, _) = self
+            .find_grant(code_or_token)
+            .await?
+            .ok_or(TokenRefusal::Unknown)?;
         let access = Token::generate(TokenKind::Access)?;
         let refresh = family.new_member()?;
-        let exchange = Box::new(Exchange {
+        let exchange = Box::new(TokenRequest {
             client,
             presented,
             family: family.hash(),

@@ -20,7 +20,7 @@ mod tests;
 mod tokens;
 
 use secrecy::SecretString;
-use troupe_policy::audit::{Act, NewAuditEvent};
+use troupe_policy::audit::{AuditedAction, NewAuditEvent};
 use troupe_protocol::access::{KeyId, KeyInfo, Principal};
 use troupe_runtime::acting;
 use troupe_runtime::clock;
@@ -28,7 +28,7 @@ use troupe_store::{RecordBatch, StoreError};
 
 pub(super) use clients::ClientTree;
 pub use clients::RegisteredClient;
-pub(super) use index::{Grants, TokenIndex};
+pub(super) use index::{GrantIndex, TokenIndex};
 pub use key::NewGrant;
 pub use messages::{GrantMessage, GrantTokens, is_access_token};
 pub(super) use tokens::TokensRecord;
@@ -37,13 +37,13 @@ pub use tokens::{AuthenticatedClient, CodeTerms};
 use super::own_keys::KeyKind;
 use super::state::KeyRecord;
 use super::token::{Token, TokenKind};
-use super::{Access, AccessError};
-use tokens::{Ending, Exchange, Refusal};
+use super::{AccessActor, AccessError};
+use tokens::{GrantEnd, TokenRefusal, TokenRequest};
 
 /// The most grants that end in one round of tidying, during which other changes wait.
 const GRANTS_TIDIED_MAX: usize = 32;
 
-impl Access {
+impl AccessActor {
     pub(super) async fn handle_grant(&mut self, message: GrantMessage) {
         match message {
             GrantMessage::Check { by, grant, reply } => {
@@ -104,23 +104,23 @@ impl Access {
     }
 
     /// Stores a new pair of tokens for a code or a refresh token, or ends the grant if that was used before.
-    async fn exchange(&mut self, id: KeyId, exchange: &Exchange) -> Result<(), AccessError> {
+    async fn exchange(&mut self, id: KeyId, exchange: &TokenRequest) -> Result<(), AccessError> {
         let client_id = exchange.client.id.as_str();
         let ending = self
             .change(|access, batch| {
                 let key = access.kept.read_key(batch, id)?;
                 let (Some(mut key), Some(mut tokens)) = (key, access.read_tokens(batch, id)?) else {
-                    return Err(Refusal::Unknown.into());
+                    return Err(TokenRefusal::Unknown.into());
                 };
                 if key
                     .grant
                     .as_ref()
                     .is_none_or(|grant| grant.client_id != client_id)
                 {
-                    return Err(Refusal::OtherClient.into());
+                    return Err(TokenRefusal::OtherClient.into());
                 }
                 if key.has_expired(clock::now()) || access.state.principal_of_key(&key).is_none() {
-                    return Err(Refusal::Inactive.into());
+                    return Err(TokenRefusal::Inactive.into());
                 }
                 match tokens.exchange(exchange, clock::now()) {
                     Ok(()) => {
@@ -134,7 +134,7 @@ impl Access {
                         }
                         Ok(None)
                     }
-                    Err(Refusal::Ends(ending)) => {
+                    Err(TokenRefusal::Ends(ending)) => {
                         access.remove_grant(batch, &key, ending);
                         Ok(Some(ending))
                     }
@@ -143,7 +143,7 @@ impl Access {
             })
             .await?;
         match ending {
-            Some(ending) => Err(Refusal::Ends(ending).into()),
+            Some(ending) => Err(TokenRefusal::Ends(ending).into()),
             None => Ok(()),
         }
     }
@@ -151,7 +151,7 @@ impl Access {
     async fn end_grant(&mut self, id: KeyId) -> Result<(), AccessError> {
         self.change(|access, batch| {
             if let Some(key) = access.kept.read_key(batch, id)? {
-                access.remove_grant(batch, &key, Ending::ByClient);
+                access.remove_grant(batch, &key, GrantEnd::ByClient);
             }
             Ok(())
         })
@@ -173,7 +173,7 @@ impl Access {
                     return Ok(());
                 };
                 // Another node may have renewed the tokens meanwhile.
-                if let Some(ending) = Ending::of(&key, tokens.as_ref(), clock::now()) {
+                if let Some(ending) = GrantEnd::of(&key, tokens.as_ref(), clock::now()) {
                     access.remove_grant(batch, &key, ending);
                 }
                 Ok(())
@@ -194,15 +194,15 @@ impl Access {
     }
 
     /// Removes a grant. The audit entry of the write gives the reason.
-    fn remove_grant(&self, batch: &mut RecordBatch, key: &KeyRecord, ending: Ending) {
+    fn remove_grant(&self, batch: &mut RecordBatch, key: &KeyRecord, ending: GrantEnd) {
         let by = match ending {
-            Ending::ByClient => self
+            GrantEnd::ByClient => self
                 .state
                 .principal_of_key(key)
                 .unwrap_or_else(|| key.principal()),
             _ => Principal::node(),
         };
-        Act::begin(NewAuditEvent::new(&by, "key.revoke", &key.name).detail(ending));
+        AuditedAction::begin(NewAuditEvent::new(&by, "key.revoke", &key.name).detail(ending));
         self.kept.remove_key(batch, key);
     }
 }

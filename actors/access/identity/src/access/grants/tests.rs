@@ -5,15 +5,15 @@ use std::time::Duration;
 use troupe_protocol::time::Timestamp;
 
 use super::tokens::{
-    ACCESS_TTL, CODE_TTL, CodeTerms, Ending, Exchange, GRACE, IDLE_MAX, PAIRS_MAX, Presented, RENEWALS_MAX,
-    Refusal, TokensRecord,
+    ACCESS_TTL, CODE_TTL, CodeTerms, GRACE, GrantEnd, IDLE_MAX, PAIRS_MAX, PresentedCredential, RENEWALS_MAX,
+    TokenRefusal, TokenRequest, TokensRecord,
 };
 use crate::access::token::TokenHash;
 
 const BACK: &str = "https://app.example/back";
 const START: Duration = Duration::ZERO;
 const MOMENT: Duration = Duration::from_millis(1);
-const REUSED: Result<(), Refusal> = Err(Refusal::Ends(Ending::RefreshReused));
+const REUSED: Result<(), TokenRefusal> = Err(TokenRefusal::Ends(GrantEnd::RefreshReused));
 
 fn at(time: Duration) -> Timestamp {
     Timestamp::from_unix_ms(time.as_millis().try_into().unwrap())
@@ -28,8 +28,8 @@ fn consented() -> TokensRecord {
     TokensRecord::new(TokenHash::of("key"), TokenHash::of("code"), terms, at(START))
 }
 
-fn exchange(presented: Presented, new: &str) -> Exchange {
-    Exchange {
+fn exchange(presented: PresentedCredential, new: &str) -> TokenRequest {
+    TokenRequest {
         client: super::AuthenticatedClient {
             id: "client".to_owned(),
             document: None,
@@ -42,8 +42,8 @@ fn exchange(presented: Presented, new: &str) -> Exchange {
     }
 }
 
-fn redeem(tokens: &mut TokensRecord, uri: &str, challenge: &str, time: Duration) -> Result<(), Refusal> {
-    let code = Presented::Code {
+fn redeem(tokens: &mut TokensRecord, uri: &str, challenge: &str, time: Duration) -> Result<(), TokenRefusal> {
+    let code = PresentedCredential::Code {
         redirect_uri: Some(uri.to_owned()),
         challenge: challenge.to_owned(),
     };
@@ -56,27 +56,30 @@ fn redeemed() -> TokensRecord {
     tokens
 }
 
-fn renew(tokens: &mut TokensRecord, old: &str, new: &str, time: Duration) -> Result<(), Refusal> {
-    tokens.exchange(&exchange(Presented::Refresh(TokenHash::of(old)), new), at(time))
+fn renew(tokens: &mut TokensRecord, old: &str, new: &str, time: Duration) -> Result<(), TokenRefusal> {
+    tokens.exchange(
+        &exchange(PresentedCredential::Refresh(TokenHash::of(old)), new),
+        at(time),
+    )
 }
 
 #[test]
 fn a_code_works_once_in_time_and_on_its_terms() {
     let tokens = &mut consented();
-    assert_eq!(redeem(tokens, BACK, "other", START), Err(Refusal::Verifier));
+    assert_eq!(redeem(tokens, BACK, "other", START), Err(TokenRefusal::Verifier));
     assert_eq!(
         redeem(tokens, "https://app.example/other", "challenge", START),
-        Err(Refusal::OtherRedirect)
+        Err(TokenRefusal::OtherRedirect)
     );
     assert_eq!(
         redeem(tokens, BACK, "challenge", CODE_TTL),
-        Err(Refusal::Ends(Ending::NotRedeemed))
+        Err(TokenRefusal::Ends(GrantEnd::NotRedeemed))
     );
     assert_eq!(redeem(tokens, BACK, "challenge", START), Ok(()));
-    assert_eq!(redeem(tokens, BACK, "other", START), Err(Refusal::Verifier));
+    assert_eq!(redeem(tokens, BACK, "other", START), Err(TokenRefusal::Verifier));
     assert_eq!(
         redeem(tokens, BACK, "challenge", START),
-        Err(Refusal::Ends(Ending::CodeReused))
+        Err(TokenRefusal::Ends(GrantEnd::CodeReused))
     );
 }
 
@@ -97,7 +100,7 @@ fn a_grant_ends_without_renewals() {
     assert_eq!(renew(&mut redeemed(), "first", "a", IDLE_MAX - MOMENT), Ok(()));
     assert_eq!(
         renew(&mut redeemed(), "first", "a", IDLE_MAX),
-        Err(Refusal::Ends(Ending::Idle))
+        Err(TokenRefusal::Ends(GrantEnd::Idle))
     );
 }
 
@@ -111,7 +114,7 @@ fn renewals_and_pairs_are_bounded_and_processes_that_renew_at_once_stay_signed_i
             assert_eq!(renew(tokens, &shared, &format!("{hour} {process}"), time), Ok(()));
             assert!(tokens.pairs.len() <= PAIRS_MAX);
         }
-        assert_eq!(renew(tokens, &shared, "more", time), Err(Refusal::TooOften));
+        assert_eq!(renew(tokens, &shared, "more", time), Err(TokenRefusal::TooOften));
         shared = format!("{hour} 0");
     }
     for process in 0..RENEWALS_MAX {

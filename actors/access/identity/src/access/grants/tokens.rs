@@ -61,11 +61,11 @@ pub(in crate::access) struct TokensRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) family: Option<TokenHash>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) pairs: Vec<Pair>,
+    pub(super) pairs: Vec<TokenPair>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Pair {
+pub(super) struct TokenPair {
     pub access: TokenHash,
     refresh: TokenHash,
     pub issued_at: Timestamp,
@@ -75,24 +75,24 @@ pub(super) struct Pair {
 }
 
 /// A request for a new pair of tokens.
-pub struct Exchange {
+pub struct TokenRequest {
     pub(super) client: AuthenticatedClient,
-    pub(super) presented: Presented,
+    pub(super) presented: PresentedCredential,
     pub(super) family: TokenHash,
     pub(super) access: TokenHash,
     pub(super) refresh: TokenHash,
 }
 
-impl Exchange {
+impl TokenRequest {
     /// Whether only the client's site gets the tokens of this grant.
     pub(super) fn verifies_client(&self) -> bool {
-        matches!(self.presented, Presented::Code { .. })
+        matches!(self.presented, PresentedCredential::Code { .. })
             && self.client.has_signed
             && self.client.document.is_some()
     }
 }
 
-pub(super) enum Presented {
+pub(super) enum PresentedCredential {
     /// The grant's code, with the challenge that follows from the client's verifier.
     Code {
         redirect_uri: Option<String>,
@@ -104,7 +104,7 @@ pub(super) enum Presented {
 
 /// Why a grant ends, other than by the revocation of its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub(super) enum Ending {
+pub(super) enum GrantEnd {
     #[error("the authorization code was used twice")]
     CodeReused,
     #[error("a refresh token was used after it had been replaced")]
@@ -123,7 +123,7 @@ pub(super) enum Ending {
 
 /// Why a client gets no tokens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub(super) enum Refusal {
+pub(super) enum TokenRefusal {
     #[error("the code or token is unknown, or its grant has ended; sign in again")]
     Unknown,
     #[error("the code or token was issued to another client")]
@@ -137,20 +137,20 @@ pub(super) enum Refusal {
     #[error("the tokens were renewed {RENEWALS_MAX} times within a minute; retry later")]
     TooOften,
     #[error("the grant has ended, because {0}; sign in again")]
-    Ends(Ending),
+    Ends(GrantEnd),
 }
 
-impl From<Refusal> for AccessError {
-    fn from(refusal: Refusal) -> Self {
+impl From<TokenRefusal> for AccessError {
+    fn from(refusal: TokenRefusal) -> Self {
         match refusal {
             // A client discards its tokens after `invalid_grant`.
-            Refusal::TooOften => Self::TooMany(refusal.to_string()),
+            TokenRefusal::TooOften => Self::TooMany(refusal.to_string()),
             _ => Self::Grant(refusal.to_string()),
         }
     }
 }
 
-impl Ending {
+impl GrantEnd {
     /// Why the grant of this key can no longer be used, if so.
     pub(super) fn of(key: &KeyRecord, tokens: Option<&TokensRecord>, now: Timestamp) -> Option<Self> {
         match tokens {
@@ -173,27 +173,27 @@ impl TokensRecord {
         }
     }
 
-    fn lapse(&self, now: Timestamp) -> Option<Ending> {
+    fn lapse(&self, now: Timestamp) -> Option<GrantEnd> {
         match self.family {
-            None => (now >= self.renewed_at.plus(CODE_TTL)).then_some(Ending::NotRedeemed),
-            Some(_) => (now >= self.renewed_at.plus(IDLE_MAX)).then_some(Ending::Idle),
+            None => (now >= self.renewed_at.plus(CODE_TTL)).then_some(GrantEnd::NotRedeemed),
+            Some(_) => (now >= self.renewed_at.plus(IDLE_MAX)).then_some(GrantEnd::Idle),
         }
     }
 
     /// Adds the new pair, if the code or refresh token still works.
-    pub(super) fn exchange(&mut self, exchange: &Exchange, now: Timestamp) -> Result<(), Refusal> {
+    pub(super) fn exchange(&mut self, exchange: &TokenRequest, now: Timestamp) -> Result<(), TokenRefusal> {
         if let Some(ending) = self.lapse(now) {
-            return Err(Refusal::Ends(ending));
+            return Err(TokenRefusal::Ends(ending));
         }
         match &exchange.presented {
-            Presented::Code {
+            PresentedCredential::Code {
                 redirect_uri,
                 challenge,
             } => self.check_code(redirect_uri.as_deref(), challenge)?,
-            Presented::Refresh(hash) => self.use_refresh(hash, now)?,
+            PresentedCredential::Refresh(hash) => self.use_refresh(hash, now)?,
         }
         self.make_room(now);
-        self.pairs.push(Pair {
+        self.pairs.push(TokenPair {
             access: exchange.access,
             refresh: exchange.refresh,
             issued_at: now,
@@ -205,31 +205,31 @@ impl TokensRecord {
         Ok(())
     }
 
-    fn check_code(&self, redirect_uri: Option<&str>, challenge: &str) -> Result<(), Refusal> {
+    fn check_code(&self, redirect_uri: Option<&str>, challenge: &str) -> Result<(), TokenRefusal> {
         if !bool::from(challenge.as_bytes().ct_eq(self.terms.challenge.as_bytes())) {
-            return Err(Refusal::Verifier);
+            return Err(TokenRefusal::Verifier);
         }
         let is_same =
             |uri: &str| Url::parse(uri).is_ok_and(|uri| Ok(uri) == Url::parse(&self.terms.redirect_uri));
         if !redirect_uri.is_none_or(is_same) {
-            return Err(Refusal::OtherRedirect);
+            return Err(TokenRefusal::OtherRedirect);
         }
         // Last, so that a code from a browser's history is not enough to end the grant.
         match self.family {
-            Some(_) => Err(Refusal::Ends(Ending::CodeReused)),
+            Some(_) => Err(TokenRefusal::Ends(GrantEnd::CodeReused)),
             None => Ok(()),
         }
     }
 
-    fn use_refresh(&mut self, hash: &TokenHash, now: Timestamp) -> Result<(), Refusal> {
+    fn use_refresh(&mut self, hash: &TokenHash, now: Timestamp) -> Result<(), TokenRefusal> {
         let pairs = self.pairs.iter();
         let renewals = pairs.filter(|pair| now < pair.issued_at.plus(GRACE)).count();
         let pair = self.pairs.iter_mut().find(|pair| pair.refresh.matches(hash));
         let Some(pair) = pair.filter(|pair| !pair.is_spent(now)) else {
-            return Err(Refusal::Ends(Ending::RefreshReused));
+            return Err(TokenRefusal::Ends(GrantEnd::RefreshReused));
         };
         if renewals >= RENEWALS_MAX {
-            return Err(Refusal::TooOften);
+            return Err(TokenRefusal::TooOften);
         }
         pair.used_at.get_or_insert(now);
         Ok(())
@@ -246,7 +246,7 @@ impl TokensRecord {
     }
 }
 
-impl Pair {
+impl TokenPair {
     fn is_spent(&self, now: Timestamp) -> bool {
         self.used_at.is_some_and(|at| now >= at.plus(GRACE))
     }

@@ -3,7 +3,7 @@
 use troupe_protocol::access::{Principal, UserId};
 use troupe_protocol::time::Timestamp;
 
-use super::{AccessState, Expired, FreshUsage, SESSION_WRITE_AFTER_MS, principal_of_user};
+use super::{AccessState, ExpiredCredentials, FreshUsage, SESSION_WRITE_AFTER_MS, principal_of_user};
 use crate::access::AccessError;
 use crate::access::session::{SessionOwner, SessionRecord};
 use crate::access::token::{Token, TokenHash};
@@ -82,7 +82,7 @@ impl AccessState {
     }
 
     /// Expired sessions and login codes. Uses at this node that are not stored yet count.
-    pub(in crate::access) fn expired(&self, view: &AccessView, now: Timestamp) -> Expired {
+    pub(in crate::access) fn expired(&self, view: &AccessView, now: Timestamp) -> ExpiredCredentials {
         let is_over = |session: &&SessionRecord| {
             let seen = view.current_session(&session.hash);
             let expired = seen.as_ref().unwrap_or(session).has_expired(now);
@@ -90,7 +90,7 @@ impl AccessState {
         };
         let sessions = self.sessions.values().filter(is_over);
         let codes = self.login_codes.values().filter(|code| code.has_expired(now));
-        Expired {
+        ExpiredCredentials {
             sessions: sessions.map(|session| session.hash).collect(),
             codes: codes.map(|code| code.hash).collect(),
         }

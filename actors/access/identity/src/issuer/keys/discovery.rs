@@ -9,7 +9,7 @@ use troupe_outbound::http_client::{self, NotFetched};
 use url::Url;
 
 use super::Keys;
-use crate::issuer::Provider;
+use crate::issuer::ProviderKind;
 use crate::issuer::claims::is_same_issuer;
 use crate::signing_keys;
 
@@ -17,13 +17,13 @@ const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
 const DOCUMENT_BYTES_MAX: usize = 256 * 1024;
 
 /// Why a fetch failed.
-pub struct Failure {
+pub struct DiscoveryFailure {
     pub reason: String,
     /// The pause that the server requested.
     pub requested: Option<Duration>,
 }
 
-impl From<String> for Failure {
+impl From<String> for DiscoveryFailure {
     fn from(reason: String) -> Self {
         Self {
             reason,
@@ -34,7 +34,7 @@ impl From<String> for Failure {
 
 /// The metadata of an authorization server (RFC 8414, section 2; OpenID Connect Discovery 1.0, section 3).
 #[derive(Deserialize)]
-struct Metadata {
+struct IssuerMetadata {
     issuer: String,
     jwks_uri: Option<Url>,
     authorization_endpoint: Option<Url>,
@@ -48,7 +48,7 @@ struct Metadata {
     id_token_signing_alg_values_supported: Option<Vec<String>>,
 }
 
-impl Metadata {
+impl IssuerMetadata {
     /// An address without encryption.
     fn open_address(&self) -> Option<&Url> {
         let addresses = [
@@ -98,16 +98,16 @@ fn of_github(issuer: &Url) -> Keys {
 }
 
 /// Fetches the metadata of the server, and the keys from the address in the metadata.
-pub(super) async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, Failure> {
+pub(super) async fn fetch(issuer: &str, provider: &ProviderKind) -> Result<Keys, DiscoveryFailure> {
     let address = Url::parse(issuer)
         .map_err(|error| format!("oauth.issuer is {issuer:?}, which is not a valid URL ({error})"))?;
-    if matches!(provider, Provider::GitHub { .. }) {
+    if matches!(provider, ProviderKind::GitHub { .. }) {
         return Ok(of_github(&address));
     }
     let mut why = Vec::new();
     let mut other_name = None;
     for metadata_address in metadata_addresses(&address) {
-        match get::<Metadata>(&metadata_address).await {
+        match get::<IssuerMetadata>(&metadata_address).await {
             Ok(metadata) if is_same_issuer(&metadata.issuer, issuer) => {
                 if address.scheme() == "https"
                     && let Some(open) = metadata.open_address()
@@ -151,11 +151,11 @@ pub(super) async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, Fai
         .into())
 }
 
-async fn get<T: DeserializeOwned>(address: &Url) -> Result<T, Failure> {
+async fn get<T: DeserializeOwned>(address: &Url) -> Result<T, DiscoveryFailure> {
     let fetched = http_client::fetch(address.clone(), ANSWERED_WITHIN, DOCUMENT_BYTES_MAX).await;
     let (body, _) = fetched.map_err(|error| match error {
         NotFetched::Unreachable(reason) => format!("the request to {address} failed ({reason})").into(),
-        NotFetched::Status(_, requested) => Failure {
+        NotFetched::Status(_, requested) => DiscoveryFailure {
             reason: format!("the request to {address} failed ({error})"),
             requested,
         },

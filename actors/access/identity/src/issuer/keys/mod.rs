@@ -14,8 +14,8 @@ use tokio::sync::watch;
 use troupe_protocol::retry::Backoff;
 use url::Url;
 
-use self::discovery::{Failure, fetch};
-use super::{Provider, TokenError};
+use self::discovery::{DiscoveryFailure, fetch};
+use super::{ProviderKind, TokenError};
 use crate::signing_keys;
 use troupe_runtime::{Actor, ActorError, Context, Mailbox, TimerHandle};
 
@@ -76,7 +76,7 @@ pub(super) enum KeysMessage {
     /// Fetch the keys, once the pause is over.
     Renew,
     /// They were fetched, or not.
-    Fetched(Result<Box<Keys>, Failure>),
+    Fetched(Result<Box<Keys>, DiscoveryFailure>),
     /// The pause after a fetch is over.
     Rested,
 }
@@ -120,7 +120,7 @@ impl KeysHandle {
 }
 
 /// What the actor is doing.
-enum Phase {
+enum RefreshPhase {
     Fetching,
     Resting,
     /// Until this timer ends or new keys are requested.
@@ -129,9 +129,9 @@ enum Phase {
 
 pub(super) struct IssuerKeys {
     issuer: String,
-    provider: Provider,
+    provider: ProviderKind,
     known: Arc<watch::Sender<FetchedKeys>>,
-    phase: Phase,
+    phase: RefreshPhase,
     /// New keys were requested since the last fetch began.
     is_wanted: bool,
     /// Failed fetches in a row.
@@ -139,22 +139,22 @@ pub(super) struct IssuerKeys {
 }
 
 impl IssuerKeys {
-    pub fn new(issuer: String, provider: Provider, known: Arc<watch::Sender<FetchedKeys>>) -> Self {
+    pub fn new(issuer: String, provider: ProviderKind, known: Arc<watch::Sender<FetchedKeys>>) -> Self {
         Self {
             issuer,
             provider,
             known,
-            phase: Phase::Resting,
+            phase: RefreshPhase::Resting,
             is_wanted: false,
             failures: 0,
         }
     }
 
     fn fetch(&mut self, ctx: &Context<Self>) {
-        if let Phase::Idle(timer) = &self.phase {
+        if let RefreshPhase::Idle(timer) = &self.phase {
             timer.cancel();
         }
-        self.phase = Phase::Fetching;
+        self.phase = RefreshPhase::Fetching;
         self.is_wanted = false;
         self.known.send_modify(|known| known.is_held_back = false);
         let issuer = self.issuer.clone();
@@ -178,8 +178,8 @@ impl IssuerKeys {
         });
     }
 
-    fn publish(&self, fetched: Result<Keys, Failure>) {
-        if let Err(Failure { reason: error, .. }) = &fetched {
+    fn publish(&self, fetched: Result<Keys, DiscoveryFailure>) {
+        if let Err(DiscoveryFailure { reason: error, .. }) = &fetched {
             tracing::warn!(
                 issuer = self.issuer,
                 error,
@@ -208,7 +208,7 @@ impl Actor for IssuerKeys {
 
     async fn handle(&mut self, message: KeysMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            KeysMessage::Renew if matches!(self.phase, Phase::Idle(_)) => self.fetch(ctx),
+            KeysMessage::Renew if matches!(self.phase, RefreshPhase::Idle(_)) => self.fetch(ctx),
             KeysMessage::Renew => self.is_wanted = true,
             KeysMessage::Fetched(fetched) => {
                 let requested = fetched.as_ref().err().and_then(|failure| failure.requested);
@@ -223,14 +223,14 @@ impl Actor for IssuerKeys {
                     self.failures.saturating_add(1)
                 };
                 self.publish(fetched.map(|keys| *keys));
-                self.phase = Phase::Resting;
+                self.phase = RefreshPhase::Resting;
                 let _timer = ctx.send_after(rest, KeysMessage::Rested);
             }
             KeysMessage::Rested if self.is_wanted => self.fetch(ctx),
             KeysMessage::Rested => {
                 let retries = self.failures.checked_sub(1);
                 let pause = retries.map_or(RENEWED_EVERY, |retries| BACKOFF.pause(retries, fastrand::f64()));
-                self.phase = Phase::Idle(ctx.send_after(pause, KeysMessage::Renew));
+                self.phase = RefreshPhase::Idle(ctx.send_after(pause, KeysMessage::Renew));
             }
         }
         Ok(())

@@ -37,7 +37,7 @@ pub(super) struct VaultClient {
 }
 
 /// What the server answered. The body may contain a secret.
-pub(super) struct Answer {
+pub(super) struct VaultResponse {
     pub status: StatusCode,
     pub body: Zeroizing<Vec<u8>>,
     headers: HeaderMap,
@@ -49,7 +49,7 @@ struct ErrorAnswer {
     errors: Vec<String>,
 }
 
-impl Answer {
+impl VaultResponse {
     /// Why the server refuses, in one line.
     pub fn reason(&self) -> String {
         let status = self.status.as_u16();
@@ -141,7 +141,7 @@ impl VaultClient {
         token: Option<&SecretString>,
         body: Option<&str>,
         deadline: Deadline,
-    ) -> Result<Answer, SourceFailure> {
+    ) -> Result<VaultResponse, SourceFailure> {
         let mut attempt = 1;
         loop {
             let answer = self
@@ -164,7 +164,7 @@ impl VaultClient {
         token: Option<&SecretString>,
         body: Option<&str>,
         deadline: Deadline,
-    ) -> Result<Answer, SourceFailure> {
+    ) -> Result<VaultResponse, SourceFailure> {
         let unavailable = |reason: &str| SourceFailure::Unavailable(reason.to_owned());
         let mut request = self
             .http
@@ -198,7 +198,7 @@ impl VaultClient {
         let body = body_of(response, ANSWER_BYTES_MAX).await;
         let body = body
             .map_err(|error| unavailable(&format!("the response of the source cannot be read ({error})")))?;
-        Ok(Answer {
+        Ok(VaultResponse {
             status,
             body: Zeroizing::new(body),
             headers,

@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use troupe_runtime::clock;
 
-use super::client::Answer;
+use super::client::VaultResponse;
 use crate::secret_sources::SourceFailure;
 
 const HOUR_MS: i64 = 60 * 60 * 1_000;
@@ -44,8 +44,8 @@ impl LockoutGuard {
         path: &str,
         body: &str,
         file: Option<&Path>,
-        send: impl Future<Output = Result<Answer, SourceFailure>>,
-    ) -> Result<Answer, SourceFailure> {
+        send: impl Future<Output = Result<VaultResponse, SourceFailure>>,
+    ) -> Result<VaultResponse, SourceFailure> {
         let saved_at = match file {
             Some(file) => tokio::fs::metadata(file)
                 .await

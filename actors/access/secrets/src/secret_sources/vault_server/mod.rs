@@ -21,7 +21,7 @@ use troupe_runtime::Deadline;
 
 use super::settings::{VaultLogin, VaultServerSettings};
 use super::{SourceFailure, value};
-use client::{Answer, VaultClient};
+use client::{VaultClient, VaultResponse};
 use engine::KvVersion;
 use lockout::LockoutGuard;
 use login::Login;
@@ -99,7 +99,7 @@ impl VaultServer {
     }
 
     /// The answer to the request for a secret. A token that ended is replaced.
-    async fn get_secret(&self, path: &str, deadline: Deadline) -> Result<Answer, SourceFailure> {
+    async fn get_secret(&self, path: &str, deadline: Deadline) -> Result<VaultResponse, SourceFailure> {
         let token = self.token(deadline).await?;
         let answer = self.get(path, &token, deadline).await?;
         // The server answers an ended token and a path that the policy denies alike.
@@ -173,7 +173,7 @@ impl VaultServer {
         path: &str,
         token: &SecretString,
         deadline: Deadline,
-    ) -> Result<Answer, SourceFailure> {
+    ) -> Result<VaultResponse, SourceFailure> {
         self.client
             .send(Method::GET, path, Some(token), None, deadline)
             .await

@@ -3,7 +3,7 @@
 use super::*;
 
 const APPROVE: ApprovalChoice<'_> = ApprovalChoice::Approve { rejected: &[] };
-const THINK: [Effect; 1] = [Effect::Think { may_call: true }];
+const THINK: [TurnEffect; 1] = [TurnEffect::Think { may_call: true }];
 
 fn paused(calls: Vec<PlannedCall>) -> Played {
     let mut played = Played::new().with_model();
@@ -29,12 +29,12 @@ fn a_decision_continues_the_same_turn_for_each_call() {
         let request = played.state.open_request().unwrap();
         assert_eq!((request.number, request.said.as_str()), (0, "I will."));
         let effects = played.decide(ApprovalChoice::Approve { rejected: &[1] });
-        assert_eq!(effects, [Effect::Call { number: 0 }]);
+        assert_eq!(effects, [TurnEffect::Call { number: 0 }]);
         assert_eq!(
             (played.last().answer.as_str(), &played.last().approval),
             ("I will.", &None)
         );
-        assert_eq!(played.answered("sent"), [Effect::Call { number: 1 }]);
+        assert_eq!(played.answered("sent"), [TurnEffect::Call { number: 1 }]);
         assert_eq!(played.call_answered(1, "printed"), THINK);
         assert_eq!(
             [0, 1, 2].map(|number| played.tool(number)),
@@ -54,7 +54,7 @@ fn a_late_decision_is_asked_for_again() {
     played.now_ms = 601_000;
     assert_eq!(played.decide(APPROVE), []);
     assert_eq!(played.state.open_request().unwrap().number, 1);
-    assert_eq!(played.decide(APPROVE), [Effect::Call { number: 0 }]);
+    assert_eq!(played.decide(APPROVE), [TurnEffect::Call { number: 0 }]);
 }
 
 #[test]
@@ -100,17 +100,17 @@ fn a_script_continues_after_its_calls_with_a_decision_or_a_message() {
         } else {
             played.decide(APPROVE)
         };
-        assert_eq!(effects, [Effect::Call { number: 2 }]);
+        assert_eq!(effects, [TurnEffect::Call { number: 2 }]);
         // The second call is cancelled, and the script learns of both.
         let effects = played.state.call_failed(2, failure(false, false));
-        assert_eq!(played.play(effects), [Effect::Call { number: 0 }]);
+        assert_eq!(played.play(effects), [TurnEffect::Call { number: 0 }]);
         let scripts: Vec<_> = played.last().calls.iter().map(|call| call.script).collect();
         assert_eq!(scripts, [None, None, Some(0), Some(0)]);
         assert_eq!(
             played.crashed().with_model().play_resumed(),
-            [Effect::Call { number: 0 }]
+            [TurnEffect::Call { number: 0 }]
         );
-        assert_eq!(played.answered("none sent"), [Effect::Call { number: 1 }]);
+        assert_eq!(played.answered("none sent"), [TurnEffect::Call { number: 1 }]);
         assert_eq!(played.call_answered(1, "seen"), THINK);
     }
 }

@@ -14,7 +14,7 @@ fn calls_that_do_not_need_each_other_run_at_once_and_are_answered_together() {
     assert!(
         matches!(
             effects.as_slice(),
-            [Effect::Call { number: 0 }, Effect::Call { number: 1 }]
+            [TurnEffect::Call { number: 0 }, TurnEffect::Call { number: 1 }]
         ),
         "{effects:?}"
     );
@@ -23,7 +23,7 @@ fn calls_that_do_not_need_each_other_run_at_once_and_are_answered_together() {
     let mut again = played.crashed();
     let effects = again.state.resume(|_| false);
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number: 0 }]),
+        matches!(effects.as_slice(), [TurnEffect::Call { number: 0 }]),
         "the other is not made again: {effects:?}"
     );
     for mut played in [played, again] {
@@ -45,7 +45,7 @@ fn what_comes_with_a_change_is_done_after_it_and_not_if_it_failed() {
     played.routed(calls_of(vec![asking("send"), planned("list", json!({}), true)]));
     let effects = played.say("yes");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number: 0 }]),
+        matches!(effects.as_slice(), [TurnEffect::Call { number: 0 }]),
         "{effects:?}"
     );
     let mut failed = played.crashed();
@@ -59,12 +59,12 @@ fn what_comes_with_a_change_is_done_after_it_and_not_if_it_failed() {
 
     let effects = played.answered("sent");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number: 1 }]),
+        matches!(effects.as_slice(), [TurnEffect::Call { number: 1 }]),
         "{effects:?}"
     );
     let effects = played.crashed().play_resumed();
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number: 1 }]),
+        matches!(effects.as_slice(), [TurnEffect::Call { number: 1 }]),
         "{effects:?}"
     );
     played.call_answered(1, "one message");
@@ -92,7 +92,7 @@ fn a_change_comes_before_what_is_asked_with_it_though_nobody_is_asked() {
     ];
     let effects = played.routed(calls_of(calls));
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number: 0 }]),
+        matches!(effects.as_slice(), [TurnEffect::Call { number: 0 }]),
         "{effects:?}"
     );
 
@@ -110,7 +110,7 @@ fn a_change_comes_before_what_is_asked_with_it_though_nobody_is_asked() {
         played.call_answered(number - 1, "done");
         let effects = played.crashed().play_resumed();
         assert!(
-            matches!(effects.as_slice(), [Effect::Call { number: next }] if *next == number),
+            matches!(effects.as_slice(), [TurnEffect::Call { number: next }] if *next == number),
             "{effects:?}"
         );
     }
@@ -136,7 +136,7 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
     let mut denied = played.crashed();
     let effects = denied.say("no");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number }] if denied.tool(*number) == "now"),
+        matches!(effects.as_slice(), [TurnEffect::Call { number }] if denied.tool(*number) == "now"),
         "{effects:?}"
     );
     denied.call_answered(0, "21:30");
@@ -148,7 +148,10 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
     assert_eq!(denied.last().status, TurnStatus::Answered);
 
     let mut other = played.crashed();
-    assert!(matches!(other.say("what is new?").as_slice(), [Effect::Judge]));
+    assert!(matches!(
+        other.say("what is new?").as_slice(),
+        [TurnEffect::Judge]
+    ));
 
     let mut late = played.crashed();
     late.now_ms = 601_000;
@@ -161,13 +164,13 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
 
     let effects = played.say("yes");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number }] if played.tool(*number) == "now"),
+        matches!(effects.as_slice(), [TurnEffect::Call { number }] if played.tool(*number) == "now"),
         "{effects:?}"
     );
     assert!(!played.state.waits_for_approval(played.last().id, 0));
     let effects = played.answered("21:30");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number }] if played.tool(*number) == "send"),
+        matches!(effects.as_slice(), [TurnEffect::Call { number }] if played.tool(*number) == "send"),
         "{effects:?}"
     );
     let mut again = played.crashed();
@@ -224,7 +227,7 @@ fn what_the_operator_denies_is_never_called() {
 fn calls_behind_an_answer_are_listed_within_one_write() {
     let mut played = Played::new();
     played.say("when do we close on Saturdays?");
-    let read = |text: &str| Read {
+    let read = |text: &str| ReadCall {
         server: "files".to_owned(),
         tool: "read".to_owned(),
         arguments: json!({"path": "/data/hours.md"}).as_object().unwrap().clone(),
@@ -232,10 +235,10 @@ fn calls_behind_an_answer_are_listed_within_one_write() {
         duration_ms: 3,
     };
     let long = "x".repeat(30_000);
-    let ending = Ending {
+    let ending = TurnEnding {
         sources: vec![read("Saturday: until noon"), read(&long), read(&long)],
         confidence: 0.8,
-        ..Ending::new(TurnStatus::Answered, "Until noon.".to_owned())
+        ..TurnEnding::new(TurnStatus::Answered, "Until noon.".to_owned())
     };
     assert!(played.routed(Response::Ended(Box::new(ending))).is_empty());
     let turn = played.last();

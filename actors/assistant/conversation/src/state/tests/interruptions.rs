@@ -29,7 +29,7 @@ fn a_call_that_waited_for_approval_is_made_after_a_crash() {
     let mut again = played.crashed();
     let effects = again.state.resume(|call| call.tool == "send");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number }] if again.tool(*number) == "send"),
+        matches!(effects.as_slice(), [TurnEffect::Call { number }] if again.tool(*number) == "send"),
         "{effects:?}"
     );
     again.answered("sent");
@@ -44,7 +44,7 @@ fn a_harmless_call_is_made_again_after_a_crash() {
     let mut again = played.crashed();
     let effects = again.state.resume(|_| false);
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number }] if again.tool(*number) == "look"),
+        matches!(effects.as_slice(), [TurnEffect::Call { number }] if again.tool(*number) == "look"),
         "{effects:?}"
     );
     again.answered("seen");
@@ -57,7 +57,7 @@ fn a_crash_at_any_other_step_goes_on_from_there() {
     played.say("look");
     let effects = played.crashed().state.resume(|_| false);
     assert!(
-        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
+        matches!(effects.as_slice(), [TurnEffect::Think { may_call: true }]),
         "{effects:?}"
     );
 
@@ -102,7 +102,7 @@ fn cancelling_says_what_may_have_happened() {
     played.say("go");
     played.routed(call("go", json!({}), false));
     let effects = played.state.cancelled();
-    assert_eq!(played.play(effects), [Effect::Abort]);
+    assert_eq!(played.play(effects), [TurnEffect::Abort]);
     assert_eq!(played.last().status, TurnStatus::Cancelled);
     assert!(played.last().answer.contains("may have changed data"));
     assert!(

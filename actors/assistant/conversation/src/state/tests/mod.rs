@@ -10,7 +10,7 @@ use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
 use super::*;
-use troupe_router::responder::{Ending, PlannedCall, Read, Response};
+use troupe_router::responder::{PlannedCall, ReadCall, Response, TurnEnding};
 
 mod approvals;
 mod calls;
@@ -88,9 +88,9 @@ fn calls_of(planned: Vec<PlannedCall>) -> Response {
 }
 
 fn ending(status: TurnStatus, offers: Vec<ToolOffer>) -> Response {
-    Response::Ended(Box::new(Ending {
+    Response::Ended(Box::new(TurnEnding {
         offers,
-        ..Ending::new(status, "The end.".to_owned())
+        ..TurnEnding::new(status, "The end.".to_owned())
     }))
 }
 
@@ -116,12 +116,12 @@ impl Played {
         }
     }
 
-    fn say(&mut self, text: &str) -> Vec<Effect> {
+    fn say(&mut self, text: &str) -> Vec<TurnEffect> {
         self.say_instead(text, None)
     }
 
     /// As the actor does it: the steps of replaced turns that do not stay are deleted.
-    fn say_instead(&mut self, text: &str, replaced: Option<TurnId>) -> Vec<Effect> {
+    fn say_instead(&mut self, text: &str, replaced: Option<TurnId>) -> Vec<TurnEffect> {
         let first = replaced.map(|turn_id| self.state.first_replaced(turn_id));
         if let Some(first) = first {
             let state = ConversationState::before_replacing(self.written.clone(), first);
@@ -134,12 +134,12 @@ impl Played {
         self.play(crate::replacing::noted(effects, first, None))
     }
 
-    fn decide(&mut self, choice: ApprovalChoice<'_>) -> Vec<Effect> {
+    fn decide(&mut self, choice: ApprovalChoice<'_>) -> Vec<TurnEffect> {
         let effects = self.state.continued(choice, at(self.now_ms));
         self.play(effects)
     }
 
-    fn script_waits(&mut self, number: u32, planned: &[PlannedCall]) -> Vec<Effect> {
+    fn script_waits(&mut self, number: u32, planned: &[PlannedCall]) -> Vec<TurnEffect> {
         let effects = self.state.script_waits(number, planned, at(self.now_ms));
         self.play(effects)
     }
@@ -149,19 +149,19 @@ impl Played {
     }
 
     /// Writes what is to be written, and has a phrasebook leave results as they are; answers the rest.
-    fn play(&mut self, effects: Vec<Effect>) -> Vec<Effect> {
+    fn play(&mut self, effects: Vec<TurnEffect>) -> Vec<TurnEffect> {
         let mut rest = Vec::new();
         for effect in effects {
-            if effect == Effect::GoOn {
+            if effect == TurnEffect::GoOn {
                 let effects = self.state.go_on();
                 rest.extend(self.play(effects));
                 continue;
             }
-            if effect == (Effect::Think { may_call: false }) && !self.state.thinks() {
+            if effect == (TurnEffect::Think { may_call: false }) && !self.state.thinks() {
                 rest.extend(self.routed(Response::Silent { said: String::new() }));
                 continue;
             }
-            let Effect::Write(step) = effect else {
+            let TurnEffect::Write(step) = effect else {
                 rest.push(effect);
                 continue;
             };
@@ -178,23 +178,23 @@ impl Played {
         rest
     }
 
-    fn routed(&mut self, response: Response) -> Vec<Effect> {
+    fn routed(&mut self, response: Response) -> Vec<TurnEffect> {
         let effects = self.state.responded(response, None, at(self.now_ms));
         self.play(effects)
     }
 
-    fn thought(&mut self, thought: Response) -> Vec<Effect> {
+    fn thought(&mut self, thought: Response) -> Vec<TurnEffect> {
         let effects = self
             .state
             .responded(thought, Some(ModelReply::default()), at(self.now_ms));
         self.play(effects)
     }
 
-    fn answered(&mut self, text: &str) -> Vec<Effect> {
+    fn answered(&mut self, text: &str) -> Vec<TurnEffect> {
         self.call_answered(0, text)
     }
 
-    fn call_answered(&mut self, number: u32, text: &str) -> Vec<Effect> {
+    fn call_answered(&mut self, number: u32, text: &str) -> Vec<TurnEffect> {
         let result = json!({"content": [{"type": "text", "text": text}]});
         let result = CallResult {
             result,
@@ -204,7 +204,7 @@ impl Played {
         self.play(effects)
     }
 
-    fn play_resumed(&mut self) -> Vec<Effect> {
+    fn play_resumed(&mut self) -> Vec<TurnEffect> {
         let effects = self.state.resume(|_| false);
         self.play(effects)
     }
@@ -246,10 +246,10 @@ fn failure(may_have_had_effects: bool, is_retryable: bool) -> CallFailure {
 fn a_question_goes_through_its_steps_to_the_answer() {
     let mut played = Played::new();
     let effects = played.say("what time is it in Tokyo?");
-    assert_eq!(effects, [Effect::Think { may_call: true }]);
+    assert_eq!(effects, [TurnEffect::Think { may_call: true }]);
     let effects = played.routed(call("now", json!({"timezone": "Asia/Tokyo"}), true));
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number }] if played.tool(*number) == "now"),
+        matches!(effects.as_slice(), [TurnEffect::Call { number }] if played.tool(*number) == "now"),
         "{effects:?}"
     );
     assert_eq!(played.last().status, TurnStatus::Calling);
@@ -290,7 +290,7 @@ fn an_offered_form_comes_back_filled_in() {
             ("s/other {\"what is on my screen\": 1}", false),
         ] {
             let effects = played.state.said(message, Vec::new(), at(0));
-            let [_, Effect::Run(submission)] = effects.as_slice() else {
+            let [_, TurnEffect::Run(submission)] = effects.as_slice() else {
                 panic!("{effects:?}")
             };
             assert_eq!(submission.is_offered, is_offered, "{message}");
@@ -355,6 +355,6 @@ fn a_turn_of_an_earlier_version_is_read() {
         serde_json::from_value(event).unwrap()
     };
     let mut state = ConversationState::rebuild(steps.iter().map(event).collect());
-    assert_eq!(state.resume(|_| false), [Effect::Think { may_call: false }]);
+    assert_eq!(state.resume(|_| false), [TurnEffect::Think { may_call: false }]);
     assert_eq!(state.last_turn().unwrap().calls[0].duration_ms, Some(5));
 }

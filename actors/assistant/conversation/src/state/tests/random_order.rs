@@ -46,7 +46,7 @@ fn action() -> impl Strategy<Value = Action> {
 struct World {
     played: Played,
     /// Thinking and calls that have begun.
-    work: Vec<Effect>,
+    work: Vec<TurnEffect>,
     requests: u64,
     in_script: bool,
     is_tool_allowed: bool,
@@ -56,11 +56,11 @@ struct World {
 }
 
 impl World {
-    fn begin(&mut self, effects: Vec<Effect>) {
+    fn begin(&mut self, effects: Vec<TurnEffect>) {
         for effect in effects {
             match effect {
-                Effect::Abort => self.work.clear(),
-                Effect::Call { number } if self.played.tool(number) == "send" => {
+                TurnEffect::Abort => self.work.clear(),
+                TurnEffect::Call { number } if self.played.tool(number) == "send" => {
                     let mail = self.played.last().calls[number as usize].arguments["mail"]
                         .as_u64()
                         .unwrap();
@@ -88,15 +88,15 @@ impl World {
         })
     }
 
-    fn work(&mut self) -> Vec<Effect> {
+    fn work(&mut self) -> Vec<TurnEffect> {
         let mail = self.mail();
         let has_calls = !self.played.last().calls.is_empty();
         match (self.work.remove(0), mail) {
-            (Effect::Judge, _) => self.played.thought(Response::Judged(None)),
-            (Effect::Call { number }, Some(mail)) if self.played.tool(number) == "run_script" => {
+            (TurnEffect::Judge, _) => self.played.thought(Response::Judged(None)),
+            (TurnEffect::Call { number }, Some(mail)) if self.played.tool(number) == "run_script" => {
                 self.played.script_waits(number, &[mail])
             }
-            (Effect::Call { number }, _) => self.played.call_answered(number, "done"),
+            (TurnEffect::Call { number }, _) => self.played.call_answered(number, "done"),
             (_, Some(_)) if self.in_script && !has_calls => self.played.thought(calls_of(vec![script()])),
             (_, Some(mail)) => self.played.thought(calls_of(vec![mail])),
             (_, None) => self.played.thought(Response::Answered {
@@ -121,7 +121,7 @@ impl World {
         }
     }
 
-    fn replace(&mut self, from_end: usize, edit: Option<&str>) -> Vec<Effect> {
+    fn replace(&mut self, from_end: usize, edit: Option<&str>) -> Vec<TurnEffect> {
         let Some(turn) = self.played.state.turns().rev().nth(from_end).cloned() else {
             return Vec::new();
         };
@@ -141,7 +141,7 @@ impl World {
         self.played.say_instead(text, Some(turn.id))
     }
 
-    fn act(&mut self, action: &Action) -> Vec<Effect> {
+    fn act(&mut self, action: &Action) -> Vec<TurnEffect> {
         let is_idle = self.played.state.running_turn().is_none();
         match *action {
             Action::Request { in_script } if is_idle => {

@@ -14,7 +14,7 @@ fn shop() -> Box<ScreenContext> {
 }
 
 impl Played {
-    fn seen(&mut self, seen: Result<Box<ScreenContext>, Problem>) -> Vec<Effect> {
+    fn seen(&mut self, seen: Result<Box<ScreenContext>, Problem>) -> Vec<TurnEffect> {
         let effects = self.state.seen(seen);
         self.play(effects)
     }
@@ -25,7 +25,7 @@ fn a_question_about_the_screen_goes_on_without_seeing_it_and_says_so() {
     let mut played = Played::new();
     played.say("what am I looking at?");
     let effects = played.routed(Response::Look);
-    assert!(matches!(effects.as_slice(), [Effect::Look(_)]), "{effects:?}");
+    assert!(matches!(effects.as_slice(), [TurnEffect::Look(_)]), "{effects:?}");
     assert_eq!(
         played.crashed().state.resume(|_| false),
         effects,
@@ -34,7 +34,7 @@ fn a_question_about_the_screen_goes_on_without_seeing_it_and_says_so() {
     let problem = Problem::new(Code::ContextUnavailable, "your screen cannot be seen");
     let effects = played.seen(Err(problem));
     assert!(
-        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
+        matches!(effects.as_slice(), [TurnEffect::Think { may_call: true }]),
         "{effects:?}"
     );
     let mut again = played.crashed();

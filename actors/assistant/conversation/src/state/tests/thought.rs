@@ -21,20 +21,23 @@ fn a_model_sees_each_result_before_it_goes_on() {
     let mut played = Played::new().with_model();
     assert_eq!(
         played.say("who is on call, and where?"),
-        [Effect::Think { may_call: true }]
+        [TurnEffect::Think { may_call: true }]
     );
     played.thought(wants("Let me look.", vec![planned("on_call", json!({}), true)]));
-    assert_eq!(played.answered("ada"), [Effect::Think { may_call: true }]);
+    assert_eq!(played.answered("ada"), [TurnEffect::Think { may_call: true }]);
     played.thought(wants(
         "Let me look.",
         vec![planned("where", json!({"who": "ada"}), true)],
     ));
     assert_eq!(
         played.call_answered(1, "Oslo"),
-        [Effect::Think { may_call: true }]
+        [TurnEffect::Think { may_call: true }]
     );
     let mut again = played.crashed().with_model();
-    assert_eq!(again.state.resume(|_| false), [Effect::Think { may_call: true }]);
+    assert_eq!(
+        again.state.resume(|_| false),
+        [TurnEffect::Think { may_call: true }]
+    );
     played.thought(says("Let me look.\n\nAda, in Oslo."));
     assert_eq!(
         (played.last().status, played.last().answer.as_str()),
@@ -48,13 +51,16 @@ fn a_model_has_to_answer_when_its_budget_is_spent() {
     let mut played = Played::new().with_model();
     let mut effects = played.say("go on for ever");
     let mut replies = 1;
-    while effects == [Effect::Think { may_call: true }] {
+    while effects == [TurnEffect::Think { may_call: true }] {
         let number = played.last().calls.len() as u32;
         played.thought(wants("", vec![planned("look", json!({"n": number}), true)]));
         effects = played.call_answered(number, "nothing yet");
         replies += 1;
     }
-    assert_eq!((effects, replies), (vec![Effect::Think { may_call: false }], 32));
+    assert_eq!(
+        (effects, replies),
+        (vec![TurnEffect::Think { may_call: false }], 32)
+    );
     played.thought(says("Nothing so far."));
     let answer = &played.last().answer;
     assert!(answer.contains("conversation.replies_max"), "{answer}");
@@ -66,24 +72,24 @@ fn a_repeated_call_is_refused_and_a_model_that_insists_has_to_answer() {
     played.say("is the job done?");
     let look = || wants("", vec![planned("look", json!({"job": 1}), true)]);
     played.thought(look());
-    assert_eq!(played.answered("running"), [Effect::Think { may_call: true }]);
+    assert_eq!(played.answered("running"), [TurnEffect::Think { may_call: true }]);
     played.thought(look());
     assert_eq!(
         played.call_answered(1, "running"),
-        [Effect::Think { may_call: true }]
+        [TurnEffect::Think { may_call: true }]
     );
     played.thought(look());
     played.call_answered(2, "running");
-    assert_eq!(played.thought(look()), [Effect::Think { may_call: true }]);
+    assert_eq!(played.thought(look()), [TurnEffect::Think { may_call: true }]);
     let refusal = played.last().calls[3].problem.clone().unwrap();
     assert!(refusal.detail.contains("troupe__wait"), "{refusal:?}");
     let other = wants("", vec![planned("book", json!({}), true)]);
     assert_eq!(
         played.crashed().with_model().thought(other),
-        [Effect::Call { number: 4 }]
+        [TurnEffect::Call { number: 4 }]
     );
     played.thought(look());
-    assert_eq!(played.thought(look()), [Effect::Think { may_call: false }]);
+    assert_eq!(played.thought(look()), [TurnEffect::Think { may_call: false }]);
     let said = "I look.".to_owned();
     played.thought(Response::Silent { said });
     let answer = &played.last().answer;
@@ -99,9 +105,9 @@ fn a_model_cannot_request_a_denied_call_again() {
     played.say("tell bob the time");
     played.thought(wants("", vec![asking("send")]));
     assert_eq!(played.last().status, TurnStatus::ApprovalNeeded);
-    assert_eq!(played.say("no"), [Effect::Think { may_call: true }]);
+    assert_eq!(played.say("no"), [TurnEffect::Think { may_call: true }]);
     let again = wants("", vec![asking("send"), planned("look", json!({}), true)]);
-    assert_eq!(played.thought(again), [Effect::Call { number: 1 }]);
+    assert_eq!(played.thought(again), [TurnEffect::Call { number: 1 }]);
     assert_eq!(played.tool(1), "look");
     assert!(played.last().calls[2].problem.is_some());
 }
@@ -125,7 +131,7 @@ fn a_model_hears_of_a_change_that_timed_out_and_repeats_it_only_with_an_approval
         ..failure(true, true)
     };
     let effects = played.state.call_failed(0, late);
-    assert_eq!(played.play(effects), [Effect::Think { may_call: true }]);
+    assert_eq!(played.play(effects), [TurnEffect::Think { may_call: true }]);
     let mut answering = played.crashed().with_model();
     answering.thought(says("It is booked."));
     assert!(answering.last().answer.contains("may have changed data"));
@@ -139,9 +145,12 @@ fn a_model_judges_replies_to_an_approval_in_other_words() {
         let mut played = Played::new().with_model();
         played.say("tell bob the time");
         played.thought(wants("", vec![asking("send")]));
-        assert_eq!(played.say("はい"), [Effect::Judge]);
+        assert_eq!(played.say("はい"), [TurnEffect::Judge]);
         let effects = played.thought(Response::Judged(decision));
-        assert_eq!(matches!(effects[0], Effect::Call { .. }), decision == Some(true));
+        assert_eq!(
+            matches!(effects[0], TurnEffect::Call { .. }),
+            decision == Some(true)
+        );
         if decision == Some(true) {
             played.answered("sent");
         }
@@ -167,11 +176,11 @@ fn the_phrasebook_answers_when_a_model_calls_only_what_is_not_there() {
     };
     let mut played = Played::new().with_model();
     played.say("what time is it?");
-    assert_eq!(played.thought(mistake), [Effect::Think { may_call: true }]);
+    assert_eq!(played.thought(mistake), [TurnEffect::Think { may_call: true }]);
     let said = String::new();
     let effects = played.thought(Response::Silent { said });
     assert!(
-        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
+        matches!(effects.as_slice(), [TurnEffect::Think { may_call: true }]),
         "{effects:?}"
     );
     played.routed(super::call("now", json!({}), true));
@@ -192,7 +201,7 @@ fn without_its_model_a_turn_ends_with_what_is_there() {
     played.say("what time is it?");
     let effects = played.thought(failed(""));
     assert!(
-        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
+        matches!(effects.as_slice(), [TurnEffect::Think { may_call: true }]),
         "by the phrasebook: {effects:?}"
     );
 

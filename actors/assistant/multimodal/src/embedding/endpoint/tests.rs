@@ -66,7 +66,7 @@ async fn serve_with(
     let router = router.with_state(Arc::clone(model));
     let server = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
     let settings = EndpointSettings {
-        address: Address {
+        address: EndpointAddress {
             base_url: base_url.parse().unwrap(),
             api_key: None,
             timeout: Duration::from_secs(10),
@@ -170,7 +170,7 @@ async fn recovered_endpoint_is_used_again() {
     );
 
     embedder
-        .embed(text.to_vec(), Purpose::Document)
+        .embed(text.to_vec(), EmbeddingPurpose::Document)
         .await
         .unwrap_err();
     let away = embedder.embed_question(&text, PATIENCE).await.unwrap_err();

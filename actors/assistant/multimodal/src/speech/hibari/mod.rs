@@ -13,7 +13,7 @@ use ort::inputs;
 use ort::session::{Session, SessionOutputs};
 use ort::value::Tensor;
 
-use super::phonemes::{Phonemes, between_silence};
+use super::phonemes::{Phonemizer, between_silence};
 use crate::files::InstalledModel;
 use crate::onnx::{ModelError, in_use, session};
 use vocoder::{Spectra, Vocoder};
@@ -23,7 +23,7 @@ const PHONEMES_MAX: usize = 400;
 
 pub struct Hibari {
     session: Session,
-    phonemes: Phonemes,
+    phonemes: Phonemizer,
     vocoder: Vocoder,
 }
 
@@ -32,7 +32,7 @@ impl Hibari {
     pub fn load(found: &InstalledModel) -> Result<Self, ModelError> {
         Ok(Self {
             session: session(&found.runtime, &found.file("hibari.onnx"))?,
-            phonemes: Phonemes::load(found, Language::EnglishUS)?,
+            phonemes: Phonemizer::load(found, Language::EnglishUS)?,
             vocoder: Vocoder::new(),
         })
     }

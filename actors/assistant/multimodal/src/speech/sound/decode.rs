@@ -51,11 +51,11 @@ pub fn decode(file: Bytes, seconds_max: u32) -> Result<Vec<f32>, SpeechError> {
 pub fn decode_at(rate_hz: u32, file: Bytes, seconds_max: u32) -> Result<Vec<f32>, SpeechError> {
     // The decoders are not made for whatever people send.
     let until = Instant::now() + TIME_MAX;
-    let decoded = guarded(|| Ok::<_, String>(Reading::of(rate_hz, file, seconds_max, until)));
+    let decoded = guarded(|| Ok::<_, String>(DecodeState::of(rate_hz, file, seconds_max, until)));
     decoded.map_err(|_| SpeechError::Unreadable("the file is damaged".to_owned()))?
 }
 
-struct Reading {
+struct DecodeState {
     heard: Vec<f32>,
     heard_hz: u32,
     seconds_max: u32,
@@ -64,7 +64,7 @@ struct Reading {
     damaged: usize,
 }
 
-impl Reading {
+impl DecodeState {
     fn of(heard_hz: u32, file: Bytes, seconds_max: u32, until: Instant) -> Result<Vec<f32>, SpeechError> {
         if file.is_empty() {
             return Err(SpeechError::Unreadable("the file is empty".to_owned()));
@@ -296,7 +296,7 @@ mod tests {
     #[test]
     fn no_file_is_worked_on_without_an_end() {
         let file = Bytes::from(pcm::wav(HEARD_HZ, &[0.1; 16_000]));
-        let late = Reading::of(HEARD_HZ, file, 60, Instant::now()).map(|heard| heard.len());
+        let late = DecodeState::of(HEARD_HZ, file, 60, Instant::now()).map(|heard| heard.len());
         let expected = "decoding took more than 600 s; split the recording".to_owned();
         assert_eq!(late, Err(SpeechError::Unreadable(expected)));
     }

@@ -29,7 +29,10 @@ async fn other_languages_are_recognised_and_understood() {
     for row in list.lines() {
         let (file, text) = row.split_once('\t').unwrap();
         let sound = std::fs::read(folder.join(file)).unwrap();
-        let heard = speech.transcribe_file(sound.into(), Spoken::Any).await.unwrap();
+        let heard = speech
+            .transcribe_file(sound.into(), LanguageHint::Any)
+            .await
+            .unwrap();
         let (errors, words) = word_errors(&without_accents(text), &without_accents(&heard.text));
         wrong += errors;
         all += words;
@@ -44,7 +47,7 @@ async fn other_languages_are_recognised_and_understood() {
     assert!(wrong * 3 <= all, "{wrong} of {all}");
 
     let read = speech
-        .transcribe_file(recording("two_cities.wav"), Spoken::Any)
+        .transcribe_file(recording("two_cities.wav"), LanguageHint::Any)
         .await
         .unwrap();
     assert_eq!(read.language.as_deref(), Some("en"));
@@ -56,7 +59,7 @@ async fn other_languages_are_recognised_and_understood() {
 #[test]
 fn speech_model_depends_on_language_and_installed_files() {
     let folder = tempfile::tempdir().unwrap();
-    let embedded = Embedded::new(vec![folder.path().to_path_buf()], None);
+    let embedded = LocalSpeech::new(vec![folder.path().to_path_buf()], None);
     let hears = |language: Option<&str>| {
         let language = language.map(|code| code.parse().unwrap());
         embedded.hears(language.as_ref())

@@ -22,11 +22,11 @@ use tokenizers::Tokenizer;
 use super::language::Language;
 use super::sound::HEARD_HZ;
 use crate::files::InstalledModel;
-use crate::network::published::Published;
+use crate::network::published::PublishedModel;
 use crate::onnx::{ModelError, in_use};
 use crate::worker::IsWanted;
 use mel::Mel;
-use network::{Cache, Config};
+use network::{Config, KeyValueCache};
 
 /// What people say in a second has fewer tokens than this, also in Georgian, where a letter may take three; a model that writes more
 /// repeats itself.
@@ -44,24 +44,24 @@ pub struct Whisper {
     config: Config,
     mel: Mel,
     tokenizer: Tokenizer,
-    signs: Signs,
+    signs: SpecialTokens,
     /// Whether each token may be part of speech. Tokens that begin a remark, such as "(music)", may not.
     is_said: Vec<bool>,
 }
 
 /// What was said, and in which language.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Written {
+pub struct DecodedSpeech {
     pub text: String,
     pub language: Option<Language>,
 }
 
 impl Whisper {
     pub fn load(found: &InstalledModel) -> Result<Self, ModelError> {
-        let published = Published::<Config>::read(found)?;
+        let published = PublishedModel::<Config>::read(found)?;
         let config = published.config;
         let tokenizer = published.tokenizer()?;
-        let signs = Signs::of(&tokenizer)
+        let signs = SpecialTokens::of(&tokenizer)
             .ok_or_else(|| published.wrong_tokens("the tokenizer lacks Whisper's special tokens"))?;
         let is_said = |token: u32| {
             let text = tokenizer.id_to_token(token).unwrap_or_default();
@@ -84,14 +84,14 @@ impl Whisper {
         samples: &[f32],
         language: Option<&Language>,
         is_wanted: IsWanted<'_>,
-    ) -> Result<Written, ModelError> {
+    ) -> Result<DecodedSpeech, ModelError> {
         let failed = |error: ort::Error| ModelError::Run(error.to_string());
         let written = self.tokens_of(samples, language, is_wanted);
         let (tokens, language) = written.map_err(failed)?;
         let text = self.tokenizer.decode(&tokens, true);
         let text = text.map_err(|error| ModelError::Run(error.to_string()))?;
         let language = self.tokenizer.id_to_token(language);
-        Ok(Written {
+        Ok(DecodedSpeech {
             text: text.trim().to_owned(),
             language: language.and_then(|sign| sign.trim_matches(['<', '|', '>']).parse().ok()),
         })
@@ -104,7 +104,7 @@ impl Whisper {
         language: Option<&Language>,
         is_wanted: IsWanted<'_>,
     ) -> ort::Result<(Vec<u32>, u32)> {
-        let mut writing = Writing::of(self.listen(samples)?, self.config)?;
+        let mut writing = DecoderRun::of(self.listen(samples)?, self.config)?;
         let signs = self.signs;
         let heard = writing.next(&mut self.decoder, signs.start)?;
         let known = language.and_then(|language| self.tokenizer.token_to_id(&format!("<|{language}|>")));
@@ -141,7 +141,7 @@ impl Whisper {
         let (heard, frames) = self.mel.of(samples);
         let sound = Tensor::from_array(([1, self.config.num_mel_bins, frames], heard))?;
         let mut outputs = self.encoder.run(inputs!["sound" => sound])?;
-        let names = self.config.cache(Cache::Heard);
+        let names = self.config.cache(KeyValueCache::Heard);
         let values = names.map(|name| outputs.remove(name));
         values
             .collect::<Option<Vec<_>>>()
@@ -150,22 +150,24 @@ impl Whisper {
 }
 
 /// The decoder at work on one sound.
-struct Writing {
+struct DecoderRun {
     heard: Vec<(String, DynValue)>,
     written: Vec<(String, String, DynValue)>,
     tokens: i64,
 }
 
-impl Writing {
+impl DecoderRun {
     fn of(heard: Vec<DynValue>, config: Config) -> ort::Result<Self> {
         let heads = config.decoder_heads();
         let nothing = || -> ort::Result<DynValue> {
             let empty = Tensor::from_array(([1, heads.count, 0, heads.numbers], Vec::<f32>::new()))?;
             Ok(empty.into_dyn())
         };
-        let names = config.cache(Cache::Before).zip(config.cache(Cache::After));
+        let names = config
+            .cache(KeyValueCache::Before)
+            .zip(config.cache(KeyValueCache::After));
         Ok(Self {
-            heard: config.cache(Cache::Heard).zip(heard).collect(),
+            heard: config.cache(KeyValueCache::Heard).zip(heard).collect(),
             written: names
                 .map(|(before, after)| Ok((before, after, nothing()?)))
                 .collect::<ort::Result<_>>()?,
@@ -207,7 +209,7 @@ fn most_likely(scores: &[f32], may: impl Fn(u32) -> bool) -> u32 {
 
 /// Tokens that are no text.
 #[derive(Debug, Clone, Copy)]
-struct Signs {
+struct SpecialTokens {
     end: u32,
     start: u32,
     translate: u32,
@@ -215,7 +217,7 @@ struct Signs {
     no_timestamps: u32,
 }
 
-impl Signs {
+impl SpecialTokens {
     fn of(tokenizer: &Tokenizer) -> Option<Self> {
         let sign = |name: &str| tokenizer.token_to_id(&format!("<|{name}|>"));
         Some(Self {

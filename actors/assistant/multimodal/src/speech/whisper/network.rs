@@ -5,8 +5,8 @@ use std::io::{Error, Result};
 use serde::Deserialize;
 
 use crate::network::format::{Attribute, DataType};
-use crate::network::layers::Heads;
-use crate::network::{ANY, Network, Value};
+use crate::network::layers::AttentionHeads;
+use crate::network::{ANY, GraphBuilder, Value};
 
 const EPSILON: f32 = 1e-5;
 
@@ -24,7 +24,7 @@ pub struct Config {
 
 /// Keys and values that are kept from step to step.
 #[derive(Debug, Clone, Copy)]
-pub enum Cache {
+pub enum KeyValueCache {
     /// Those of the sound.
     Heard,
     /// Those of the tokens before this step …
@@ -34,19 +34,19 @@ pub enum Cache {
 
 impl Config {
     /// How the decoder's attention is split.
-    pub fn decoder_heads(self) -> Heads {
-        Heads::of(self.decoder_attention_heads, self.d_model)
+    pub fn decoder_heads(self) -> AttentionHeads {
+        AttentionHeads::of(self.decoder_attention_heads, self.d_model)
     }
 
     /// Their names: keys and values of one layer, then those of the next.
-    pub fn cache(self, cache: Cache) -> impl Iterator<Item = String> {
+    pub fn cache(self, cache: KeyValueCache) -> impl Iterator<Item = String> {
         let of_layer = move |layer| ["key", "value"].map(|part| format!("{cache:?}.{layer}.{part}"));
         (0..self.decoder_layers).flat_map(of_layer)
     }
 }
 
 /// `sound` (`[1, bands, frames]`) → what the decoder's layers are to know of it.
-pub fn encoder(network: &mut Network<'_>, config: Config) -> Result<()> {
+pub fn encoder(network: &mut GraphBuilder<'_>, config: Config) -> Result<()> {
     let heard = network.shape("model.encoder.conv1.weight");
     if heard.is_some_and(|shape| shape.get(1) != Some(&config.num_mel_bins)) {
         return Err(Error::other("the weights do not match config.json"));
@@ -58,7 +58,7 @@ pub fn encoder(network: &mut Network<'_>, config: Config) -> Result<()> {
     let sound = network.add("Transpose", [&sound], [order]);
     let places = first_places(network, &sound)?;
     let mut value = network.add("Add", [&sound, &places], []);
-    let heads = Heads::of(config.encoder_attention_heads, config.d_model);
+    let heads = AttentionHeads::of(config.encoder_attention_heads, config.d_model);
     for layer in 0..config.encoder_layers {
         let name = |part: &str| format!("model.encoder.layers.{layer}.{part}");
         let normal = network.norm(&value, &name("self_attn_layer_norm"), EPSILON)?;
@@ -70,7 +70,7 @@ pub fn encoder(network: &mut Network<'_>, config: Config) -> Result<()> {
     let heard = network.norm(&value, "model.encoder.layer_norm", EPSILON)?;
     let heads = config.decoder_heads();
     let parts = (0..config.decoder_layers).flat_map(|layer| ["k", "v"].map(|part| (layer, part)));
-    for ((layer, part), name) in parts.zip(config.cache(Cache::Heard)) {
+    for ((layer, part), name) in parts.zip(config.cache(KeyValueCache::Heard)) {
         let weights = format!("model.decoder.layers.{layer}.encoder_attn.{part}_proj");
         let value = network.split(&heard, &weights, heads)?;
         network.output(&name, &value, &cache_shape(heads));
@@ -79,20 +79,20 @@ pub fn encoder(network: &mut Network<'_>, config: Config) -> Result<()> {
 }
 
 /// `token` and its `place`, and what is kept → `scores` of all tokens that may come next, and what is to be kept.
-pub fn decoder(network: &mut Network<'_>, config: Config) -> Result<()> {
+pub fn decoder(network: &mut GraphBuilder<'_>, config: Config) -> Result<()> {
     let heads = config.decoder_heads();
     let [token, place] = ["token", "place"].map(|name| network.input(name, DataType::Int64, &[1, 1]));
     let token = network.rows(&token, "model.decoder.embed_tokens.weight")?;
     let place = network.rows(&place, "model.decoder.embed_positions.weight")?;
     let mut value = network.add("Add", [&token, &place], []);
-    let mut given = |cache: Cache| -> Vec<Value> {
+    let mut given = |cache: KeyValueCache| -> Vec<Value> {
         let names = config.cache(cache);
         let input = |name: String| network.input(&name, DataType::Float, &cache_shape(heads));
         names.map(input).collect()
     };
-    let heard = given(Cache::Heard);
-    let before = given(Cache::Before);
-    let after: Vec<String> = config.cache(Cache::After).collect();
+    let heard = given(KeyValueCache::Heard);
+    let before = given(KeyValueCache::Before);
+    let after: Vec<String> = config.cache(KeyValueCache::After).collect();
     let of_layers = heard
         .chunks_exact(2)
         .zip(before.chunks_exact(2))
@@ -116,10 +116,10 @@ struct KeyValueNames<'k> {
 }
 
 fn decoder_layer(
-    network: &mut Network<'_>,
+    network: &mut GraphBuilder<'_>,
     value: &Value,
     layer: usize,
-    heads: Heads,
+    heads: AttentionHeads,
     kept: KeyValueNames<'_>,
 ) -> Result<Value> {
     let name = |part: &str| format!("model.decoder.layers.{layer}.{part}");
@@ -144,12 +144,12 @@ fn decoder_layer(
     thought(network, &value, &name(""))
 }
 
-fn cache_shape(heads: Heads) -> [i64; 4] {
+fn cache_shape(heads: AttentionHeads) -> [i64; 4] {
     [1, heads.count as i64, ANY, heads.numbers as i64]
 }
 
 /// Three frames at a time, with a bend after it.
-fn convolution(network: &mut Network<'_>, value: &Value, name: &str, stride: i64) -> Result<Value> {
+fn convolution(network: &mut GraphBuilder<'_>, value: &Value, name: &str, stride: i64) -> Result<Value> {
     let weight = network.weight(&format!("{name}.weight"))?;
     let bias = network.weight(&format!("{name}.bias"))?;
     let attributes = [
@@ -162,7 +162,7 @@ fn convolution(network: &mut Network<'_>, value: &Value, name: &str, stride: i64
 }
 
 /// As many of the encoder's places as this value has: `[1, frames, numbers]`.
-fn first_places(network: &mut Network<'_>, value: &Value) -> Result<Value> {
+fn first_places(network: &mut GraphBuilder<'_>, value: &Value) -> Result<Value> {
     let places = network.weight("model.encoder.embed_positions.weight")?;
     let [from, second] = [network.places([0]), network.places([1])];
     let shape = network.add("Shape", [value], []);
@@ -170,7 +170,7 @@ fn first_places(network: &mut Network<'_>, value: &Value) -> Result<Value> {
     Ok(network.add("Slice", [&places, &from, &length], []))
 }
 
-fn thought(network: &mut Network<'_>, value: &Value, layer: &str) -> Result<Value> {
+fn thought(network: &mut GraphBuilder<'_>, value: &Value, layer: &str) -> Result<Value> {
     let normal = network.norm(value, &format!("{layer}final_layer_norm"), EPSILON)?;
     let thought = network.feed_forward(&normal, [&format!("{layer}fc1"), &format!("{layer}fc2")])?;
     Ok(network.add("Add", [value, &thought], []))

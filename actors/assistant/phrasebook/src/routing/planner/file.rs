@@ -19,13 +19,13 @@ pub fn find(folders: &[PathBuf]) -> Option<PathBuf> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_multimodal::models::catalog::Catalog;
+    use troupe_multimodal::models::catalog::ModelCatalog;
 
     use super::*;
 
     #[test]
     fn the_catalogue_has_this_file() {
-        let catalog = Catalog::built_in().unwrap();
+        let catalog = ModelCatalog::built_in().unwrap();
         let file = &catalog.model("qwen2.5-coder-0.5b").unwrap().files[0];
         assert_eq!((file.path.as_str(), file.sha256.as_str()), (FILE, SHA256));
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_protocol::text::{counted, escape_markdown, shortened};
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 
 use crate::asking::{Memo, Outcome, Thing, ThingKind};
 use crate::tables::conditions::{Condition, Selection};
@@ -26,7 +26,7 @@ pub struct Finding {
     /// Its first line is the result.
     pub text: String,
     pub memo: Memo,
-    pub reads: Vec<Read>,
+    pub reads: Vec<ReadCall>,
     /// The highest wins among tables.
     pub fit: i32,
     /// Why the result must not be stated. Empty for rows that are only quoted.

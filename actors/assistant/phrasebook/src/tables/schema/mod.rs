@@ -15,7 +15,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_protocol::text::escape_markdown;
-use troupe_router::responder::Read;
+use troupe_router::responder::ReadCall;
 
 pub use listing::{ROW, listed};
 pub use survey::day;
@@ -35,7 +35,7 @@ pub struct Rows {
     /// Whether the statement has more rows.
     pub is_cut: bool,
     /// The call that an answer cites.
-    pub read: Option<Read>,
+    pub read: Option<ReadCall>,
 }
 
 #[derive(Clone)]

@@ -10,13 +10,13 @@ pub(super) enum Event {
     Asked {
         at: usize,
         from: usize,
-        renewal: Renewal,
+        renewal: RenewalRequest,
         asked_ms: u64,
     },
     Answered {
         at: usize,
         asked_ms: u64,
-        verdict: Verdict,
+        verdict: RenewalResponse,
     },
     Cleared {
         at: usize,
@@ -59,7 +59,7 @@ pub(super) enum Event {
     Settled {
         at: usize,
         settling: u64,
-        view: Arc<View>,
+        view: Arc<OwnershipView>,
         held: bool,
     },
 }
@@ -110,7 +110,7 @@ impl World {
             Event::Answered {
                 at,
                 asked_ms,
-                verdict: Verdict::Granted { lasts_us, cleared },
+                verdict: RenewalResponse::Granted { lasts_us, cleared },
             } => {
                 let until = self.instant(asked_ms) + Duration::from_micros(lasts_us);
                 let holder = &mut self.nodes[at].holder;

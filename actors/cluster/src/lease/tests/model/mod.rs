@@ -15,12 +15,12 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 
 use crate::lease::LeaseTiming;
-use crate::lease::grantor::{Effect, LeaseGrantor, TurnBegin};
+use crate::lease::grantor::{GrantorEffect, LeaseGrantor, TurnBegin};
 use crate::lease::holder::LeaseHolder;
-use crate::lease::wire::{Renewal, Verdict};
+use crate::lease::wire::{RenewalRequest, RenewalResponse};
 use crate::lease::witness::last_round_at;
 use crate::log::{LeaderWords, Term};
-use crate::view::{ActorLocation, View};
+use crate::view::{ActorLocation, OwnershipView};
 use event::Event;
 
 mod disturbance;
@@ -86,7 +86,7 @@ struct Node {
     /// The addresses for which something acts.
     acting: BTreeSet<usize>,
     /// The addresses owned here, by what the node knew and whether it held a lease. Kept because they are read in every step.
-    here: Option<(View, bool, BTreeSet<usize>)>,
+    here: Option<(OwnershipView, bool, BTreeSet<usize>)>,
     settling: u64,
     paused_until: u64,
     was_paused: bool,
@@ -107,7 +107,7 @@ impl Node {
     }
 }
 
-fn is_same(a: &View, b: &View) -> bool {
+fn is_same(a: &OwnershipView, b: &OwnershipView) -> bool {
     let same_owners = || a.owners.iter().zip(&b.owners).all(|(a, b)| Arc::ptr_eq(a, b));
     a.cleared == b.cleared && a.owners.len() == b.owners.len() && same_owners()
 }
@@ -253,10 +253,10 @@ impl World {
         self.perform(at, effects.unwrap_or_default());
     }
 
-    fn perform(&mut self, at: usize, effects: Vec<Effect<(usize, u64)>>) {
+    fn perform(&mut self, at: usize, effects: Vec<GrantorEffect<(usize, u64)>>) {
         for effect in effects {
             match effect {
-                Effect::StartRound { is_urgent } => {
+                GrantorEffect::StartRound { is_urgent } => {
                     let term = self.nodes[at].turn.as_ref().unwrap().0;
                     // A round that is not urgent waits for the leader's next heartbeat.
                     let wait_max = if is_urgent { 2 } else { self.heartbeat_ms };
@@ -265,7 +265,7 @@ impl World {
                     let reach = self.delay_ms_max;
                     self.after(wait, wait + reach, Event::RoundReached { at, term, sent_ms });
                 }
-                Effect::Answer((to, asked_ms), verdict) => {
+                GrantorEffect::Answer((to, asked_ms), verdict) => {
                     self.send(
                         at,
                         to,
@@ -276,7 +276,7 @@ impl World {
                         },
                     );
                 }
-                Effect::Announce(epoch) => {
+                GrantorEffect::Announce(epoch) => {
                     for to in 0..NODES {
                         self.send(at, to, Event::Cleared { at: to, epoch });
                     }

@@ -40,7 +40,7 @@ components:
         document.base_url(None).unwrap().as_str(),
         "https://eu.example.com/v1"
     );
-    let server = OpenApiServer::new(&document, &Access::default()).unwrap();
+    let server = OpenApiServer::new(&document, &OpenApiAccess::default()).unwrap();
     let tool = described(&server, "post_nodes");
     let node = json!({
         "type": "object",
@@ -78,7 +78,7 @@ fn a_document_that_grows_without_end_is_bounded() {
         "paths": {"/a": {"post": {"requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/S0"}}}}}}},
     });
     let document = Document::read(&document.to_string()).unwrap();
-    let server = OpenApiServer::new(&document, &Access::default()).unwrap();
+    let server = OpenApiServer::new(&document, &OpenApiAccess::default()).unwrap();
     let bytes = server.tools()[0].raw.get().len();
     assert!(bytes < 200_000, "{bytes} bytes");
 }
@@ -86,9 +86,9 @@ fn a_document_that_grows_without_end_is_bounded() {
 #[test]
 fn an_invalid_header_is_no_fault_of_the_document() {
     let text = r#"{"openapi": "3.1.0", "paths": {"/a": {"get": {}}}, "servers": [{"url": "https://h"}]}"#;
-    let access = Access {
+    let access = OpenApiAccess {
         headers: BTreeMap::from([("a b".to_owned(), SecretString::from("x"))]),
-        ..Access::default()
+        ..OpenApiAccess::default()
     };
     let refused = OpenApiServer::new(&Document::read(text).unwrap(), &access);
     let error = refused.err().unwrap().to_string();
@@ -99,7 +99,7 @@ fn an_invalid_header_is_no_fault_of_the_document() {
 fn invalid_documents_name_the_reason() {
     let refused = |text: &str| {
         let document = Document::read(text)?;
-        OpenApiServer::new(&document, &Access::default())
+        OpenApiServer::new(&document, &OpenApiAccess::default())
     };
     for (text, why) in [
         ("{", "as JSON or YAML"),
@@ -149,13 +149,13 @@ async fn a_document_is_fetched_and_what_it_lacks_is_found_out_before_it_is_regis
         url: Some(url.clone()),
         ..OpenApiSource::default()
     };
-    let said = prepare(&mut source, &Fetching::default()).await.unwrap();
+    let said = prepare(&mut source, &FetchOptions::default()).await.unwrap();
     assert_eq!(said.description.as_deref(), Some("All about things."));
     assert_eq!(source.document.as_ref(), Some(&text));
     assert_eq!(source.base_url, Some(url.replace("/api/openapi.json", "/v2")));
 
     source.security.insert("nobody".to_owned(), Some("x".into()));
-    let error = prepare(&mut source, &Fetching::default()).await.unwrap_err();
+    let error = prepare(&mut source, &FetchOptions::default()).await.unwrap_err();
     assert!(
         error.to_string().contains("no security scheme `nobody`"),
         "{error}"
@@ -164,7 +164,7 @@ async fn a_document_is_fetched_and_what_it_lacks_is_found_out_before_it_is_regis
         url: Some(url.replace("openapi.json", "gone?key=secret")),
         ..OpenApiSource::default()
     };
-    let error = prepare(&mut gone, &Fetching::default())
+    let error = prepare(&mut gone, &FetchOptions::default())
         .await
         .unwrap_err()
         .to_string();
@@ -184,10 +184,10 @@ async fn schemes_that_need_a_credential_are_found_before_a_document_is_registere
         document: Some(document.to_string()),
         ..OpenApiSource::default()
     };
-    prepare(&mut source, &Fetching::default()).await.unwrap();
+    prepare(&mut source, &FetchOptions::default()).await.unwrap();
     assert_eq!(source.missing_credentials, ["key"]);
     source.security.insert("key".to_owned(), Some("x".into()));
-    prepare(&mut source, &Fetching::default()).await.unwrap();
+    prepare(&mut source, &FetchOptions::default()).await.unwrap();
     assert!(source.missing_credentials.is_empty());
 }
 
@@ -195,7 +195,7 @@ async fn schemes_that_need_a_credential_are_found_before_a_document_is_registere
 async fn documents_are_kept_in_pieces_and_forgotten() {
     let folder = tempfile::tempdir().unwrap();
     let store = troupe_store::Store::open(folder.path()).unwrap();
-    let documents = Documents::new(&store);
+    let documents = DescriptionStore::new(&store);
     let name = |text: &str| ServerName::new(text).unwrap();
     let two = name("one-two");
     let one = name("one");
@@ -203,11 +203,11 @@ async fn documents_are_kept_in_pieces_and_forgotten() {
     documents.put(&one, &long).await.unwrap();
     documents.put(&one, "short").await.unwrap();
     documents.put(&two, "short").await.unwrap();
-    let digest = Documents::digest(&long);
+    let digest = DescriptionStore::digest(&long);
     assert_eq!(documents.get(&one, &digest).unwrap(), long);
     documents.forget_others(&one, Some(&digest)).await.unwrap();
     assert_eq!(documents.get(&one, &digest).unwrap(), long);
-    let short = Documents::digest("short");
+    let short = DescriptionStore::digest("short");
     assert!(documents.get(&one, &short).is_err());
     documents.forget_others(&one, None).await.unwrap();
     assert!(documents.get(&one, &digest).is_err());
@@ -264,7 +264,7 @@ fn schemas_are_bounded_however_often_one_text_is_referred_to() {
         } },
     });
     let document = Document::read(&document.to_string()).unwrap();
-    let tools = tool::Tools::of(&document, &[]).unwrap();
+    let tools = tool::OperationTools::of(&document, &[]).unwrap();
     assert_eq!(tools.operations.len(), 300);
     let sizes = tools
         .operations
@@ -336,14 +336,14 @@ post: {operationId: add, requestBody: {content: {application/json: {schema: {$re
         url: Some(format!("{}/api/openapi.yaml", service.base_url)),
         ..OpenApiSource::default()
     };
-    prepare(&mut source, &Fetching::default()).await.unwrap();
+    prepare(&mut source, &FetchOptions::default()).await.unwrap();
     assert_eq!(source.base_url.unwrap(), format!("{}/v1", service.base_url));
     let document = Document::read(&source.document.unwrap()).unwrap();
-    let server = OpenApiServer::new(&document, &Access::default());
+    let server = OpenApiServer::new(&document, &OpenApiAccess::default());
     assert!(server.is_err(), "the server's URL is relative");
-    let access = Access {
+    let access = OpenApiAccess {
         base_url: Some(service.base_url.clone()),
-        ..Access::default()
+        ..OpenApiAccess::default()
     };
     let server = OpenApiServer::new(&document, &access).unwrap();
     assert_eq!(arguments_of(&server, "list").0, ["limit"]);

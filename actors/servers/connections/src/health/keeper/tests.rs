@@ -10,7 +10,7 @@ use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 
-use super::super::reach::{Answer, Failure, Rejection};
+use super::super::reach::{ProbeFailure, ProbeRejection, ProbeSuccess};
 use super::*;
 use HealthStatus::{Degraded, Disabled, Offline, Online, Testing};
 use troupe_cluster::testkit::Net;
@@ -78,7 +78,7 @@ impl World {
 
 struct WorldServers(Arc<World>);
 
-impl Servers for WorldServers {
+impl ProbedServers for WorldServers {
     fn enabled(&self) -> EnabledServers {
         self.0.enabled.lock().clone()
     }
@@ -99,12 +99,16 @@ impl Servers for WorldServers {
 
 struct WorldReach(Arc<World>);
 
-impl Reach for WorldReach {
-    fn probe<'a>(&'a self, name: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<Answer, Failure>> {
+impl ProbeTransport for WorldReach {
+    fn probe<'a>(
+        &'a self,
+        name: &'a ServerName,
+        _: Deadline,
+    ) -> BoxFuture<'a, Result<ProbeSuccess, ProbeFailure>> {
         Box::pin(async move {
             let began = *self.0.began.get_or_init(Instant::now);
             self.0.probes.lock().push((name.clone(), began.elapsed()));
-            let failure = |code, is_lasting, is_starting| Failure {
+            let failure = |code, is_lasting, is_starting| ProbeFailure {
                 reason: format!("{code:?}"),
                 search_path: None,
                 code,
@@ -115,11 +119,11 @@ impl Reach for WorldReach {
                 fate @ (Fate::Answers(_) | Fate::Rejects) => {
                     let ms = if let Fate::Answers(ms) = fate { ms } else { 1 };
                     tokio::time::sleep(Duration::from_millis(ms)).await;
-                    let rejection = Rejection {
+                    let rejection = ProbeRejection {
                         reason: "tools/list failed: Unauthorized".to_owned(),
                         code: Code::UpstreamProtocol,
                     };
-                    Ok(Answer {
+                    Ok(ProbeSuccess {
                         rejection: matches!(fate, Fate::Rejects).then_some(rejection),
                         latency: Duration::from_millis(ms),
                         is_busy: false,
@@ -151,8 +155,8 @@ impl Reach for WorldReach {
 struct Bed {
     system: System,
     world: Arc<World>,
-    board: Arc<Board>,
-    keeper: Mailbox<KeeperMessage>,
+    board: Arc<HealthTable>,
+    keeper: Mailbox<ReconcilerMessage>,
     connections: broadcast::Sender<UpstreamEvent>,
     secrets: Arc<tokio::sync::Notify>,
     _root: Root,
@@ -182,7 +186,7 @@ async fn bed_of(cluster: ClusterHandle, servers: &[(&str, &[Fate])]) -> Bed {
     let events = connections.clone();
     let secrets = Arc::new(tokio::sync::Notify::new());
     let changes = Arc::clone(&secrets);
-    let parts = Parts {
+    let parts = HealthDependencies {
         settings: HealthSettings::default(),
         servers: Arc::new(WorldServers(Arc::clone(&world))),
         reach: Arc::new(WorldReach(Arc::clone(&world))),
@@ -216,7 +220,7 @@ impl Bed {
         let name = server(name);
         let prober = self
             .keeper
-            .ask(|reply| KeeperMessage::FindProber { name, reply }, deadline)
+            .ask(|reply| ReconcilerMessage::FindProber { name, reply }, deadline)
             .await??;
         Ok(prober
             .ask(|reply| ProberMessage::ProbeNow { reply }, deadline)

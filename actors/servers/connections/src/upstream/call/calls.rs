@@ -30,9 +30,9 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{CallId, CallInFlight};
 use troupe_runtime::clock;
 
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::to_client::questions::QuestionsTo;
-use crate::upstream::to_client::roots::Roots;
+use crate::upstream::to_client::roots::RootsState;
 use troupe_runtime::{FastMap, Timers};
 
 mod attribution;
@@ -40,10 +40,10 @@ mod deferred;
 mod held;
 mod timeout;
 
-use attribution::Abandoned;
+use attribution::AbandonedCalls;
 pub use attribution::CallerId;
-pub(in crate::upstream) use attribution::Unattributed;
-use deferred::Deferred;
+pub(in crate::upstream) use attribution::UndeliveredReason;
+use deferred::DeferredMessages;
 pub(in crate::upstream) use held::HELD_FOR;
 use held::HeldQuestions;
 
@@ -106,11 +106,11 @@ impl NewCall {
     }
 }
 
-type AnswerSender = oneshot::Sender<Result<RawReply, Failure>>;
+type AnswerSender = oneshot::Sender<Result<RawReply, TransportFailure>>;
 /// The response, for a caller whose call was passed to a connection.
-pub(in crate::upstream) type AnswerReceiver = oneshot::Receiver<Result<RawReply, Failure>>;
+pub(in crate::upstream) type AnswerReceiver = oneshot::Receiver<Result<RawReply, TransportFailure>>;
 
-struct Entry {
+struct CallEntry {
     call: NewCall,
     caller: Option<CallerId>,
     since: Timestamp,
@@ -118,12 +118,12 @@ struct Entry {
     /// Time of the last progress notification, or of the call's start.
     active_at: Instant,
     cancel: Option<oneshot::Sender<()>>,
-    answer: Option<Awaited>,
+    answer: Option<AwaitedCall>,
     is_answered: bool,
 }
 
 /// A call that was passed to a connection.
-struct Awaited {
+struct AwaitedCall {
     sender: AnswerSender,
     /// The id of the connection. When a connection ends, the calls of the next one continue.
     connection: u64,
@@ -133,10 +133,10 @@ struct Awaited {
 /// The calls in flight to one server.
 pub(in crate::upstream) struct CallTable {
     server: ServerName,
-    entries: Mutex<FastMap<u64, Entry>>,
+    entries: Mutex<FastMap<u64, CallEntry>>,
     /// Locked after the entries, or alone.
-    abandoned: Mutex<Abandoned>,
-    deferred: Deferred,
+    abandoned: Mutex<AbandonedCalls>,
+    deferred: DeferredMessages,
     held: HeldQuestions,
     /// Whether the server supports tasks.
     has_tasks: AtomicBool,
@@ -149,7 +149,7 @@ pub(in crate::upstream) struct CallTable {
     /// For the timeouts of calls.
     timers: Timers,
     /// The client's roots, if all calls are from one client.
-    pub roots: Option<Arc<Roots>>,
+    pub roots: Option<Arc<RootsState>>,
 }
 
 /// A call in flight. Dropping this removes it from the table.
@@ -167,7 +167,7 @@ impl CallTable {
             server,
             entries: Mutex::default(),
             abandoned: Mutex::default(),
-            deferred: Deferred::default(),
+            deferred: DeferredMessages::default(),
             held: HeldQuestions::default(),
             has_tasks: AtomicBool::new(false),
             has_one_process: AtomicBool::new(false),
@@ -182,7 +182,7 @@ impl CallTable {
     /// The calls over a connection for clients with these capabilities.
     pub fn for_clients(server: ServerName, calls_max: usize, profile: Profile) -> Self {
         Self {
-            roots: Roots::of(profile),
+            roots: RootsState::of(profile),
             ..Self::new(server, calls_max)
         }
     }
@@ -213,12 +213,16 @@ impl CallTable {
     }
 
     /// Inserts a call of Troupe itself.
-    pub fn begin(self: &Arc<Self>, call: NewCall) -> Result<OpenCall, Failure> {
+    pub fn begin(self: &Arc<Self>, call: NewCall) -> Result<OpenCall, TransportFailure> {
         self.begin_for(None, call)
     }
 
     /// Inserts a call.
-    pub fn begin_for(self: &Arc<Self>, caller: Option<CallerId>, call: NewCall) -> Result<OpenCall, Failure> {
+    pub fn begin_for(
+        self: &Arc<Self>,
+        caller: Option<CallerId>,
+        call: NewCall,
+    ) -> Result<OpenCall, TransportFailure> {
         if let Some(caller) = caller {
             self.deferred.called(caller, call.progress.as_ref());
         }
@@ -227,7 +231,7 @@ impl CallTable {
         let began = Instant::now();
         let call_is_own = call.principal.is_none();
         let since = clock::now();
-        let entry = Entry {
+        let entry = CallEntry {
             call,
             caller,
             since,
@@ -241,7 +245,7 @@ impl CallTable {
         let calls_max = self.calls_max.load(Ordering::Relaxed);
         let reserved = if call_is_own { OWN_CALLS_RESERVED } else { 0 };
         if entries.len() >= calls_max + reserved {
-            return Err(Failure::Overloaded(format!(
+            return Err(TransportFailure::Overloaded(format!(
                 "the limit of {calls_max} concurrent calls is reached; retry later, or raise the server's calls_max"
             )));
         }
@@ -261,7 +265,7 @@ impl CallTable {
         let (sender, receiver) = oneshot::channel();
         if let Some(entry) = self.entries.lock().get_mut(&id) {
             entry.is_answered = false;
-            entry.answer = Some(Awaited {
+            entry.answer = Some(AwaitedCall {
                 sender,
                 connection,
                 sent: false,
@@ -283,7 +287,7 @@ impl CallTable {
     /// Calls that were sent over this connection and have no response yet.
     pub fn sent_over(&self, connection: u64) -> BTreeSet<u64> {
         let entries = self.entries.lock();
-        let is_sent = |entry: &Entry| {
+        let is_sent = |entry: &CallEntry| {
             let awaited = entry.answer.as_ref();
             awaited.is_some_and(|awaited| awaited.sent && awaited.connection == connection)
         };
@@ -292,7 +296,7 @@ impl CallTable {
     }
 
     /// Passes a response to the caller. Returns `false` if the caller no longer waits.
-    pub fn complete(self: &Arc<Self>, id: u64, answer: Result<RawReply, Failure>) -> bool {
+    pub fn complete(self: &Arc<Self>, id: u64, answer: Result<RawReply, TransportFailure>) -> bool {
         let awaited = self.entries.lock().get_mut(&id).and_then(|entry| {
             entry.is_answered = true;
             entry.answer.take()
@@ -310,19 +314,19 @@ impl CallTable {
     /// Ends all calls that were handed to a connection which is now gone. Calls that were sent are lost; the others
     /// can be sent again.
     pub fn connection_lost(&self, connection: u64, reason: &str) {
-        let waiting: Vec<Awaited> = {
+        let waiting: Vec<AwaitedCall> = {
             let mut entries = self.entries.lock();
             let of_connection =
-                |entry: &mut Entry| entry.answer.take_if(|awaited| awaited.connection == connection);
+                |entry: &mut CallEntry| entry.answer.take_if(|awaited| awaited.connection == connection);
             entries.values_mut().filter_map(of_connection).collect()
         };
         // After the calls in flight, since a call may be abandoned meanwhile.
         self.abandoned.lock().connection_lost(connection);
-        for Awaited { sender, sent, .. } in waiting {
+        for AwaitedCall { sender, sent, .. } in waiting {
             let failure = if sent {
-                Failure::Lost(reason.to_owned())
+                TransportFailure::Lost(reason.to_owned())
             } else {
-                Failure::NotSent(reason.to_owned())
+                TransportFailure::NotSent(reason.to_owned())
             };
             // The caller may have given up meanwhile.
             let _ = sender.send(Err(failure));
@@ -330,7 +334,7 @@ impl CallTable {
     }
 
     /// Ends the only call without a response. If several calls wait, the response could belong to any of them.
-    pub fn fail_only_waiting(&self, failure: Failure) {
+    pub fn fail_only_waiting(&self, failure: TransportFailure) {
         let mut entries = self.entries.lock();
         let mut waiting = entries.values_mut().filter(|entry| entry.answer.is_some());
         if let (Some(only), None) = (waiting.next(), waiting.next())
@@ -379,7 +383,7 @@ impl CallTable {
 
     /// Whether the server has a caller's call, and nothing shows that it hangs.
     pub fn is_busy(&self) -> bool {
-        !self.is_silent.load(Ordering::Relaxed) && self.entries.lock().values().any(Entry::is_at_server)
+        !self.is_silent.load(Ordering::Relaxed) && self.entries.lock().values().any(CallEntry::is_at_server)
     }
 
     /// Number of calls that the server is processing.
@@ -390,7 +394,7 @@ impl CallTable {
     /// The calls that the server is processing. Calls that wait for a client's answer do not count: a person may take
     /// minutes.
     pub fn ids_at_work(&self) -> BTreeSet<u64> {
-        let waits = |entry: &Entry| {
+        let waits = |entry: &CallEntry| {
             let questions = entry.call.questions.as_ref();
             questions.is_some_and(QuestionsTo::has_open)
         };
@@ -402,7 +406,7 @@ impl CallTable {
     /// The calls in flight, oldest first.
     pub fn list(&self) -> Vec<CallInFlight> {
         let now = Instant::now();
-        let in_flight = |(id, entry): (&u64, &Entry)| CallInFlight {
+        let in_flight = |(id, entry): (&u64, &CallEntry)| CallInFlight {
             node: None,
             id: CallId(*id),
             server: self.server.clone(),

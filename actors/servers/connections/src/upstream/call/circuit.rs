@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 
 /// Consecutive failures that open the circuit.
 const FAILURES_IN_A_ROW_MAX: u32 = 5;
@@ -40,21 +40,21 @@ pub(in crate::upstream) enum CallOutcome {
 
 impl CallOutcome {
     /// Classifies a failure.
-    pub fn of(failure: &Failure) -> Self {
+    pub fn of(failure: &TransportFailure) -> Self {
         match failure {
             // Responses of a proxy that cannot reach the server.
-            Failure::Lost(_)
-            | Failure::Refused {
+            TransportFailure::Lost(_)
+            | TransportFailure::Refused {
                 status: 502..=504, ..
             } => Self::Fails,
             // The server responds, though not correctly.
-            Failure::Refused { .. }
-            | Failure::TooLarge(_)
-            | Failure::Protocol(_)
-            | Failure::NeedsLogin
-            | Failure::NeedsScopes(_) => Self::Works,
+            TransportFailure::Refused { .. }
+            | TransportFailure::TooLarge(_)
+            | TransportFailure::Protocol(_)
+            | TransportFailure::NeedsLogin
+            | TransportFailure::NeedsScopes(_) => Self::Works,
             // Failed connections have their own back-off.
-            Failure::NotSent(_) | Failure::Overloaded(_) => Self::Nothing,
+            TransportFailure::NotSent(_) | TransportFailure::Overloaded(_) => Self::Nothing,
         }
     }
 }
@@ -70,17 +70,17 @@ pub(in crate::upstream) enum CircuitTransition {
 
 /// The circuit breaker of one server.
 #[derive(Debug, Default)]
-pub(in crate::upstream) struct Circuit {
+pub(in crate::upstream) struct CircuitBreaker {
     /// End of the open state, in milliseconds since the connection was created; 0 while the circuit is closed.
     open_until_ms: AtomicU64,
     /// Start of the current test plus one, in milliseconds; 0 without a test.
     tried_since_ms: AtomicU64,
     failures_in_a_row: AtomicU32,
-    failing: Mutex<Failing>,
+    failing: Mutex<FailureStreak>,
 }
 
 #[derive(Debug, Default)]
-struct Failing {
+struct FailureStreak {
     /// Time of the last counted failure. Calls that were in flight then, or started shortly after, and fail too
     /// belong to the same failure: the end of a process ends all its calls.
     last_at: Option<Duration>,
@@ -92,13 +92,13 @@ struct Failing {
 /// Permission to make a call. Dropping it without [`CallPermit::record`] records no outcome.
 #[derive(Debug)]
 pub(in crate::upstream) struct CallPermit<'a> {
-    circuit: &'a Circuit,
+    circuit: &'a CircuitBreaker,
     entered_at: Duration,
     /// The value of `tried_since_ms` if this call tests the server.
     trial: Option<u64>,
 }
 
-impl Circuit {
+impl CircuitBreaker {
     /// Returns the permit for a call, or the time until the next attempt.
     pub fn enter(&self, now: Duration) -> Result<CallPermit<'_>, Duration> {
         let open_until = Duration::from_millis(self.open_until_ms.load(Ordering::Acquire));
@@ -141,8 +141,8 @@ impl Circuit {
         self.close(&mut failing);
     }
 
-    fn close(&self, failing: &mut Failing) {
-        *failing = Failing::default();
+    fn close(&self, failing: &mut FailureStreak) {
+        *failing = FailureStreak::default();
         self.failures_in_a_row.store(0, Ordering::Relaxed);
         self.open_until_ms.store(0, Ordering::Release);
     }
@@ -223,13 +223,13 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn call(circuit: &Circuit, outcome: CallOutcome, now: Duration) -> Option<CircuitTransition> {
+    fn call(circuit: &CircuitBreaker, outcome: CallOutcome, now: Duration) -> Option<CircuitTransition> {
         circuit.enter(now).unwrap().record(outcome, now)
     }
 
     /// A circuit that opened at second 10 for one second.
-    fn opened() -> Circuit {
-        let circuit = Circuit::default();
+    fn opened() -> CircuitBreaker {
+        let circuit = CircuitBreaker::default();
         for second in 1..u64::from(FAILURES_IN_A_ROW_MAX) {
             assert_eq!(call(&circuit, CallOutcome::Fails, s(second)), None);
         }
@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn failures_at_the_same_time_count_once_and_a_success_resets_the_count() {
-        let circuit = Circuit::default();
+        let circuit = CircuitBreaker::default();
         let together: Vec<CallPermit<'_>> = (0..20).map(|_| circuit.enter(s(1)).unwrap()).collect();
         for permit in together {
             assert_eq!(permit.record(CallOutcome::Fails, s(2)), None);
@@ -320,7 +320,7 @@ mod tests {
 
     #[test]
     fn only_transport_failures_count() {
-        let refused = |status| Failure::Refused {
+        let refused = |status| TransportFailure::Refused {
             retry_after: None,
             status,
             body: String::new(),
@@ -328,9 +328,12 @@ mod tests {
         assert_eq!(CallOutcome::of(&refused(404)), CallOutcome::Works);
         assert_eq!(CallOutcome::of(&refused(500)), CallOutcome::Works);
         assert_eq!(CallOutcome::of(&refused(502)), CallOutcome::Fails);
-        assert_eq!(CallOutcome::of(&Failure::Lost(String::new())), CallOutcome::Fails);
         assert_eq!(
-            CallOutcome::of(&Failure::NotSent(String::new())),
+            CallOutcome::of(&TransportFailure::Lost(String::new())),
+            CallOutcome::Fails
+        );
+        assert_eq!(
+            CallOutcome::of(&TransportFailure::NotSent(String::new())),
             CallOutcome::Nothing
         );
     }

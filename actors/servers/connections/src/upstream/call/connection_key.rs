@@ -24,19 +24,19 @@ const DIGEST_BYTES: usize = 8;
 pub struct OnBehalfOf<'a> {
     /// The capabilities of the client.
     pub profile: Profile,
-    pub owner: Owner<'a>,
+    pub owner: ConnectionOwner<'a>,
     /// The MCP session, if there is one.
     pub session: Option<&'a str>,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub enum Owner<'a> {
+pub enum ConnectionOwner<'a> {
     Principal(&'a Principal),
     /// The principal with this [identity](Principal::identity).
     Identity(&'a str),
 }
 
-impl Owner<'_> {
+impl ConnectionOwner<'_> {
     /// How the names of this owner's private home folders end.
     pub fn digest(&self) -> String {
         digest(&self.identity())
@@ -56,7 +56,7 @@ impl<'a> OnBehalfOf<'a> {
     pub fn principal(principal: &'a Principal) -> Self {
         Self {
             profile: Profile::NONE,
-            owner: Owner::Principal(principal),
+            owner: ConnectionOwner::Principal(principal),
             session: None,
         }
     }
@@ -64,7 +64,7 @@ impl<'a> OnBehalfOf<'a> {
 
 /// Who uses a connection.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
-pub(in crate::upstream) enum Identity {
+pub(in crate::upstream) enum ConnectionIdentity {
     /// All callers.
     #[default]
     Everybody,
@@ -73,7 +73,7 @@ pub(in crate::upstream) enum Identity {
     Session(String),
 }
 
-impl Identity {
+impl ConnectionIdentity {
     /// The identity that decides which connection this caller uses. Without a session, it is the principal: modern
     /// clients have no sessions.
     pub fn of(sharing: Sharing, caller: &OnBehalfOf<'_>) -> Self {
@@ -113,7 +113,7 @@ impl Identity {
     }
 }
 
-impl fmt::Display for Identity {
+impl fmt::Display for ConnectionIdentity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Everybody => f.write_str("everybody"),
@@ -129,7 +129,7 @@ impl fmt::Display for Identity {
 pub(in crate::upstream) struct ConnectionKey {
     /// The capabilities of the clients, for a legacy handshake. Servers of 2026-07-28 receive them with each request.
     pub profile: Profile,
-    pub identity: Identity,
+    pub identity: ConnectionIdentity,
     /// Whether the connection must use the legacy generation, as each with a profile does. Otherwise the server's entry decides.
     pub is_legacy: bool,
 }
@@ -139,7 +139,7 @@ pub(in crate::upstream) struct ConnectionKey {
 #[serde(rename = "ConnectionKey")]
 struct SentKey {
     profile: u8,
-    identity: Identity,
+    identity: ConnectionIdentity,
 }
 
 /// The profile of a legacy connection without capabilities. It has only the bit for tools in sampling, which declares nothing alone.
@@ -174,17 +174,17 @@ impl From<SentKey> for ConnectionKey {
 
 impl ConnectionKey {
     /// The key of the shared connection, which Troupe itself uses too.
-    pub const SHARED: Self = Self::of_identity(Identity::Everybody);
+    pub const SHARED: Self = Self::of_identity(ConnectionIdentity::Everybody);
 
     /// The key of the legacy connection that all clients without capabilities share.
     pub const SHARED_LEGACY: Self = Self {
         profile: Profile::NONE,
-        identity: Identity::Everybody,
+        identity: ConnectionIdentity::Everybody,
         is_legacy: true,
     };
 
     /// The key of a connection without capabilities, in the generation that the server's entry says.
-    pub const fn of_identity(identity: Identity) -> Self {
+    pub const fn of_identity(identity: ConnectionIdentity) -> Self {
         Self {
             profile: Profile::NONE,
             identity,
@@ -206,10 +206,12 @@ impl ConnectionKey {
             suffix.push_str("@legacy");
         }
         match &self.identity {
-            Identity::Everybody => {}
+            ConnectionIdentity::Everybody => {}
             // Names may contain any character.
-            Identity::Principal(principal) => suffix.push_str(&format!("@principal-{}", digest(principal))),
-            Identity::Session(digest) => suffix.push_str(&format!("@session-{digest}")),
+            ConnectionIdentity::Principal(principal) => {
+                suffix.push_str(&format!("@principal-{}", digest(principal)))
+            }
+            ConnectionIdentity::Session(digest) => suffix.push_str(&format!("@session-{digest}")),
         }
         suffix
     }
@@ -227,14 +229,14 @@ mod tests {
     fn caller<'a>(owner: &'a str, session: Option<&'a str>) -> OnBehalfOf<'a> {
         OnBehalfOf {
             profile: Profile::NONE,
-            owner: Owner::Identity(owner),
+            owner: ConnectionOwner::Identity(owner),
             session,
         }
     }
 
     #[test]
     fn who_may_share_is_said_by_the_servers_entry() {
-        let of = |sharing, owner, session| Identity::of(sharing, &caller(owner, session));
+        let of = |sharing, owner, session| ConnectionIdentity::of(sharing, &caller(owner, session));
         for sharing in [Sharing::Shared, Sharing::PerPrincipal, Sharing::PerSession] {
             assert_eq!(of(sharing, "ann", Some("1")), of(sharing, "ann", Some("1")));
         }
@@ -264,7 +266,7 @@ mod tests {
     #[test]
     fn names_of_connections_show_no_session_and_are_one_segment() {
         let key = |sharing, owner, session| {
-            ConnectionKey::of_identity(Identity::of(sharing, &caller(owner, session)))
+            ConnectionKey::of_identity(ConnectionIdentity::of(sharing, &caller(owner, session)))
         };
         assert_eq!(ConnectionKey::SHARED.path_suffix(), "");
         let of_session = key(Sharing::PerSession, "ann", Some("s3cr3t"));

@@ -21,17 +21,17 @@ use super::lists::AnnouncedListChanges;
 use super::pooled_server::{ConnectionState, PooledServer};
 use super::processes::ProcessesByServer;
 use crate::upstream::credentials::account::{
-    AccountBearers, Exchanges, KnownAccountSecrets, RejectedAccounts,
+    AccountBearers, KnownAccountSecrets, RejectedAccounts, TokenExchanges,
 };
 use crate::upstream::logs::ServerLogs;
 use crate::upstream::long::RunnersMessage;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent};
-use crate::upstream::placed::{self, FinishingServers, Leaving, Remote, RemoteStatuses};
+use crate::upstream::placed::{self, DrainState, FinishingServers, RemoteServer, RemoteStatuses};
 use crate::upstream::to_client::of_session::OpenSessions;
-use crate::upstream::to_client::watch::Watches;
-use crate::upstream::transport::builtin::Builtin;
+use crate::upstream::to_client::watch::ResourceWatches;
+use crate::upstream::transport::builtin::BuiltinConnection;
 use crate::upstream::transport::endpoint::UpstreamSettings;
-use troupe_logins::{Bearers, Logins};
+use troupe_logins::{BearerTokens, Logins};
 use troupe_outbound::sources::{SecretSource, ServerSource};
 use troupe_protocol::mcp::{Era, Profile};
 
@@ -47,7 +47,7 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     pub servers: Arc<dyn ServerSource>,
     pub secrets: Arc<dyn SecretSource>,
     pub logins: Logins,
-    pub bearers: Arc<Bearers>,
+    pub bearers: Arc<BearerTokens>,
     pub supervisor: SupervisorHandle,
     pub events: broadcast::Sender<UpstreamEvent>,
     /// Shared connections, one per server.
@@ -56,27 +56,27 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     /// sessions that do not share a connection.
     pub dedicated: ArcSwap<ConnectionsByKey>,
     /// Servers on other nodes that this node uses.
-    pub remotes: ArcSwap<HashMap<ServerName, Arc<Remote>>>,
+    pub remotes: ArcSwap<HashMap<ServerName, Arc<RemoteServer>>>,
     /// Status that other nodes have published for their servers.
     pub remote_statuses: RemoteStatuses,
     /// Status that this node publishes for its servers.
     pub news: Arc<SharedStatus>,
     pub cluster: ClusterHandle,
     /// Whether new calls of this node's placed servers wait for another node.
-    pub leaving: Arc<Leaving>,
+    pub leaving: Arc<DrainState>,
     /// Connections to servers that have moved to other nodes, with calls that still run.
     pub finishing: FinishingServers,
     pub processes: ProcessesByServer,
     /// Subscriptions to resources.
-    pub watches: Arc<Watches>,
+    pub watches: Arc<ResourceWatches>,
     /// Times of the last announced list changes.
     pub announced_list_changes: Arc<AnnouncedListChanges>,
     pub logs: ServerLogs,
-    pub builtins: ArcSwap<FastMap<ServerName, Arc<Builtin>>>,
+    pub builtins: ArcSwap<FastMap<ServerName, Arc<BuiltinConnection>>>,
     /// OAuth tokens of personal accounts.
     pub account_bearers: AccountBearers,
     pub rejected_accounts: RejectedAccounts,
-    pub exchanges: Exchanges,
+    pub exchanges: TokenExchanges,
     pub account_secrets: KnownAccountSecrets,
     /// The base URL of the web UI.
     pub ui_url: OnceLock<String>,
@@ -277,11 +277,11 @@ impl UpstreamConnectionPool {
     }
 
     /// The client for a server on another node.
-    pub fn remote(&self, name: &ServerName) -> Arc<Remote> {
+    pub fn remote(&self, name: &ServerName) -> Arc<RemoteServer> {
         if let Some(remote) = self.remotes.load().get(name) {
             return Arc::clone(remote);
         }
-        let remote = Arc::new(Remote::new(
+        let remote = Arc::new(RemoteServer::new(
             name.clone(),
             self.cluster.clone(),
             self.settings.calls_in_flight_max,

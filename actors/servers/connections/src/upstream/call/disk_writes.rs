@@ -15,7 +15,7 @@ use std::time::{Duration, SystemTime};
 use tokio::time::Instant;
 
 use super::process_tree::with_descendants;
-pub(super) use cause::Cause;
+pub(super) use cause::WriteCause;
 use troupe_processes::single_process::SingleProcess;
 
 /// Number of calls of a process that are each checked.
@@ -30,14 +30,14 @@ const FILE_TIMES_LAG: Duration = Duration::from_millis(20);
 
 /// What a process and its descendants have written so far.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Counters {
+struct WriteCounters {
     /// The pages that they have changed for a disk. Without a journal, an access time changes one too.
     disk_bytes: u64,
     /// What they have passed to `write`, apart from their output to Troupe. Only differences have a meaning.
     passed_bytes: u64,
 }
 
-impl Counters {
+impl WriteCounters {
     fn of(tree: &[u32], output: &SingleProcess) -> Self {
         let mut counters = Self::default();
         for process in tree {
@@ -58,9 +58,9 @@ impl Counters {
 
 /// A moment before which nothing has to be explained.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Baseline {
+pub(super) struct WriteBaseline {
     process: u32,
-    counters: Counters,
+    counters: WriteCounters,
     /// Files that were changed later belong to the writes since then.
     files_after: SystemTime,
 }
@@ -72,7 +72,7 @@ pub(super) struct DiskWrites {
     tree: Vec<u32>,
     listed_at: Option<Instant>,
     /// Present while writes are watched.
-    baseline: Option<Baseline>,
+    baseline: Option<WriteBaseline>,
     /// The latest time of a file that has explained a write already.
     explained_until: Option<SystemTime>,
     calls_running: u32,
@@ -105,7 +105,7 @@ impl DiskWrites {
 
     /// The moment since which the process has written, if it has. That stays so until [`explained`](Self::explained), because the
     /// report of a write may fail.
-    pub fn check(&mut self, output: &SingleProcess) -> Option<Baseline> {
+    pub fn check(&mut self, output: &SingleProcess) -> Option<WriteBaseline> {
         let before = self.baseline?;
         let now = self.read(before.process, output);
         self.checks = self.checks.saturating_add(1);
@@ -123,22 +123,22 @@ impl DiskWrites {
     }
 
     /// Only writes after this moment count from now on.
-    pub fn explained(&mut self, until: Baseline) {
+    pub fn explained(&mut self, until: WriteBaseline) {
         if self.tree.first() == Some(&until.process) {
             self.explained_until = Some(until.files_after);
             self.baseline = Some(until);
         }
     }
 
-    fn read(&mut self, process: u32, output: &SingleProcess) -> Baseline {
+    fn read(&mut self, process: u32, output: &SingleProcess) -> WriteBaseline {
         if self.listed_at.is_none_or(|at| at.elapsed() > TREE_AGE_MAX) {
             self.tree = with_descendants(process);
             self.listed_at = Some(Instant::now());
         }
         let lagging = SystemTime::now() - FILE_TIMES_LAG;
-        Baseline {
+        WriteBaseline {
             process,
-            counters: Counters::of(&self.tree, output),
+            counters: WriteCounters::of(&self.tree, output),
             files_after: lagging.max(self.explained_until.unwrap_or(lagging)),
         }
     }

@@ -17,19 +17,19 @@ use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, Ups
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System, boxed, boxed_future};
 
 use super::calls::CallTable;
-use super::connection_key::{ConnectionKey, Identity, OnBehalfOf};
+use super::connection_key::{ConnectionIdentity, ConnectionKey, OnBehalfOf};
 use super::connection_pool::UpstreamConnectionPool;
-use crate::upstream::credentials::account::{AccountBearers, Exchanges, RejectedAccounts};
-use crate::upstream::lifecycle::starter::Starter;
+use crate::upstream::credentials::account::{AccountBearers, RejectedAccounts, TokenExchanges};
+use crate::upstream::lifecycle::starter::ConnectionStarter;
 use crate::upstream::logs::ServerLogs;
-use crate::upstream::long::Runners;
+use crate::upstream::long::LongCallRunners;
 use crate::upstream::messages::UpstreamEvent;
 use crate::upstream::placed::address_of;
 use crate::upstream::placed::{self, FinishingServers, PlacedServer, RemoteStatuses, UpstreamsHost};
-use crate::upstream::to_client::watch::{Watch, WatchError};
-use crate::upstream::transport::builtin::Builtin;
+use crate::upstream::to_client::watch::{ResourceWatch, WatchError};
+use crate::upstream::transport::builtin::BuiltinConnection;
 use crate::upstream::transport::endpoint::UpstreamSettings;
-use troupe_logins::{Bearers, Logins};
+use troupe_logins::{BearerTokens, Logins};
 use troupe_outbound::sources::{SecretSource, ServerSource};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
@@ -47,9 +47,9 @@ mod trials;
 pub(in crate::upstream) use error_message::cause_of_unsent;
 pub(super) use instructions::StoredInstructions;
 pub use placement::HomeProcesses;
-pub(in crate::upstream) use server::Target;
+pub(in crate::upstream) use server::CallTarget;
 pub use server::{OwnProblem, UpstreamHandle};
-pub use trials::{PathUse, Trial};
+pub use trials::{ConnectionTest, PathUse};
 
 /// Capacity of the event channel: events buffered for a slow subscriber.
 const EVENTS_MAX: usize = 1_024;
@@ -119,11 +119,11 @@ impl UpstreamsHandle {
             settings: Arc::new(settings),
             servers: Arc::clone(&servers),
             logins: Logins::new(Arc::clone(&secrets)),
-            bearers: Arc::new(Bearers::new(
+            bearers: Arc::new(BearerTokens::new(
                 servers,
                 Arc::clone(&secrets),
                 cluster.clone(),
-                |server| address_of(server, &Identity::Everybody),
+                |server| address_of(server, &ConnectionIdentity::Everybody),
             )),
             secrets,
             supervisor: supervisor.handle(),
@@ -143,7 +143,7 @@ impl UpstreamsHandle {
             builtins: ArcSwap::default(),
             account_bearers: AccountBearers::default(),
             rejected_accounts: RejectedAccounts::default(),
-            exchanges: Exchanges::default(),
+            exchanges: TokenExchanges::default(),
             account_secrets: Default::default(),
             ui_url: OnceLock::new(),
             starter: starter.clone(),
@@ -153,9 +153,9 @@ impl UpstreamsHandle {
         });
         UpstreamsHost::register(&connection_pool);
         let of_starter = connection_pool.clone();
-        let child = ChildSpec::actor(starter, move || Starter::new(of_starter.clone()));
+        let child = ChildSpec::actor(starter, move || ConnectionStarter::new(of_starter.clone()));
         let of_runners = connection_pool.clone();
-        let runners = ChildSpec::actor(runners, move || Runners(of_runners.clone()));
+        let runners = ChildSpec::actor(runners, move || LongCallRunners(of_runners.clone()));
         (
             Self {
                 connection_pool,
@@ -217,7 +217,7 @@ impl UpstreamsHandle {
             self.connection_pool.settings.calls_in_flight_max,
         ));
         let gate = Arc::clone(&self.connection_pool.gate);
-        let builtin = Arc::new(Builtin { server, calls, gate });
+        let builtin = Arc::new(BuiltinConnection { server, calls, gate });
         self.connection_pool.builtins.rcu(|builtins| {
             let mut builtins = HashMap::clone(builtins);
             builtins.insert(name.clone(), Arc::clone(&builtin));
@@ -232,13 +232,13 @@ impl UpstreamsHandle {
     pub async fn get(&self, name: &ServerName, deadline: Deadline) -> Result<UpstreamHandle, UpstreamError> {
         if let Some(builtin) = self.connection_pool.builtins.load().get(name) {
             return Ok(UpstreamHandle {
-                target: Target::Builtin(Arc::clone(builtin)),
+                target: CallTarget::Builtin(Arc::clone(builtin)),
             });
         }
         if self.connection_pool.is_placed(name) {
             let placed = boxed(|| PlacedServer::open(&self.connection_pool, name, deadline)).await?;
             return Ok(UpstreamHandle {
-                target: Target::Placed(placed),
+                target: CallTarget::Placed(placed),
             });
         }
         let pooled_server = match self.connection_pool.pooled_server(name) {
@@ -248,7 +248,7 @@ impl UpstreamsHandle {
         let connection = pooled_server.ready(deadline).await?;
         let info = Arc::clone(&connection.info);
         Ok(UpstreamHandle {
-            target: Target::Live {
+            target: CallTarget::Live {
                 connection_pool: self.connection_pool.clone(),
                 pooled_server,
                 info,
@@ -297,12 +297,12 @@ impl UpstreamsHandle {
         }
         let pool = &self.connection_pool;
         let target = match &upstream.target {
-            Target::Builtin(_) => return Ok(upstream),
-            Target::Placed(placed) if pool.is_placed(placed.name()) => {
-                Target::Placed(placed.for_clients(connection_key))
+            CallTarget::Builtin(_) => return Ok(upstream),
+            CallTarget::Placed(placed) if pool.is_placed(placed.name()) => {
+                CallTarget::Placed(placed.for_clients(connection_key))
             }
-            Target::Placed(_) | Target::Live { .. } => {
-                boxed(|| Target::open(pool, upstream.name(), connection_key, deadline)).await?
+            CallTarget::Placed(_) | CallTarget::Live { .. } => {
+                boxed(|| CallTarget::open(pool, upstream.name(), connection_key, deadline)).await?
             }
         };
         Ok(UpstreamHandle { target })
@@ -334,7 +334,7 @@ impl UpstreamsHandle {
         let mut sharing = pool.servers.sharing(name);
         if era == Era::Modern {
             // Servers of 2026-07-28 receive the client's capabilities with each request.
-            return ConnectionKey::of_identity(Identity::of(sharing, on_behalf_of));
+            return ConnectionKey::of_identity(ConnectionIdentity::of(sharing, on_behalf_of));
         }
         // A server that issues session IDs may keep state for each.
         if sharing == Sharing::Shared
@@ -343,7 +343,7 @@ impl UpstreamsHandle {
         {
             sharing = Sharing::PerPrincipal;
         }
-        let identity = Identity::of(sharing, on_behalf_of);
+        let identity = ConnectionIdentity::of(sharing, on_behalf_of);
         let is_beside_modern = upstream.connection_key().is_legacy || upstream.era() == Era::Modern;
         let mut profile = on_behalf_of.profile;
         if identity.is_one_client() {
@@ -385,8 +385,8 @@ impl UpstreamsHandle {
         upstream: &UpstreamHandle,
         uri: &str,
         deadline: Deadline,
-    ) -> Result<Watch, WatchError> {
-        if matches!(upstream.target, Target::Builtin(_)) {
+    ) -> Result<ResourceWatch, WatchError> {
+        if matches!(upstream.target, CallTarget::Builtin(_)) {
             return Err(WatchError::NotOffered(upstream.name().clone()));
         }
         let connection_key = upstream.connection_key();
@@ -402,14 +402,14 @@ impl UpstreamsHandle {
         is_placed.then(|| {
             connection_pool
                 .cluster
-                .locate(&placed::address_of(name, &Identity::Everybody))
+                .locate(&placed::address_of(name, &ConnectionIdentity::Everybody))
         })
     }
 
     /// Which of these members runs a server for all callers; `None` if several nodes connect to the server.
     pub fn node_of(&self, name: &ServerName, membership: &Membership) -> Option<NodeId> {
         let is_one = self.connection_pool.is_placed(name) && !self.connection_pool.is_personal(name);
-        is_one.then(|| placed::address_of(name, &Identity::Everybody).owner(membership))?
+        is_one.then(|| placed::address_of(name, &ConnectionIdentity::Everybody).owner(membership))?
     }
 
     /// The state of the connection from a node to a server, if that node has reported one.

@@ -29,12 +29,12 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
 
-use super::connection_key::Identity;
+use super::connection_key::ConnectionIdentity;
 use super::pooled_server::PooledServer;
 use super::retry;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
-use crate::upstream::transport::http::{Mirror, mirrors_of};
+use crate::upstream::transport::http::{MirroredArgument, mirrors_of};
 
 pub use handle::FOR_LISTS;
 pub(in crate::upstream) use handle::keep_lists;
@@ -84,7 +84,7 @@ impl AnnouncedListChanges {
 
 /// The cached lists of one server.
 #[derive(Default)]
-pub(in crate::upstream) struct Lists {
+pub(in crate::upstream) struct ListCache {
     kept: Mutex<HashMap<ListKind, CachedList>>,
     /// Number of changes per list, so that a list that changed while it was read is not cached.
     epoch: Mutex<HashMap<ListKind, u64>>,
@@ -93,7 +93,7 @@ pub(in crate::upstream) struct Lists {
     /// Held while a list is read, so that concurrent callers read it once.
     reading: [tokio::sync::Mutex<()>; 4],
     /// The mirrored arguments of tools that have some; `None` until the tools have been read.
-    mirrors: ArcSwapOption<HashMap<String, Vec<Mirror>>>,
+    mirrors: ArcSwapOption<HashMap<String, Vec<MirroredArgument>>>,
     /// The tools that are left out, with the reason.
     left_out: ArcSwapOption<HashMap<String, String>>,
     /// The tools whose lost calls may be repeated; `None` until the tools have been read.
@@ -102,7 +102,7 @@ pub(in crate::upstream) struct Lists {
     read_only: ArcSwapOption<HashSet<String>>,
 }
 
-impl Lists {
+impl ListCache {
     pub fn forget(&self, kind: ListKind) {
         if kind == ListKind::Tools {
             self.repeatable.store(None); // a changed tool may no longer be safe to repeat
@@ -121,7 +121,7 @@ impl Lists {
     }
 
     /// The mirrored arguments of each tool; `None` until the tools have been read.
-    pub fn mirrors(&self) -> Option<Arc<HashMap<String, Vec<Mirror>>>> {
+    pub fn mirrors(&self) -> Option<Arc<HashMap<String, Vec<MirroredArgument>>>> {
         self.mirrors.load_full()
     }
 
@@ -251,7 +251,7 @@ impl Lists {
 }
 
 /// The relevant parts of a page.
-pub(in crate::upstream) struct Page {
+pub(in crate::upstream) struct ListPage {
     pub items: Vec<Descriptor>,
     pub next_cursor: Option<String>,
     ttl_ms: Option<u64>,
@@ -259,7 +259,7 @@ pub(in crate::upstream) struct Page {
 }
 
 /// A list with all its pages.
-struct Read {
+struct WholeList {
     items: Vec<Descriptor>,
     ttl_ms: Option<u64>,
     is_private: bool,
@@ -301,7 +301,7 @@ pub(in crate::upstream) async fn read_list(
         pooled_server.lists.keep(kind, epoch, empty);
         return Ok(items);
     }
-    let Read {
+    let WholeList {
         mut items,
         ttl_ms,
         is_private,
@@ -368,9 +368,9 @@ fn list_key(pooled_server: &PooledServer, kind: ListKind) -> Option<ListKey> {
         return None;
     }
     let owner = match &pooled_server.connection_key.identity {
-        Identity::Everybody => None,
-        Identity::Principal(identity) => Some(identity.clone()),
-        Identity::Session(_) => return None,
+        ConnectionIdentity::Everybody => None,
+        ConnectionIdentity::Principal(identity) => Some(identity.clone()),
+        ConnectionIdentity::Session(_) => return None,
     };
     Some(ListKey {
         server: pooled_server.name.clone(),
@@ -384,7 +384,7 @@ async fn read_pages(
     pooled_server: &Arc<PooledServer>,
     kind: ListKind,
     deadline: Deadline,
-) -> Result<Read, UpstreamError> {
+) -> Result<WholeList, UpstreamError> {
     let mut items: Vec<Descriptor> = Vec::new();
     let mut is_private = false;
     let mut ttl_ms: Option<u64> = None;
@@ -439,7 +439,7 @@ async fn read_pages(
             _ => break,
         }
     }
-    Ok(Read {
+    Ok(WholeList {
         items,
         ttl_ms,
         is_private,
@@ -497,9 +497,9 @@ fn is_method_not_found(error: &RawValue) -> bool {
     ErrorObject::read(error).is_some_and(|error| error.code == jsonrpc::code::METHOD_NOT_FOUND)
 }
 
-pub(in crate::upstream) fn read_page(kind: ListKind, result: &RawValue) -> Option<Page> {
+pub(in crate::upstream) fn read_page(kind: ListKind, result: &RawValue) -> Option<ListPage> {
     let items: Vec<&RawValue> = serde_json::from_str(edit::member(result, kind.member())?.get()).ok()?;
-    Some(Page {
+    Some(ListPage {
         items: items
             .into_iter()
             .filter_map(|item| Descriptor::read(kind, item))
@@ -567,7 +567,7 @@ mod tests {
         assert_eq!(left.get(), format!(r#"{{"x":1e99,"tools":[{right}],"ttlMs":5}}"#));
         assert!(without_wrong_tools(&left).is_none());
 
-        let lists = Lists::default();
+        let lists = ListCache::default();
         for (is_strict, fault) in [(false, None), (true, Some("tool wrong was left out"))] {
             let mut tools = read_page(ListKind::Tools, &page).unwrap().items;
             let said = lists.note_mirrors(&mut tools, is_strict);
@@ -578,7 +578,10 @@ mod tests {
         assert!(!lists.mirrors_nothing());
         lists.note_mirrors(&mut Vec::new(), true);
         assert!(lists.mirrors_nothing());
-        assert!(!Lists::default().mirrors_nothing(), "the tools are not known yet");
+        assert!(
+            !ListCache::default().mirrors_nothing(),
+            "the tools are not known yet"
+        );
     }
 
     #[test]
@@ -598,7 +601,7 @@ mod tests {
 
     #[test]
     fn a_list_that_changed_while_it_was_read_is_not_kept() {
-        let lists = Lists::default();
+        let lists = ListCache::default();
         let epoch = lists.epoch(ListKind::Tools);
         lists.forget(ListKind::Tools);
         lists.keep(

@@ -11,7 +11,7 @@ use troupe_protocol::mcp::{Era, Profile};
 use troupe_runtime::{Deadline, boxed};
 
 use super::connection_key::OnBehalfOf;
-use super::handle::{Target, UpstreamHandle, UpstreamsHandle};
+use super::handle::{CallTarget, UpstreamHandle, UpstreamsHandle};
 use super::pooled_server::PooledServer;
 use crate::upstream::placed::PlacedServer;
 
@@ -27,10 +27,10 @@ impl UpstreamsHandle {
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
-        if matches!(upstream.target, Target::Builtin(_)) || upstream.era() == Era::Legacy {
+        if matches!(upstream.target, CallTarget::Builtin(_)) || upstream.era() == Era::Legacy {
             return Ok(upstream);
         }
-        if let Target::Live { pooled_server, .. } = &upstream.target
+        if let CallTarget::Live { pooled_server, .. } = &upstream.target
             && pooled_server.handshake.has_rejected_clients()
         {
             return Ok(upstream);
@@ -51,7 +51,7 @@ impl UpstreamsHandle {
         if matches!(policy, EraPolicy::LegacyFirst | EraPolicy::Chosen(_)) {
             return Ok(None);
         }
-        if let Target::Live { pooled_server, .. } = &upstream.target
+        if let CallTarget::Live { pooled_server, .. } = &upstream.target
             && !self.probe_older_era(pooled_server, deadline).await?
         {
             return Ok(None);
@@ -67,8 +67,12 @@ impl UpstreamsHandle {
             key.profile = Profile::all_shared();
         }
         let target = match &upstream.target {
-            Target::Placed(_) => Target::Placed(PlacedServer::open_for(pool, name, key, deadline).await?),
-            Target::Live { .. } | Target::Builtin(_) => Target::open(pool, name, key, deadline).await?,
+            CallTarget::Placed(_) => {
+                CallTarget::Placed(PlacedServer::open_for(pool, name, key, deadline).await?)
+            }
+            CallTarget::Live { .. } | CallTarget::Builtin(_) => {
+                CallTarget::open(pool, name, key, deadline).await?
+            }
         };
         let older = UpstreamHandle { target };
         Ok((older.era() == Era::Legacy).then_some(older))
@@ -99,7 +103,7 @@ impl UpstreamsHandle {
 
     /// Whether the server is one process for all clients, in the older era.
     pub fn is_shared_older_process(&self, upstream: &UpstreamHandle) -> bool {
-        matches!(upstream.target, Target::Placed(_))
+        matches!(upstream.target, CallTarget::Placed(_))
             && upstream.era() == Era::Legacy
             && !upstream.connection_key().is_legacy
             && self.connection_pool.servers.has_one_process(upstream.name())
@@ -107,7 +111,7 @@ impl UpstreamsHandle {
 
     /// Whether the handle is that of a placed server in the newer era, and nobody has chosen that era.
     pub fn is_newer_by_default(&self, upstream: &UpstreamHandle) -> bool {
-        matches!(&upstream.target, Target::Placed(_))
+        matches!(&upstream.target, CallTarget::Placed(_))
             && upstream.era() == Era::Modern
             && self.connection_pool.servers.era_policy(upstream.name()) == EraPolicy::OfClient
     }
@@ -121,7 +125,7 @@ impl UpstreamsHandle {
     ) -> Option<UpstreamHandle> {
         let pool = &self.connection_pool;
         let name = upstream.name();
-        let Target::Placed(placed) = &upstream.target else {
+        let CallTarget::Placed(placed) = &upstream.target else {
             return None;
         };
         let is_open = matches!(
@@ -136,7 +140,7 @@ impl UpstreamsHandle {
         if !is_open || has_replicas || !pool.servers.sharing(name).is_shared() {
             return None;
         }
-        let target = Target::Placed(placed.in_newer_era(deadline).await?);
+        let target = CallTarget::Placed(placed.in_newer_era(deadline).await?);
         Some(UpstreamHandle { target })
     }
 

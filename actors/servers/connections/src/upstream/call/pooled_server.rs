@@ -25,11 +25,11 @@ use troupe_runtime::clock;
 use troupe_runtime::{Deadline, Mailbox, OpaqueArc, System};
 
 use super::calls::{CallTable, CallerId};
-use super::circuit::Circuit;
+use super::circuit::CircuitBreaker;
 use super::connection_key::ConnectionKey;
 use super::connection_pool::UpstreamConnectionPool;
 use super::lists;
-use super::lists::{AnnouncedListChanges, Lists};
+use super::lists::{AnnouncedListChanges, ListCache};
 use super::processes::ServerProcesses;
 use super::retry::RetryBudget;
 use crate::upstream::credentials::account::AccountKey;
@@ -59,7 +59,7 @@ mod placement;
 mod requests;
 mod subscriptions;
 
-use activity::Activity;
+use activity::ConnectionActivity;
 use config::ServerConfig;
 use files::{CallAtProcess, ProcessFiles};
 use handshake::HandshakeState;
@@ -84,13 +84,13 @@ pub(in crate::upstream) enum ConnectionState {
     Idle,
     Connecting,
     Ready(Arc<Connection>),
-    Waiting(Pause),
+    Waiting(ReconnectPause),
     Stopped,
 }
 
 /// Pause before the next attempt to connect, and the reason.
 #[derive(Clone)]
-pub(in crate::upstream) struct Pause {
+pub(in crate::upstream) struct ReconnectPause {
     pub error: UpstreamError,
     pub failures: u32,
     pub retry_at: Instant,
@@ -114,21 +114,21 @@ pub(in crate::upstream) struct PooledServer {
     pub settings: Arc<UpstreamSettings>,
     pub calls: Arc<CallTable>,
     pub log: Arc<LogRing>,
-    pub lists: Lists,
+    pub lists: ListCache,
     pub single_process: Arc<SingleProcess>,
     /// The processes of all connections to the server.
     pub processes: Arc<ServerProcesses>,
     start_progress: Mutex<Option<StartProgress>>,
     state: watch::Sender<ConnectionState>,
     is_demanded: AtomicBool,
-    pub circuit: Circuit,
+    pub circuit: CircuitBreaker,
     retries: RetryBudget,
     pub session: SessionUse,
     pub config: ServerConfig,
     pub phase: AtomicPhase,
     pub placement: ServerPlacement,
     pub handshake: HandshakeState,
-    pub activity: Activity,
+    pub activity: ConnectionActivity,
     pub files: ProcessFiles,
     pub resubscriber: Resubscriber,
     log_level: LogLevelState,
@@ -165,11 +165,11 @@ impl PooledServer {
                 settings.calls_in_flight_max,
                 connection_key.profile,
             )),
-            lists: Lists::default(),
+            lists: ListCache::default(),
             start_progress: Mutex::default(),
             state: watch::Sender::new(ConnectionState::Idle),
             is_demanded: AtomicBool::new(false),
-            circuit: Circuit::default(),
+            circuit: CircuitBreaker::default(),
             retries: RetryBudget::default(),
             session: SessionUse::new(
                 name.clone(),
@@ -180,7 +180,7 @@ impl PooledServer {
             phase: AtomicPhase::default(),
             placement: ServerPlacement::new(connection_pool, placed::address_of(&name, identity)),
             handshake: HandshakeState::default(),
-            activity: Activity::new(),
+            activity: ConnectionActivity::new(),
             files: ProcessFiles::new(
                 Arc::clone(&single_process),
                 Arc::clone(&processes),

@@ -12,7 +12,7 @@ use super::running_calls::RunningCalls;
 use troupe_processes::single_process::SingleProcess;
 
 /// Looks after the files of servers.
-pub trait Homes: Send + Sync + 'static {
+pub trait HomeManager: Send + Sync + 'static {
     /// Returns when a process of the server may start on this node: the server belongs here, and so do its files. Otherwise, the
     /// reason, which every user may read.
     fn before_start<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, Result<(), String>>;
@@ -30,7 +30,7 @@ pub(in crate::upstream) fn owner_of(home: &str) -> &str {
 #[derive(Default)]
 pub(in crate::upstream) struct ProcessesByServer {
     /// Weak, because it uses the connections. Absent in tests of connections alone.
-    pub homes: OnceLock<Weak<dyn Homes>>,
+    pub homes: OnceLock<Weak<dyn HomeManager>>,
     by_server: Mutex<HashMap<ServerName, Weak<ServerProcesses>>>,
 }
 
@@ -57,7 +57,7 @@ impl ProcessesByServer {
 /// The processes of one server on this node: those of all callers, and those that are about to end.
 pub struct ServerProcesses {
     server: ServerName,
-    homes: Option<Weak<dyn Homes>>,
+    homes: Option<Weak<dyn HomeManager>>,
     pub(in crate::upstream) running: Arc<SingleProcess>,
     starts: tokio::sync::RwLock<()>,
     /// By the end of the home's name.

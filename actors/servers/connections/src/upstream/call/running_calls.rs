@@ -8,12 +8,12 @@ use tokio::time::Instant;
 
 #[derive(Default)]
 pub struct RunningCalls {
-    state: Mutex<State>,
+    state: Mutex<RunningState>,
     changed: Notify,
 }
 
 #[derive(Default)]
-struct State {
+struct RunningState {
     /// When each running call began, the oldest first.
     began: Vec<Instant>,
     admission: Admission,

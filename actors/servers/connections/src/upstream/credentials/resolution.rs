@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use secrecy::SecretString;
 use troupe_adapters::grpc;
-use troupe_adapters::openapi::{Access, Token};
+use troupe_adapters::openapi::{OpenApiAccess, TokenSource};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::{GrpcDescriptors, ServerName, Transport};
 use troupe_runtime::Deadline;
 
-use crate::upstream::transport::endpoint::Endpoint;
-use troupe_logins::{Bearer, Bearers};
+use crate::upstream::transport::endpoint::ResolvedEndpoint;
+use troupe_logins::{BearerToken, BearerTokens};
 use troupe_outbound::inline_secrets::TextResolver;
 
 use troupe_outbound::sources::{SecretFailure, SecretSource};
@@ -22,9 +22,9 @@ pub(in crate::upstream) async fn resolve(
     server: &ServerName,
     transport: &Transport,
     secrets: &dyn SecretSource,
-    bearers: &Bearers,
+    bearers: &BearerTokens,
     deadline: Deadline,
-) -> Result<Endpoint, SecretFailure> {
+) -> Result<ResolvedEndpoint, SecretFailure> {
     let templates = match transport {
         Transport::Stdio { env, .. } => env,
         Transport::StreamableHttp { headers, .. }
@@ -47,7 +47,7 @@ pub(in crate::upstream) async fn resolve(
                 Some(cwd) => Some(texts.word(cwd).await?),
                 None => None,
             };
-            Endpoint::Stdio {
+            ResolvedEndpoint::Stdio {
                 command,
                 args: resolved_args,
                 cwd,
@@ -57,7 +57,7 @@ pub(in crate::upstream) async fn resolve(
         }
         Transport::StreamableHttp { url, .. } => {
             let url = texts.url(url).await?;
-            Endpoint::StreamableHttp {
+            ResolvedEndpoint::StreamableHttp {
                 bearer: bearer_unless_given(server, &url, &values, bearers, deadline).await?,
                 url,
                 headers: values,
@@ -66,7 +66,7 @@ pub(in crate::upstream) async fn resolve(
         }
         Transport::Sse { url, .. } => {
             let url = texts.url(url).await?;
-            Endpoint::Sse {
+            ResolvedEndpoint::Sse {
                 bearer: bearer_unless_given(server, &url, &values, bearers, deadline).await?,
                 url,
                 headers: values,
@@ -80,9 +80,9 @@ pub(in crate::upstream) async fn resolve(
             ..
         } => {
             let bearer = bearer_unless_given(server, &base_url, &values, bearers, deadline).await?;
-            let access = Access {
+            let access = OpenApiAccess {
                 server: Some(server.to_string()),
-                bearer: bearer.clone().map(|bearer| bearer as Arc<dyn Token>),
+                bearer: bearer.clone().map(|bearer| bearer as Arc<dyn TokenSource>),
                 base_url: Some(base_url),
                 operations: document.operations,
                 ca_certificate: None,
@@ -94,7 +94,7 @@ pub(in crate::upstream) async fn resolve(
                 Some(text) => text,
                 None => secrets.document(server, &document.digest).await?,
             };
-            Endpoint::OpenApi {
+            ResolvedEndpoint::OpenApi {
                 document: text,
                 access: Arc::new(access),
                 bearer,
@@ -106,8 +106,8 @@ pub(in crate::upstream) async fn resolve(
                 Some(descriptors) => Some(secrets.document(server, &descriptors.digest).await?),
                 None => None,
             };
-            let access = grpc::Access { url, headers: values };
-            Endpoint::Grpc {
+            let access = grpc::GrpcAccess { url, headers: values };
+            ResolvedEndpoint::Grpc {
                 descriptors: text,
                 access: Arc::new(access),
             }
@@ -128,9 +128,9 @@ async fn bearer_unless_given(
     server: &ServerName,
     url: &str,
     headers: &BTreeMap<String, SecretString>,
-    bearers: &Bearers,
+    bearers: &BearerTokens,
     deadline: Deadline,
-) -> Result<Option<Arc<Bearer>>, SecretFailure> {
+) -> Result<Option<Arc<BearerToken>>, SecretFailure> {
     let is_given = headers
         .keys()
         .any(|name| name.eq_ignore_ascii_case("authorization"));

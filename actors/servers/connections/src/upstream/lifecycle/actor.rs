@@ -15,20 +15,20 @@ use troupe_protocol::mcp::{Era, ListKind};
 use troupe_protocol::observe::ExitReason;
 use troupe_runtime::{Actor, ActorError, Context, Deadline};
 
-use super::state::{Lifecycle, LifecycleAction, Phase};
+use super::state::{ConnectionPhase, Lifecycle, LifecycleAction};
 use super::{attempt, hang};
 use crate::upstream::call::calls::HELD_FOR;
 use crate::upstream::call::circuit::CircuitTransition;
 use crate::upstream::call::pooled_server::idle_stop;
-use crate::upstream::call::pooled_server::{ConnectionState, Pause, PooledServer};
+use crate::upstream::call::pooled_server::{ConnectionState, PooledServer, ReconnectPause};
 use crate::upstream::credentials::resolution;
 use crate::upstream::disclosure;
 use crate::upstream::messages::{UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed::UpstreamNews;
 use crate::upstream::transport::connection::Connection;
-use crate::upstream::transport::connection_context::{Notice, OnNotice};
-use crate::upstream::transport::dormant::Recording;
-use troupe_logins::Bearers;
+use crate::upstream::transport::connection_context::{ConnectionNotice, OnNotice};
+use crate::upstream::transport::dormant::RecordedHandshake;
+use troupe_logins::BearerTokens;
 use troupe_outbound::sources::SecretSource;
 
 /// Time to wait for the shared connection to announce a changed list.
@@ -39,7 +39,7 @@ const RECORD_AGAIN_AFTER: Duration = Duration::from_secs(300);
 pub(in crate::upstream) struct UpstreamActor {
     pooled_server: Arc<PooledServer>,
     secrets: Arc<dyn SecretSource>,
-    bearers: Arc<Bearers>,
+    bearers: Arc<BearerTokens>,
     events: broadcast::Sender<UpstreamEvent>,
     lifecycle: Lifecycle,
     /// The current attempt to connect, or the last one.
@@ -52,7 +52,7 @@ impl UpstreamActor {
     pub(in crate::upstream) fn new(
         pooled_server: Arc<PooledServer>,
         secrets: Arc<dyn SecretSource>,
-        bearers: Arc<Bearers>,
+        bearers: Arc<BearerTokens>,
         events: broadcast::Sender<UpstreamEvent>,
     ) -> Self {
         let pause_max = Duration::from_millis(pooled_server.settings.backoff_ms_max);
@@ -87,19 +87,20 @@ impl UpstreamActor {
     }
 
     fn publish_pause(&self) {
-        let Phase::Waiting { retry_at, .. } = self.lifecycle.phase() else {
+        let ConnectionPhase::Waiting { retry_at, .. } = self.lifecycle.phase() else {
             return;
         };
         let error = self
             .last_error
             .clone()
             .unwrap_or_else(|| UpstreamError::Stopped(self.pooled_server.name.clone()));
-        self.pooled_server.publish(ConnectionState::Waiting(Pause {
-            error,
-            failures: self.lifecycle.failures(),
-            retry_at,
-            calls_wait_until: self.lifecycle.calls_wait_until(),
-        }));
+        self.pooled_server
+            .publish(ConnectionState::Waiting(ReconnectPause {
+                error,
+                failures: self.lifecycle.failures(),
+                retry_at,
+                calls_wait_until: self.lifecycle.calls_wait_until(),
+            }));
     }
 
     fn connecting(
@@ -194,7 +195,7 @@ impl UpstreamActor {
         if is_gone {
             // The connection ended before it was published, so its notice was ignored.
             self.noticed(
-                Notice::Gone {
+                ConnectionNotice::Gone {
                     connection: id,
                     reason,
                 },
@@ -212,7 +213,7 @@ impl UpstreamActor {
     }
 
     /// Stops the process if it is idle: reads its lists first, and then checks again.
-    fn stop_if_idle(&mut self, id: u64, recording: Option<Recording>, ctx: &Context<Self>) {
+    fn stop_if_idle(&mut self, id: u64, recording: Option<RecordedHandshake>, ctx: &Context<Self>) {
         let pooled_server = Arc::clone(&self.pooled_server);
         let current = self
             .current(id)
@@ -301,10 +302,12 @@ impl UpstreamActor {
         });
     }
 
-    fn noticed(&mut self, notice: Notice, ctx: &Context<Self>) {
+    fn noticed(&mut self, notice: ConnectionNotice, ctx: &Context<Self>) {
         match notice {
-            Notice::ListChanged(kinds) => kinds.iter().for_each(|kind| self.list_changed(*kind, ctx)),
-            Notice::ResourceUpdated(uri) => {
+            ConnectionNotice::ListChanged(kinds) => {
+                kinds.iter().for_each(|kind| self.list_changed(*kind, ctx))
+            }
+            ConnectionNotice::ResourceUpdated(uri) => {
                 self.pooled_server
                     .share_change(&UpstreamNews::ResourceUpdated(uri.clone()));
                 self.emit(UpstreamEvent::ResourceUpdated {
@@ -312,12 +315,12 @@ impl UpstreamActor {
                     uri,
                 });
             }
-            Notice::SessionRenewed => self.pooled_server.resubscriber.session_begun(),
-            Notice::RootsRefused => self.pooled_server.roots_refused(),
-            Notice::QuestionHeld => {
+            ConnectionNotice::SessionRenewed => self.pooled_server.resubscriber.session_begun(),
+            ConnectionNotice::RootsRefused => self.pooled_server.roots_refused(),
+            ConnectionNotice::QuestionHeld => {
                 ctx.send_after(HELD_FOR, UpstreamMessage::HeldQuestionsDue);
             }
-            Notice::Gone { connection, reason } => {
+            ConnectionNotice::Gone { connection, reason } => {
                 let Some(current) = self.current(connection) else {
                     return;
                 };
@@ -411,7 +414,7 @@ impl Actor for UpstreamActor {
                 if connection.connection_context.is_gone() {
                     let reason = connection.connection_context.reason();
                     let connection = connection.connection_context.connection;
-                    self.noticed(Notice::Gone { connection, reason }, ctx);
+                    self.noticed(ConnectionNotice::Gone { connection, reason }, ctx);
                 }
             }
             _ => self.pooled_server.publish(ConnectionState::Idle),
@@ -480,7 +483,7 @@ impl Actor for UpstreamActor {
                 reply.send(());
             }
             UpstreamMessage::SecretsChanged => {
-                if self.lifecycle.phase() != Phase::Idle {
+                if self.lifecycle.phase() != ConnectionPhase::Idle {
                     ctx.spawn_to_self("read the secrets again", self.reading_secrets());
                 }
             }

@@ -16,14 +16,14 @@ use crate::upstream::messages::connect_error;
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::connection_context::OnNotice;
 use crate::upstream::transport::stdio::sandboxed::InstallAttempt;
-use troupe_logins::Bearers;
+use troupe_logins::BearerTokens;
 use troupe_outbound::sources::{SecretFailure, SecretSource};
 
 /// Resolved secrets exist only for the duration of the attempt. The first attempt does not start a process that was idle.
 pub(super) async fn run(
     pooled_server: &Arc<PooledServer>,
     secrets: &dyn SecretSource,
-    bearers: &Bearers,
+    bearers: &BearerTokens,
     on_notice: OnNotice,
     is_first: bool,
 ) -> Result<Connection, UpstreamError> {

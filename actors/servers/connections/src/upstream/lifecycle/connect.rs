@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use secrecy::ExposeSecret;
 use troupe_adapters::grpc::{self, GrpcServer};
-use troupe_adapters::openapi::{Access, Document, OpenApiServer};
+use troupe_adapters::openapi::{Document, OpenApiAccess, OpenApiServer};
 use troupe_outbound::{BuiltinServer, ConnectOptions, EraPolicy, caller_name, http_client};
 use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::upstream::UpstreamInfo;
@@ -14,13 +14,13 @@ use troupe_runtime::{Deadline, boxed_future};
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
 use super::startup::Startup;
 use crate::upstream::call::calls::CallTable;
-use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 use crate::upstream::call::processes::ServerProcesses;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::session::ResumableSession;
-use crate::upstream::transport::connection::{Connection, Link};
+use crate::upstream::transport::connection::{Connection, TransportLink};
 use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
-use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
+use crate::upstream::transport::endpoint::{ResolvedEndpoint, UpstreamSettings};
 use crate::upstream::transport::http::{HttpLink, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
 use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
@@ -40,7 +40,7 @@ pub(in crate::upstream) enum ConnectFailure {
         command: String,
         path: String,
     },
-    Other(Failure),
+    Other(TransportFailure),
 }
 
 impl ConnectFailure {
@@ -49,8 +49,8 @@ impl ConnectFailure {
     pub fn is_rejection(&self, is_process: bool) -> bool {
         match self {
             Self::CommandNotFound { .. } => false,
-            Self::Other(Failure::Lost(_) | Failure::NotSent(_)) => is_process,
-            Self::Other(Failure::Refused {
+            Self::Other(TransportFailure::Lost(_) | TransportFailure::NotSent(_)) => is_process,
+            Self::Other(TransportFailure::Refused {
                 status: 403..=405, ..
             }) => true,
             Self::Other(failure) => failure.is_rejection(),
@@ -63,8 +63,8 @@ impl ConnectFailure {
     }
 }
 
-impl From<Failure> for ConnectFailure {
-    fn from(failure: Failure) -> Self {
+impl From<TransportFailure> for ConnectFailure {
+    fn from(failure: TransportFailure) -> Self {
         Self::Other(failure)
     }
 }
@@ -73,7 +73,7 @@ impl From<SpawnError> for ConnectFailure {
     fn from(error: SpawnError) -> Self {
         match error {
             SpawnError::NotFound { command, path } => Self::CommandNotFound { command, path },
-            refused => Self::Other(Failure::NotSent(refused.to_string())),
+            refused => Self::Other(TransportFailure::NotSent(refused.to_string())),
         }
     }
 }
@@ -89,7 +89,7 @@ pub(in crate::upstream) struct ConnectionDependencies {
     pub profile: Profile,
     /// Whether the connection must use the legacy generation.
     pub is_legacy: bool,
-    pub identity: Identity,
+    pub identity: ConnectionIdentity,
     /// The MCP session that an earlier connection of these clients has left at the server.
     pub session: Option<ResumableSession>,
     pub options: ConnectOptions,
@@ -111,7 +111,7 @@ impl ConnectionDependencies {
 /// Connects within the start timeout. `hint` is the protocol generation of the last connection: it is used without a
 /// probe.
 pub(in crate::upstream) async fn connect(
-    endpoint: &Endpoint,
+    endpoint: &ResolvedEndpoint,
     dependencies: &ConnectionDependencies,
     hint: Option<Era>,
 ) -> Result<Connection, ConnectFailure> {
@@ -157,7 +157,7 @@ pub(in crate::upstream) async fn connect(
 
 #[boxed_future]
 async fn connect_once(
-    endpoint: &Endpoint,
+    endpoint: &ResolvedEndpoint,
     dependencies: &ConnectionDependencies,
     hint: Option<Era>,
 ) -> Result<Connection, ConnectFailure> {
@@ -168,7 +168,7 @@ async fn connect_once(
         let token = endpoint.bearer().and_then(|bearer| bearer.header());
         match (connecting.await, endpoint.bearer()) {
             // While connecting, only this attempt uses the token, so it has to wait for a new one itself.
-            (Err(ConnectFailure::Other(Failure::NeedsLogin)), Some(bearer))
+            (Err(ConnectFailure::Other(TransportFailure::NeedsLogin)), Some(bearer))
                 if bearer
                     .renewed(token.as_ref(), Deadline::within(start_timeout))
                     .await =>
@@ -194,7 +194,7 @@ async fn connect_once(
             } else {
                 format!(". Last output: {last_words}")
             };
-            Err(Failure::NotSent(format!("{}{said}", dependencies.startup.timeout_reason())).into())
+            Err(TransportFailure::NotSent(format!("{}{said}", dependencies.startup.timeout_reason())).into())
         });
     if let Ok(connection) = &mut connected {
         connection.names_caller = endpoint
@@ -230,7 +230,7 @@ async fn connect_once(
 }
 
 async fn connect_in_either_era(
-    endpoint: &Endpoint,
+    endpoint: &ResolvedEndpoint,
     dependencies: &ConnectionDependencies,
     hint: Option<Era>,
     refusal: &PendingRefusal,
@@ -260,7 +260,7 @@ async fn connect_in_either_era(
             connect_in(None).await.map_err(|attempt| attempt.failure)
         }
         // The server may use another protocol generation since its last start, or end on an unknown request.
-        Err(Attempt {
+        Err(ConnectAttempt {
             era: Some(tried),
             failure: ConnectFailure::Other(failure),
         }) if is_worth_another(&failure) => {
@@ -280,39 +280,39 @@ async fn connect_in_either_era(
 }
 
 /// Whether an attempt with the other protocol generation may succeed after this failure.
-pub(in crate::upstream) fn is_worth_another(failure: &Failure) -> bool {
+pub(in crate::upstream) fn is_worth_another(failure: &TransportFailure) -> bool {
     match failure {
-        Failure::Lost(_) | Failure::Protocol(_) => true,
-        Failure::Refused { status, .. } => !matches!(status, 401 | 403),
-        Failure::NotSent(_)
-        | Failure::TooLarge(_)
-        | Failure::Overloaded(_)
-        | Failure::NeedsLogin
-        | Failure::NeedsScopes(_) => false,
+        TransportFailure::Lost(_) | TransportFailure::Protocol(_) => true,
+        TransportFailure::Refused { status, .. } => !matches!(status, 401 | 403),
+        TransportFailure::NotSent(_)
+        | TransportFailure::TooLarge(_)
+        | TransportFailure::Overloaded(_)
+        | TransportFailure::NeedsLogin
+        | TransportFailure::NeedsScopes(_) => false,
     }
 }
 
-struct Attempt {
+struct ConnectAttempt {
     /// The assumed protocol generation, if an attempt with the other one makes sense.
     era: Option<Era>,
     failure: ConnectFailure,
 }
 
 async fn try_connect(
-    endpoint: &Endpoint,
+    endpoint: &ResolvedEndpoint,
     dependencies: &ConnectionDependencies,
     hint: Option<Era>,
     refusal: &PendingRefusal,
-) -> Result<Connection, Attempt> {
+) -> Result<Connection, ConnectAttempt> {
     let connection_context = ConnectionContext::new(
         Arc::clone(&dependencies.calls),
         Arc::clone(&dependencies.log),
         Arc::clone(&dependencies.on_notice),
         dependencies.profile,
     );
-    let fatal = |failure: ConnectFailure| Attempt { era: None, failure };
+    let fatal = |failure: ConnectFailure| ConnectAttempt { era: None, failure };
     match endpoint {
-        Endpoint::Stdio { .. } => {
+        ResolvedEndpoint::Stdio { .. } => {
             let link = StdioLink::start(endpoint, dependencies, &connection_context)
                 .await
                 .map_err(|error| fatal(error.into()))?;
@@ -324,7 +324,7 @@ async fn try_connect(
                 Ok((dialect, mut info)) => {
                     info.process.sandbox = link.sandbox;
                     Ok(Connection::new(
-                        Link::Stdio(link),
+                        TransportLink::Stdio(link),
                         dialect,
                         info,
                         connection_context,
@@ -332,28 +332,29 @@ async fn try_connect(
                 }
                 Err((era, failure)) => {
                     link.close().await;
-                    Err(Attempt {
+                    Err(ConnectAttempt {
                         era,
                         failure: failure.into(),
                     })
                 }
             }
         }
-        Endpoint::StreamableHttp { .. } => {
+        ResolvedEndpoint::StreamableHttp { .. } => {
             let link = HttpLink::new(endpoint, dependencies, &connection_context)
                 .await
                 .map_err(|failure| fatal(failure.into()))?;
             match greet_http(&link, dependencies, hint, refusal).await {
                 Ok((dialect, info)) => {
                     link.note_capabilities(&info.capabilities);
-                    let connection = Connection::new(Link::Http(link), dialect, info, connection_context);
+                    let connection =
+                        Connection::new(TransportLink::Http(link), dialect, info, connection_context);
                     if dependencies.profile.can_be_asked() {
                         connection.can_be_asked().await;
                     }
                     Ok(connection)
                 }
                 Err((era, failure)) => {
-                    let refused = |failure: Failure| Attempt {
+                    let refused = |failure: TransportFailure| ConnectAttempt {
                         era,
                         failure: failure.into(),
                     };
@@ -366,19 +367,19 @@ async fn try_connect(
                 }
             }
         }
-        Endpoint::OpenApi { document, access, .. } => {
+        ResolvedEndpoint::OpenApi { document, access, .. } => {
             let server = read_openapi(document, access, dependencies)
                 .await
                 .map_err(|failure| fatal(failure.into()))?;
             Ok(connected_locally(server, connection_context))
         }
-        Endpoint::Grpc { descriptors, access } => {
+        ResolvedEndpoint::Grpc { descriptors, access } => {
             let server = connect_grpc(descriptors.as_deref(), access, dependencies)
                 .await
                 .map_err(|failure| fatal(failure.into()))?;
             Ok(connected_locally(server, connection_context))
         }
-        Endpoint::Sse { .. } => connect_sse(endpoint, dependencies, connection_context)
+        ResolvedEndpoint::Sse { .. } => connect_sse(endpoint, dependencies, connection_context)
             .await
             .map_err(|failure| fatal(failure.into())),
     }
@@ -387,16 +388,16 @@ async fn try_connect(
 /// The connection to a server that Troupe implements itself.
 fn connected_locally(server: impl BuiltinServer, connection_context: Arc<ConnectionContext>) -> Connection {
     let info = UpstreamInfo::clone(&server.info());
-    let link = Link::Local(Arc::new(server));
+    let link = TransportLink::Local(Arc::new(server));
     Connection::new(link, Dialect::MODERN, info, connection_context)
 }
 
 /// Connects to a gRPC service. The server's log lists methods that were left out.
 async fn connect_grpc(
     descriptors: Option<&str>,
-    access: &grpc::Access,
+    access: &grpc::GrpcAccess,
     dependencies: &ConnectionDependencies,
-) -> Result<GrpcServer, Failure> {
+) -> Result<GrpcServer, TransportFailure> {
     let connecting = GrpcServer::connect(
         descriptors,
         access,
@@ -405,7 +406,7 @@ async fn connect_grpc(
     );
     let server = connecting
         .await
-        .map_err(|cause| Failure::NotSent(http_client::with_remedy(cause)))?;
+        .map_err(|cause| TransportFailure::NotSent(http_client::with_remedy(cause)))?;
     for note in server.notes().iter().take(NOTES_MAX) {
         dependencies.log.note(note);
     }
@@ -415,19 +416,19 @@ async fn connect_grpc(
 /// Creates the server for an OpenAPI document. The server's log lists operations that were left out.
 async fn read_openapi(
     document: &Arc<str>,
-    access: &Arc<Access>,
+    access: &Arc<OpenApiAccess>,
     dependencies: &ConnectionDependencies,
-) -> Result<OpenApiServer, Failure> {
+) -> Result<OpenApiServer, TransportFailure> {
     let document = Arc::clone(document);
-    let access = Access {
+    let access = OpenApiAccess {
         ca_certificate: dependencies.options.ca_certificate.clone(),
-        ..Access::clone(access)
+        ..OpenApiAccess::clone(access)
     };
     let reading = blocking(move || OpenApiServer::new(&Document::read(&document)?, &access));
     let read = reading
         .await
-        .map_err(|error| Failure::Protocol(error.to_string()))?;
-    let server = read.map_err(|error| Failure::Protocol(error.to_string()))?;
+        .map_err(|error| TransportFailure::Protocol(error.to_string()))?;
+    let server = read.map_err(|error| TransportFailure::Protocol(error.to_string()))?;
     for note in server.notes().iter().take(NOTES_MAX) {
         dependencies.log.note(note);
     }
@@ -436,10 +437,10 @@ async fn read_openapi(
 
 /// Whether a server that rejects POSTs with this status may use HTTP with server-sent events, which has another URL
 /// for POSTs (specification 2025-11-25, transports, backwards compatibility).
-fn is_of_an_older_transport(failure: &Failure) -> bool {
+fn is_of_an_older_transport(failure: &TransportFailure) -> bool {
     matches!(
         failure,
-        Failure::Refused {
+        TransportFailure::Refused {
             status: 400 | 404 | 405,
             ..
         }
@@ -447,14 +448,14 @@ fn is_of_an_older_transport(failure: &Failure) -> bool {
 }
 
 async fn connect_sse(
-    endpoint: &Endpoint,
+    endpoint: &ResolvedEndpoint,
     dependencies: &ConnectionDependencies,
     connection_context: Arc<ConnectionContext>,
-) -> Result<Connection, Failure> {
+) -> Result<Connection, TransportFailure> {
     let link = SseLink::open(endpoint, dependencies, &connection_context).await?;
     match initialize_sse(&link, dependencies).await {
         Ok((dialect, info)) => Ok(Connection::new(
-            Link::Sse(link),
+            TransportLink::Sse(link),
             dialect,
             info,
             connection_context,

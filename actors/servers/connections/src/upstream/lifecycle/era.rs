@@ -7,7 +7,7 @@ use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{self, Era, ProtocolVersion, meta};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use troupe_protocol::mcp::frame::Dialect;
 
 /// The protocol version of the first SDKs, whose messages are those of 2024-11-05.
@@ -16,7 +16,7 @@ const BEFORE_FIRST_RELEASE: &str = "2024-10-07";
 /// Result of `server/discover`.
 #[derive(Debug, PartialEq)]
 #[expect(clippy::large_enum_variant, reason = "one value for each connection")]
-pub(in crate::upstream) enum Probe {
+pub(in crate::upstream) enum DiscoverOutcome {
     /// The server is modern and speaks our revision.
     Modern(UpstreamInfo),
     /// The server is modern and rejects the connection.
@@ -55,26 +55,26 @@ struct InitializeResult {
 ///
 /// Only an error code that no legacy revision has proves a modern server: legacy servers respond to unknown requests
 /// before `initialize` in any way.
-pub(in crate::upstream) fn judge_discover(reply: &RawReply) -> Probe {
+pub(in crate::upstream) fn judge_discover(reply: &RawReply) -> DiscoverOutcome {
     match reply {
         RawReply::Result(result) => match serde_json::from_str::<DiscoverResult>(result.get()) {
             Ok(result) => judge_versions(&result.supported_versions)
-                .unwrap_or_else(|| Probe::Modern(result.into_info())),
-            Err(_) => Probe::Legacy,
+                .unwrap_or_else(|| DiscoverOutcome::Modern(result.into_info())),
+            Err(_) => DiscoverOutcome::Legacy,
         },
         RawReply::Error(error) => match ErrorObject::read(error) {
             Some(error) if error.code == mcp::code::UNSUPPORTED_PROTOCOL_VERSION => {
                 let supported = supported_in(&error);
-                judge_versions(&supported).unwrap_or(Probe::AskedAgain(error.message))
+                judge_versions(&supported).unwrap_or(DiscoverOutcome::AskedAgain(error.message))
             }
-            Some(error) if mcp::code::is_modern(error.code) => Probe::Refused(error.message),
-            _ => Probe::Legacy,
+            Some(error) if mcp::code::is_modern(error.code) => DiscoverOutcome::Refused(error.message),
+            _ => DiscoverOutcome::Legacy,
         },
     }
 }
 
 /// The next step for a server with these versions; `None` if it supports the latest one.
-fn judge_versions(supported: &[String]) -> Option<Probe> {
+fn judge_versions(supported: &[String]) -> Option<DiscoverOutcome> {
     let speaks = |era| {
         supported
             .iter()
@@ -84,9 +84,9 @@ fn judge_versions(supported: &[String]) -> Option<Probe> {
     if speaks(Era::Modern) {
         None
     } else if speaks(Era::Legacy) {
-        Some(Probe::Legacy)
+        Some(DiscoverOutcome::Legacy)
     } else {
-        Some(Probe::Refused(format!(
+        Some(DiscoverOutcome::Refused(format!(
             "Troupe supports none of the server's protocol versions ({})",
             supported.join(", ")
         )))
@@ -110,23 +110,26 @@ fn supported_in(error: &ErrorObject) -> Vec<String> {
 }
 
 /// Interprets the response to `initialize`.
-pub(in crate::upstream) fn judge_initialize(reply: &RawReply) -> Result<(Dialect, UpstreamInfo), Failure> {
+pub(in crate::upstream) fn judge_initialize(
+    reply: &RawReply,
+) -> Result<(Dialect, UpstreamInfo), TransportFailure> {
     let result = match reply {
         RawReply::Result(result) => result,
         RawReply::Error(error) => {
             let words = error_in_words(error);
-            return Err(Failure::Protocol(format!(
+            return Err(TransportFailure::Protocol(format!(
                 "the server rejected `initialize` ({words})"
             )));
         }
     };
-    let result: InitializeResult = serde_json::from_str(result.get())
-        .map_err(|error| Failure::Protocol(format!("the response to `initialize` is invalid ({error})")))?;
+    let result: InitializeResult = serde_json::from_str(result.get()).map_err(|error| {
+        TransportFailure::Protocol(format!("the response to `initialize` is invalid ({error})"))
+    })?;
     let version = match result.protocol_version.as_str() {
         BEFORE_FIRST_RELEASE => ProtocolVersion::V2024_11_05,
         version => version
             .parse()
-            .map_err(|error| Failure::Protocol(format!("{error}")))?,
+            .map_err(|error| TransportFailure::Protocol(format!("{error}")))?,
     };
     let info = UpstreamInfo {
         era: Era::Legacy,
@@ -192,7 +195,7 @@ mod tests {
             r#"{"resultType":"complete","supportedVersions":["2026-07-28"],"capabilities":{"tools":{}},
                 "_meta":{"io.modelcontextprotocol/serverInfo":{"name":"time","version":"1"}}}"#,
         ));
-        let Probe::Modern(info) = probe else {
+        let DiscoverOutcome::Modern(info) = probe else {
             panic!("{probe:?}")
         };
         assert_eq!((info.era, info.server_info.name.as_str()), (Era::Modern, "time"));
@@ -206,15 +209,21 @@ mod tests {
             r#"{"code":-32000,"message":"Bad Request: Server not initialized"}"#,
             r#"{"code":-32022,"message":"x","data":{"supported":["2025-11-25"]}}"#,
         ] {
-            assert_eq!(judge_discover(&error(legacy)), Probe::Legacy, "{legacy}");
+            assert_eq!(
+                judge_discover(&error(legacy)),
+                DiscoverOutcome::Legacy,
+                "{legacy}"
+            );
         }
         let ours = error(r#"{"code":-32022,"message":"x","data":{"supported":["2026-07-28"]}}"#);
-        assert_eq!(judge_discover(&ours), Probe::AskedAgain("x".to_owned()));
+        assert_eq!(judge_discover(&ours), DiscoverOutcome::AskedAgain("x".to_owned()));
         let newer = error(r#"{"code":-32022,"message":"x","data":{"supported":["2031-01-01"]}}"#);
-        assert!(matches!(judge_discover(&newer), Probe::Refused(reason) if reason.contains("2031-01-01")));
+        assert!(
+            matches!(judge_discover(&newer), DiscoverOutcome::Refused(reason) if reason.contains("2031-01-01"))
+        );
         assert!(matches!(
             judge_discover(&error(r#"{"code":-32020,"message":"x"}"#)),
-            Probe::Refused(_)
+            DiscoverOutcome::Refused(_)
         ));
     }
 

@@ -9,36 +9,39 @@ use troupe_protocol::mcp::{ClientCapabilities, Era, Profile, ProtocolVersion, me
 use troupe_protocol::upstream::UpstreamInfo;
 
 use super::connect::{ConnectionDependencies, is_worth_another};
-use super::era::{Probe, judge_discover, judge_initialize, version_instead};
+use super::era::{DiscoverOutcome, judge_discover, judge_initialize, version_instead};
 use crate::upstream::call::calls::{self, NewCall, OpenCall};
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::session::ResumableSession;
-use crate::upstream::transport::http::{HttpLink, Outgoing, SseLink};
+use crate::upstream::transport::http::{EncodedRequest, HttpLink, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
 use troupe_protocol::mcp::frame;
 use troupe_protocol::mcp::frame::Dialect;
 
 /// The protocol version and information of a server, or the failure, with the assumed protocol generation if an
 /// attempt with the other one makes sense.
-type Greeted = Result<(Dialect, UpstreamInfo), (Option<Era>, Failure)>;
+type HandshakeResult = Result<(Dialect, UpstreamInfo), (Option<Era>, TransportFailure)>;
 
 /// The rejection of `initialize` by a server that has not responded to `server/discover` yet. If no response comes
 /// before the start timeout, the rejection explains the failure.
 #[derive(Default)]
-pub(in crate::upstream) struct PendingRefusal(Mutex<Option<Failure>>);
+pub(in crate::upstream) struct PendingRefusal(Mutex<Option<TransportFailure>>);
 
 impl PendingRefusal {
-    fn set(&self, refusal: &Failure) {
+    fn set(&self, refusal: &TransportFailure) {
         *self.0.lock() = Some(refusal.clone());
     }
 
     /// Returns the rejection, if there is one.
-    pub fn take(&self) -> Option<Failure> {
+    pub fn take(&self) -> Option<TransportFailure> {
         self.0.lock().take()
     }
 }
 
-fn begin(dependencies: &ConnectionDependencies, method: &str) -> Result<OpenCall, (Option<Era>, Failure)> {
+fn begin(
+    dependencies: &ConnectionDependencies,
+    method: &str,
+) -> Result<OpenCall, (Option<Era>, TransportFailure)> {
     let begun = dependencies.calls.begin(NewCall::own(method));
     begun.map_err(|failure| (None, failure))
 }
@@ -49,7 +52,7 @@ pub(in crate::upstream) async fn greet_stdio(
     dependencies: &ConnectionDependencies,
     hint: Option<Era>,
     refusal: &PendingRefusal,
-) -> Greeted {
+) -> HandshakeResult {
     if hint == Some(Era::Legacy) {
         return initialize_stdio(link, dependencies)
             .await
@@ -69,9 +72,11 @@ pub(in crate::upstream) async fn greet_stdio(
     let legacy = |failure| (None, failure);
     match timeout(probe_timeout, &mut discovery).await {
         Ok(Ok(reply)) => match judge_discover(&reply) {
-            Probe::Modern(info) => Ok((Dialect::MODERN, info)),
-            Probe::Refused(reason) | Probe::AskedAgain(reason) => Err((None, Failure::Protocol(reason))),
-            Probe::Legacy => initialize_stdio(link, dependencies).await.map_err(legacy),
+            DiscoverOutcome::Modern(info) => Ok((Dialect::MODERN, info)),
+            DiscoverOutcome::Refused(reason) | DiscoverOutcome::AskedAgain(reason) => {
+                Err((None, TransportFailure::Protocol(reason)))
+            }
+            DiscoverOutcome::Legacy => initialize_stdio(link, dependencies).await.map_err(legacy),
         },
         Ok(Err(failure)) => Err((Some(Era::Modern), failure)),
         // Either the server is legacy and ignores the unknown request, or it is still starting.
@@ -82,16 +87,16 @@ pub(in crate::upstream) async fn greet_stdio(
             tokio::select! {
                 biased;
                 late = &mut discovery => match late.as_ref().map(judge_discover) {
-                    Ok(Probe::Modern(info)) => Ok((Dialect::MODERN, info)),
+                    Ok(DiscoverOutcome::Modern(info)) => Ok((Dialect::MODERN, info)),
                     _ => initializing.await.map_err(legacy),
                 },
                 greeted = &mut initializing => match greeted {
                     // A modern server that is still starting may reject `initialize` before it responds to
                     // `server/discover`.
-                    Err(refused @ Failure::Protocol(_)) => {
+                    Err(refused @ TransportFailure::Protocol(_)) => {
                         refusal.set(&refused);
                         match discovery.await.as_ref().map(judge_discover) {
-                            Ok(Probe::Modern(info)) => Ok((Dialect::MODERN, info)),
+                            Ok(DiscoverOutcome::Modern(info)) => Ok((Dialect::MODERN, info)),
                             _ => Err(legacy(refused)),
                         }
                     }
@@ -105,7 +110,7 @@ pub(in crate::upstream) async fn greet_stdio(
 async fn initialize_stdio(
     link: &StdioLink,
     dependencies: &ConnectionDependencies,
-) -> Result<(Dialect, UpstreamInfo), Failure> {
+) -> Result<(Dialect, UpstreamInfo), TransportFailure> {
     let initialize = move |id, profile, version| link.call(id, frame::initialize(id, profile, version));
     let (dialect, info) = initialize_for(dependencies, initialize).await?;
     link.send(dialect.notification(method::INITIALIZED, None), None)?;
@@ -117,9 +122,9 @@ async fn initialize_stdio(
 async fn initialize_for<Sending>(
     dependencies: &ConnectionDependencies,
     initialize: impl Fn(u64, Profile, ProtocolVersion) -> Sending,
-) -> Result<(Dialect, UpstreamInfo), Failure>
+) -> Result<(Dialect, UpstreamInfo), TransportFailure>
 where
-    Sending: Future<Output = Result<RawReply, Failure>>,
+    Sending: Future<Output = Result<RawReply, TransportFailure>>,
 {
     let own = dependencies.profile;
     let all = if dependencies.options.declares_roots {
@@ -133,7 +138,7 @@ where
         (own, vec![own.of_first_revisions()])
     };
     let first = initialize_once(dependencies, profile, &initialize).await;
-    if first.as_ref().is_err_and(Failure::is_rejection) {
+    if first.as_ref().is_err_and(TransportFailure::is_rejection) {
         for fewer in fewer.into_iter().filter(|fewer| *fewer != profile) {
             if let Ok(greeted) = initialize_once(dependencies, fewer, &initialize).await {
                 return Ok(greeted);
@@ -148,16 +153,16 @@ async fn initialize_once<Sending>(
     dependencies: &ConnectionDependencies,
     profile: Profile,
     initialize: &impl Fn(u64, Profile, ProtocolVersion) -> Sending,
-) -> Result<(Dialect, UpstreamInfo), Failure>
+) -> Result<(Dialect, UpstreamInfo), TransportFailure>
 where
-    Sending: Future<Output = Result<RawReply, Failure>>,
+    Sending: Future<Output = Result<RawReply, TransportFailure>>,
 {
     let begin = || begin(dependencies, method::INITIALIZE).map_err(|(_, failure)| failure);
     let call = begin()?;
     let reply = initialize(call.id, profile, ProtocolVersion::LATEST_LEGACY).await;
     let rejection = match &reply {
         Ok(RawReply::Error(error)) => Some(error.get()),
-        Err(Failure::Refused { body, .. }) => Some(body.as_str()),
+        Err(TransportFailure::Refused { body, .. }) => Some(body.as_str()),
         _ => None,
     };
     let Some(version) = rejection.and_then(version_instead) else {
@@ -176,11 +181,11 @@ pub(in crate::upstream) async fn greet_http(
     dependencies: &ConnectionDependencies,
     hint: Option<Era>,
     refusal: &PendingRefusal,
-) -> Greeted {
+) -> HandshakeResult {
     if let Some(session) = &dependencies.session {
         match resume_http(link, dependencies, session).await {
             Ok(greeted) => return Ok(greeted),
-            Err(Failure::Refused { .. } | Failure::Protocol(_)) => link.leave_session(),
+            Err(TransportFailure::Refused { .. } | TransportFailure::Protocol(_)) => link.leave_session(),
             Err(failure) => return Err((None, failure)),
         }
     }
@@ -192,13 +197,15 @@ pub(in crate::upstream) async fn greet_http(
     let probe_timeout = Duration::from_millis(dependencies.settings.probe_timeout_ms);
     let probe = match discover_http(link, dependencies, probe_timeout).await? {
         // Another server may run at the same address, or another version of it.
-        Some(Probe::AskedAgain(_)) => discover_http(link, dependencies, probe_timeout).await?,
+        Some(DiscoverOutcome::AskedAgain(_)) => discover_http(link, dependencies, probe_timeout).await?,
         probe => probe,
     };
     match probe {
-        Some(Probe::Modern(info)) => Ok((Dialect::MODERN, info)),
-        Some(Probe::Refused(reason) | Probe::AskedAgain(reason)) => Err((None, Failure::Protocol(reason))),
-        Some(Probe::Legacy) => initialize_http(link, dependencies)
+        Some(DiscoverOutcome::Modern(info)) => Ok((Dialect::MODERN, info)),
+        Some(DiscoverOutcome::Refused(reason) | DiscoverOutcome::AskedAgain(reason)) => {
+            Err((None, TransportFailure::Protocol(reason)))
+        }
+        Some(DiscoverOutcome::Legacy) => initialize_http(link, dependencies)
             .await
             .map_err(|failure| (None, failure)),
         None => greet_slow_http(link, dependencies, probe_timeout, refusal).await,
@@ -212,14 +219,14 @@ async fn greet_slow_http(
     dependencies: &ConnectionDependencies,
     probe_timeout: Duration,
     refusal: &PendingRefusal,
-) -> Greeted {
+) -> HandshakeResult {
     let began = Instant::now();
     match initialize_http(link, dependencies).await {
         Ok((dialect, legacy)) => {
             let probing = discover_http(link, dependencies, probe_timeout + began.elapsed());
             let probe = link.outside_session(probing).await;
             link.set_dialect(dialect);
-            let Ok(Some(Probe::Modern(modern))) = probe else {
+            let Ok(Some(DiscoverOutcome::Modern(modern))) = probe else {
                 return Ok((dialect, legacy));
             };
             link.end_session().await;
@@ -231,7 +238,7 @@ async fn greet_slow_http(
             refusal.set(&refused);
             let probe_timeout = Duration::from_millis(dependencies.settings.start_timeout_ms);
             match discover_http(link, dependencies, probe_timeout).await {
-                Ok(Some(Probe::Modern(info))) => Ok((Dialect::MODERN, info)),
+                Ok(Some(DiscoverOutcome::Modern(info))) => Ok((Dialect::MODERN, info)),
                 _ => Err((None, refused)),
             }
         }
@@ -244,16 +251,17 @@ async fn resume_http(
     link: &HttpLink,
     dependencies: &ConnectionDependencies,
     session: &ResumableSession,
-) -> Result<(Dialect, UpstreamInfo), Failure> {
+) -> Result<(Dialect, UpstreamInfo), TransportFailure> {
     let version = session.info.protocol_version.parse();
-    let version = version.map_err(|error| Failure::Protocol(format!("{error}")))?;
+    let version = version.map_err(|error| TransportFailure::Protocol(format!("{error}")))?;
     let dialect = Dialect { version };
     link.set_dialect(dialect);
     link.resume_session(&session.id)?;
     calls::skip_call_ids();
     let call = begin(dependencies, method::PING).map_err(|(_, failure)| failure)?;
     let line = dialect.request(call.id, method::PING, None, &ClientCapabilities::default(), false);
-    link.call(Outgoing::plain(call.id, method::PING, line)).await?;
+    link.call(EncodedRequest::plain(call.id, method::PING, line))
+        .await?;
     Ok((dialect, session.info.clone()))
 }
 
@@ -262,7 +270,7 @@ async fn discover_http(
     link: &HttpLink,
     dependencies: &ConnectionDependencies,
     probe_timeout: Duration,
-) -> Result<Option<Probe>, (Option<Era>, Failure)> {
+) -> Result<Option<DiscoverOutcome>, (Option<Era>, TransportFailure)> {
     link.set_dialect(Dialect::MODERN);
     let call = begin(dependencies, method::DISCOVER)?;
     let line = Dialect::MODERN.request(
@@ -272,12 +280,12 @@ async fn discover_http(
         &ClientCapabilities::default(),
         false,
     );
-    let outgoing = Outgoing::plain(call.id, method::DISCOVER, line);
+    let outgoing = EncodedRequest::plain(call.id, method::DISCOVER, line);
     match timeout(probe_timeout, link.call(outgoing)).await {
         Ok(Ok(reply)) => Ok(Some(judge_discover(&reply))),
         // A filter in front of the server may refuse a method that it does not know.
-        Ok(Err(Failure::Refused { .. })) => Ok(Some(Probe::Legacy)),
-        Ok(Err(failure)) if is_worth_another(&failure) => Ok(Some(Probe::Legacy)),
+        Ok(Err(TransportFailure::Refused { .. })) => Ok(Some(DiscoverOutcome::Legacy)),
+        Ok(Err(failure)) if is_worth_another(&failure) => Ok(Some(DiscoverOutcome::Legacy)),
         Ok(Err(failure)) => Err((None, failure)),
         Err(_) => Ok(None),
     }
@@ -286,7 +294,7 @@ async fn discover_http(
 async fn initialize_http(
     link: &HttpLink,
     dependencies: &ConnectionDependencies,
-) -> Result<(Dialect, UpstreamInfo), Failure> {
+) -> Result<(Dialect, UpstreamInfo), TransportFailure> {
     link.set_dialect(Dialect::LEGACY);
     let initialize = move |id, profile, version| link.initialize(id, profile, version);
     let (dialect, mut info) = initialize_for(dependencies, initialize).await?;
@@ -304,7 +312,7 @@ async fn initialize_http(
 pub(in crate::upstream) async fn initialize_sse(
     link: &SseLink,
     dependencies: &ConnectionDependencies,
-) -> Result<(Dialect, UpstreamInfo), Failure> {
+) -> Result<(Dialect, UpstreamInfo), TransportFailure> {
     let initialize = move |id, profile, version| link.call(id, None, frame::initialize(id, profile, version));
     let (dialect, mut info) = initialize_for(dependencies, initialize).await?;
     // The event stream is the session.

@@ -7,14 +7,14 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::future::join_all;
 use tokio::time::Instant;
-use troupe_cluster::{ActorLocation, Nowhere};
+use troupe_cluster::{ActorLocation, NoOwnerReason};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, OpaqueArc, StartChildError};
 
 use super::actor::UpstreamActor;
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::lists::keep_lists;
 use crate::upstream::call::pooled_server::PooledServer;
@@ -45,11 +45,11 @@ const DRAIN_CHECK_EVERY: Duration = Duration::from_millis(20);
 const MESSAGES_MAX: u32 = 256;
 
 /// Starts and stops the actors of servers.
-pub(in crate::upstream) struct Starter {
+pub(in crate::upstream) struct ConnectionStarter {
     connection_pool: OpaqueArc<UpstreamConnectionPool>,
 }
 
-impl Starter {
+impl ConnectionStarter {
     pub fn new(connection_pool: OpaqueArc<UpstreamConnectionPool>) -> Self {
         Self { connection_pool }
     }
@@ -81,7 +81,7 @@ impl Starter {
     fn check_owner(
         &self,
         name: &ServerName,
-        identity: &Identity,
+        identity: &ConnectionIdentity,
         transport: &Transport,
     ) -> Result<(), UpstreamError> {
         let location = self
@@ -225,7 +225,7 @@ impl Starter {
             if self.connection_pool.pooled_server(&name).is_some() || !self.connection_pool.is_placed(&name) {
                 continue;
             }
-            let address = placed::address_of(&name, &Identity::Everybody);
+            let address = placed::address_of(&name, &ConnectionIdentity::Everybody);
             match self.connection_pool.cluster.locate(&address) {
                 ActorLocation::Here(_) => match self.ensure(name.clone(), ConnectionKey::SHARED, ctx).await {
                     Ok(pooled_server) => {
@@ -236,7 +236,7 @@ impl Starter {
                         tracing::warn!(server = %name, %error, "cannot start a server that moved to this node")
                     }
                 },
-                ActorLocation::Nowhere(Nowhere::Moving) => is_any_moving = true,
+                ActorLocation::Nowhere(NoOwnerReason::Moving) => is_any_moving = true,
                 ActorLocation::At(..) | ActorLocation::Nowhere(_) => {}
             }
         }
@@ -446,7 +446,7 @@ async fn stop(connection_pool: &UpstreamConnectionPool, pooled_server: &PooledSe
     }
 }
 
-impl Actor for Starter {
+impl Actor for ConnectionStarter {
     type Message = StarterMessage;
     const KIND: &'static str = "starter";
 

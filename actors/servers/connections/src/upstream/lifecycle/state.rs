@@ -22,7 +22,7 @@ const UNASKED_ATTEMPTS_MAX: u32 = 10;
 
 /// The state of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::upstream) enum Phase {
+pub(in crate::upstream) enum ConnectionPhase {
     /// There has been no request.
     Idle,
     /// An attempt is in progress.
@@ -53,7 +53,7 @@ pub(in crate::upstream) enum LifecycleAction {
 /// The state machine of the connection to one server.
 #[derive(Debug)]
 pub(in crate::upstream) struct Lifecycle {
-    phase: Phase,
+    phase: ConnectionPhase,
     attempt: u64,
     failures: u32,
     lost_at: Option<Instant>,
@@ -68,7 +68,7 @@ impl Lifecycle {
     /// of a server that was up.
     pub fn new(pause_max: Duration, restart_wait: Duration) -> Self {
         Self {
-            phase: Phase::Idle,
+            phase: ConnectionPhase::Idle,
             attempt: 0,
             failures: 0,
             lost_at: None,
@@ -85,10 +85,10 @@ impl Lifecycle {
 
     /// Takes over a connection that outlived the actor that created it.
     pub fn adopt(&mut self, now: Instant) {
-        self.phase = Phase::Ready { since: now };
+        self.phase = ConnectionPhase::Ready { since: now };
     }
 
-    pub fn phase(&self) -> Phase {
+    pub fn phase(&self) -> ConnectionPhase {
         self.phase
     }
 
@@ -105,23 +105,25 @@ impl Lifecycle {
     /// There is a request for the server.
     pub fn demanded(&mut self, now: Instant) -> Option<LifecycleAction> {
         match self.phase {
-            Phase::Idle => Some(self.connect()),
-            Phase::Waiting { retry_at, .. } if retry_at <= now => Some(self.connect()),
-            Phase::Waiting { .. } | Phase::Connecting { .. } | Phase::Ready { .. } => None,
+            ConnectionPhase::Idle => Some(self.connect()),
+            ConnectionPhase::Waiting { retry_at, .. } if retry_at <= now => Some(self.connect()),
+            ConnectionPhase::Waiting { .. }
+            | ConnectionPhase::Connecting { .. }
+            | ConnectionPhase::Ready { .. } => None,
         }
     }
 
     /// The pause before an attempt has ended.
     pub fn retry_due(&mut self, attempt: u64) -> Option<LifecycleAction> {
-        let is_waiting = matches!(self.phase, Phase::Waiting { .. });
+        let is_waiting = matches!(self.phase, ConnectionPhase::Waiting { .. });
         (is_waiting && attempt == self.attempt).then(|| self.connect())
     }
 
     /// An attempt has succeeded. Returns false if it is not the current one: its connection is not needed.
     pub fn connected(&mut self, attempt: u64, now: Instant) -> bool {
-        let is_current = self.phase == Phase::Connecting { attempt };
+        let is_current = self.phase == ConnectionPhase::Connecting { attempt };
         if is_current {
-            self.phase = Phase::Ready { since: now };
+            self.phase = ConnectionPhase::Ready { since: now };
             self.lost_at = None;
         }
         is_current
@@ -129,7 +131,7 @@ impl Lifecycle {
 
     /// An attempt has failed; `None` if it was not the current one. `chance` is between 0 and 1.
     pub fn failed(&mut self, attempt: u64, now: Instant, chance: f64) -> Option<LifecycleAction> {
-        if self.phase != (Phase::Connecting { attempt }) {
+        if self.phase != (ConnectionPhase::Connecting { attempt }) {
             return None;
         }
         if !self.polls_at(now) {
@@ -140,11 +142,11 @@ impl Lifecycle {
 
     /// An attempt failed because of a missing secret and started nothing; `None` if it was not the current one.
     pub fn lacks_secret(&mut self, attempt: u64, now: Instant) -> Option<LifecycleAction> {
-        if self.phase != (Phase::Connecting { attempt }) {
+        if self.phase != (ConnectionPhase::Connecting { attempt }) {
             return None;
         }
         self.lost_at = None;
-        self.phase = Phase::Waiting {
+        self.phase = ConnectionPhase::Waiting {
             retry_at: now + SECRET_PAUSE,
             asked: true,
         };
@@ -153,7 +155,7 @@ impl Lifecycle {
 
     /// The connection has ended by itself.
     pub fn lost(&mut self, now: Instant, chance: f64) -> Option<LifecycleAction> {
-        let Phase::Ready { since } = self.phase else {
+        let ConnectionPhase::Ready { since } = self.phase else {
             return None;
         };
         if now.duration_since(since) >= STABLE_AFTER {
@@ -167,16 +169,16 @@ impl Lifecycle {
 
     /// The server's transport has changed. Returns whether to connect at once, because there were requests.
     pub fn reconfigured(&mut self) -> Option<LifecycleAction> {
-        let was_needed = self.phase != Phase::Idle;
+        let was_needed = self.phase != ConnectionPhase::Idle;
         self.failures = 0;
         self.lost_at = None;
-        self.phase = Phase::Idle;
+        self.phase = ConnectionPhase::Idle;
         was_needed.then(|| self.connect())
     }
 
     fn connect(&mut self) -> LifecycleAction {
         self.attempt += 1;
-        self.phase = Phase::Connecting {
+        self.phase = ConnectionPhase::Connecting {
             attempt: self.attempt,
         };
         LifecycleAction::Connect {
@@ -199,7 +201,7 @@ impl Lifecycle {
         let after = Backoff { first, max }.pause(retries, chance);
         // A server that was never up is not started again without a request.
         let asked = self.lost_at.is_none() || self.failures > UNASKED_ATTEMPTS_MAX;
-        self.phase = Phase::Waiting {
+        self.phase = ConnectionPhase::Waiting {
             retry_at: now + after,
             asked,
         };

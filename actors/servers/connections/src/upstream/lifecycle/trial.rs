@@ -8,7 +8,7 @@ use troupe_runtime::Deadline;
 
 use super::connect::ConnectionDependencies;
 use crate::upstream::call::lists::{ITEMS_MAX, PAGES_MAX, params_with_cursor, read_page};
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::transport::connection::Connection;
 
 /// The server's tools, from all pages of its list.
@@ -16,7 +16,7 @@ pub(in crate::upstream) async fn tools(
     connection: &Arc<Connection>,
     dependencies: &ConnectionDependencies,
     deadline: Deadline,
-) -> Result<Vec<ToolDescriptor>, Failure> {
+) -> Result<Vec<ToolDescriptor>, TransportFailure> {
     let method = ListKind::Tools.method();
     let mut tools = Vec::new();
     let mut cursor: Option<String> = None;

@@ -6,7 +6,9 @@ use serde_json::value::RawValue;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use troupe_outbound::{EarlierCall, UpstreamError};
 use troupe_policy::guards::with_notice;
-use troupe_policy::kept::{KeptCall, KeptHandle, Outcome, Outdated, Stage, Waiter};
+use troupe_policy::kept::{
+    LongCallOutcome, LongCallRecord, LongCallStage, OutdatedReason, ResultsHandle, Waiter,
+};
 use troupe_policy::{CallContext, early};
 use troupe_protocol::access::ToolAnnotations;
 use troupe_protocol::error::{Code, Coded};
@@ -18,10 +20,10 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::runner::dispatch;
-use super::{Order, READ_WITHIN, RunnerEnd, TIMEOUT, denied, questions};
+use super::{LongCallRequest, READ_WITHIN, RunnerEnd, TIMEOUT, denied, questions};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::{Target, UpstreamHandle, UpstreamsHandle};
+use crate::upstream::call::handle::{CallTarget, UpstreamHandle, UpstreamsHandle};
 use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::{Envelope, Params};
@@ -61,7 +63,7 @@ impl UpstreamHandle {
                 .request_guarded(method::TOOLS_CALL, params, options, None)
                 .await;
         };
-        let caller = Caller {
+        let caller = LongCallClient {
             upstream: self,
             pool,
             connection_key,
@@ -89,22 +91,22 @@ impl UpstreamHandle {
         &self,
     ) -> Option<(&OpaqueArc<UpstreamConnectionPool>, &ConnectionKey)> {
         match &self.target {
-            Target::Live {
+            CallTarget::Live {
                 connection_pool,
                 pooled_server,
                 ..
             } => Some((connection_pool, &pooled_server.connection_key)),
-            Target::Placed(placed) => Some((placed.connection_pool(), placed.connection_key())),
-            Target::Builtin(_) => None,
+            CallTarget::Placed(placed) => Some((placed.connection_pool(), placed.connection_key())),
+            CallTarget::Builtin(_) => None,
         }
     }
 }
 
-struct Caller<'a> {
+struct LongCallClient<'a> {
     upstream: &'a UpstreamHandle,
     pool: &'a OpaqueArc<UpstreamConnectionPool>,
     connection_key: &'a ConnectionKey,
-    kept: &'a KeptHandle,
+    kept: &'a ResultsHandle,
     request: CallContext<'a>,
     params: &'a RawValue,
     options: &'a CallOptions,
@@ -112,7 +114,7 @@ struct Caller<'a> {
     answer_within: Duration,
 }
 
-impl Caller<'_> {
+impl LongCallClient<'_> {
     async fn call(&self) -> Result<RawReply, UpstreamError> {
         // Limits are left to the runner: a call that joins another one does not count.
         if let Err(denial) = self
@@ -161,7 +163,7 @@ impl Caller<'_> {
             {
                 return Err(self.refuse_outdated(&call, outdated).await);
             }
-            let is_refused = matches!(call.stage, Stage::Ended { was_sent: false, .. });
+            let is_refused = matches!(call.stage, LongCallStage::Ended { was_sent: false, .. });
             if !call.has_ended() || (self.options.answers_at_once && !is_refused) {
                 let shown = self.shown(&call).await;
                 // Clients do not fetch the result of a failed task, so every repeat would get the same task.
@@ -204,7 +206,7 @@ impl Caller<'_> {
         self.kept.begin(&read, registered_at, id).await
     }
 
-    async fn shown(&self, call: &KeptCall) -> LongCall {
+    async fn shown(&self, call: &LongCallRecord) -> LongCall {
         let upstreams = UpstreamsHandle {
             connection_pool: self.pool.clone(),
             source: self.options.source.clone(),
@@ -216,7 +218,7 @@ impl Caller<'_> {
 
     /// The error in place of a result that is out of date. Only after the end of the call does it make the next equal call a new one:
     /// until then, clients repeat the call to wait for it.
-    async fn refuse_outdated(&self, call: &KeptCall, outdated: Outdated) -> UpstreamError {
+    async fn refuse_outdated(&self, call: &LongCallRecord, outdated: OutdatedReason) -> UpstreamError {
         let shown = self.shown(call).await;
         if call.has_ended() {
             self.kept.deliver(call.id);
@@ -228,7 +230,7 @@ impl Caller<'_> {
             began_at: shown.began_at,
             ended_at: shown.ended_at,
             has_failed: shown.state == LongCallState::Failed,
-            precedes_change: outdated == Outdated::ByChange,
+            precedes_change: outdated == OutdatedReason::ByChange,
             progress: shown.progress.as_ref().map(ToString::to_string),
         }))
     }
@@ -236,7 +238,7 @@ impl Caller<'_> {
     /// Waits until the call has ended, and gives it to a runner whenever it needs one. The leader does that for a call that waits for
     /// approval.
     async fn ended(&self, id: LongCallId) -> Result<RunnerEnd, UpstreamError> {
-        let is_to_start = |call: &KeptCall| call.needs_runner() && call.approval().is_none();
+        let is_to_start = |call: &LongCallRecord| call.needs_runner() && call.approval().is_none();
         let mut runner_end = RunnerEnd::Done;
         let mut has_dispatched = false;
         loop {
@@ -271,7 +273,10 @@ impl Caller<'_> {
     async fn time_to_answer(&self, id: LongCallId) {
         let early = async {
             if self.options.answers_at_once {
-                let _ = self.kept.wait(id, |call| call.stage != Stage::Pending).await;
+                let _ = self
+                    .kept
+                    .wait(id, |call| call.stage != LongCallStage::Pending)
+                    .await;
             } else if self.options.answers_early {
                 self.answer_time_over().await;
             } else {
@@ -323,7 +328,7 @@ impl Caller<'_> {
     }
 
     /// The outcome as the caller's own connection would have returned it. A server can have connections of both eras.
-    fn in_own_era(&self, outcome: Outcome) -> Result<RawReply, UpstreamError> {
+    fn in_own_era(&self, outcome: LongCallOutcome) -> Result<RawReply, UpstreamError> {
         match (outcome.reply, outcome.era, self.upstream.era()) {
             (Ok(RawReply::Result(result)), Era::Legacy, Era::Modern) => {
                 let edits = ObjectEdits {
@@ -357,10 +362,10 @@ impl Caller<'_> {
             .any(|listed| listed.name == tool && retry::is_repeatable(listed))
     }
 
-    fn order(&self, id: LongCallId) -> Order {
+    fn order(&self, id: LongCallId) -> LongCallRequest {
         let options = self.options;
         let principal = self.request.principal;
-        Order {
+        LongCallRequest {
             id,
             server: self.request.server.clone(),
             connection_key: self.connection_key.clone(),
@@ -379,12 +384,12 @@ impl Caller<'_> {
 }
 
 /// Whether the outcome is, or may become, a reply of the server. Any other outcome says by itself what has become of the call.
-pub(super) fn has_or_awaits_reply(call: &KeptCall) -> bool {
+pub(super) fn has_or_awaits_reply(call: &LongCallRecord) -> bool {
     call.may_be_sent() && !matches!(call.state(), LongCallState::Unknown | LongCallState::Cancelled)
 }
 
 /// For a caller that has joined a call: it may have meant to run the tool a second time.
-fn earlier_call_notice(call: &KeptCall) -> String {
+fn earlier_call_notice(call: &LongCallRecord) -> String {
     let began_at = call.began_at;
     let ended_at = call.shown().ended_at.unwrap_or(began_at);
     format!(

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
-use troupe_policy::kept::{KeptCall, KeptError, KeptHandle, Outcome};
+use troupe_policy::kept::{LongCallOutcome, LongCallRecord, ResultsError, ResultsHandle};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::long_call::{LongCall, LongCallId};
@@ -30,8 +30,8 @@ use troupe_runtime::{Deadline, boxed_future};
 use super::call::connection_key::OnBehalfOf;
 use super::call::handle::UpstreamsHandle;
 
-pub(super) use order::Order;
-pub(super) use runner::{Listener, Runner, Runners, RunnersMessage, run_here};
+pub(super) use order::LongCallRequest;
+pub(super) use runner::{LongCallRunner, LongCallRunners, RunnersMessage, WaitingCaller, run_here};
 
 /// The timeout of a long call whose server and tool have none.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(3_600);
@@ -68,7 +68,7 @@ impl UpstreamsHandle {
         id: LongCallId,
         principal: &Principal,
         wait: Deadline,
-    ) -> Result<(LongCall, Option<Outcome>), UpstreamError> {
+    ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
         let (mut call, outcome) = self.look_at_long_call(id, principal, wait).await?;
         if outcome.is_some() {
             self.deliver_long_call(id);
@@ -110,10 +110,12 @@ impl UpstreamsHandle {
         id: LongCallId,
         principal: &Principal,
         wait: Deadline,
-    ) -> Result<(LongCall, Option<Outcome>), UpstreamError> {
+    ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
         let kept = self.kept_for(id)?;
         let mut call = kept.get(id, Some(principal)).await?;
-        if let Ok(ended) = tokio::time::timeout_at(wait.instant(), kept.wait(id, KeptCall::has_ended)).await {
+        if let Ok(ended) =
+            tokio::time::timeout_at(wait.instant(), kept.wait(id, LongCallRecord::has_ended)).await
+        {
             call = ended?;
         }
         let is_removed = self.is_of_removed_server(&call);
@@ -152,8 +154,8 @@ impl UpstreamsHandle {
     /// Each call as the API shows it. A principal sees the progress only of tools that it may still call.
     async fn show_long_calls(
         &self,
-        kept: &KeptHandle,
-        calls: &[KeptCall],
+        kept: &ResultsHandle,
+        calls: &[LongCallRecord],
         of: Option<&Principal>,
     ) -> Vec<LongCall> {
         let mut progress = kept.progress(calls).await;
@@ -172,7 +174,12 @@ impl UpstreamsHandle {
         all
     }
 
-    async fn show_long_call(&self, kept: &KeptHandle, call: &KeptCall, principal: &Principal) -> LongCall {
+    async fn show_long_call(
+        &self,
+        kept: &ResultsHandle,
+        call: &LongCallRecord,
+        principal: &Principal,
+    ) -> LongCall {
         let calls = std::slice::from_ref(call);
         self.show_long_calls(kept, calls, Some(principal)).await.remove(0)
     }
@@ -198,17 +205,19 @@ impl UpstreamsHandle {
         Ok(cancelled.shown())
     }
 
-    fn kept_for(&self, id: LongCallId) -> Result<&KeptHandle, UpstreamError> {
-        self.gate().kept().ok_or_else(|| KeptError::NotFound(id).into())
+    fn kept_for(&self, id: LongCallId) -> Result<&ResultsHandle, UpstreamError> {
+        self.gate()
+            .kept()
+            .ok_or_else(|| ResultsError::NotFound(id).into())
     }
 
     /// The access rules of a removed server are gone, and those of a new one with its name do not count.
-    fn is_of_removed_server(&self, call: &KeptCall) -> bool {
+    fn is_of_removed_server(&self, call: &LongCallRecord) -> bool {
         self.connection_pool.servers.registered_at(&call.server) != call.server_registered_at
     }
 
     /// Checks that the principal may still call the tool, and marks it as a reader.
-    async fn check_reader(&self, call: &KeptCall, principal: &Principal) -> Result<(), UpstreamError> {
+    async fn check_reader(&self, call: &LongCallRecord, principal: &Principal) -> Result<(), UpstreamError> {
         let source = self.source();
         let request = CallContext {
             task_tool: Some(&call.tool),

@@ -19,12 +19,12 @@ use troupe_runtime::{Deadline, OpaqueArc};
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::{Target, UpstreamHandle, cause_of_unsent};
+use crate::upstream::call::handle::{CallTarget, UpstreamHandle, cause_of_unsent};
 use crate::upstream::messages::CallOptions;
 use crate::upstream::placed::PlacedServer;
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(in crate::upstream) struct Order {
+pub(in crate::upstream) struct LongCallRequest {
     pub id: LongCallId,
     pub server: ServerName,
     pub connection_key: ConnectionKey,
@@ -44,7 +44,7 @@ pub(in crate::upstream) struct Order {
     pub precedes_move: bool,
 }
 
-impl Order {
+impl LongCallRequest {
     pub fn client(&self) -> ClientCapabilities {
         let client = RawValue::from_string(self.client.clone());
         client.map(ClientCapabilities::new).unwrap_or_default()
@@ -98,9 +98,11 @@ impl Order {
         let mut connection_key = self.connection_key.clone();
         connection_key.profile = connection_key.profile.with_extensions_in(&self.client);
         let target = if connection_pool.is_placed(server) {
-            Target::Placed(PlacedServer::open_for(connection_pool, server, connection_key, deadline).await?)
+            CallTarget::Placed(
+                PlacedServer::open_for(connection_pool, server, connection_key, deadline).await?,
+            )
         } else {
-            Target::open(connection_pool, server, connection_key, deadline).await?
+            CallTarget::open(connection_pool, server, connection_key, deadline).await?
         };
         Ok(UpstreamHandle { target })
     }

@@ -8,11 +8,11 @@ use futures::{StreamExt, stream};
 use serde_json::value::{RawValue, to_raw_value};
 use tokio::sync::{mpsc, oneshot};
 use troupe_cluster::pieces::PIECE_BYTES_MAX;
-use troupe_policy::kept::{KeptHandle, OpenQuestion, Run};
+use troupe_policy::kept::{CallClaim, OpenQuestion, ResultsHandle};
 use troupe_protocol::jsonrpc::{Message, RawReply};
 use troupe_protocol::long_call::LongCallId;
 
-use crate::upstream::to_client::questions::{Question, QuestionsTo};
+use crate::upstream::to_client::questions::{QuestionsTo, ServerQuestion};
 
 /// The most questions of one call that callers can fetch at the same time.
 const HELD_MAX: usize = 16;
@@ -20,7 +20,7 @@ const HELD_MAX: usize = 16;
 const HELD_FOR_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// The runner's side. Dropping the future fails the open questions.
-pub(super) async fn hold(run: &Run, questions: Option<mpsc::Receiver<Question>>) -> Infallible {
+pub(super) async fn hold(run: &CallClaim, questions: Option<mpsc::Receiver<ServerQuestion>>) -> Infallible {
     if let Some(mut questions) = questions {
         stream::poll_fn(move |context| questions.poll_recv(context))
             .for_each_concurrent(HELD_MAX, |question| hold_one(run, question))
@@ -29,7 +29,7 @@ pub(super) async fn hold(run: &Run, questions: Option<mpsc::Receiver<Question>>)
     std::future::pending().await
 }
 
-async fn hold_one(run: &Run, question: Question) {
+async fn hold_one(run: &CallClaim, question: ServerQuestion) {
     let method = question.method.clone();
     let params = question.params.clone();
     if params.as_ref().map_or(0, |params| params.get().len()) > PIECE_BYTES_MAX {
@@ -49,7 +49,7 @@ async fn hold_one(run: &Run, question: Question) {
 
 /// The side of a caller that has joined. If the future is dropped, its question stays open for the next caller.
 pub(super) async fn put_to_client(
-    kept: &KeptHandle,
+    kept: &ResultsHandle,
     id: LongCallId,
     client: Option<&QuestionsTo>,
 ) -> Infallible {
@@ -75,7 +75,7 @@ async fn ask(client: &QuestionsTo, open: &OpenQuestion) -> Option<RawReply> {
         let _ = answered.send(line);
     });
     let id = to_raw_value(&open.key()).ok()?;
-    let question = Question::from_afar(open.method.clone(), open.params(), id, answer_to);
+    let question = ServerQuestion::from_afar(open.method.clone(), open.params(), id, answer_to);
     QuestionsTo::put_to_first(&[(0, client.clone())], question).ok()?;
     let line = answer.await.ok()?;
     let response = Message::parse_str(&line).ok()?;

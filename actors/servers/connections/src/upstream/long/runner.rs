@@ -11,8 +11,8 @@ use strum::IntoStaticStr;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
-use troupe_policy::approvals::{ApprovalError, ApprovalsHandle, Question as Approval};
-use troupe_policy::kept::{KeptCall, KeptError, Outcome, Run};
+use troupe_policy::approvals::{ApprovalError, ApprovalsHandle, PendingApproval as Approval};
+use troupe_policy::kept::{CallClaim, LongCallOutcome, LongCallRecord, ResultsError};
 use troupe_policy::{CallContext, CallPermit};
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::error::{Code, Coded};
@@ -21,13 +21,13 @@ use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::retry::Backoff;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, OpaqueArc};
 
-use super::{Order, RunnerEnd, questions};
+use super::{LongCallRequest, RunnerEnd, questions};
 use crate::upstream::call::calls::next_call_id;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
 use crate::upstream::placed;
-use crate::upstream::to_client::questions::{Question, QuestionsTo};
+use crate::upstream::to_client::questions::{QuestionsTo, ServerQuestion};
 use troupe_protocol::mcp::frame;
 
 /// Capacity of the queue of one call's notifications.
@@ -44,37 +44,37 @@ const CONNECT_BACKOFF: Backoff = Backoff {
 type Pool = OpaqueArc<UpstreamConnectionPool>;
 
 /// The caller, while it waits.
-pub(in crate::upstream) struct Listener {
+pub(in crate::upstream) struct WaitingCaller {
     /// Weak, so that the caller's stream can end before the call.
     pub notifications: Option<mpsc::WeakSender<RawMessage>>,
     pub questions: Option<QuestionsTo>,
 }
 
-pub(in crate::upstream) struct Job {
-    order: Order,
+pub(in crate::upstream) struct LongCallJob {
+    order: LongCallRequest,
     params: Box<RawValue>,
-    listener: Listener,
+    listener: WaitingCaller,
 }
 
 #[derive(IntoStaticStr)]
 pub(in crate::upstream) enum RunnersMessage {
     /// Replies when this node has nothing more to do for the call.
-    Run(Box<Job>, oneshot::Sender<Result<(), KeptError>>),
+    Run(Box<LongCallJob>, oneshot::Sender<Result<(), ResultsError>>),
     /// A call that waits for approval has no runner.
-    Orphaned(Box<KeptCall>),
+    Orphaned(Box<LongCallRecord>),
 }
 
 /// The actor whose tasks are the long calls of this node.
-pub(in crate::upstream) struct Runners(pub Pool);
+pub(in crate::upstream) struct LongCallRunners(pub Pool);
 
-impl Actor for Runners {
+impl Actor for LongCallRunners {
     type Message = RunnersMessage;
     const KIND: &'static str = "long_calls";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         if let Some(kept) = self.0.gate.kept() {
             let mailbox = ctx.mailbox().clone();
-            kept.on_orphan(Box::new(move |call: &KeptCall| {
+            kept.on_orphan(Box::new(move |call: &LongCallRecord| {
                 // The leader repeats it.
                 let _ = mailbox.tell(RunnersMessage::Orphaned(Box::new(call.clone())));
             }));
@@ -107,7 +107,7 @@ impl Actor for Runners {
 /// the call.
 pub(super) async fn dispatch(
     pool: &Pool,
-    order: &Order,
+    order: &LongCallRequest,
     params: &RawValue,
     options: &CallOptions,
 ) -> Result<RunnerEnd, UpstreamError> {
@@ -116,7 +116,7 @@ pub(super) async fn dispatch(
     {
         return Ok(end);
     }
-    let listener = Listener {
+    let listener = WaitingCaller {
         notifications: options.progress.as_ref().map(mpsc::Sender::downgrade),
         questions: options.questions.clone(),
     };
@@ -127,12 +127,12 @@ pub(super) async fn dispatch(
 /// Makes this node the runner, unless the call has one, and waits until it is done. Dropping the future does not cancel the call.
 pub(in crate::upstream) async fn run_here(
     pool: &UpstreamConnectionPool,
-    order: Order,
+    order: LongCallRequest,
     params: Box<RawValue>,
-    listener: Listener,
+    listener: WaitingCaller,
 ) -> Result<(), UpstreamError> {
     let server = order.server.clone();
-    let job = Box::new(Job {
+    let job = Box::new(LongCallJob {
         order,
         params,
         listener,
@@ -144,14 +144,14 @@ pub(in crate::upstream) async fn run_here(
     }
     match is_done.await {
         // The record says what has become of the call.
-        Ok(Ok(()) | Err(KeptError::Taken(_))) | Err(_) => Ok(()),
+        Ok(Ok(()) | Err(ResultsError::Taken(_))) | Err(_) => Ok(()),
         Ok(Err(error)) => Err(error.into()),
     }
 }
 
-async fn resume(pool: &Pool, call: &KeptCall) -> Result<(), UpstreamError> {
-    let kept = pool.gate.kept().ok_or(KeptError::NotFound(call.id))?;
-    match kept.unseal::<(Order, Box<RawValue>)>(call) {
+async fn resume(pool: &Pool, call: &LongCallRecord) -> Result<(), UpstreamError> {
+    let kept = pool.gate.kept().ok_or(ResultsError::NotFound(call.id))?;
+    match kept.unseal::<(LongCallRequest, Box<RawValue>)>(call) {
         Ok((order, params)) => {
             let options = CallOptions::own(Deadline::within(RESUME_WITHIN));
             dispatch(pool, &order, &params, &options).await?;
@@ -164,12 +164,12 @@ async fn resume(pool: &Pool, call: &KeptCall) -> Result<(), UpstreamError> {
     Ok(())
 }
 
-async fn run(pool: &Pool, job: Job) -> Result<(), KeptError> {
+async fn run(pool: &Pool, job: LongCallJob) -> Result<(), ResultsError> {
     let id = job.order.id;
-    let kept = pool.gate.kept().ok_or(KeptError::NotFound(id))?;
+    let kept = pool.gate.kept().ok_or(ResultsError::NotFound(id))?;
     let run = kept.claim(id).await?;
     let claimed = kept.get(id, None).await?;
-    let runner = Runner {
+    let runner = LongCallRunner {
         approval: Mutex::new(claimed.approval()),
         claimed,
         has_waited: AtomicBool::new(false),
@@ -201,11 +201,11 @@ async fn run(pool: &Pool, job: Job) -> Result<(), KeptError> {
 }
 
 /// A long call that this node has claimed.
-pub(in crate::upstream) struct Runner {
-    run: Run,
-    job: Job,
+pub(in crate::upstream) struct LongCallRunner {
+    run: CallClaim,
+    job: LongCallJob,
     /// The record at the time of the claim.
-    claimed: KeptCall,
+    claimed: LongCallRecord,
     /// The approval for which the call waits, or has waited.
     approval: Mutex<Option<ApprovalId>>,
     /// Whether the last request ended with a wait for approvers. Its error is then no outcome.
@@ -213,10 +213,10 @@ pub(in crate::upstream) struct Runner {
     is_sent: AtomicBool,
 }
 
-impl Runner {
+impl LongCallRunner {
     /// Makes the request. After a wait for approvers, which may take hours, it begins again: with the guards, rules and server of that
     /// time, and with its whole timeout. Returns `None` if the server is then on another node, which takes the call.
-    async fn call(&self, pool: &Pool) -> Option<Outcome> {
+    async fn call(&self, pool: &Pool) -> Option<LongCallOutcome> {
         let order = &self.job.order;
         let mut retries = 0;
         loop {
@@ -262,7 +262,7 @@ impl Runner {
     }
 
     /// Also withdraws the approval, which a new server with the same name must not inherit.
-    async fn end_without_server(&self, pool: &Pool) -> Outcome {
+    async fn end_without_server(&self, pool: &Pool) -> LongCallOutcome {
         let approval = *self.approval.lock();
         if let Some((approvals, approval)) = pool.gate.asking().zip(approval)
             && let Err(error) = approvals.withdraw(approval).await
@@ -284,9 +284,9 @@ impl Runner {
         self.unsent(pool, error)
     }
 
-    fn unsent(&self, pool: &Pool, error: UpstreamError) -> Outcome {
+    fn unsent(&self, pool: &Pool, error: UpstreamError) -> LongCallOutcome {
         self.job.order.record_unsent(pool, &self.job.params, &error);
-        Outcome {
+        LongCallOutcome {
             reply: Err(error),
             era: Era::Modern,
         }
@@ -314,9 +314,9 @@ impl Runner {
     }
 
     /// Fails if there is no connection. That error has no call record yet.
-    async fn request(&self, pool: &Pool) -> Result<Outcome, UpstreamError> {
+    async fn request(&self, pool: &Pool) -> Result<LongCallOutcome, UpstreamError> {
         let began = Instant::now();
-        let Job {
+        let LongCallJob {
             order,
             params,
             listener,
@@ -373,7 +373,7 @@ impl Runner {
                 reason: "the server was renamed while the call ran".to_owned(),
             });
         }
-        Ok(Outcome {
+        Ok(LongCallOutcome {
             reply,
             era: upstream.era(),
         })
@@ -450,7 +450,7 @@ impl Runner {
     }
 
     /// Makes the record say that the call may have been sent. After an error, the call must not be sent.
-    pub async fn before_sending(&self, permit: &mut CallPermit) -> Result<(), KeptError> {
+    pub async fn before_sending(&self, permit: &mut CallPermit) -> Result<(), ResultsError> {
         self.run.start().await?;
         self.is_sent.store(true, Relaxed);
         permit.note_long_call().await;
@@ -458,7 +458,7 @@ impl Runner {
     }
 
     /// Returns the receiver of the questions that the server asks after the first caller has left; `None` if they are refused.
-    pub fn late_questions(&self, options: &mut CallOptions) -> Option<mpsc::Receiver<Question>> {
+    pub fn late_questions(&self, options: &mut CallOptions) -> Option<mpsc::Receiver<ServerQuestion>> {
         if !self.run.can_hold_questions() {
             return None;
         }
@@ -470,7 +470,7 @@ impl Runner {
         &self,
         request: &CallContext<'_>,
         sending: impl Future<Output = Result<RawReply, UpstreamError>>,
-        late_questions: Option<mpsc::Receiver<Question>>,
+        late_questions: Option<mpsc::Receiver<ServerQuestion>>,
     ) -> Result<RawReply, UpstreamError> {
         let server = request.server.clone();
         let reply = tokio::select! {

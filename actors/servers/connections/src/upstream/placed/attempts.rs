@@ -11,7 +11,7 @@ use troupe_protocol::mcp::{ListKind, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
-use super::remote::{Remote, RemoteCallError};
+use super::remote::{RemoteCallError, RemoteServer};
 use super::server::PlacedServer;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
@@ -40,7 +40,7 @@ impl RemoteCallError {
 }
 
 /// Limits how often and how long a request is repeated.
-pub(super) struct Attempts<'a> {
+pub(super) struct RetryAttempts<'a> {
     cluster: &'a ClusterHandle,
     name: &'a ServerName,
     /// The revision of the server's placement when the last attempt began.
@@ -51,7 +51,7 @@ pub(super) struct Attempts<'a> {
     losses: u32,
 }
 
-impl<'a> Attempts<'a> {
+impl<'a> RetryAttempts<'a> {
     pub fn new(
         connection_pool: &'a UpstreamConnectionPool,
         name: &'a ServerName,
@@ -121,7 +121,7 @@ pub(super) fn is_not_started(error: &UpstreamError) -> bool {
 /// this node has not read the tools yet, it reads them from the server's next node.
 pub(super) async fn is_repeatable(
     server: &PlacedServer,
-    remote: &Remote,
+    remote: &RemoteServer,
     (requested, params): (&str, Option<&RawValue>),
     deadline: Deadline,
 ) -> bool {

@@ -20,13 +20,13 @@ const CHECK_EVERY: Duration = Duration::from_millis(50);
 /// Timeout for ending a server's process.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
-type Servers = Arc<Mutex<Vec<Arc<PooledServer>>>>;
+type ServerList = Arc<Mutex<Vec<Arc<PooledServer>>>>;
 
 /// Connections to servers that move or have moved to another node, with calls that still run. Each ends after its last call, at the
 /// latest when the call times out.
 #[derive(Default)]
 pub(in crate::upstream) struct FinishingServers {
-    servers: Servers,
+    servers: ServerList,
     /// One for each server.
     tasks: Mutex<JoinSet<()>>,
 }
@@ -44,7 +44,7 @@ impl FinishingServers {
     /// Lets the running calls of a listed server finish, and then ends its process.
     pub(super) fn finish(&self, connection_pool: &UpstreamConnectionPool, pooled_server: &Arc<PooledServer>) {
         pooled_server.finish_calls();
-        let finishing = Finishing {
+        let finishing = FinishingServer {
             servers: Arc::clone(&self.servers),
             pooled_server: Arc::clone(pooled_server),
             registered: Arc::clone(&connection_pool.servers),
@@ -74,15 +74,15 @@ impl FinishingServers {
 }
 
 /// A server whose last calls finish.
-struct Finishing {
-    servers: Servers,
+struct FinishingServer {
+    servers: ServerList,
     pooled_server: Arc<PooledServer>,
     registered: Arc<dyn ServerSource>,
     cluster: ClusterHandle,
     supervisor: SupervisorHandle,
 }
 
-impl Finishing {
+impl FinishingServer {
     async fn run(self) {
         while self.pooled_server.calls.len() > 0 && self.may_go_on() {
             tokio::time::sleep(CHECK_EVERY).await;
@@ -102,7 +102,7 @@ impl Finishing {
 }
 
 /// Returns whether the server was listed.
-fn remove_from(servers: &Servers, pooled_server: &Arc<PooledServer>) -> bool {
+fn remove_from(servers: &ServerList, pooled_server: &Arc<PooledServer>) -> bool {
     let mut servers = servers.lock();
     let before = servers.len();
     servers.retain(|server| !Arc::ptr_eq(server, pooled_server));

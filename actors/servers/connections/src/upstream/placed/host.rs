@@ -12,9 +12,9 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_cluster::dispatcher::Owned;
+use troupe_cluster::dispatcher::OwnershipCheck;
 use troupe_cluster::pieces::send_ahead;
-use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Parts, ServiceError};
+use troupe_cluster::{ActorLocation, EntityContext, EntityHost, PartialSender, ServiceError};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::cluster::{EntityKind, Epoch};
 use troupe_protocol::error::Code;
@@ -27,12 +27,15 @@ use super::finishing::{end, may_finish};
 use super::interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
 use super::leaving::{finish_calls, moving_away};
 use super::news::RPC;
-use super::question::{ANSWERS, Answer, Answered, Listed, Part, Question, Text, caller_of};
+use super::question::{
+    ANSWERS, EncodedList, PartialResponse, RequestText, UpstreamRequest, UpstreamResponse, UpstreamResult,
+    caller_of,
+};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::call::pooled_server::newer_era;
-use crate::upstream::long::{Listener, Order, run_here};
+use crate::upstream::long::{LongCallRequest, WaitingCaller, run_here};
 use crate::upstream::messages::{CallOptions, StarterMessage};
 use crate::upstream::params::Envelope;
 use crate::upstream::to_client::questions::QuestionsTo;
@@ -93,14 +96,14 @@ impl UpstreamsHost {
 }
 
 impl EntityHost for UpstreamsHost {
-    type Request = Question;
+    type Request = UpstreamRequest;
 
     fn ask(
         &self,
         key: String,
-        question: Question,
+        question: UpstreamRequest,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Answered, ServiceError>> {
+    ) -> BoxFuture<'static, Result<UpstreamResult, ServiceError>> {
         let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
         let uploads = Arc::clone(&self.uploads);
         let asked = Arc::clone(&self.asked);
@@ -114,7 +117,7 @@ impl EntityHost for UpstreamsHost {
                 asked: &asked,
             };
             let answered = match question {
-                Question::LongCall {
+                UpstreamRequest::LongCall {
                     order,
                     params,
                     asked_in,
@@ -138,7 +141,7 @@ impl EntityHost for UpstreamsHost {
         })
     }
 
-    fn settle(&self, _: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+    fn settle(&self, _: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()> {
         let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
         Box::pin(async move {
             if let Some(connection_pool) = connection_pool {
@@ -190,12 +193,17 @@ struct HostState<'a> {
 
 impl HostState<'_> {
     /// Takes a message for a request in progress, which needs no server. Any other question continues.
-    fn take(&self, server: &ServerName, question: Question) -> ControlFlow<Answered, Question> {
+    fn take(
+        &self,
+        server: &ServerName,
+        question: UpstreamRequest,
+    ) -> ControlFlow<UpstreamResult, UpstreamRequest> {
         ControlFlow::Break(match question {
-            Question::Piece { upload, text } => {
-                self.uploads.add(server, upload, &text).map(|()| Answer::Done)
-            }
-            Question::Answered {
+            UpstreamRequest::Piece { upload, text } => self
+                .uploads
+                .add(server, upload, &text)
+                .map(|()| UpstreamResponse::Done),
+            UpstreamRequest::Answered {
                 request,
                 number,
                 line,
@@ -203,7 +211,7 @@ impl HostState<'_> {
                 if let (Some(line), Some(question)) = (line, self.asked.take(request, number)) {
                     question.answer_with_line(text_of(line));
                 }
-                Answer::Done
+                UpstreamResponse::Done
             }),
             other => return ControlFlow::Continue(other),
         })
@@ -214,27 +222,27 @@ async fn answer(
     connection_pool: &OpaqueArc<UpstreamConnectionPool>,
     host_state: &HostState<'_>,
     server: &ServerName,
-    question: Question,
+    question: UpstreamRequest,
     context: &EntityContext,
-) -> Answered {
+) -> UpstreamResult {
     let deadline = context.deadline;
-    let raw = |text: Option<Text>| host_state.uploads.raw(server, text);
+    let raw = |text: Option<RequestText>| host_state.uploads.raw(server, text);
     let question = match host_state.take(server, question) {
         ControlFlow::Break(answered) => return answered,
         ControlFlow::Continue(question) => question,
     };
     let question = match question {
-        Question::Session { identity, news } => {
+        UpstreamRequest::Session { identity, news } => {
             connection_pool.session_changed(&identity, news);
-            return Ok(Answer::Done);
+            return Ok(UpstreamResponse::Done);
         }
-        Question::Watch { uris, connection_key } => {
+        UpstreamRequest::Watch { uris, connection_key } => {
             let uris = raw(Some(uris))?.map(text_of).unwrap_or_default();
             return watch(connection_pool, server, &connection_key, &uris, context).await;
         }
         other => other,
     };
-    if let Question::Request { method, params, .. } = &question
+    if let UpstreamRequest::Request { method, params, .. } = &question
         && connection_pool.leaving.holds_back(method)
     {
         host_state.uploads.discard(params.as_ref());
@@ -242,22 +250,22 @@ async fn answer(
     }
     let mut key = connection_key_of(&question);
     // The asking node may have an older entry of the server, or another release.
-    if matches!(question, Question::ReadyFor { .. }) && connection_pool.is_surplus(server, &key) {
+    if matches!(question, UpstreamRequest::ReadyFor { .. }) && connection_pool.is_surplus(server, &key) {
         key = ConnectionKey::of_identity(key.identity);
     }
     let pooled_server = connection_pool.server_for(server, &key, deadline).await?;
     match question {
-        Question::NewerEra => {
+        UpstreamRequest::NewerEra => {
             as_json(
                 &*newer_era::use_newer_era(&pooled_server, deadline).await?,
                 &context.parts,
             )
             .await
         }
-        Question::Ready | Question::ReadyFor { .. } => {
+        UpstreamRequest::Ready | UpstreamRequest::ReadyFor { .. } => {
             as_json(&*pooled_server.ready(deadline).await?.info, &context.parts).await
         }
-        Question::Request {
+        UpstreamRequest::Request {
             method,
             params,
             principal,
@@ -290,29 +298,33 @@ async fn answer(
                 asking: asked_in.map(|request| ForwardedQuestions::new(host_state.asked, request)),
             };
             match interim_messages.until(request, &context.parts).await? {
-                RawReply::Result(result) => Ok(Answer::Result(pieces(text_of(result), &context.parts).await)),
-                RawReply::Error(error) => Ok(Answer::Error(pieces(text_of(error), &context.parts).await)),
+                RawReply::Result(result) => Ok(UpstreamResponse::Result(
+                    pieces(text_of(result), &context.parts).await,
+                )),
+                RawReply::Error(error) => Ok(UpstreamResponse::Error(
+                    pieces(text_of(error), &context.parts).await,
+                )),
             }
         }
-        Question::Notify { method, params, .. } => {
+        UpstreamRequest::Notify { method, params, .. } => {
             let params = raw(params)?;
             pooled_server.notify(&method, params.as_deref(), deadline).await?;
-            Ok(Answer::Done)
+            Ok(UpstreamResponse::Done)
         }
-        Question::List { kind, .. } => {
+        UpstreamRequest::List { kind, .. } => {
             let items = pooled_server.list(kind, deadline).await?;
-            let listed = Listed {
+            let listed = EncodedList {
                 items: items.iter().map(|item| &*item.raw).collect(),
                 is_private: pooled_server.lists.is_private(kind),
             };
             as_json(&listed, &context.parts).await
         }
-        Question::Logs => as_json(&pooled_server.log.lines(), &context.parts).await,
-        Question::Piece { .. }
-        | Question::Answered { .. }
-        | Question::Watch { .. }
-        | Question::LongCall { .. }
-        | Question::Session { .. } => Ok(Answer::Done),
+        UpstreamRequest::Logs => as_json(&pooled_server.log.lines(), &context.parts).await,
+        UpstreamRequest::Piece { .. }
+        | UpstreamRequest::Answered { .. }
+        | UpstreamRequest::Watch { .. }
+        | UpstreamRequest::LongCall { .. }
+        | UpstreamRequest::Session { .. } => Ok(UpstreamResponse::Done),
     }
 }
 
@@ -323,18 +335,19 @@ async fn run_long(
     order: &str,
     params: Result<Option<Box<RawValue>>, UpstreamError>,
     asking: Option<ForwardedQuestions>,
-    parts: &Parts,
-) -> Answered {
+    parts: &PartialSender,
+) -> UpstreamResult {
     if connection_pool.leaving.is_begun() {
         return Err(moving_away(server));
     }
-    let order: Order = serde_json::from_str(order).map_err(|error| UpstreamError::InvalidNodeMessage {
-        server: server.clone(),
-        reason: error.to_string(),
-    })?;
+    let order: LongCallRequest =
+        serde_json::from_str(order).map_err(|error| UpstreamError::InvalidNodeMessage {
+            server: server.clone(),
+            reason: error.to_string(),
+        })?;
     let (sender, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
     let (to, questions) = QuestionsTo::channel(profile_of(&order.connection_key, &order.client()));
-    let listener = Listener {
+    let listener = WaitingCaller {
         notifications: Some(sender.downgrade()),
         questions: asking.is_some().then_some(to),
     };
@@ -345,18 +358,18 @@ async fn run_long(
         asking,
     };
     interim_messages.until(running, parts).await?;
-    Ok(Answer::Done)
+    Ok(UpstreamResponse::Done)
 }
 
 /// Answers with a value as JSON text.
-async fn as_json(value: &(impl Serialize + Sync), parts: &Parts) -> Answered {
+async fn as_json(value: &(impl Serialize + Sync), parts: &PartialSender) -> UpstreamResult {
     let text = serde_json::to_string(value).unwrap_or_default();
-    Ok(Answer::Text(pieces(text, parts).await))
+    Ok(UpstreamResponse::Text(pieces(text, parts).await))
 }
 
 /// Sends the beginning of a long text in pieces; returns the rest, which fits into the answer.
-async fn pieces(text: String, parts: &Parts) -> String {
-    send_ahead(text, parts, Part::Piece).await
+async fn pieces(text: String, parts: &PartialSender) -> String {
+    send_ahead(text, parts, PartialResponse::Piece).await
 }
 
 fn text_of(raw: Box<RawValue>) -> String {
@@ -367,7 +380,7 @@ fn text_of(raw: Box<RawValue>) -> String {
 ///
 /// A node without a lease may soon get it back, with the same servers, or lose them to other nodes. So its servers
 /// are suspended, and continue or end when the result is known.
-async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &Owned) {
+async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &OwnershipCheck) {
     if !connection_pool.cluster.holds_lease() {
         // Other nodes start these servers shortly after the lease ends, so nothing may wait before this.
         release_foreign(connection_pool, owned).await;
@@ -395,7 +408,7 @@ async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &
 }
 
 /// Suspends servers while their owner is unknown, and ends those that other nodes own.
-async fn release_foreign(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &Owned) {
+async fn release_foreign(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &OwnershipCheck) {
     let is_foreign = |pooled_server: &PooledServer| {
         if !pooled_server.is_placed() || owned(&pooled_server.placement.address.key) {
             return false;
@@ -471,18 +484,22 @@ impl Uploads {
     }
 
     /// Removes the text of a question that is not answered here.
-    fn discard(&self, text: Option<&Text>) {
-        if let Some(Text::Uploaded(upload)) = text {
+    fn discard(&self, text: Option<&RequestText>) {
+        if let Some(RequestText::Uploaded(upload)) = text {
             self.0.lock().remove(upload);
         }
     }
 
     /// A text of a question as JSON.
-    fn raw(&self, server: &ServerName, text: Option<Text>) -> Result<Option<Box<RawValue>>, UpstreamError> {
+    fn raw(
+        &self,
+        server: &ServerName,
+        text: Option<RequestText>,
+    ) -> Result<Option<Box<RawValue>>, UpstreamError> {
         let text = match text {
             None => return Ok(None),
-            Some(Text::Whole(text)) => text,
-            Some(Text::Uploaded(upload)) => {
+            Some(RequestText::Whole(text)) => text,
+            Some(RequestText::Uploaded(upload)) => {
                 let upload = self.0.lock().remove(&upload);
                 // Its pieces went to the previous owner: they are sent again.
                 let upload = upload.ok_or_else(|| UpstreamError::Stopped(server.clone()))?;
@@ -504,7 +521,7 @@ async fn watch(
     connection_key: &ConnectionKey,
     uris: &str,
     context: &EntityContext,
-) -> Answered {
+) -> UpstreamResult {
     let uris = serde_json::from_str(uris).unwrap_or_default();
     let watching = watch_for_node(
         connection_pool,
@@ -518,21 +535,21 @@ async fn watch(
 }
 
 /// The connection that answers a question.
-fn connection_key_of(question: &Question) -> ConnectionKey {
+fn connection_key_of(question: &UpstreamRequest) -> ConnectionKey {
     match question {
-        Question::Request {
+        UpstreamRequest::Request {
             connection_key,
             client,
             ..
         }
-        | Question::ReadyFor {
+        | UpstreamRequest::ReadyFor {
             connection_key,
             client,
         } => ConnectionKey {
             profile: connection_key.profile.with_extensions_in(client),
             ..connection_key.clone()
         },
-        Question::Notify { connection_key, .. } | Question::List { connection_key, .. } => {
+        UpstreamRequest::Notify { connection_key, .. } | UpstreamRequest::List { connection_key, .. } => {
             connection_key.clone()
         }
         _ => ConnectionKey::SHARED,

@@ -8,11 +8,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_cluster::Parts;
+use troupe_cluster::PartialSender;
 use troupe_cluster::pieces::{PIECE_BYTES_MAX, cut};
 use troupe_protocol::jsonrpc::RawMessage;
 
-use super::question::Part;
+use super::question::PartialResponse;
 use crate::upstream;
 
 /// Time after which a question is no longer expected to be answered.
@@ -21,7 +21,7 @@ const PENDING_TIME_MAX: Duration = Duration::from_secs(3_600);
 /// The messages that precede the reply to a request of another node.
 pub(super) struct InterimMessages {
     pub notifications: mpsc::Receiver<RawMessage>,
-    pub questions: mpsc::Receiver<upstream::Question>,
+    pub questions: mpsc::Receiver<upstream::ServerQuestion>,
     /// `None` if the client on the other node accepts no questions.
     pub asking: Option<ForwardedQuestions>,
 }
@@ -29,7 +29,7 @@ pub(super) struct InterimMessages {
 impl InterimMessages {
     /// Waits for the reply and forwards the messages that precede it. Questions without an answer are rejected at the
     /// end.
-    pub async fn until<T>(mut self, request: impl Future<Output = T>, parts: &Parts) -> T {
+    pub async fn until<T>(mut self, request: impl Future<Output = T>, parts: &PartialSender) -> T {
         let mut request = std::pin::pin!(request);
         let reply = loop {
             tokio::select! {
@@ -50,11 +50,11 @@ impl InterimMessages {
     }
 }
 
-async fn tell(message: RawMessage, parts: &Parts) {
+async fn tell(message: RawMessage, parts: &PartialSender) {
     let text = message.into_text().into_string();
     if cut(&text) == text.len() {
         // A receiver that is gone has cancelled the request, which also drops this future.
-        let _ = parts.send(&Part::Notification(text)).await;
+        let _ = parts.send(&PartialResponse::Notification(text)).await;
     }
 }
 
@@ -64,12 +64,12 @@ async fn tell(message: RawMessage, parts: &Parts) {
 pub(super) struct PendingQuestions(Mutex<HashMap<(u128, u32), PendingQuestion>>);
 
 struct PendingQuestion {
-    question: upstream::Question,
+    question: upstream::ServerQuestion,
     since: Instant,
 }
 
 impl PendingQuestions {
-    pub fn take(&self, request: u128, number: u32) -> Option<upstream::Question> {
+    pub fn take(&self, request: u128, number: u32) -> Option<upstream::ServerQuestion> {
         let pending = self.0.lock().remove(&(request, number));
         pending.map(|pending| pending.question)
     }
@@ -92,7 +92,7 @@ impl ForwardedQuestions {
         }
     }
 
-    async fn ask(&mut self, question: upstream::Question, parts: &Parts) {
+    async fn ask(&mut self, question: upstream::ServerQuestion, parts: &PartialSender) {
         let number = self.next_number;
         self.next_number += 1;
         let params = question.params.as_ref().map(|params| params.get().to_owned());
@@ -102,7 +102,7 @@ impl ForwardedQuestions {
             ));
             return;
         }
-        let part = Part::Question {
+        let part = PartialResponse::Question {
             number,
             method: question.method.clone(),
             params,

@@ -17,7 +17,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 const WRITE_WITHIN: Duration = Duration::from_secs(5);
 
 /// Decides which processes this node keeps. Pure.
-struct Keeper {
+struct PinReconciler {
     own: NodeId,
     move_back_after: Duration,
     /// A member that is down and was never up is joining. It takes its share at once.
@@ -26,7 +26,7 @@ struct Keeper {
     movable_since: BTreeMap<String, Instant>,
 }
 
-impl Keeper {
+impl PinReconciler {
     /// The members that are up, or are expected back.
     fn expected(&mut self, membership: &Membership) -> Vec<NodeId> {
         self.seen_up.extend(membership.eligible().map(|member| member.id));
@@ -67,7 +67,7 @@ impl Keeper {
 /// Tells the cluster which processes this node keeps. Never returns.
 pub(in crate::upstream) async fn keep_processes(connection_pool: &UpstreamConnectionPool) {
     let cluster = &connection_pool.cluster;
-    let mut keeper = Keeper {
+    let mut keeper = PinReconciler {
         own: cluster.node_id(),
         move_back_after: Duration::from_millis(connection_pool.settings.move_back_after_ms),
         seen_up: BTreeSet::new(),
@@ -140,7 +140,7 @@ mod tests {
             let is_its = |address: &Address| address.owner_among(&[own, other]) == Some(home);
             addresses.clone().find(is_its).unwrap()
         });
-        let mut keeper = Keeper {
+        let mut keeper = PinReconciler {
             own,
             move_back_after: LATER,
             seen_up: BTreeSet::new(),

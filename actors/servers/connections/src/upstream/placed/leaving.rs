@@ -22,13 +22,13 @@ const HAND_OVER_WITHIN: Duration = Duration::from_secs(5);
 
 /// Whether this node is about to give its servers away.
 #[derive(Debug)]
-pub(in crate::upstream) struct Leaving {
+pub(in crate::upstream) struct DrainState {
     made: Instant,
     /// Until when new tool calls wait, in milliseconds since `made`; 0 if they do not.
     until_ms: AtomicU64,
 }
 
-impl Default for Leaving {
+impl Default for DrainState {
     fn default() -> Self {
         Self {
             made: Instant::now(),
@@ -37,7 +37,7 @@ impl Default for Leaving {
     }
 }
 
-impl Leaving {
+impl DrainState {
     fn hold_until(&self, until: Instant) {
         let until_ms = until.saturating_duration_since(self.made).as_millis();
         self.until_ms
@@ -104,7 +104,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn calls_are_accepted_again_if_no_hand_over_follows() {
-        let leaving = Leaving::default();
+        let leaving = DrainState::default();
         assert!(!leaving.holds_back(method::TOOLS_CALL));
         leaving.hold_until(Instant::now() + HAND_OVER_WITHIN);
         assert!(leaving.holds_back(method::TOOLS_CALL));

@@ -24,7 +24,7 @@
 //! Only its owners execute new calls of a server: a process starts only while the cluster locates the address on this node
 //! ([`ClusterHandle::locate`](troupe_cluster::ClusterHandle::locate)). The cluster does so only after the previous
 //! owner's host has finished or its lease has ended. A planned move cuts no call: a former process with running calls
-//! stays until they have ended. Unless the server is stateless, its next process [waits](super::Homes) for that.
+//! stays until they have ended. Unless the server is stateless, its next process [waits](super::HomeManager) for that.
 
 mod attempts;
 mod finishing;
@@ -43,18 +43,18 @@ use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ServerName, Transport};
 
-use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 
 pub(super) use finishing::FinishingServers;
 pub(super) use host::UpstreamsHost;
 pub(super) use keeping::keep_processes;
-pub(super) use leaving::Leaving;
+pub(super) use leaving::DrainState;
 pub(super) use news::{RemoteStatuses, UpstreamNews, read_others, share_logs};
-pub(super) use remote::Remote;
+pub(super) use remote::RemoteServer;
 pub(super) use server::{PlacedServer, run_at_owner, runs_here, watch_remotely};
 
 /// The address of the connections to a server that have this identity.
-pub(super) fn address_of(name: &ServerName, identity: &Identity) -> Address {
+pub(super) fn address_of(name: &ServerName, identity: &ConnectionIdentity) -> Address {
     match identity.digest() {
         None => Address::new(EntityKind::Upstream, name.as_str()),
         Some(digest) => Address::new(EntityKind::Upstream, format!("{name}/{digest}")),
@@ -66,7 +66,7 @@ pub(super) fn address_of(name: &ServerName, identity: &Identity) -> Address {
 fn route(
     cluster: &ClusterHandle,
     name: &ServerName,
-    identity: &Identity,
+    identity: &ConnectionIdentity,
     replica: Option<NodeId>,
 ) -> Address {
     let former_replica = || {

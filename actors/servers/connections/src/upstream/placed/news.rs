@@ -20,7 +20,7 @@ use troupe_sandbox::Refusal;
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::UpstreamEvent;
-use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
+use troupe_cluster::shared_status::{SharedStatus, StatusPage, StatusReader, read_all};
 use troupe_runtime::OpaqueArc;
 
 /// The topic of the news.
@@ -245,8 +245,8 @@ impl NewsReader {
     }
 }
 
-impl Reader for NewsReader {
-    fn heard(&self, node: NodeId, page: &Page) {
+impl StatusReader for NewsReader {
+    fn heard(&self, node: NodeId, page: &StatusPage) {
         let Some(connection_pool) = OpaqueArc::upgrade(&self.connection_pool) else {
             return;
         };

@@ -13,12 +13,12 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::wire::AsJson;
 
 use crate::upstream::call::calls::CallerId;
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::to_client::of_session::SessionNews;
 
 /// Takes answers of clients for requests that finish on a node after their server has moved: the server's name, and a
-/// [`Question::Piece`] or [`Question::Answered`].
-pub(super) const ANSWERS: Rpc<(ServerName, Question), Answered> = Rpc::new("upstream_answers");
+/// [`UpstreamRequest::Piece`] or [`UpstreamRequest::Answered`].
+pub(super) const ANSWERS: Rpc<(ServerName, UpstreamRequest), UpstreamResult> = Rpc::new("upstream_answers");
 
 /// A question to the node that runs a server.
 #[derive(Debug, Serialize, Deserialize)]
@@ -26,13 +26,13 @@ pub(super) const ANSWERS: Rpc<(ServerName, Question), Answered> = Rpc::new("upst
     clippy::large_enum_variant,
     reason = "most questions are requests, the largest variant"
 )]
-pub(in crate::upstream) enum Question {
-    /// Connects if necessary, and returns the server's information: [`Answer::Text`] with an `UpstreamInfo`.
+pub(in crate::upstream) enum UpstreamRequest {
+    /// Connects if necessary, and returns the server's information: [`UpstreamResponse::Text`] with an `UpstreamInfo`.
     Ready,
-    /// A request: [`Answer::Result`] or [`Answer::Error`].
+    /// A request: [`UpstreamResponse::Result`] or [`UpstreamResponse::Error`].
     Request {
         method: String,
-        params: Option<Text>,
+        params: Option<RequestText>,
         principal: AsJson<Option<Principal>>,
         /// The capabilities of the client, an object.
         client: String,
@@ -44,55 +44,62 @@ pub(in crate::upstream) enum Question {
         /// The lowest level of log messages that the caller wants.
         log_level: Option<LogLevel>,
     },
-    /// The line with a client's answer to a question of the server ([`Part::Question`]): [`Answer::Done`].
-    Answered { request: u128, number: u32, line: Text },
-    /// A notification to the process of these users: [`Answer::Done`].
+    /// The line with a client's answer to a question of the server ([`PartialResponse::Question`]): [`UpstreamResponse::Done`].
+    Answered {
+        request: u128,
+        number: u32,
+        line: RequestText,
+    },
+    /// A notification to the process of these users: [`UpstreamResponse::Done`].
     Notify {
         method: String,
-        params: Option<Text>,
+        params: Option<RequestText>,
         connection_key: ConnectionKey,
     },
-    /// The server's lists for these users: [`Answer::Text`] with a [`Listed`].
+    /// The server's lists for these users: [`UpstreamResponse::Text`] with a [`EncodedList`].
     List {
         kind: ListKind,
         connection_key: ConnectionKey,
     },
-    /// The last lines of the server's log: [`Answer::Text`] with an array of `LogLine`.
+    /// The last lines of the server's log: [`UpstreamResponse::Text`] with an array of `LogLine`.
     Logs,
-    /// A piece of a text that is too long for one message: [`Answer::Done`].
+    /// A piece of a text that is too long for one message: [`UpstreamResponse::Done`].
     Piece { upload: u128, text: String },
-    /// All resources that these clients on the asking node subscribe to, as an array: [`Answer::Text`] with an object
+    /// All resources that these clients on the asking node subscribe to, as an array: [`UpstreamResponse::Text`] with an object
     /// of those that are rejected.
-    /// [`Answer::Text`] with an object of those that are refused.
+    /// [`UpstreamResponse::Text`] with an object of those that are refused.
     Watch {
-        uris: Text,
+        uris: RequestText,
         connection_key: ConnectionKey,
     },
-    /// A change of a session that may have its own process: [`Answer::Done`].
-    Session { identity: Identity, news: SessionNews },
+    /// A change of a session that may have its own process: [`UpstreamResponse::Done`].
+    Session {
+        identity: ConnectionIdentity,
+        news: SessionNews,
+    },
     /// Connects for these clients if necessary, and returns the information that the server gave them:
-    /// [`Answer::Text`] with an `UpstreamInfo`.
+    /// [`UpstreamResponse::Text`] with an `UpstreamInfo`.
     ReadyFor {
         connection_key: ConnectionKey,
         /// The capabilities of the clients, an object.
         client: String,
     },
-    /// Runs a long call, whose outcome goes to its record: [`Answer::Done`].
+    /// Runs a long call, whose outcome goes to its record: [`UpstreamResponse::Done`].
     LongCall {
         /// An `Order`, as JSON.
         order: String,
-        params: Option<Text>,
+        params: Option<RequestText>,
         /// The id that the asking node gave the request ([`request_id`]).
         asked_in: u128,
         takes_questions: bool,
     },
-    /// A call of the shared process needs the newer era: [`Answer::Text`] with the `UpstreamInfo` after a possible restart. Format 5.
+    /// A call of the shared process needs the newer era: [`UpstreamResponse::Text`] with the `UpstreamInfo` after a possible restart. Format 5.
     NewerEra,
 }
 
-impl EntityRequest for Question {
-    type Response = Answered;
-    type Partial = Part;
+impl EntityRequest for UpstreamRequest {
+    type Response = UpstreamResult;
+    type Partial = PartialResponse;
 }
 
 /// The id that a node gives a request: the first half identifies the caller, the rest is random.
@@ -108,7 +115,7 @@ pub(super) fn caller_of(request: u128) -> CallerId {
 
 /// A text in a question.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::upstream) enum Text {
+pub(in crate::upstream) enum RequestText {
     Whole(String),
     /// Sent before the question, in pieces.
     Uploaded(u128),
@@ -116,7 +123,7 @@ pub(in crate::upstream) enum Text {
 
 /// A message that precedes the end of an answer.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::upstream) enum Part {
+pub(in crate::upstream) enum PartialResponse {
     /// A message of the server that belongs to the request.
     Notification(String),
     /// A piece of the answer's text.
@@ -132,7 +139,7 @@ pub(in crate::upstream) enum Part {
 
 /// The end of an answer.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::upstream) enum Answer {
+pub(in crate::upstream) enum UpstreamResponse {
     Result(String),
     Error(String),
     /// Any other text that was requested.
@@ -141,11 +148,11 @@ pub(in crate::upstream) enum Answer {
 }
 
 /// The answers of the node that runs a server.
-pub(super) type Answered = Result<Answer, UpstreamError>;
+pub(super) type UpstreamResult = Result<UpstreamResponse, UpstreamError>;
 
 /// A list, as JSON text.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::upstream) struct Listed<'a> {
+pub(in crate::upstream) struct EncodedList<'a> {
     #[serde(borrow)]
     pub items: Vec<&'a RawValue>,
     pub is_private: bool,
@@ -161,22 +168,22 @@ mod tests {
     fn items_stay_as_they_are() {
         let items =
             [r#"{"n":1e400}"#, r#"{ "x" : 1 }"#].map(|text| RawValue::from_string(text.to_owned()).unwrap());
-        let listed = Listed {
+        let listed = EncodedList {
             items: items.iter().map(|item| &**item).collect(),
             is_private: true,
         };
         let text = serde_json::to_string(&listed).unwrap();
         assert_eq!(text, r#"{"items":[{"n":1e400},{ "x" : 1 }],"is_private":true}"#);
-        let read: Listed<'_> = serde_json::from_str(&text).unwrap();
+        let read: EncodedList<'_> = serde_json::from_str(&text).unwrap();
         assert_eq!(read.items[1].get(), r#"{ "x" : 1 }"#);
     }
 
     #[test]
     fn messages_are_pinned() {
         Pinned::new("upstream")
-            .with::<Question>("question")
-            .with::<Part>("part")
-            .with::<Answered>("answer")
+            .with::<UpstreamRequest>("question")
+            .with::<PartialResponse>("part")
+            .with::<UpstreamResult>("answer")
             .check();
     }
 }

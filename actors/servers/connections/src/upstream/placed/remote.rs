@@ -18,19 +18,19 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::wire::AsJson;
 
-use super::question::{self, Answer, Listed, Part, Question, Text};
+use super::question::{self, EncodedList, PartialResponse, RequestText, UpstreamRequest, UpstreamResponse};
 use super::replicas::Replicas;
 use super::{address_of, route};
 use crate::upstream::call::calls::{CallTable, NewCall};
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
-use crate::upstream::call::lists::Lists;
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
+use crate::upstream::call::lists::ListCache;
 use crate::upstream::call::retry;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
 use crate::upstream::to_client::of_session::SessionNews;
-use crate::upstream::to_client::watch::Refused;
+use crate::upstream::to_client::watch::RejectedSubscriptions;
 use troupe_cluster::pieces::{self, cut};
-use troupe_cluster::{ActorLocation, ClusterError, ClusterHandle, Streamed};
+use troupe_cluster::{ActorLocation, ClusterError, ClusterHandle, StreamItem};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::mcp::frame;
 use troupe_runtime::Deadline;
@@ -45,14 +45,14 @@ const INFO_AGE_MAX: Duration = Duration::from_secs(60);
 const INFOS_MAX: usize = 1_024;
 
 /// A server that runs on another node, and what this node keeps of it.
-pub(in crate::upstream) struct Remote {
+pub(in crate::upstream) struct RemoteServer {
     pub name: ServerName,
     /// The calls in flight from this node.
     pub calls: Arc<CallTable>,
     /// The callers on this node that wait for long calls, for the server's questions. The runner lists these calls.
     long_calls: Arc<CallTable>,
     /// The server's lists; removed when its owner reports a change.
-    pub lists: Lists,
+    pub lists: ListCache,
     pub cluster: ClusterHandle,
     pub(super) replicas: Replicas,
     message_bytes_max: usize,
@@ -74,12 +74,12 @@ pub(super) enum RemoteCallError {
     Final(UpstreamError),
 }
 
-impl Remote {
+impl RemoteServer {
     pub fn new(name: ServerName, cluster: ClusterHandle, calls_max: usize, message_bytes_max: usize) -> Self {
         Self {
             calls: Arc::new(CallTable::new(name.clone(), calls_max)),
             long_calls: Arc::new(CallTable::new(name.clone(), calls_max)),
-            lists: Lists::default(),
+            lists: ListCache::default(),
             replicas: Replicas::default(),
             name,
             cluster,
@@ -93,7 +93,7 @@ impl Remote {
     pub(super) async fn ready(&self, deadline: Deadline) -> Result<Arc<UpstreamInfo>, RemoteCallError> {
         let address = self.address(&ConnectionKey::SHARED);
         let text = self
-            .text(&address, method::INITIALIZE, Question::Ready, deadline)
+            .text(&address, method::INITIALIZE, UpstreamRequest::Ready, deadline)
             .await;
         let text = text.map_err(|error| match error {
             // Only connecting takes this long.
@@ -119,7 +119,7 @@ impl Remote {
         {
             return Ok(info);
         }
-        let question = Question::ReadyFor {
+        let question = UpstreamRequest::ReadyFor {
             connection_key: connection_key.clone(),
             client: connection_key.profile.to_capabilities(),
         };
@@ -144,7 +144,7 @@ impl Remote {
     ) -> Result<Arc<UpstreamInfo>, RemoteCallError> {
         let address = self.address(&ConnectionKey::SHARED);
         let text = self
-            .text(&address, method::DISCOVER, Question::NewerEra, deadline)
+            .text(&address, method::DISCOVER, UpstreamRequest::NewerEra, deadline)
             .await?;
         let info = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
         Ok(Arc::new(info))
@@ -206,7 +206,7 @@ impl Remote {
         let params = with_token.as_deref().or(envelope.params);
         let request = question::request_id(options.caller());
         let address = &route(&self.cluster, &self.name, &connection_key.identity, replica);
-        let question = Question::Request {
+        let question = UpstreamRequest::Request {
             method: method.to_owned(),
             params: self.text_of(address, method, params, options.deadline).await?,
             principal: AsJson(options.principal.as_deref().cloned()),
@@ -231,9 +231,9 @@ impl Remote {
             .ask(address, method, question, Some(&relay), options.deadline)
             .await?;
         match answer {
-            Answer::Result(_) => Ok(RawReply::Result(self.raw(text)?)),
-            Answer::Error(_) => Ok(RawReply::Error(self.raw(text)?)),
-            Answer::Text(_) | Answer::Done => Err(self.unexpected(method)),
+            UpstreamResponse::Result(_) => Ok(RawReply::Result(self.raw(text)?)),
+            UpstreamResponse::Error(_) => Ok(RawReply::Error(self.raw(text)?)),
+            UpstreamResponse::Text(_) | UpstreamResponse::Done => Err(self.unexpected(method)),
         }
     }
 
@@ -258,7 +258,7 @@ impl Remote {
     ) -> Result<(), RemoteCallError> {
         let address = &self.address(connection_key);
         let params = self.text_of(address, method, params, deadline).await?;
-        let question = Question::Notify {
+        let question = UpstreamRequest::Notify {
             method: method.to_owned(),
             params,
             connection_key: connection_key.clone(),
@@ -281,11 +281,11 @@ impl Remote {
             .text(
                 &address,
                 kind.method(),
-                Question::List { kind, connection_key },
+                UpstreamRequest::List { kind, connection_key },
                 deadline,
             )
             .await?;
-        let listed: Listed<'_> = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
+        let listed: EncodedList<'_> = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
         let items = listed.items.into_iter();
         let items = items.filter_map(|item| Descriptor::read(kind, item)).collect();
         Ok((Arc::new(items), listed.is_private))
@@ -297,18 +297,18 @@ impl Remote {
         connection_key: &ConnectionKey,
         uris: &BTreeSet<String>,
         deadline: Deadline,
-    ) -> Result<Refused, RemoteCallError> {
+    ) -> Result<RejectedSubscriptions, RemoteCallError> {
         const WHAT: &str = method::RESOURCES_SUBSCRIBE;
         let uris = serde_json::value::to_raw_value(uris).map_err(|error| self.garbled(&error))?;
         let address = &self.address(connection_key);
         let Some(uris) = self.text_of(address, WHAT, Some(&uris), deadline).await? else {
-            return Ok(Refused::new());
+            return Ok(RejectedSubscriptions::new());
         };
         let text = self
             .text(
                 address,
                 WHAT,
-                Question::Watch {
+                UpstreamRequest::Watch {
                     uris,
                     connection_key: connection_key.clone(),
                 },
@@ -319,9 +319,14 @@ impl Remote {
     }
 
     /// Informs the owner of a change of a session that may have its own process.
-    pub async fn announce_session_change(&self, identity: Identity, news: SessionNews, deadline: Deadline) {
+    pub async fn announce_session_change(
+        &self,
+        identity: ConnectionIdentity,
+        news: SessionNews,
+        deadline: Deadline,
+    ) {
         let address = address_of(&self.name, &identity);
-        let question = Question::Session { identity, news };
+        let question = UpstreamRequest::Session { identity, news };
         let sent = self.ask(&address, "a change of a session", question, None, deadline);
         if let Err(trouble) = sent.await {
             let error = trouble.into_error();
@@ -333,11 +338,11 @@ impl Remote {
         &self,
         address: &Address,
         what: &str,
-        question: Question,
+        question: UpstreamRequest,
         deadline: Deadline,
     ) -> Result<String, RemoteCallError> {
         match self.ask(address, what, question, None, deadline).await? {
-            (Answer::Text(_), text) => Ok(text),
+            (UpstreamResponse::Text(_), text) => Ok(text),
             _ => Err(self.unexpected(what)),
         }
     }
@@ -347,10 +352,10 @@ impl Remote {
         &self,
         address: &Address,
         what: &str,
-        question: Question,
+        question: UpstreamRequest,
         relay: Option<&CallRelay<'_>>,
         deadline: Deadline,
-    ) -> Result<(Answer, String), RemoteCallError> {
+    ) -> Result<(UpstreamResponse, String), RemoteCallError> {
         let began = Instant::now();
         let trouble = |error| self.trouble(what, began, error);
         let stream = self.cluster.stream(address, &question, deadline);
@@ -358,12 +363,12 @@ impl Remote {
         let mut text = String::new();
         loop {
             match stream.next().await.map_err(trouble)? {
-                Streamed::Part(Part::Notification(message)) => {
+                StreamItem::Part(PartialResponse::Notification(message)) => {
                     if let Some(relay) = relay {
                         relay.notification(message);
                     }
                 }
-                Streamed::Part(Part::Question {
+                StreamItem::Part(PartialResponse::Question {
                     number,
                     method,
                     params,
@@ -377,9 +382,12 @@ impl Remote {
                         relay.question(number, method, params, id);
                     }
                 }
-                Streamed::Part(Part::Piece(piece)) => self.append(&mut text, &piece)?,
-                Streamed::End(Ok(mut answer)) => {
-                    if let Answer::Result(rest) | Answer::Error(rest) | Answer::Text(rest) = &mut answer {
+                StreamItem::Part(PartialResponse::Piece(piece)) => self.append(&mut text, &piece)?,
+                StreamItem::End(Ok(mut answer)) => {
+                    if let UpstreamResponse::Result(rest)
+                    | UpstreamResponse::Error(rest)
+                    | UpstreamResponse::Text(rest) = &mut answer
+                    {
                         if text.is_empty() {
                             text = std::mem::take(rest);
                         } else {
@@ -388,7 +396,7 @@ impl Remote {
                     }
                     return Ok((answer, text));
                 }
-                Streamed::End(Err(error)) => {
+                StreamItem::End(Err(error)) => {
                     return Err(match error {
                         UpstreamError::NoOwner {
                             code: Code::PlacedElsewhere,
@@ -422,19 +430,24 @@ impl Remote {
         method: &str,
         params: Option<&RawValue>,
         deadline: Deadline,
-    ) -> Result<Option<Text>, RemoteCallError> {
+    ) -> Result<Option<RequestText>, RemoteCallError> {
         let Some(params) = params else { return Ok(None) };
         let mut rest = params.get();
         if cut(rest) == rest.len() {
-            return Ok(Some(Text::Whole(rest.to_owned())));
+            return Ok(Some(RequestText::Whole(rest.to_owned())));
         }
         let upload = fastrand::u128(..);
         while !rest.is_empty() {
             let (piece, behind) = rest.split_at(cut(rest));
             let text = piece.to_owned();
             // Boxed: `ask` and this function call each other.
-            let sending: BoxFuture<'_, _> =
-                Box::pin(self.ask(address, method, Question::Piece { upload, text }, None, deadline));
+            let sending: BoxFuture<'_, _> = Box::pin(self.ask(
+                address,
+                method,
+                UpstreamRequest::Piece { upload, text },
+                None,
+                deadline,
+            ));
             // Whatever the error, the request itself has not begun.
             sending.await.map_err(|trouble| match trouble {
                 RemoteCallError::Lost(error) => RemoteCallError::NotAsked(error),
@@ -442,7 +455,7 @@ impl Remote {
             })?;
             rest = behind;
         }
-        Ok(Some(Text::Uploaded(upload)))
+        Ok(Some(RequestText::Uploaded(upload)))
     }
 
     fn trouble(&self, what: &str, began: Instant, error: ClusterError) -> RemoteCallError {

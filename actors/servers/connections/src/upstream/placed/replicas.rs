@@ -22,7 +22,7 @@ struct Replica {
 }
 
 /// A call that counts for its replica until this is dropped.
-pub(super) struct Chosen<'a> {
+pub(super) struct ReplicaGuard<'a> {
     replicas: &'a Replicas,
     pub node: NodeId,
     /// Whether another replica may take the call if this one cannot.
@@ -31,7 +31,11 @@ pub(super) struct Chosen<'a> {
 
 impl Replicas {
     /// Of equally busy replicas, the one that has waited longest. `calls_at_least` has the calls that other nodes are known to make.
-    pub fn choose(&self, nodes: &[NodeId], calls_at_least: impl Fn(NodeId) -> usize) -> Option<Chosen<'_>> {
+    pub fn choose(
+        &self,
+        nodes: &[NodeId],
+        calls_at_least: impl Fn(NodeId) -> usize,
+    ) -> Option<ReplicaGuard<'_>> {
         let mut replicas = self.0.lock();
         let now = Instant::now();
         replicas.retain(|node, replica| replica.calls > 0 || nodes.contains(node));
@@ -46,7 +50,7 @@ impl Replicas {
         let replica = replicas.entry(node).or_default();
         replica.calls += 1;
         replica.chosen_at = Some(now);
-        Some(Chosen {
+        Some(ReplicaGuard {
             replicas: self,
             node,
             has_alternative: ranked
@@ -56,7 +60,7 @@ impl Replicas {
     }
 }
 
-impl Chosen<'_> {
+impl ReplicaGuard<'_> {
     /// A replica that fails at once would otherwise be the least busy.
     pub fn avoid(&self) {
         let mut replicas = self.replicas.0.lock();
@@ -64,7 +68,7 @@ impl Chosen<'_> {
     }
 }
 
-impl Drop for Chosen<'_> {
+impl Drop for ReplicaGuard<'_> {
     fn drop(&mut self) {
         if let Some(replica) = self.replicas.0.lock().get_mut(&self.node) {
             replica.calls -= 1;

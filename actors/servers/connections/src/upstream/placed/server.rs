@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
-use troupe_cluster::{ActorLocation, Nowhere};
+use troupe_cluster::{ActorLocation, NoOwnerReason};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CALLS, CallGate};
 use troupe_protocol::cluster::ClusterFormat;
@@ -18,19 +18,19 @@ use troupe_protocol::trace::FORWARD_STEP;
 use troupe_protocol::upstream::{UpstreamInfo, UpstreamState};
 use troupe_runtime::{Deadline, OpaqueArc};
 
-use super::attempts::{Attempts, here, is_not_started, is_repeatable};
+use super::attempts::{RetryAttempts, here, is_not_started, is_repeatable};
 use super::leaving::moving_away;
-use super::remote::{Remote, RemoteCallError};
-use super::replicas::Chosen;
+use super::remote::{RemoteCallError, RemoteServer};
+use super::replicas::ReplicaGuard;
 use super::{route, why_away};
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::newer_era;
 use crate::upstream::call::pooled_server::{PooledServer, traced};
-use crate::upstream::long::{Order, RunnerEnd};
+use crate::upstream::long::{LongCallRequest, RunnerEnd};
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
-use crate::upstream::to_client::watch::Refused;
+use crate::upstream::to_client::watch::RejectedSubscriptions;
 
 /// A server on any node. Each use locates it again.
 #[derive(Clone)]
@@ -60,9 +60,9 @@ impl PlacedServer {
         name: &ServerName,
         deadline: Deadline,
     ) -> Result<Self, UpstreamError> {
-        let mut attempts = Attempts::new(connection_pool, name, deadline);
+        let mut attempts = RetryAttempts::new(connection_pool, name, deadline);
         loop {
-            let outcome = match place_of(connection_pool, name, &Identity::Everybody, None) {
+            let outcome = match place_of(connection_pool, name, &ConnectionIdentity::Everybody, None) {
                 ServerLocation::Here => {
                     match local_server(connection_pool, name, &ConnectionKey::SHARED, deadline).await {
                         Ok(pooled_server) => {
@@ -193,7 +193,7 @@ impl PlacedServer {
         envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
-        let mut attempts = Attempts::new(&self.connection_pool, &self.name, options.deadline);
+        let mut attempts = RetryAttempts::new(&self.connection_pool, &self.name, options.deadline);
         let mut is_to_note = options.principal.is_some() && CALLS.contains(&method);
         loop {
             let replicas = self.replicas(method);
@@ -288,7 +288,7 @@ impl PlacedServer {
         params: Option<&RawValue>,
         deadline: Deadline,
     ) -> Result<(), UpstreamError> {
-        let mut attempts = Attempts::new(&self.connection_pool, &self.name, deadline);
+        let mut attempts = RetryAttempts::new(&self.connection_pool, &self.name, deadline);
         loop {
             let outcome = match self.place() {
                 ServerLocation::Here => match self.pooled_server(deadline).await {
@@ -319,7 +319,7 @@ impl PlacedServer {
         kind: ListKind,
         deadline: Deadline,
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
-        let mut attempts = Attempts::new(&self.connection_pool, &self.name, deadline);
+        let mut attempts = RetryAttempts::new(&self.connection_pool, &self.name, deadline);
         loop {
             let outcome = match self.place() {
                 ServerLocation::Here => match self.pooled_server(deadline).await {
@@ -386,7 +386,7 @@ impl PlacedServer {
     }
 
     /// The replicas among which a call is balanced, with what this node knows of them; `None` if there is no choice.
-    fn replicas(&self, method: &str) -> Option<(Arc<Remote>, Vec<NodeId>)> {
+    fn replicas(&self, method: &str) -> Option<(Arc<RemoteServer>, Vec<NodeId>)> {
         let cluster = &self.connection_pool.cluster;
         let placement = cluster.placement_of(self.name.as_str())?;
         if placement.nodes.len() < 2 || !self.connection_key.identity.is_shared() || !CALLS.contains(&method)
@@ -401,7 +401,7 @@ impl PlacedServer {
         Some((self.connection_pool.remote(&self.name), nodes))
     }
 
-    fn choose<'a>(&self, (remote, nodes): &'a (Arc<Remote>, Vec<NodeId>)) -> Option<Chosen<'a>> {
+    fn choose<'a>(&self, (remote, nodes): &'a (Arc<RemoteServer>, Vec<NodeId>)) -> Option<ReplicaGuard<'a>> {
         let own = self.connection_pool.cluster.node_id();
         let shared = self.connection_pool.pooled_server(&self.name);
         let calls_here = shared.map_or(0, |shared| shared.calls.len());
@@ -418,8 +418,8 @@ pub(in crate::upstream) async fn watch_remotely(
     connection_key: &ConnectionKey,
     uris: &BTreeSet<String>,
     deadline: Deadline,
-) -> Result<Refused, UpstreamError> {
-    let mut attempts = Attempts::new(connection_pool, name, deadline);
+) -> Result<RejectedSubscriptions, UpstreamError> {
+    let mut attempts = RetryAttempts::new(connection_pool, name, deadline);
     loop {
         match connection_pool
             .remote(name)
@@ -433,7 +433,10 @@ pub(in crate::upstream) async fn watch_remotely(
 }
 
 /// Whether this node is the one to run a long call of a placed server.
-pub(in crate::upstream) fn runs_here(connection_pool: &UpstreamConnectionPool, order: &Order) -> bool {
+pub(in crate::upstream) fn runs_here(
+    connection_pool: &UpstreamConnectionPool,
+    order: &LongCallRequest,
+) -> bool {
     let place = place_of(
         connection_pool,
         &order.server,
@@ -446,12 +449,12 @@ pub(in crate::upstream) fn runs_here(connection_pool: &UpstreamConnectionPool, o
 /// Gives a long call to the node that runs its server; `None` if that is this node.
 pub(in crate::upstream) async fn run_at_owner(
     connection_pool: &UpstreamConnectionPool,
-    order: &Order,
+    order: &LongCallRequest,
     params: &RawValue,
     options: &CallOptions,
 ) -> Result<Option<RunnerEnd>, UpstreamError> {
     let name = &order.server;
-    let mut attempts = Attempts::new(connection_pool, name, options.deadline);
+    let mut attempts = RetryAttempts::new(connection_pool, name, options.deadline);
     while !runs_here(connection_pool, order) {
         let trouble = match place_of(connection_pool, name, &order.connection_key.identity, None) {
             ServerLocation::Here => RemoteCallError::Moving(moving_away(name)),
@@ -474,7 +477,7 @@ pub(in crate::upstream) async fn run_at_owner(
 fn place_of(
     connection_pool: &UpstreamConnectionPool,
     name: &ServerName,
-    identity: &Identity,
+    identity: &ConnectionIdentity,
     replica: Option<NodeId>,
 ) -> ServerLocation {
     let no_owner = |code: Code, reason: &str| {
@@ -488,14 +491,14 @@ fn place_of(
     match cluster.locate(&route(cluster, name, identity, replica)) {
         ActorLocation::Here(_) => ServerLocation::Here,
         ActorLocation::At(node, _) => ServerLocation::At(node),
-        ActorLocation::Nowhere(Nowhere::NoLease) => no_owner(
+        ActorLocation::Nowhere(NoOwnerReason::NoLease) => no_owner(
             Code::NoQuorum,
             "this node cannot reach a majority of the cluster; retry later",
         ),
-        ActorLocation::Nowhere(Nowhere::Moving) => {
+        ActorLocation::Nowhere(NoOwnerReason::Moving) => {
             no_owner(Code::PlacedElsewhere, "the server is moving between nodes; retry")
         }
-        ActorLocation::Nowhere(Nowhere::NobodyUp) => no_owner(
+        ActorLocation::Nowhere(NoOwnerReason::NobodyUp) => no_owner(
             Code::PlacedElsewhere,
             why_away(cluster, name)
                 .as_deref()
@@ -511,7 +514,7 @@ async fn info_for(
     connection_key: &ConnectionKey,
     deadline: Deadline,
 ) -> Result<Arc<UpstreamInfo>, UpstreamError> {
-    let mut attempts = Attempts::new(connection_pool, name, deadline);
+    let mut attempts = RetryAttempts::new(connection_pool, name, deadline);
     loop {
         let outcome = match place_of(connection_pool, name, &connection_key.identity, None) {
             ServerLocation::Here => {

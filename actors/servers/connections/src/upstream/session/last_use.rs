@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 
 /// A client's call of a tool in a session.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ impl LastUse {
     }
 
     /// Whether the client must be told of a new session. `earlier` are the uses of its person's clients, the latest last.
-    pub fn needs_notice(&self, identity: &Identity, earlier: &[Self]) -> bool {
+    pub fn needs_notice(&self, identity: &ConnectionIdentity, earlier: &[Self]) -> bool {
         let mut own = earlier
             .iter()
             .filter(|used| used.client == self.client)
@@ -38,10 +38,10 @@ impl LastUse {
             return false;
         };
         match identity {
-            Identity::Everybody => self.replaces(latest),
+            ConnectionIdentity::Everybody => self.replaces(latest),
             // Without a restart, the session may have ended together with its clients.
-            Identity::Principal(_) => latest.restarted_at_ms < self.restarted_at_ms,
-            Identity::Session(_) => false,
+            ConnectionIdentity::Principal(_) => latest.restarted_at_ms < self.restarted_at_ms,
+            ConnectionIdentity::Session(_) => false,
         }
     }
 }
@@ -61,7 +61,7 @@ mod tests {
 
     #[test]
     fn a_second_session_beside_the_first_and_a_new_day_need_no_notice() {
-        let ada = Identity::Principal("ada".to_owned());
+        let ada = ConnectionIdentity::Principal("ada".to_owned());
         let earlier = [used(1, "@forms", "a", 0)];
         assert!(!used(1, "@forms", "a", 0).needs_notice(&ada, &earlier));
         assert!(!used(1, "@legacy", "b", 0).needs_notice(&ada, &earlier));
@@ -73,8 +73,8 @@ mod tests {
     fn after_a_restart_a_new_client_is_told_unless_it_has_its_own_session() {
         let earlier = [used(1, "@legacy", "a", 0)];
         let new = used(2, "@other", "b", 1);
-        assert!(new.needs_notice(&Identity::Everybody, &earlier));
-        assert!(new.needs_notice(&Identity::Principal("ada".to_owned()), &earlier));
-        assert!(!new.needs_notice(&Identity::of_session("2"), &earlier));
+        assert!(new.needs_notice(&ConnectionIdentity::Everybody, &earlier));
+        assert!(new.needs_notice(&ConnectionIdentity::Principal("ada".to_owned()), &earlier));
+        assert!(!new.needs_notice(&ConnectionIdentity::of_session("2"), &earlier));
     }
 }

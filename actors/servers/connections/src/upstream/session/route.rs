@@ -9,15 +9,15 @@ use troupe_protocol::mcp::Era;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{Deadline, OpaqueArc, boxed};
 
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::Target;
+use crate::upstream::call::handle::CallTarget;
 use crate::upstream::call::lists::FOR_LISTS;
 use crate::upstream::placed::{self, PlacedServer};
 
 /// Whether a connection is that of a person or program. A session in which only lists are read keeps no state.
 pub(in crate::upstream) fn is_of_person(key: &ConnectionKey) -> bool {
-    matches!(&key.identity, Identity::Principal(identity) if identity != FOR_LISTS)
+    matches!(&key.identity, ConnectionIdentity::Principal(identity) if identity != FOR_LISTS)
 }
 
 /// Whether a connection is for everybody, but is not the one that Troupe itself uses on each node.
@@ -63,7 +63,7 @@ impl UpstreamConnectionPool {
     pub(in crate::upstream) fn legacy_probe_key(&self, name: &ServerName) -> ConnectionKey {
         let mut key = ConnectionKey::SHARED_LEGACY;
         if self.is_shared_by_all(name) {
-            key.identity = Identity::Principal(FOR_LISTS.to_owned());
+            key.identity = ConnectionIdentity::Principal(FOR_LISTS.to_owned());
         }
         key
     }
@@ -90,7 +90,7 @@ impl UpstreamConnectionPool {
     }
 }
 
-impl Target {
+impl CallTarget {
     /// The connection with this key to a server that is not placed. It is on this node, unless it has a placed session.
     pub(in crate::upstream) async fn open(
         pool: &OpaqueArc<UpstreamConnectionPool>,

@@ -16,7 +16,7 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use super::last_use::LastUse;
-use crate::upstream::call::connection_key::{ConnectionKey, Identity, Owner};
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey, ConnectionOwner};
 use troupe_outbound::sources::ServerSource;
 
 /// How long an unused session is resumed. After that, the next call begins a new one without a notice.
@@ -165,8 +165,8 @@ impl StoredSessions {
             .instructions
             .take_if(|text| text.len() > INSTRUCTIONS_BYTES_MAX);
         let owner = match &connection.identity {
-            Identity::Principal(identity) => identity.as_str(),
-            Identity::Everybody | Identity::Session(_) => "",
+            ConnectionIdentity::Principal(identity) => identity.as_str(),
+            ConnectionIdentity::Everybody | ConnectionIdentity::Session(_) => "",
         };
         let mut batch = RecordBatch::default();
         self.put_into(&mut batch, server, &key, owner, &serde_json::to_string(&session)?)?;
@@ -191,7 +191,7 @@ impl StoredSessions {
     }
 
     fn uses_prefix(&self, server: &ServerName, person: &str) -> String {
-        let person = Owner::Identity(person).digest();
+        let person = ConnectionOwner::Identity(person).digest();
         format!("{}/uses/{person}/", self.servers.folder(server))
     }
 

@@ -26,7 +26,7 @@ use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
 use crate::upstream::transport::connection::Connection;
-use crate::upstream::transport::endpoint::Endpoint;
+use crate::upstream::transport::endpoint::ResolvedEndpoint;
 
 const NEW_SESSION_NOTICE: &str = "The earlier session at this server has ended, and Troupe has opened a new one. Whatever the server \
                                   kept for the earlier session is gone.";
@@ -156,8 +156,12 @@ impl SessionUse {
     }
 
     /// The stored session, if it was opened at this URL with these credentials, and no restart was requested since.
-    pub(in crate::upstream) fn session_to_resume(&self, endpoint: &Endpoint) -> Option<ResumableSession> {
-        let (Endpoint::StreamableHttp { url, .. } | Endpoint::Sse { url, .. }) = endpoint else {
+    pub(in crate::upstream) fn session_to_resume(
+        &self,
+        endpoint: &ResolvedEndpoint,
+    ) -> Option<ResumableSession> {
+        let (ResolvedEndpoint::StreamableHttp { url, .. } | ResolvedEndpoint::Sse { url, .. }) = endpoint
+        else {
             return None;
         };
         let sessions = self.stored_sessions()?;

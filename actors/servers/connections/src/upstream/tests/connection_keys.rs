@@ -35,7 +35,7 @@ async fn call(
 ) -> Result<String, UpstreamError> {
     let on_behalf_of = OnBehalfOf {
         profile: Profile::NONE,
-        owner: Owner::Principal(who),
+        owner: ConnectionOwner::Principal(who),
         session,
     };
     let upstream = bed
@@ -195,7 +195,7 @@ async fn root_seen(bed: &Bed, session: &str, root: &str) -> String {
     let profile = Profile::of(&ClientCapabilities::new(raw(json!({ "roots": {} })).unwrap()));
     let on_behalf_of = OnBehalfOf {
         profile,
-        owner: Owner::Principal(&who),
+        owner: ConnectionOwner::Principal(&who),
         session: Some(session),
     };
     let server = name("rooted");

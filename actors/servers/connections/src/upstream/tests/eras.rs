@@ -39,7 +39,7 @@ pub async fn answer_to(bed: &Bed, server: &str, tool: &str, capabilities: serde_
     let profile = profile(capabilities);
     let on_behalf_of = OnBehalfOf {
         profile,
-        owner: Owner::Principal(&who),
+        owner: ConnectionOwner::Principal(&who),
         session: None,
     };
     let upstreams = &bed.upstreams;

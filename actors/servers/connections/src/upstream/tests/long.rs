@@ -7,7 +7,7 @@ use troupe_cluster::testkit::alone;
 use troupe_outbound::{StillRunning, UpstreamError};
 use troupe_policy::approvals::{ApprovalsHandle, Approver};
 use troupe_policy::audit::{self, AuditSettings};
-use troupe_policy::kept::{self, KeptSettings};
+use troupe_policy::kept::{self, ResultsSettings};
 use troupe_policy::{CallContext, CallSource, Policy, PolicyHandle, PolicyRecords, guards};
 use troupe_protocol::access::{AccessRule, NewAccessRule, Principal, Role, RuleCaller, RuleEffect, RuleId};
 use troupe_protocol::call_approval::{ApprovalId, CallApprovalDecision};
@@ -63,13 +63,13 @@ impl LongBed {
             audit::actor(system, ActorPath::new("node/audit"), &store, alone(), settings).unwrap();
         let key = VaultKey::open(&store, KeySource::File).await.unwrap();
         let (vault, _) = vault::actor(system, ActorPath::new("node/vault"), &store, key, usize::MAX).unwrap();
-        let settings = KeptSettings {
+        let settings = ResultsSettings {
             calls_per_caller_max: 8,
             kept_for: Duration::from_secs(600),
         };
         let path = ActorPath::new("node/kept_results");
         let cluster = alone();
-        let parts = kept::KeptParts {
+        let parts = kept::ResultsDependencies {
             store: store.clone(),
             blobs: troupe_blobs::testkit::service(&store, cluster.clone()),
             cluster,
@@ -309,7 +309,7 @@ async fn a_result_says_that_it_is_of_an_earlier_call() {
     let long = LongBed::new().await;
     let id = long.running("pid", true).await.id;
     let kept = long.bed.upstreams.gate().kept().unwrap();
-    let call = kept.wait(id, kept::KeptCall::has_ended).await.unwrap();
+    let call = kept.wait(id, kept::LongCallRecord::has_ended).await.unwrap();
     let notice = format!("which ended at {}", call.shown().ended_at.unwrap());
     let joined = format!("{:?}", long.call("pid").await.unwrap());
     assert!(joined.contains(&notice), "{joined}");

@@ -14,7 +14,7 @@ use troupe_runtime::testkit::PATIENCE;
 pub struct Client {
     session: String,
     to: QuestionsTo,
-    questions: Mutex<mpsc::Receiver<Question>>,
+    questions: Mutex<mpsc::Receiver<ServerQuestion>>,
     notifications: mpsc::Sender<RawMessage>,
     received: Mutex<mpsc::Receiver<RawMessage>>,
 }
@@ -36,7 +36,7 @@ impl Client {
     pub async fn call(&self, bed: &Bed, server: &str, tool: &str) -> String {
         let on_behalf_of = OnBehalfOf {
             profile: self.to.profile(),
-            owner: Owner::Identity("key"),
+            owner: ConnectionOwner::Identity("key"),
             session: Some(&self.session),
         };
         let server = name(server);

@@ -348,7 +348,7 @@ async fn ask_for_a_form(
     server: &str,
 ) -> (
     impl Future<Output = Result<RawReply, UpstreamError>> + use<>,
-    mpsc::Receiver<Question>,
+    mpsc::Receiver<ServerQuestion>,
 ) {
     let forms = RawValue::from_string(r#"{"elicitation":{}}"#.to_owned()).unwrap();
     let profile = Profile::of(&ClientCapabilities::new(forms));

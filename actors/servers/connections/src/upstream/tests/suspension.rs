@@ -6,7 +6,7 @@ use std::time::Duration;
 use troupe_runtime::{Deadline, testkit};
 
 use super::bed::*;
-use crate::health::Reach;
+use crate::health::ProbeTransport;
 use crate::upstream::UpstreamSettings;
 use crate::upstream::transport::connection::Connection;
 

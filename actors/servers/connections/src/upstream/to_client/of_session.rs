@@ -9,7 +9,7 @@ use troupe_protocol::server::Sharing;
 use troupe_runtime::Deadline;
 
 use crate::upstream::call::calls::CallerId;
-use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::messages::StarterMessage;
@@ -49,7 +49,7 @@ impl UpstreamsHandle {
 
     async fn announce_session_change(&self, session: &str, news: SessionNews) {
         let connection_pool = &self.connection_pool;
-        let identity = Identity::of_session(session);
+        let identity = ConnectionIdentity::of_session(session);
         connection_pool.session_changed(&identity, news);
         let remotes = connection_pool.remotes.load_full();
         let may_have_some = remotes
@@ -73,7 +73,7 @@ impl UpstreamConnectionPool {
     }
 
     /// Applies a change of the session with this identity on all nodes.
-    pub(in crate::upstream) fn session_changed(&self, identity: &Identity, news: SessionNews) {
+    pub(in crate::upstream) fn session_changed(&self, identity: &ConnectionIdentity, news: SessionNews) {
         let dedicated = self.dedicated.load();
         let mut own = dedicated
             .values()

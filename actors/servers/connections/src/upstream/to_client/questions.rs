@@ -10,13 +10,13 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_policy::guards::Screen;
+use troupe_policy::guards::TextMask;
 use troupe_protocol::jsonrpc::{self, Message, RawReply, edit, string_of};
 use troupe_protocol::mcp::{Profile, method};
 use troupe_protocol::server::ServerName;
 
 use super::roots;
-use crate::upstream::call::calls::{CallTable, CallerId, Unattributed};
+use crate::upstream::call::calls::{CallTable, CallerId, UndeliveredReason};
 
 /// Capacity of the queue of questions for the client of one call; further questions are rejected.
 const QUESTIONS_WAITING_MAX: usize = 16;
@@ -26,11 +26,11 @@ const QUESTIONS_WAITING_MAX: usize = 16;
 pub struct QuestionsTo {
     /// What the client can answer; other questions are not forwarded.
     profile: Profile,
-    sender: mpsc::Sender<Question>,
+    sender: mpsc::Sender<ServerQuestion>,
     /// Takes the questions of a long call whose first caller has left.
-    later: Option<mpsc::Sender<Question>>,
+    later: Option<mpsc::Sender<ServerQuestion>>,
     open: Arc<OpenQuestions>,
-    screen: Option<Arc<Screen>>,
+    screen: Option<Arc<TextMask>>,
 }
 
 /// The questions that may belong to a call and have no answer yet.
@@ -45,7 +45,7 @@ struct OpenQuestions {
 
 impl QuestionsTo {
     /// For a client with these capabilities; also returns the receiver of its questions.
-    pub fn channel(profile: Profile) -> (Self, mpsc::Receiver<Question>) {
+    pub fn channel(profile: Profile) -> (Self, mpsc::Receiver<ServerQuestion>) {
         let (sender, questions) = mpsc::channel(QUESTIONS_WAITING_MAX);
         let open = Arc::default();
         let to = Self {
@@ -59,13 +59,13 @@ impl QuestionsTo {
     }
 
     /// The same receiver, for questions without the data that guards hide.
-    pub(in crate::upstream) fn through(self, screen: Screen) -> Self {
+    pub(in crate::upstream) fn through(self, screen: TextMask) -> Self {
         let screen = Some(Arc::new(screen));
         Self { screen, ..self }
     }
 
     /// Returns the receiver of the questions that arrive after the client has left.
-    pub(in crate::upstream) fn keep_for_later(&mut self) -> mpsc::Receiver<Question> {
+    pub(in crate::upstream) fn keep_for_later(&mut self) -> mpsc::Receiver<ServerQuestion> {
         let (later, questions) = mpsc::channel(QUESTIONS_WAITING_MAX);
         self.later = Some(later);
         questions
@@ -77,7 +77,7 @@ impl QuestionsTo {
     }
 
     /// Whether the client supports this question.
-    pub(in crate::upstream) fn admits(&self, question: &Question) -> bool {
+    pub(in crate::upstream) fn admits(&self, question: &ServerQuestion) -> bool {
         self.profile.admits(&question.method, question.params.as_deref())
     }
 
@@ -104,9 +104,12 @@ impl QuestionsTo {
     /// if no call accepts it, and no long call keeps it for a later caller.
     pub(in crate::upstream) fn put_to_first(
         calls: &[(u64, Self)],
-        mut question: Question,
-    ) -> Result<(), Question> {
-        question.routing.waiting = calls.iter().map(|(_, call)| Waiting::new(&call.open)).collect();
+        mut question: ServerQuestion,
+    ) -> Result<(), ServerQuestion> {
+        question.routing.waiting = calls
+            .iter()
+            .map(|(_, call)| WaitingCall::new(&call.open))
+            .collect();
         for (id, call) in calls {
             if question.routing.put_through.contains(id) {
                 continue;
@@ -143,16 +146,16 @@ impl QuestionsTo {
 }
 
 /// A call that waits for the answer to a question.
-struct Waiting(Arc<OpenQuestions>);
+struct WaitingCall(Arc<OpenQuestions>);
 
-impl Waiting {
+impl WaitingCall {
     fn new(open: &Arc<OpenQuestions>) -> Self {
         open.count.fetch_add(1, Ordering::Relaxed);
         Self(Arc::clone(open))
     }
 }
 
-impl Drop for Waiting {
+impl Drop for WaitingCall {
     fn drop(&mut self) {
         *self.0.answered_at.lock() = Some(Instant::now());
         self.0.count.fetch_sub(1, Ordering::Relaxed);
@@ -180,7 +183,7 @@ pub(in crate::upstream) type AnswerTo = Box<dyn FnOnce(String) + Send>;
 
 /// A request of a session-based server to its client. A question that is dropped without an answer goes to the client
 /// through another of its calls, or is answered with an error.
-pub struct Question {
+pub struct ServerQuestion {
     pub method: String,
     /// Its parameters, as the server wrote them.
     pub params: Option<Box<RawValue>>,
@@ -188,14 +191,14 @@ pub struct Question {
     id: Box<RawValue>,
     answer_to: Option<AnswerTo>,
     roots: Option<roots::RootsRequest>,
-    routing: Box<Routing>,
+    routing: Box<QuestionRouting>,
 }
 
 /// The way of a question to its client.
 #[derive(Default)]
-struct Routing {
+struct QuestionRouting {
     /// The calls that wait for the answer.
-    waiting: Vec<Waiting>,
+    waiting: Vec<WaitingCall>,
     /// The calls through which the client received it.
     put_through: Vec<u64>,
     /// The last of them.
@@ -204,7 +207,7 @@ struct Routing {
     may_belong_to: Option<(Weak<CallTable>, Option<CallerId>)>,
 }
 
-impl Question {
+impl ServerQuestion {
     /// Creates a question from a server's request; `None` if the message is not a request.
     pub(in crate::upstream) fn read(message: &Message<'_>, answer_to: AnswerTo) -> Option<Self> {
         let method = message.is_request().then(|| message.method().to_owned())?;
@@ -286,24 +289,28 @@ impl Question {
 
     /// The client does not support it.
     pub fn refuse(self) {
-        self.refuse_because(Unattributed::Unsupported, None);
+        self.refuse_because(UndeliveredReason::Unsupported, None);
     }
 
     /// Answers with an error, because no client can be asked for this reason.
-    pub(in crate::upstream) fn refuse_because(mut self, reason: Unattributed, server: Option<&ServerName>) {
+    pub(in crate::upstream) fn refuse_because(
+        mut self,
+        reason: UndeliveredReason,
+        server: Option<&ServerName>,
+    ) {
         let method = &self.method;
         let name = server.map_or("NAME", |server| server.as_str());
         let line = match reason {
-            Unattributed::RootsOfOneClient => self.refused(&format!(
+            UndeliveredReason::RootsOfOneClient => self.refused(&format!(
                 "several clients share this process or connection, so it gets no client's roots. To give each \
                  client its own, run `troupe server set {name} --sharing per_session`"
             )),
             _ if method == method::ROOTS_LIST => edit::response(self.id.get(), "result", r#"{"roots":[]}"#),
-            Unattributed::Unsupported => self.error(
+            UndeliveredReason::Unsupported => self.error(
                 jsonrpc::code::METHOD_NOT_FOUND,
                 &format!("method not found: this client does not support {method}"),
             ),
-            Unattributed::UnsupportedByThisCaller => self.error(
+            UndeliveredReason::UnsupportedByThisCaller => self.error(
                 jsonrpc::code::METHOD_NOT_FOUND,
                 &format!(
                     "method not found: this client does not support {method}. To tell the server what each client \
@@ -311,9 +318,9 @@ impl Question {
                      `troupe server set {name} --process-per-capabilities`"
                 ),
             ),
-            Unattributed::NoCall => self.refused("no client has a running call"),
-            Unattributed::SlowCaller => self.refused("too many requests are waiting for the client"),
-            Unattributed::SeveralCallers =>                 self.refused(&format!(
+            UndeliveredReason::NoCall => self.refused("no client has a running call"),
+            UndeliveredReason::SlowCaller => self.refused("too many requests are waiting for the client"),
+            UndeliveredReason::SeveralCallers =>                 self.refused(&format!(
                     "several clients have running calls, and the request does not name its call. To give \
                      each client its own process, run `troupe server set {name} --sharing per_session`; for one per user, \
                      `--sharing per_principal`. With `--generation modern`, a server of MCP 2026-07-28 names the call"
@@ -346,7 +353,7 @@ impl Question {
     }
 }
 
-impl Drop for Question {
+impl Drop for ServerQuestion {
     fn drop(&mut self) {
         let Some(answer_to) = self.answer_to.take() else {
             return;
@@ -375,7 +382,7 @@ impl Drop for Question {
     }
 }
 
-impl fmt::Debug for Question {
+impl fmt::Debug for ServerQuestion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Question({} {})", self.method, self.id)
     }
@@ -392,7 +399,7 @@ mod tests {
         let key_of = |id: &str| {
             let text = format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"roots/list"}}"#);
             let message = Message::parse_str(&text).unwrap();
-            Question::read(&message, Box::new(|_| {})).unwrap().key()
+            ServerQuestion::read(&message, Box::new(|_| {})).unwrap().key()
         };
         assert_eq!(key_of("1"), "1");
         assert_eq!(key_of(r#""1""#), r#""1""#);
@@ -401,12 +408,12 @@ mod tests {
 
     #[test]
     fn every_question_is_answered_exactly_once() {
-        let answer_after = |what: fn(Question), method: &str| {
+        let answer_after = |what: fn(ServerQuestion), method: &str| {
             let (question, answered) = question(method);
             what(question);
             answered.lock().take().unwrap()
         };
-        let reply = |question: Question| {
+        let reply = |question: ServerQuestion| {
             let result = RawValue::from_string(r#"{"action":"accept"}"#.to_owned()).unwrap();
             question.answer(&RawReply::Result(result));
         };
@@ -414,10 +421,10 @@ mod tests {
             answer_after(reply, "elicitation/create"),
             r#"{"jsonrpc":"2.0","id":"elicitation/create","result":{"action":"accept"}}"#
         );
-        let refused = answer_after(Question::refuse, "sampling/createMessage");
+        let refused = answer_after(ServerQuestion::refuse, "sampling/createMessage");
         assert!(refused.contains("-32601"), "{refused}");
         assert_eq!(
-            answer_after(Question::refuse, "roots/list"),
+            answer_after(ServerQuestion::refuse, "roots/list"),
             r#"{"jsonrpc":"2.0","id":"roots/list","result":{"roots":[]}}"#
         );
         let dropped = answer_after(drop, "elicitation/create");
@@ -427,6 +434,6 @@ mod tests {
     #[test]
     fn a_response_is_no_question() {
         let message = Message::parse_str(r#"{"jsonrpc":"2.0","id":1,"result":{}}"#).unwrap();
-        assert!(Question::read(&message, Box::new(|_| {})).is_none());
+        assert!(ServerQuestion::read(&message, Box::new(|_| {})).is_none());
     }
 }

@@ -25,7 +25,7 @@ const ROOTS_TIMEOUT: Duration = Duration::from_secs(5);
 const ROOTS_CHECK_TIME: Duration = Duration::from_millis(100);
 
 /// The state of a server's knowledge of its only client's roots.
-pub(in crate::upstream) struct Roots {
+pub(in crate::upstream) struct RootsState {
     /// The number of its open questions for roots.
     asked: watch::Sender<usize>,
     /// Whether it has asked since it last received them.
@@ -46,9 +46,9 @@ struct SentRoots {
 }
 
 /// An open question for roots; dropped when the server has its answer.
-pub(in crate::upstream) struct RootsRequest(Arc<Roots>);
+pub(in crate::upstream) struct RootsRequest(Arc<RootsState>);
 
-impl Roots {
+impl RootsState {
     /// For a server that learns these capabilities of its clients; `None` if it gets no roots, or those of several
     /// clients.
     pub fn of(profile: Profile) -> Option<Arc<Self>> {

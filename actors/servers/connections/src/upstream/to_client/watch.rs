@@ -1,6 +1,6 @@
 //! Subscriptions to resources. The subscriptions of all clients on all nodes are merged into one at each server.
 //!
-//! A client that subscribes to a resource holds a [`Watch`] on it. The first watch on a node subscribes at the
+//! A client that subscribes to a resource holds a [`ResourceWatch`] on it. The first watch on a node subscribes at the
 //! server, and dropping the last one unsubscribes: with `resources/subscribe` and `resources/unsubscribe` at a legacy
 //! server, with a new `subscriptions/listen` at a modern one. Subscriptions end with their connection, and are made
 //! again over the next one.
@@ -42,7 +42,7 @@ use crate::upstream::messages::{CallOptions, UpstreamEvent};
 use crate::upstream::params::Envelope;
 use crate::upstream::placed::{self, watch_remotely};
 use crate::upstream::transport::connection::Connection;
-use wants::Wants;
+use wants::WantedResources;
 
 /// Maximum number of resources of one server that the clients of one node can subscribe to.
 const RESOURCES_MAX: usize = 10_000;
@@ -66,7 +66,7 @@ const BACKOFF: Backoff = Backoff {
 };
 
 /// The servers' error objects for rejected subscriptions, by resource.
-pub(in crate::upstream) type Refused = BTreeMap<String, String>;
+pub(in crate::upstream) type RejectedSubscriptions = BTreeMap<String, String>;
 
 /// Why a subscription failed.
 #[derive(Debug, thiserror::Error)]
@@ -86,18 +86,18 @@ pub enum WatchError {
 }
 
 /// A client's subscription to a resource; dropping it unsubscribes.
-pub struct Watch {
+pub struct ResourceWatch {
     uri: String,
     subscriptions: Arc<Subscriptions>,
 }
 
-impl fmt::Debug for Watch {
+impl fmt::Debug for ResourceWatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Watch({})", self.uri)
     }
 }
 
-impl Drop for Watch {
+impl Drop for ResourceWatch {
     fn drop(&mut self) {
         if self.subscriptions.wants.lock().release(&self.uri) {
             self.subscriptions.schedule();
@@ -108,12 +108,12 @@ impl Drop for Watch {
 /// The subscriptions of this node's clients and of other nodes, by server and by the clients that share a connection
 /// to it.
 #[derive(Default)]
-pub(in crate::upstream) struct Watches {
+pub(in crate::upstream) struct ResourceWatches {
     by_connection: Mutex<HashMap<(ServerName, ConnectionKey), Arc<Subscriptions>>>,
     changed: Arc<Notify>,
 }
 
-impl Watches {
+impl ResourceWatches {
     fn of(&self, name: &ServerName, connection_key: &ConnectionKey) -> Arc<Subscriptions> {
         let mut all = self.by_connection.lock();
         if all.len() >= CLEANUP_FROM && !all.contains_key(&(name.clone(), connection_key.clone())) {
@@ -145,7 +145,7 @@ impl Watches {
 pub(in crate::upstream) struct Subscriptions {
     name: ServerName,
     connection_key: ConnectionKey,
-    wants: Mutex<Wants>,
+    wants: Mutex<WantedResources>,
     /// Held while changes are applied, so that they are applied one after the other.
     made: tokio::sync::Mutex<ActiveSubscriptions>,
     has_changed: AtomicBool,
@@ -180,7 +180,7 @@ impl Subscriptions {
 
 /// Where subscriptions were made. They are lost when this changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Where {
+enum SubscriptionTarget {
     /// Over this connection, in the session with this number.
     Connection(u64, u64),
     /// At the node that runs the server.
@@ -190,10 +190,10 @@ enum Where {
 /// The subscriptions that were made at the server.
 #[derive(Debug, Default)]
 struct ActiveSubscriptions {
-    at: Option<Where>,
+    at: Option<SubscriptionTarget>,
     uris: BTreeSet<String>,
     /// Those that the server has rejected.
-    refused: Refused,
+    refused: RejectedSubscriptions,
 }
 
 impl ActiveSubscriptions {
@@ -213,7 +213,7 @@ impl ActiveSubscriptions {
     }
 
     /// A modern server has confirmed some of these, or nothing in time: then it is asked again.
-    fn listened(&mut self, wanted: BTreeSet<String>, taken: Option<BTreeSet<String>>) -> Outcome {
+    fn listened(&mut self, wanted: BTreeSet<String>, taken: Option<BTreeSet<String>>) -> SubscriptionOutcome {
         let is_answered = taken.is_some();
         let taken = taken.unwrap_or_default();
         let refused = wanted.difference(&taken).map(|uri| (uri.clone(), String::new()));
@@ -226,14 +226,14 @@ impl ActiveSubscriptions {
         outcome
     }
 
-    fn outcome(&self, is_all: bool) -> Outcome {
-        Outcome {
+    fn outcome(&self, is_all: bool) -> SubscriptionOutcome {
+        SubscriptionOutcome {
             refused: self.refused.clone(),
             is_all,
         }
     }
 
-    fn begin_at(&mut self, at: Where) {
+    fn begin_at(&mut self, at: SubscriptionTarget) {
         if self.at != Some(at) {
             *self = Self {
                 at: Some(at),
@@ -245,23 +245,23 @@ impl ActiveSubscriptions {
 
 /// The result of applying the changes.
 #[derive(Debug, PartialEq, Eq)]
-struct Outcome {
-    refused: Refused,
+struct SubscriptionOutcome {
+    refused: RejectedSubscriptions,
     /// Whether all subscriptions have been made.
     is_all: bool,
 }
 
-impl Outcome {
+impl SubscriptionOutcome {
     /// Without a connection: the subscriptions are made over the next one.
     const NOTHING: Self = Self {
-        refused: Refused::new(),
+        refused: RejectedSubscriptions::new(),
         is_all: true,
     };
 }
 
 /// Whether a subscription may start the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Connect {
+enum ConnectPolicy {
     IfNeedBe,
     /// Unsubscribing does not start a server.
     Never,
@@ -275,20 +275,20 @@ pub(in crate::upstream) async fn watch(
     connection_key: &ConnectionKey,
     uri: &str,
     deadline: Deadline,
-) -> Result<Watch, WatchError> {
+) -> Result<ResourceWatch, WatchError> {
     let subscriptions = connection_pool.watches.of(server, connection_key);
     if !subscriptions.wants.lock().add(uri) {
         return Err(WatchError::TooMany);
     }
     // From here on, dropping the watch unsubscribes.
-    let watch = Watch {
+    let watch = ResourceWatch {
         uri: uri.to_owned(),
         subscriptions: Arc::clone(&subscriptions),
     };
-    let Outcome { refused, is_all } = make(
+    let SubscriptionOutcome { refused, is_all } = make(
         connection_pool,
         &subscriptions,
-        Connect::IfNeedBe,
+        ConnectPolicy::IfNeedBe,
         Some(uri),
         deadline,
     )
@@ -312,15 +312,16 @@ pub(in crate::upstream) async fn watch_for_node(
     node: NodeId,
     uris: BTreeSet<String>,
     deadline: Deadline,
-) -> Result<Refused, UpstreamError> {
+) -> Result<RejectedSubscriptions, UpstreamError> {
     let subscriptions = connection_pool.watches.of(server, connection_key);
     let connect = if uris.is_empty() {
-        Connect::Never
+        ConnectPolicy::Never
     } else {
-        Connect::IfNeedBe
+        ConnectPolicy::IfNeedBe
     };
     subscriptions.wants.lock().set_of_node(node, uris);
-    let Outcome { refused, is_all } = make(connection_pool, &subscriptions, connect, None, deadline).await?;
+    let SubscriptionOutcome { refused, is_all } =
+        make(connection_pool, &subscriptions, connect, None, deadline).await?;
     if !is_all {
         subscriptions.schedule();
     }
@@ -331,10 +332,10 @@ pub(in crate::upstream) async fn watch_for_node(
 async fn make(
     connection_pool: &OpaqueArc<UpstreamConnectionPool>,
     subscriptions: &Arc<Subscriptions>,
-    connect: Connect,
+    connect: ConnectPolicy,
     only: Option<&str>,
     deadline: Deadline,
-) -> Result<Outcome, UpstreamError> {
+) -> Result<SubscriptionOutcome, UpstreamError> {
     let name = &subscriptions.name;
     let key = &subscriptions.connection_key;
     let mut made = tokio::time::timeout_at(deadline.instant(), subscriptions.made.lock())
@@ -351,7 +352,7 @@ async fn make(
             .locate(&placed::address_of(name, &key.identity))
     {
         subscriptions.wants.lock().of_nodes.clear();
-        made.begin_at(Where::Node(node));
+        made.begin_at(SubscriptionTarget::Node(node));
         let wanted = subscriptions.wants.lock().of_this_node();
         if wanted != made.uris {
             made.refused = watch_remotely(connection_pool, name, key, &wanted, deadline).await?;
@@ -360,11 +361,11 @@ async fn make(
         return Ok(made.outcome(true));
     }
     let pooled_server = match connect {
-        Connect::IfNeedBe => Some(connection_pool.server_for(name, key, deadline).await?),
-        Connect::Never => connection_pool.find(name, key),
+        ConnectPolicy::IfNeedBe => Some(connection_pool.server_for(name, key, deadline).await?),
+        ConnectPolicy::Never => connection_pool.find(name, key),
     };
     let Some(pooled_server) = pooled_server else {
-        return Ok(Outcome::NOTHING);
+        return Ok(SubscriptionOutcome::NOTHING);
     };
     pooled_server.resubscriber.keep_subscriptions(subscriptions);
     let connection = match (
@@ -374,14 +375,14 @@ async fn make(
         connect,
     ) {
         (Some(connection), _) => connection,
-        (None, Connect::IfNeedBe) => {
+        (None, ConnectPolicy::IfNeedBe) => {
             pooled_server
                 .ready_for(method::RESOURCES_SUBSCRIBE, deadline)
                 .await?
         }
-        (None, Connect::Never) => return Ok(Outcome::NOTHING),
+        (None, ConnectPolicy::Never) => return Ok(SubscriptionOutcome::NOTHING),
     };
-    made.begin_at(Where::Connection(
+    made.begin_at(SubscriptionTarget::Connection(
         connection.connection_context.connection,
         pooled_server.resubscriber.sessions_begun(),
     ));
@@ -408,7 +409,7 @@ fn forget_nodes(connection_pool: &UpstreamConnectionPool, subscriptions: &Subscr
 }
 
 /// The subscription requests to a legacy server.
-trait Subscribes: Sync {
+trait SubscribeRequests: Sync {
     fn ask<'a>(
         &'a self,
         method: &'static str,
@@ -417,7 +418,7 @@ trait Subscribes: Sync {
     ) -> BoxFuture<'a, Result<RawReply, UpstreamError>>;
 }
 
-impl Subscribes for Arc<PooledServer> {
+impl SubscribeRequests for Arc<PooledServer> {
     fn ask<'a>(
         &'a self,
         method: &'static str,
@@ -436,12 +437,12 @@ impl Subscribes for Arc<PooledServer> {
 /// Applies the subscriptions at a legacy server, or only this one. Those without an answer in time are left for the
 /// next round, and delay nothing else.
 async fn subscribe(
-    server: &dyn Subscribes,
+    server: &dyn SubscribeRequests,
     made: &mut ActiveSubscriptions,
     wanted: &BTreeSet<String>,
     only: Option<&str>,
     deadline: Deadline,
-) -> Result<Outcome, UpstreamError> {
+) -> Result<SubscriptionOutcome, UpstreamError> {
     let (mut to_make, to_take_back) = made.difference(wanted);
     if let Some(uri) = only.filter(|only| to_make.iter().any(|uri| uri == only)) {
         let reply = server.ask(method::RESOURCES_SUBSCRIBE, uri, deadline).await?;
@@ -488,7 +489,7 @@ async fn listen(
     made: &mut ActiveSubscriptions,
     wanted: BTreeSet<String>,
     deadline: Deadline,
-) -> Outcome {
+) -> SubscriptionOutcome {
     if wanted == made.uris {
         return made.outcome(true);
     }
@@ -547,12 +548,19 @@ async fn make_again(
     if is_lost {
         let mut made = subscriptions.made.lock().await;
         // For a connection of this node, its session number shows a loss; another node may have a new connection.
-        if matches!(made.at, Some(Where::Node(_))) {
+        if matches!(made.at, Some(SubscriptionTarget::Node(_))) {
             made.at = None;
         }
     }
     let deadline = Deadline::within(MAKE_TIME_MAX);
-    let made = make(&connection_pool, &subscriptions, Connect::Never, None, deadline).await;
+    let made = make(
+        &connection_pool,
+        &subscriptions,
+        ConnectPolicy::Never,
+        None,
+        deadline,
+    )
+    .await;
     if let Err(error) = &made {
         tracing::debug!(server = %subscriptions.name, %error, "cannot restore subscriptions");
     }

@@ -13,18 +13,18 @@ use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
 
 use crate::upstream::call::calls::{CallTable, NewCall};
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::messages::CallOptions;
 use troupe_protocol::mcp::frame;
 
 /// A built-in server, and the calls in flight to it.
-pub(in crate::upstream) struct Builtin {
+pub(in crate::upstream) struct BuiltinConnection {
     pub server: Arc<dyn BuiltinServer>,
     pub calls: Arc<CallTable>,
     pub gate: Arc<CallGate>,
 }
 
-impl Builtin {
+impl BuiltinConnection {
     pub async fn request(
         &self,
         method: &str,
@@ -75,7 +75,7 @@ pub(in crate::upstream) async fn answer(
     params: Option<&RawValue>,
     principal: Option<&Principal>,
     local: &LocalCall,
-) -> Result<RawReply, Failure> {
+) -> Result<RawReply, TransportFailure> {
     Ok(match method {
         method::PING | method::DISCOVER => result(&Value::Object(serde_json::Map::new())),
         method::TOOLS_LIST => result(&serde_json::json!({ "tools": &*server.tools() })),
@@ -92,7 +92,7 @@ async fn call(
     params: Option<&RawValue>,
     principal: Option<&Principal>,
     local: &LocalCall,
-) -> Result<RawReply, Failure> {
+) -> Result<RawReply, TransportFailure> {
     let Some(name) = params.and_then(|params| edit::string_member(params, "name")) else {
         return Ok(error(
             jsonrpc::code::INVALID_PARAMS,
@@ -116,8 +116,8 @@ async fn call(
     let called = server.call_with_progress(&name, arguments, principal, local);
     match called.await {
         Ok(value) => Ok(result(&value)),
-        Err(BuiltinError::Unreachable(reason)) => Err(Failure::NotSent(reason)),
-        Err(BuiltinError::Lost(reason)) => Err(Failure::Lost(reason)),
+        Err(BuiltinError::Unreachable(reason)) => Err(TransportFailure::NotSent(reason)),
+        Err(BuiltinError::Lost(reason)) => Err(TransportFailure::Lost(reason)),
         Err(refusal) => {
             let data = format!(r#"{{"code":"{}"}}"#, refusal.code());
             Ok(refused(

@@ -20,12 +20,12 @@ use troupe_sandbox::Refusals;
 
 use super::builtin;
 use super::connection_context::ConnectionContext;
-use super::dormant::Recording;
-use super::http::{self, HttpLink, Mirror, SseLink};
+use super::dormant::RecordedHandshake;
+use super::http::{self, HttpLink, MirroredArgument, SseLink};
 use super::stdio::StdioLink;
-use super::stdio::sandboxed::Confirmation;
+use super::stdio::sandboxed::InstallConfirmation;
 use crate::upstream::call::calls::{self, CallTable, NewCall};
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::to_client::watch;
 use troupe_protocol::mcp::frame;
 use troupe_protocol::mcp::frame::Dialect;
@@ -34,14 +34,14 @@ use troupe_protocol::mcp::frame::Dialect;
 const ACKNOWLEDGED_WITHIN: Duration = Duration::from_secs(5);
 
 /// The transport of a connection.
-pub(in crate::upstream) enum Link {
+pub(in crate::upstream) enum TransportLink {
     Stdio(StdioLink),
     Http(HttpLink),
     Sse(SseLink),
     /// The node implements the server itself.
     Local(Arc<dyn BuiltinServer>),
     /// The process is stopped until the next call.
-    Dormant(Box<Recording>),
+    Dormant(Box<RecordedHandshake>),
 }
 
 /// An established connection. Closing or dropping it ends its process or streams.
@@ -54,7 +54,7 @@ pub(in crate::upstream) struct Connection {
     pub pass_headers: Vec<String>,
     /// The calls of tools, prompts and resources that the process has received.
     pub calls_received: AtomicUsize,
-    link: Link,
+    link: TransportLink,
     dialect: Dialect,
     /// The `subscriptions/listen` request for resources at a modern server over stdio.
     resources: Mutex<Option<u64>>,
@@ -78,14 +78,14 @@ impl Drop for InFlight<'_> {
 }
 
 /// The previous subscription to resources at a modern server.
-enum Former {
+enum FormerSubscription {
     /// A request over the shared channel.
     Request(Option<u64>),
     Stream(Option<AbortOnDropHandle<()>>),
 }
 
 /// A request to send over a connection.
-pub(in crate::upstream) struct Call<'a> {
+pub(in crate::upstream) struct TransportCall<'a> {
     pub id: u64,
     pub method: &'a str,
     pub name: Option<&'a str>,
@@ -93,7 +93,7 @@ pub(in crate::upstream) struct Call<'a> {
     pub client: &'a ClientCapabilities,
     pub wants_progress: bool,
     /// Arguments that a modern HTTP server also requires as headers.
-    pub mirrors: Option<&'a [Mirror]>,
+    pub mirrors: Option<&'a [MirroredArgument]>,
     /// Timeout without a response or progress.
     pub timeout: Option<Duration>,
     /// The time at which the call ends, regardless of progress.
@@ -107,7 +107,7 @@ pub(in crate::upstream) struct Call<'a> {
 impl Connection {
     /// Creates a connection after the handshake.
     pub fn new(
-        link: Link,
+        link: TransportLink,
         dialect: Dialect,
         info: UpstreamInfo,
         connection_context: Arc<ConnectionContext>,
@@ -131,15 +131,15 @@ impl Connection {
 
     /// Waits until the server's stream for requests is open: some servers drop requests that they send earlier.
     pub async fn can_be_asked(&self) {
-        if let (Link::Http(link), Era::Legacy) = (&self.link, self.dialect.era()) {
+        if let (TransportLink::Http(link), Era::Legacy) = (&self.link, self.dialect.era()) {
             link.has_listened().await;
         }
     }
 
     /// Makes a request. Dropping the future does not notify the server; [`Connection::abandon`] does.
-    pub async fn call(&self, call: &Call<'_>) -> Result<RawReply, Failure> {
+    pub async fn call(&self, call: &TransportCall<'_>) -> Result<RawReply, TransportFailure> {
         let _in_flight = InFlight::new(&self.calls_in_flight);
-        if let Link::Local(server) = &self.link {
+        if let TransportLink::Local(server) = &self.link {
             let answered = boxed(|| self.call_local(&**server, call)).await;
             return match answered {
                 // A service's error may repeat the headers that it got.
@@ -164,28 +164,30 @@ impl Connection {
             call.trace,
         );
         let answered = match &self.link {
-            Link::Stdio(link) => {
+            TransportLink::Stdio(link) => {
                 if CALLS.contains(&call.method) {
                     self.calls_received.fetch_add(1, Ordering::Relaxed);
                 }
                 link.call(call.id, line).await
             }
-            Link::Sse(link) => boxed(|| link.call(call.id, call.caller, line)).await,
-            Link::Local(_) => Err(Failure::NotSent("the server has no connection".to_owned())),
-            Link::Dormant(recording) => recording.reply(call.method, call.params),
-            Link::Http(link) => {
+            TransportLink::Sse(link) => boxed(|| link.call(call.id, call.caller, line)).await,
+            TransportLink::Local(_) => Err(TransportFailure::NotSent(
+                "the server has no connection".to_owned(),
+            )),
+            TransportLink::Dormant(recording) => recording.reply(call.method, call.params),
+            TransportLink::Http(link) => {
                 let mirrored = call
                     .mirrors
                     .zip(call.params)
                     .map(|(mirrors, params)| http::headers_for(mirrors, params));
-                let Call {
+                let TransportCall {
                     id,
                     method,
                     name,
                     trace,
                     ..
                 } = *call;
-                link.call(http::Outgoing {
+                link.call(http::EncodedRequest {
                     id,
                     method,
                     name,
@@ -207,9 +209,9 @@ impl Connection {
         method: &str,
         params: Option<&RawValue>,
         deadline: Deadline,
-    ) -> Result<RawReply, Failure> {
+    ) -> Result<RawReply, TransportFailure> {
         let open = calls.begin(NewCall::own(method))?;
-        let call = Call {
+        let call = TransportCall {
             id: open.id,
             method,
             name: None,
@@ -224,7 +226,7 @@ impl Connection {
         };
         let reply = tokio::time::timeout_at(deadline.instant(), self.call(&call)).await;
         reply.unwrap_or_else(|_| {
-            Err(Failure::Lost(format!(
+            Err(TransportFailure::Lost(format!(
                 "the server did not answer {method} in time"
             )))
         })
@@ -232,7 +234,11 @@ impl Connection {
 
     /// Handles a call that Troupe implements itself. If the service behind the server is disconnected, the connection
     /// ends, so that the call can wait for a new one.
-    async fn call_local(&self, server: &dyn BuiltinServer, call: &Call<'_>) -> Result<RawReply, Failure> {
+    async fn call_local(
+        &self,
+        server: &dyn BuiltinServer,
+        call: &TransportCall<'_>,
+    ) -> Result<RawReply, TransportFailure> {
         let local = LocalCall::of(
             self.connection_context.calls.clone(),
             call.id,
@@ -243,7 +249,7 @@ impl Connection {
         let answered = async {
             match call.method {
                 // Health checks test the service behind the server.
-                method::PING | method::DISCOVER => server.reach().await.map_err(Failure::NotSent)?,
+                method::PING | method::DISCOVER => server.reach().await.map_err(TransportFailure::NotSent)?,
                 method::TOOLS_LIST => server.refresh().await,
                 _ => {}
             }
@@ -260,46 +266,52 @@ impl Connection {
 
     /// Whether the server is a child process of this node.
     pub fn is_process(&self) -> bool {
-        matches!(self.link, Link::Stdio(_))
+        matches!(self.link, TransportLink::Stdio(_))
     }
 
     /// What the sandbox of the process refuses, if it has one.
     pub fn refusals(&self) -> Option<&Refusals> {
         match &self.link {
-            Link::Stdio(link) => link.refusals.as_deref(),
-            Link::Http(_) | Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => None,
+            TransportLink::Stdio(link) => link.refusals.as_deref(),
+            TransportLink::Http(_)
+            | TransportLink::Sse(_)
+            | TransportLink::Local(_)
+            | TransportLink::Dormant(_) => None,
         }
     }
 
     /// What to record when a process from an installation in the sandbox has answered.
-    pub fn confirmation(&self) -> Option<&Confirmation> {
+    pub fn confirmation(&self) -> Option<&InstallConfirmation> {
         match &self.link {
-            Link::Stdio(link) => link.confirmation.as_deref(),
-            Link::Http(_) | Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => None,
+            TransportLink::Stdio(link) => link.confirmation.as_deref(),
+            TransportLink::Http(_)
+            | TransportLink::Sse(_)
+            | TransportLink::Local(_)
+            | TransportLink::Dormant(_) => None,
         }
     }
 
     /// Whether the process is stopped until the next call.
     pub fn is_dormant(&self) -> bool {
-        matches!(self.link, Link::Dormant(_))
+        matches!(self.link, TransportLink::Dormant(_))
     }
 
     /// Whether the server is reached over HTTP with server-sent events, the transport of 2024-11-05.
     pub fn is_sse(&self) -> bool {
-        matches!(self.link, Link::Sse(_))
+        matches!(self.link, TransportLink::Sse(_))
     }
 
     /// The link to a server with Streamable HTTP.
     pub fn http_link(&self) -> Option<&HttpLink> {
         match &self.link {
-            Link::Http(link) => Some(link),
+            TransportLink::Http(link) => Some(link),
             _ => None,
         }
     }
 
     /// Allows the server's next process to start while this one still runs.
     pub fn allow_next_process(&self) {
-        if let Link::Stdio(link) = &self.link {
+        if let TransportLink::Stdio(link) = &self.link {
             link.allow_next_process();
         }
     }
@@ -311,12 +323,14 @@ impl Connection {
 
     /// Whether arguments have to be mirrored into headers, as modern servers over HTTP require.
     pub fn mirrors_arguments(&self) -> bool {
-        matches!(self.link, Link::Http(_)) && self.dialect.era() == Era::Modern
+        matches!(self.link, TransportLink::Http(_)) && self.dialect.era() == Era::Modern
     }
 
     /// Sends two requests to a process, because some servers ignore one of them.
     pub fn ask_for_any_response(&self) {
-        let Link::Stdio(link) = &self.link else { return };
+        let TransportLink::Stdio(link) = &self.link else {
+            return;
+        };
         for method in [method::PING, method::TOOLS_LIST] {
             let line = self.dialect.request(
                 calls::next_call_id(),
@@ -333,15 +347,15 @@ impl Connection {
     /// Notifies the server that the call was cancelled.
     pub fn abandon(&self, id: u64, reason: &str) {
         match &self.link {
-            Link::Stdio(link) => {
+            TransportLink::Stdio(link) => {
                 // This fails if the server is gone or does not read.
                 let _ = link.send(self.dialect.cancelled(id, reason), None);
                 self.connection_context.abandoned.notify_one();
             }
-            Link::Http(link) => link.cancelled(id, reason),
-            Link::Sse(link) => link.send_in_background(self.dialect.cancelled(id, reason)),
+            TransportLink::Http(link) => link.cancelled(id, reason),
+            TransportLink::Sse(link) => link.send_in_background(self.dialect.cancelled(id, reason)),
             // The work ended with the caller's future.
-            Link::Local(_) | Link::Dormant(_) => {}
+            TransportLink::Local(_) | TransportLink::Dormant(_) => {}
         }
     }
 
@@ -367,20 +381,23 @@ impl Connection {
         };
         let is_asked = line.is_some();
         let former = match &self.link {
-            Link::Stdio(link) => {
+            TransportLink::Stdio(link) => {
                 let former = std::mem::replace(&mut *self.resources.lock(), is_asked.then_some(id));
                 if let Some(line) = line {
                     // This fails if the server is gone or does not read.
                     let _ = link.send(line, None);
                 }
-                Former::Request(former)
+                FormerSubscription::Request(former)
             }
-            Link::Http(link) => {
-                let outgoing = line.map(|line| http::Outgoing::plain(id, method::SUBSCRIPTIONS_LISTEN, line));
-                Former::Stream(link.listen_to_resources(outgoing))
+            TransportLink::Http(link) => {
+                let outgoing =
+                    line.map(|line| http::EncodedRequest::plain(id, method::SUBSCRIPTIONS_LISTEN, line));
+                FormerSubscription::Stream(link.listen_to_resources(outgoing))
             }
             // Servers over SSE are legacy and have no such request; local servers have no resources.
-            Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => return Some(BTreeSet::new()),
+            TransportLink::Sse(_) | TransportLink::Local(_) | TransportLink::Dormant(_) => {
+                return Some(BTreeSet::new());
+            }
         };
         let within = deadline.remaining().min(ACKNOWLEDGED_WITHIN);
         let agreed = if is_asked {
@@ -389,9 +406,11 @@ impl Connection {
             Ok(Ok(Vec::new()))
         };
         match former {
-            Former::Request(Some(former)) => self.abandon(former, "replaced by a new subscription"),
-            Former::Request(None) => {}
-            Former::Stream(stream) => drop(stream),
+            FormerSubscription::Request(Some(former)) => {
+                self.abandon(former, "replaced by a new subscription")
+            }
+            FormerSubscription::Request(None) => {}
+            FormerSubscription::Stream(stream) => drop(stream),
         }
         match agreed {
             Ok(Ok(agreed)) => Some(agreed.into_iter().collect()),
@@ -399,13 +418,13 @@ impl Connection {
         }
     }
 
-    pub async fn notify(&self, method: &str, params: Option<&RawValue>) -> Result<(), Failure> {
+    pub async fn notify(&self, method: &str, params: Option<&RawValue>) -> Result<(), TransportFailure> {
         let line = self.dialect.notification(method, params);
         let sent = match &self.link {
-            Link::Stdio(link) => link.send(line, None),
-            Link::Http(link) => link.send(method, line).await,
-            Link::Sse(link) => link.send(line).await,
-            Link::Local(_) | Link::Dormant(_) => Ok(()),
+            TransportLink::Stdio(link) => link.send(line, None),
+            TransportLink::Http(link) => link.send(method, line).await,
+            TransportLink::Sse(link) => link.send(line).await,
+            TransportLink::Local(_) | TransportLink::Dormant(_) => Ok(()),
         };
         sent.map_err(|failure| failure.cleaned(&self.connection_context.log))
     }
@@ -414,18 +433,23 @@ impl Connection {
     pub async fn close(&self) {
         self.connection_context.closing();
         match &self.link {
-            Link::Stdio(link) => link.close().await,
-            Link::Http(link) => link.close().await,
-            Link::Sse(link) => link.close().await,
-            Link::Local(_) | Link::Dormant(_) => self.connection_context.lost("the connection was closed"),
+            TransportLink::Stdio(link) => link.close().await,
+            TransportLink::Http(link) => link.close().await,
+            TransportLink::Sse(link) => link.close().await,
+            TransportLink::Local(_) | TransportLink::Dormant(_) => {
+                self.connection_context.lost("the connection was closed")
+            }
         }
     }
 
     /// Suspends or resumes the server's process. Returns whether that was possible.
     pub fn suspend(&self, is_suspended: bool) -> bool {
         match &self.link {
-            Link::Stdio(link) => !self.connection_context.is_gone() && link.suspend(is_suspended),
-            Link::Http(_) | Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => false,
+            TransportLink::Stdio(link) => !self.connection_context.is_gone() && link.suspend(is_suspended),
+            TransportLink::Http(_)
+            | TransportLink::Sse(_)
+            | TransportLink::Local(_)
+            | TransportLink::Dormant(_) => false,
         }
     }
 
@@ -433,10 +457,12 @@ impl Connection {
     pub async fn kill(&self) {
         self.connection_context.closing();
         match &self.link {
-            Link::Stdio(link) => link.kill().await,
-            Link::Http(link) => link.close().await,
-            Link::Sse(link) => link.close().await,
-            Link::Local(_) | Link::Dormant(_) => self.connection_context.lost("the connection was closed"),
+            TransportLink::Stdio(link) => link.kill().await,
+            TransportLink::Http(link) => link.close().await,
+            TransportLink::Sse(link) => link.close().await,
+            TransportLink::Local(_) | TransportLink::Dormant(_) => {
+                self.connection_context.lost("the connection was closed")
+            }
         }
     }
 
@@ -444,20 +470,21 @@ impl Connection {
     fn listen(&self) {
         match (&self.link, self.dialect.era()) {
             // These transports need no separate stream.
-            (Link::Stdio(_), Era::Legacy) | (Link::Sse(_) | Link::Local(_) | Link::Dormant(_), _) => {}
-            (Link::Http(link), Era::Legacy) => link.listen(None),
+            (TransportLink::Stdio(_), Era::Legacy)
+            | (TransportLink::Sse(_) | TransportLink::Local(_) | TransportLink::Dormant(_), _) => {}
+            (TransportLink::Http(link), Era::Legacy) => link.listen(None),
             (link, Era::Modern) => {
                 let id = calls::next_call_id();
                 let Some(line) = frame::listen(id, &self.info.capabilities) else {
                     return;
                 };
                 match link {
-                    Link::Stdio(link) => {
+                    TransportLink::Stdio(link) => {
                         let _ = link.send(line, None);
                     }
-                    Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => {}
-                    Link::Http(link) => {
-                        link.listen(Some(http::Outgoing::plain(
+                    TransportLink::Sse(_) | TransportLink::Local(_) | TransportLink::Dormant(_) => {}
+                    TransportLink::Http(link) => {
+                        link.listen(Some(http::EncodedRequest::plain(
                             id,
                             method::SUBSCRIPTIONS_LISTEN,
                             line,

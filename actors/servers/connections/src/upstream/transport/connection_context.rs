@@ -14,19 +14,19 @@ use troupe_protocol::mcp::{Era, ListKind, Profile, method};
 use troupe_protocol::upstream::LogSource;
 
 use super::answer_id::{self, END_BYTES};
-use super::flood::{Flood, NOTIFICATIONS_PER_SECOND_MAX, Passage};
+use super::flood::{NOTIFICATIONS_PER_SECOND_MAX, NotificationLimiter, RateDecision};
 use super::forbidden::ForbiddenRequests;
-use super::incoming::{Incoming, decide};
+use super::incoming::{IncomingAction, decide};
 use super::suspension::Suspensions;
-use crate::upstream::call::calls::{CallTable, Unattributed};
-use crate::upstream::failure::Failure;
-use crate::upstream::to_client::questions::{AnswerTo, Question};
+use crate::upstream::call::calls::{CallTable, UndeliveredReason};
+use crate::upstream::failure::TransportFailure;
+use crate::upstream::to_client::questions::{AnswerTo, ServerQuestion};
 use troupe_protocol::mcp::frame::Dialect;
 use troupe_server_log::LogRing;
 
 /// A notice for the connection's actor.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Notice {
+pub(crate) enum ConnectionNotice {
     ListChanged(&'static [ListKind]),
     /// A resource has changed.
     ResourceUpdated(String),
@@ -44,7 +44,7 @@ pub(crate) enum Notice {
 }
 
 /// Receives notices. Must not block.
-pub(crate) type OnNotice = Arc<dyn Fn(Notice) + Send + Sync>;
+pub(crate) type OnNotice = Arc<dyn Fn(ConnectionNotice) + Send + Sync>;
 
 /// The shared state of one connection.
 pub(in crate::upstream) struct ConnectionContext {
@@ -65,7 +65,7 @@ pub(in crate::upstream) struct ConnectionContext {
     pub suspensions: Mutex<Suspensions>,
     forbidden: ForbiddenRequests,
     on_notice: OnNotice,
-    flood: Flood,
+    flood: NotificationLimiter,
     made: Instant,
     /// The minute of the last log line about notifications that were not delivered.
     last_note_minute: AtomicU64,
@@ -96,7 +96,7 @@ impl ConnectionContext {
             suspensions: Mutex::default(),
             forbidden: ForbiddenRequests::default(),
             on_notice,
-            flood: Flood::default(),
+            flood: NotificationLimiter::default(),
             made: Instant::now(),
             last_note_minute: AtomicU64::new(0),
             has_missed_lists: AtomicBool::new(false),
@@ -129,14 +129,14 @@ impl ConnectionContext {
         }
         self.tell_missed_lists();
         match decide(message) {
-            Incoming::Response(id) => return self.received_reply(id, reply_of(message)?),
-            Incoming::Progress(id) => {
+            IncomingAction::Response(id) => return self.received_reply(id, reply_of(message)?),
+            IncomingAction::Progress(id) => {
                 self.has_responded.store(true, Ordering::Relaxed);
                 self.calls.progress(id, message);
             }
-            Incoming::Answer(line) => return Some(line),
+            IncomingAction::Answer(line) => return Some(line),
             // Some servers request roots when they start. They receive an empty list.
-            Incoming::Question
+            IncomingAction::Question
                 if self.era.get() == Some(&Era::Modern) && message.method() != method::ROOTS_LIST =>
             {
                 let method = message.method();
@@ -144,47 +144,47 @@ impl ConnectionContext {
                     "the server sent the request {method}, which protocol version 2026-07-28 does not allow"
                 ));
                 let ended = self.forbidden.received(method, &self.calls, self.connection);
-                if let Some(question) = Question::read(message, answer_to()) {
+                if let Some(question) = ServerQuestion::read(message, answer_to()) {
                     question.refuse();
                 }
                 return ended.map(cancelled);
             }
-            Incoming::Question => {
-                if let Some(question) = Question::read(message, answer_to()) {
+            IncomingAction::Question => {
+                if let Some(question) = ServerQuestion::read(message, answer_to()) {
                     self.asked(call, question);
                 }
             }
-            Incoming::ListChanged(kinds) => self.notice(Notice::ListChanged(kinds)),
-            Incoming::ResourceUpdated(uri) => self.notice(Notice::ResourceUpdated(uri)),
-            Incoming::Log { level, text } => {
+            IncomingAction::ListChanged(kinds) => self.notice(ConnectionNotice::ListChanged(kinds)),
+            IncomingAction::ResourceUpdated(uri) => self.notice(ConnectionNotice::ResourceUpdated(uri)),
+            IncomingAction::Log { level, text } => {
                 self.log.push(LogSource::Message, level, &text);
                 self.forward(call, message);
             }
-            Incoming::Acknowledged { id, resources } => {
+            IncomingAction::Acknowledged { id, resources } => {
                 if let Some(waiting) = self.acknowledgements.lock().remove(&id) {
                     // The subscriber may have given up meanwhile.
                     let _ = waiting.send(resources);
                 }
             }
-            Incoming::Other => self.forward(call, message),
-            Incoming::SubscriptionEnded(_) | Incoming::Ignored => {}
+            IncomingAction::Other => self.forward(call, message),
+            IncomingAction::SubscriptionEnded(_) | IncomingAction::Ignored => {}
         }
         None
     }
 
     /// Forwards a question to its client. If several clients are possible, the question waits until their other calls
     /// have ended.
-    fn asked(&self, call: Option<u64>, question: Question) {
+    fn asked(&self, call: Option<u64>, question: ServerQuestion) {
         let (question, reason) = match self.calls.ask(call, question) {
             Ok(()) => return,
-            Err((question, Unattributed::SeveralCallers)) => match self.calls.hold(question) {
-                Ok(()) => return self.notice(Notice::QuestionHeld),
-                Err(question) => (question, Unattributed::SeveralCallers),
+            Err((question, UndeliveredReason::SeveralCallers)) => match self.calls.hold(question) {
+                Ok(()) => return self.notice(ConnectionNotice::QuestionHeld),
+                Err(question) => (question, UndeliveredReason::SeveralCallers),
             },
             Err(refused) => refused,
         };
         if question.method == method::ROOTS_LIST {
-            self.notice(Notice::RootsRefused);
+            self.notice(ConnectionNotice::RootsRefused);
         } else {
             self.log.note(&format!(
                 "the server's request {} was refused, because no client can answer the request",
@@ -201,8 +201,8 @@ impl ConnectionContext {
             None => self.calls.forward_to_caller(message),
         };
         let reason = match forwarded {
-            Err(Unattributed::SlowCaller) => "the client reads too slowly",
-            Err(Unattributed::SeveralCallers) => {
+            Err(UndeliveredReason::SlowCaller) => "the client reads too slowly",
+            Err(UndeliveredReason::SeveralCallers) => {
                 "several clients use this process, and the messages do not name their call. To \
                  give each client its own process, use --sharing per_session"
             }
@@ -231,7 +231,7 @@ impl ConnectionContext {
             return;
         }
         if let Some(id) = answer_id::find(text) {
-            let failure = Failure::Protocol(format!("the response is invalid ({error})"));
+            let failure = TransportFailure::Protocol(format!("the response is invalid ({error})"));
             // The caller may have stopped waiting.
             self.calls.complete(id, Err(failure));
         }
@@ -240,10 +240,10 @@ impl ConnectionContext {
     /// Whether a notification is dropped because the server exceeds the rate limit. Changed lists are remembered.
     fn drops_of_flood(&self, message: &Message<'_>) -> bool {
         let passage = self.flood.count();
-        if passage == Passage::Passes {
+        if passage == RateDecision::Passes {
             return false;
         }
-        if passage == Passage::Drops {
+        if passage == RateDecision::Drops {
             let note = format!(
                 "the server sends more than {NOTIFICATIONS_PER_SECOND_MAX} notifications per second; \
                  Troupe drops the excess"
@@ -251,8 +251,8 @@ impl ConnectionContext {
             self.log.note(&note);
         }
         match decide(message) {
-            Incoming::Acknowledged { .. } => false,
-            Incoming::ListChanged(_) => {
+            IncomingAction::Acknowledged { .. } => false,
+            IncomingAction::ListChanged(_) => {
                 self.has_missed_lists.store(true, Ordering::Release);
                 true
             }
@@ -267,7 +267,7 @@ impl ConnectionContext {
             && self.has_missed_lists.swap(false, Ordering::AcqRel)
         {
             use ListKind::{Prompts, ResourceTemplates, Resources, Tools};
-            self.notice(Notice::ListChanged(&[
+            self.notice(ConnectionNotice::ListChanged(&[
                 Tools,
                 Resources,
                 ResourceTemplates,
@@ -285,7 +285,7 @@ impl ConnectionContext {
         receiver
     }
 
-    pub fn notice(&self, notice: Notice) {
+    pub fn notice(&self, notice: ConnectionNotice) {
         (self.on_notice)(notice);
     }
 
@@ -300,7 +300,7 @@ impl ConnectionContext {
         self.calls.connection_lost(self.connection, &reason);
         if !self.is_closing.load(Ordering::Acquire) {
             let connection = self.connection;
-            self.notice(Notice::Gone { connection, reason });
+            self.notice(ConnectionNotice::Gone { connection, reason });
         }
     }
 
@@ -310,7 +310,7 @@ impl ConnectionContext {
         let reason = "the process is starting".to_owned();
         if self.reason.set(reason.clone()).is_ok() {
             self.gone.cancel();
-            self.notice(Notice::Gone { connection, reason });
+            self.notice(ConnectionNotice::Gone { connection, reason });
         }
     }
 
@@ -333,9 +333,9 @@ impl ConnectionContext {
     }
 
     /// An error of the server without the server's secrets.
-    pub fn without_secrets(&self, error: &RawValue) -> Result<Box<RawValue>, Failure> {
+    pub fn without_secrets(&self, error: &RawValue) -> Result<Box<RawValue>, TransportFailure> {
         let cleaned = self.log.clean(error.get());
-        RawValue::from_string(cleaned.clone()).map_err(|_| Failure::Protocol(cleaned))
+        RawValue::from_string(cleaned.clone()).map_err(|_| TransportFailure::Protocol(cleaned))
     }
 
     /// Whether the connection has ended. Each call reads this several times, so it takes no lock.

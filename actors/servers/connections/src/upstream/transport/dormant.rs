@@ -15,13 +15,13 @@ use troupe_runtime::Deadline;
 use super::connection::Connection;
 use crate::upstream::call::calls::CallTable;
 use crate::upstream::call::lists::{GivenList, KINDS};
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 
 /// How long a modern client may cache a list of a stopped process. The list changes only after a call.
 const LIST_TTL_MS: u64 = 60_000;
 
 #[derive(Serialize, Deserialize)]
-pub(in crate::upstream) struct Recording {
+pub(in crate::upstream) struct RecordedHandshake {
     /// The digest of the settings with which the process ran.
     settings: String,
     pub info: UpstreamInfo,
@@ -42,14 +42,14 @@ pub(in crate::upstream) fn is_recorded(requested: &str) -> bool {
     ) || KINDS.iter().any(|kind| kind.method() == requested)
 }
 
-impl Recording {
+impl RecordedHandshake {
     /// The handshake of a process, without its lists.
     pub async fn of(
         connection: &Connection,
         calls: &Arc<CallTable>,
         settings: String,
         deadline: Deadline,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, TransportFailure> {
         let mut info = UpstreamInfo::clone(&connection.info);
         info.process.is_idle = true;
         let mut discovery = None;
@@ -78,9 +78,10 @@ impl Recording {
     }
 
     /// The reply to a request for which [`is_recorded`] holds.
-    pub fn reply(&self, requested: &str, params: Option<&RawValue>) -> Result<RawReply, Failure> {
-        let json =
-            |text: String| RawValue::from_string(text).map_err(|error| Failure::Protocol(error.to_string()));
+    pub fn reply(&self, requested: &str, params: Option<&RawValue>) -> Result<RawReply, TransportFailure> {
+        let json = |text: String| {
+            RawValue::from_string(text).map_err(|error| TransportFailure::Protocol(error.to_string()))
+        };
         let error = |code, message: &str| {
             json(serde_json::json!({ "code": code, "message": message }).to_string()).map(RawReply::Error)
         };

@@ -8,12 +8,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_adapters::grpc;
-use troupe_adapters::openapi::Access;
+use troupe_adapters::openapi::OpenApiAccess;
 use troupe_protocol::server::Transport;
 
 use crate::upstream::call::lists::StoredLists;
 use crate::upstream::session::StoredSessions;
-use troupe_logins::Bearer;
+use troupe_logins::BearerToken;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
 use troupe_processes::orphans::OrphanGuard;
@@ -22,7 +22,7 @@ use troupe_processes::server_files::ServerFiles;
 
 /// A transport with resolved secrets. It implements neither `Debug` nor `Serialize`, because it contains secrets in
 /// clear text.
-pub enum Endpoint {
+pub enum ResolvedEndpoint {
     Stdio {
         /// The program: a path, or a name to find on PATH.
         command: String,
@@ -40,7 +40,7 @@ pub enum Endpoint {
         /// Headers of each request.
         headers: BTreeMap<String, SecretString>,
         /// The token of a login.
-        bearer: Option<Arc<Bearer>>,
+        bearer: Option<Arc<BearerToken>>,
         /// Secrets that are part of the URL.
         inline_secrets: Vec<SecretString>,
     },
@@ -48,16 +48,16 @@ pub enum Endpoint {
     OpenApi {
         document: Arc<str>,
         /// The URL and credentials of the service.
-        access: Arc<Access>,
+        access: Arc<OpenApiAccess>,
         /// The token of a login, which `access` uses too.
-        bearer: Option<Arc<Bearer>>,
+        bearer: Option<Arc<BearerToken>>,
     },
     /// A gRPC service.
     Grpc {
         /// Its descriptor set in Base64. Without one, server reflection is used.
         descriptors: Option<Arc<str>>,
         /// Its URL and metadata.
-        access: Arc<grpc::Access>,
+        access: Arc<grpc::GrpcAccess>,
     },
     /// A server reached over HTTP with server-sent events.
     Sse {
@@ -66,16 +66,16 @@ pub enum Endpoint {
         /// Headers of each request.
         headers: BTreeMap<String, SecretString>,
         /// The token of a login.
-        bearer: Option<Arc<Bearer>>,
+        bearer: Option<Arc<BearerToken>>,
         /// Secrets that are part of the URL.
         inline_secrets: Vec<SecretString>,
     },
 }
 
-/// Keys for the hashes of [`Endpoint::fingerprint`]. They exist only in this process.
+/// Keys for the hashes of [`ResolvedEndpoint::fingerprint`]. They exist only in this process.
 static FINGERPRINT_KEYS: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
-impl Endpoint {
+impl ResolvedEndpoint {
     /// A keyed hash of the secrets and the login: equal for equal values, and useless outside this process.
     pub(in crate::upstream) fn fingerprint(&self) -> u64 {
         let mut hasher = FINGERPRINT_KEYS.build_hasher();
@@ -88,7 +88,7 @@ impl Endpoint {
     }
 
     /// The token of an OAuth login, if requests use one.
-    pub(in crate::upstream) fn bearer(&self) -> Option<&Arc<Bearer>> {
+    pub(in crate::upstream) fn bearer(&self) -> Option<&Arc<BearerToken>> {
         match self {
             Self::StreamableHttp { bearer, .. } | Self::Sse { bearer, .. } | Self::OpenApi { bearer, .. } => {
                 bearer.as_ref()
@@ -97,7 +97,7 @@ impl Endpoint {
         }
     }
 
-    /// The values that must not appear in logs: each value, the credential without its scheme (`Bearer …`), since
+    /// The values that must not appear in logs: each value, the credential without its scheme (`BearerToken …`), since
     /// servers repeat it that way, and Basic credentials in their encoded form. Tokens of logins are redacted
     /// separately, because they change.
     pub(in crate::upstream) fn secrets(&self) -> impl Iterator<Item = SecretString> {
@@ -238,16 +238,16 @@ mod tests {
 
     #[test]
     fn user_and_password_of_a_service_appear_in_no_log_however_they_are_written() {
-        let access = Access {
+        let access = OpenApiAccess {
             security: [("login".to_owned(), SecretString::from("ada:lovelace"))].into(),
             headers: [(
                 "Authorization".to_owned(),
                 SecretString::from("Bearer 0123456789"),
             )]
             .into(),
-            ..Access::default()
+            ..OpenApiAccess::default()
         };
-        let endpoint = Endpoint::OpenApi {
+        let endpoint = ResolvedEndpoint::OpenApi {
             bearer: None,
             document: "".into(),
             access: Arc::new(access),

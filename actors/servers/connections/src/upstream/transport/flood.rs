@@ -6,13 +6,13 @@ use tokio::time::Instant;
 
 /// Maximum number of notifications per second; further ones are dropped.
 pub(in crate::upstream) const NOTIFICATIONS_PER_SECOND_MAX: u64 = 1_000;
-/// Bits of [`Flood::counted`] that hold the count.
+/// Bits of [`NotificationLimiter::counted`] that hold the count.
 const COUNT_BITS: u32 = 24;
 const COUNT_MASK: u64 = (1 << COUNT_BITS) - 1;
 
 /// What happens to a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::upstream) enum Passage {
+pub(in crate::upstream) enum RateDecision {
     Passes,
     /// The first dropped notification of this second, which is logged.
     Drops,
@@ -21,13 +21,13 @@ pub(in crate::upstream) enum Passage {
 
 /// Counts the notifications of one connection.
 #[derive(Debug)]
-pub(in crate::upstream) struct Flood {
+pub(in crate::upstream) struct NotificationLimiter {
     made: Instant,
     /// The current second since then, and the number of notifications in it.
     counted: AtomicU64,
 }
 
-impl Default for Flood {
+impl Default for NotificationLimiter {
     fn default() -> Self {
         Self {
             made: Instant::now(),
@@ -36,7 +36,7 @@ impl Default for Flood {
     }
 }
 
-impl Flood {
+impl NotificationLimiter {
     /// Whether notifications are being dropped in the current second.
     pub fn is_on(&self) -> bool {
         let counted = self.counted.load(Ordering::Relaxed);
@@ -46,7 +46,7 @@ impl Flood {
 
     /// Counts a notification. Two simultaneous ones may count as one, which is rare: a connection delivers them in
     /// sequence.
-    pub fn count(&self) -> Passage {
+    pub fn count(&self) -> RateDecision {
         let second = self.made.elapsed().as_secs();
         let before = self.counted.load(Ordering::Relaxed);
         let count = if before >> COUNT_BITS == second {
@@ -57,9 +57,9 @@ impl Flood {
         let kept = count.min(NOTIFICATIONS_PER_SECOND_MAX + 1);
         self.counted.store(second << COUNT_BITS | kept, Ordering::Relaxed);
         match before & COUNT_MASK {
-            _ if count <= NOTIFICATIONS_PER_SECOND_MAX => Passage::Passes,
-            NOTIFICATIONS_PER_SECOND_MAX => Passage::Drops,
-            _ => Passage::DropsSilently,
+            _ if count <= NOTIFICATIONS_PER_SECOND_MAX => RateDecision::Passes,
+            NOTIFICATIONS_PER_SECOND_MAX => RateDecision::Drops,
+            _ => RateDecision::DropsSilently,
         }
     }
 }
@@ -72,14 +72,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn more_than_the_bound_is_dropped_until_the_next_second_and_noted_once() {
-        let flood = Flood::default();
+        let flood = NotificationLimiter::default();
         for _ in 0..2 {
             for _ in 0..NOTIFICATIONS_PER_SECOND_MAX {
-                assert_eq!(flood.count(), Passage::Passes);
+                assert_eq!(flood.count(), RateDecision::Passes);
             }
-            assert_eq!(flood.count(), Passage::Drops);
+            assert_eq!(flood.count(), RateDecision::Drops);
             for _ in 0..5_000 {
-                assert_eq!(flood.count(), Passage::DropsSilently);
+                assert_eq!(flood.count(), RateDecision::DropsSilently);
             }
             assert!(flood.is_on());
             tokio::time::advance(Duration::from_secs(1)).await;

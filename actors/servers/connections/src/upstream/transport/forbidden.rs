@@ -12,7 +12,7 @@ use troupe_protocol::jsonrpc::{Kind, Message};
 use troupe_protocol::mcp::method;
 
 use crate::upstream::call::calls::CallTable;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 
 /// Maximum number of forbidden requests whose calls are not known yet; further ones are dropped.
 const UNASSIGNED_MAX: usize = 64;
@@ -23,14 +23,14 @@ pub(in crate::upstream) fn is_forbidden_request(message: &Message<'_>) -> bool {
 }
 
 /// The error for a call whose server sent such a request.
-pub(in crate::upstream) fn forbidden_request(method: &str) -> Failure {
-    Failure::Protocol(format!(
+pub(in crate::upstream) fn forbidden_request(method: &str) -> TransportFailure {
+    TransportFailure::Protocol(format!(
         "the server sent the request {method}, which protocol version 2026-07-28 does not allow during a call"
     ))
 }
 
 /// A forbidden request on a shared channel, with the calls that may have caused it.
-struct Unassigned {
+struct UnassignedRequest {
     method: String,
     calls: BTreeSet<u64>,
 }
@@ -38,7 +38,7 @@ struct Unassigned {
 /// Finds the calls that caused forbidden requests: a call is identified once the server has answered all others.
 #[derive(Default)]
 pub(in crate::upstream) struct ForbiddenRequests {
-    unassigned: Mutex<Vec<Unassigned>>,
+    unassigned: Mutex<Vec<UnassignedRequest>>,
     is_any: AtomicBool,
 }
 
@@ -47,7 +47,7 @@ impl ForbiddenRequests {
     pub fn received(&self, method: &str, calls: &Arc<CallTable>, connection: u64) -> Option<u64> {
         let mut unassigned = self.unassigned.lock();
         if unassigned.len() < UNASSIGNED_MAX {
-            unassigned.push(Unassigned {
+            unassigned.push(UnassignedRequest {
                 method: method.to_owned(),
                 calls: calls.sent_over(connection),
             });
@@ -65,7 +65,7 @@ impl ForbiddenRequests {
 
     fn end_known(
         &self,
-        unassigned: &mut Vec<Unassigned>,
+        unassigned: &mut Vec<UnassignedRequest>,
         calls: &Arc<CallTable>,
         connection: u64,
     ) -> Option<u64> {
@@ -115,7 +115,9 @@ mod tests {
         drop(other);
         assert_eq!(forbidden.answered(&calls, 1), Some(asking.id));
         let ended = answer.try_recv().unwrap();
-        assert!(matches!(ended, Err(Failure::Protocol(reason)) if reason.contains("elicitation/create")));
+        assert!(
+            matches!(ended, Err(TransportFailure::Protocol(reason)) if reason.contains("elicitation/create"))
+        );
         assert_eq!(forbidden.received(method::ELICITATION_CREATE, &calls, 1), None);
     }
 }

@@ -22,8 +22,8 @@ use troupe_protocol::trace::TraceParent;
 use url::Url;
 
 use super::connection_context::ConnectionContext;
-use super::endpoint::Endpoint;
-use crate::upstream::failure::Failure;
+use super::endpoint::ResolvedEndpoint;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use troupe_protocol::mcp::frame::Dialect;
 
@@ -43,11 +43,11 @@ mod step_up;
 mod transport;
 mod unknown_session;
 
-use exchange::{HttpLinkState, Session};
+use exchange::{HttpLinkState, LegacySession};
 pub use mirror::ParamHeaders;
-pub(in crate::upstream) use mirror::{Mirror, check, check_call, headers_for, mirrors_of};
+pub(in crate::upstream) use mirror::{MirroredArgument, check, check_call, headers_for, mirrors_of};
 pub(in crate::upstream) use sse::SseLink;
-use transport::Target;
+use transport::HttpTarget;
 
 /// Time to wait for the server's notification stream before the first call.
 const LISTENS_WITHIN: Duration = Duration::from_secs(2);
@@ -57,7 +57,7 @@ const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
 const FAREWELLS_MAX: usize = 256;
 
 /// An encoded request.
-pub(in crate::upstream) struct Outgoing<'a> {
+pub(in crate::upstream) struct EncodedRequest<'a> {
     pub id: u64,
     pub method: &'a str,
     /// `params.name` or `params.uri`.
@@ -71,7 +71,7 @@ pub(in crate::upstream) struct Outgoing<'a> {
     pub line: Cow<'a, str>,
 }
 
-impl<'a> Outgoing<'a> {
+impl<'a> EncodedRequest<'a> {
     /// A request without a name or URI.
     pub fn plain(id: u64, method: &'a str, line: impl Into<Cow<'a, str>>) -> Self {
         Self {
@@ -100,10 +100,10 @@ pub(in crate::upstream) struct HttpLink {
 impl HttpLink {
     /// Creates the connection. Sends no MCP message yet.
     pub async fn new(
-        endpoint: &Endpoint,
+        endpoint: &ResolvedEndpoint,
         dependencies: &ConnectionDependencies,
         connection_context: &Arc<ConnectionContext>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, TransportFailure> {
         let mut target = target_of(endpoint, dependencies)?;
         target.find_addresses(connection_context).await;
         let link_state = Arc::new_cyclic(|itself| HttpLinkState {
@@ -140,9 +140,9 @@ impl HttpLink {
     }
 
     /// Sends a request and reads its answer.
-    pub async fn call(&self, outgoing: Outgoing<'_>) -> Result<RawReply, Failure> {
+    pub async fn call(&self, outgoing: EncodedRequest<'_>) -> Result<RawReply, TransportFailure> {
         if outgoing.line.len() > self.link_state.message_bytes_max {
-            return Err(Failure::TooLarge(self.link_state.message_bytes_max));
+            return Err(TransportFailure::TooLarge(self.link_state.message_bytes_max));
         }
         self.link_state.call(&outgoing).await
     }
@@ -158,10 +158,12 @@ impl HttpLink {
     }
 
     /// Sends further requests in the MCP session with this ID.
-    pub fn resume_session(&self, id: &str) -> Result<(), Failure> {
-        let id = HeaderValue::from_str(id).map_err(|error| Failure::Protocol(error.to_string()))?;
+    pub fn resume_session(&self, id: &str) -> Result<(), TransportFailure> {
+        let id = HeaderValue::from_str(id).map_err(|error| TransportFailure::Protocol(error.to_string()))?;
         self.link_state.target.bind();
-        self.link_state.session.store(Some(Arc::new(Session::new(id))));
+        self.link_state
+            .session
+            .store(Some(Arc::new(LegacySession::new(id))));
         Ok(())
     }
 
@@ -184,13 +186,13 @@ impl HttpLink {
         id: u64,
         profile: Profile,
         version: ProtocolVersion,
-    ) -> Result<RawReply, Failure> {
+    ) -> Result<RawReply, TransportFailure> {
         self.link_state.session.store(None);
         self.link_state.initialize(id, profile, version).await
     }
 
     /// Sends a notification or response.
-    pub async fn send(&self, method: &str, line: String) -> Result<(), Failure> {
+    pub async fn send(&self, method: &str, line: String) -> Result<(), TransportFailure> {
         self.link_state.send(method, &line).await
     }
 
@@ -200,7 +202,7 @@ impl HttpLink {
         clippy::disallowed_methods,
         reason = "the task is owned by the link and ends with it"
     )]
-    pub fn listen(&self, listen: Option<Outgoing<'static>>) {
+    pub fn listen(&self, listen: Option<EncodedRequest<'static>>) {
         let task = tokio::spawn(listen::run(Arc::clone(&self.link_state), listen));
         *self.listening.lock() = Some(AbortOnDropHandle::new(task));
     }
@@ -216,7 +218,10 @@ impl HttpLink {
         clippy::disallowed_methods,
         reason = "the task is owned by the link and ends with it"
     )]
-    pub fn listen_to_resources(&self, listen: Option<Outgoing<'static>>) -> Option<AbortOnDropHandle<()>> {
+    pub fn listen_to_resources(
+        &self,
+        listen: Option<EncodedRequest<'static>>,
+    ) -> Option<AbortOnDropHandle<()>> {
         let task = listen.map(|listen| {
             let running = listen::run(Arc::clone(&self.link_state), Some(listen));
             AbortOnDropHandle::new(tokio::spawn(running))
@@ -270,25 +275,29 @@ impl HttpLink {
 }
 
 /// The server's URL and the headers from its entry.
-fn target_of(endpoint: &Endpoint, dependencies: &ConnectionDependencies) -> Result<Target, Failure> {
-    let (Endpoint::StreamableHttp {
+fn target_of(
+    endpoint: &ResolvedEndpoint,
+    dependencies: &ConnectionDependencies,
+) -> Result<HttpTarget, TransportFailure> {
+    let (ResolvedEndpoint::StreamableHttp {
         url, headers, bearer, ..
     }
-    | Endpoint::Sse {
+    | ResolvedEndpoint::Sse {
         url, headers, bearer, ..
     }) = endpoint
     else {
-        return Err(Failure::NotSent("the server has no URL".to_owned()));
+        return Err(TransportFailure::NotSent("the server has no URL".to_owned()));
     };
-    let url = Url::parse(url).map_err(|error| Failure::NotSent(format!("the URL is invalid ({error})")))?;
+    let url = Url::parse(url)
+        .map_err(|error| TransportFailure::NotSent(format!("the URL is invalid ({error})")))?;
     if !matches!(url.scheme(), "http" | "https") {
-        return Err(Failure::NotSent(format!(
+        return Err(TransportFailure::NotSent(format!(
             "the URL must begin with http:// or https://, not {}://",
             url.scheme()
         )));
     }
-    let headers = troupe_outbound::http_client::headers_of(headers).map_err(Failure::NotSent)?;
-    Target::new(
+    let headers = troupe_outbound::http_client::headers_of(headers).map_err(TransportFailure::NotSent)?;
+    HttpTarget::new(
         url,
         headers,
         bearer.clone(),

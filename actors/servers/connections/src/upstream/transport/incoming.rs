@@ -6,7 +6,7 @@ use troupe_protocol::mcp::{ListKind, meta, method};
 
 /// How to handle a message.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::upstream) enum Incoming {
+pub(in crate::upstream) enum IncomingAction {
     /// Pass the response to the caller of this call.
     Response(u64),
     /// Forward the progress to the caller of this call.
@@ -43,33 +43,35 @@ pub(in crate::upstream) fn messages_of_batch(text: &[u8]) -> Vec<Message<'_>> {
 }
 
 /// Decides about a message.
-pub(in crate::upstream) fn decide(message: &Message<'_>) -> Incoming {
+pub(in crate::upstream) fn decide(message: &Message<'_>) -> IncomingAction {
     match message.kind {
-        Kind::Response => message.id_u64().map_or(Incoming::Ignored, Incoming::Response),
+        Kind::Response => message
+            .id_u64()
+            .map_or(IncomingAction::Ignored, IncomingAction::Response),
         Kind::Request if message.method() == method::PING => {
             let id = message.id.map_or("null", |id| id.get());
-            Incoming::Answer(edit::response(id, "result", "{}"))
+            IncomingAction::Answer(edit::response(id, "result", "{}"))
         }
-        Kind::Request => Incoming::Question,
+        Kind::Request => IncomingAction::Question,
         Kind::Notification => notified(message),
     }
 }
 
-fn notified(message: &Message<'_>) -> Incoming {
+fn notified(message: &Message<'_>) -> IncomingAction {
     let param = |key: &str| message.params.and_then(|params| edit::member(params, key));
     let param_u64 = |key: &str| param(key).and_then(u64_of);
     match message.method() {
         method::NOTIFICATION_PROGRESS => {
-            param_u64(meta::PROGRESS_TOKEN).map_or(Incoming::Ignored, Incoming::Progress)
+            param_u64(meta::PROGRESS_TOKEN).map_or(IncomingAction::Ignored, IncomingAction::Progress)
         }
-        method::NOTIFICATION_TOOLS_CHANGED => Incoming::ListChanged(&[ListKind::Tools]),
-        method::NOTIFICATION_PROMPTS_CHANGED => Incoming::ListChanged(&[ListKind::Prompts]),
+        method::NOTIFICATION_TOOLS_CHANGED => IncomingAction::ListChanged(&[ListKind::Tools]),
+        method::NOTIFICATION_PROMPTS_CHANGED => IncomingAction::ListChanged(&[ListKind::Prompts]),
         method::NOTIFICATION_RESOURCES_CHANGED => {
-            Incoming::ListChanged(&[ListKind::Resources, ListKind::ResourceTemplates])
+            IncomingAction::ListChanged(&[ListKind::Resources, ListKind::ResourceTemplates])
         }
         method::NOTIFICATION_RESOURCE_UPDATED => match param("uri").and_then(string_of) {
-            Some(uri) => Incoming::ResourceUpdated(uri.into_owned()),
-            None => Incoming::Ignored,
+            Some(uri) => IncomingAction::ResourceUpdated(uri.into_owned()),
+            None => IncomingAction::Ignored,
         },
         method::NOTIFICATION_MESSAGE => {
             let level = param("level").and_then(string_of).map(|level| level.into_owned());
@@ -78,23 +80,25 @@ fn notified(message: &Message<'_>) -> Incoming {
             let text = text
                 .or_else(|| data.map(|data| data.get().to_owned()))
                 .unwrap_or_default();
-            Incoming::Log { level, text }
+            IncomingAction::Log { level, text }
         }
-        method::NOTIFICATION_SUBSCRIPTION_ACKNOWLEDGED => acknowledged(message).unwrap_or(Incoming::Ignored),
+        method::NOTIFICATION_SUBSCRIPTION_ACKNOWLEDGED => {
+            acknowledged(message).unwrap_or(IncomingAction::Ignored)
+        }
         method::NOTIFICATION_CANCELLED => {
-            param_u64("requestId").map_or(Incoming::Ignored, Incoming::SubscriptionEnded)
+            param_u64("requestId").map_or(IncomingAction::Ignored, IncomingAction::SubscriptionEnded)
         }
-        _ => Incoming::Other,
+        _ => IncomingAction::Other,
     }
 }
 
-fn acknowledged(message: &Message<'_>) -> Option<Incoming> {
+fn acknowledged(message: &Message<'_>) -> Option<IncomingAction> {
     let meta = edit::member(message.params?, "_meta")?;
     let id = u64_of(edit::member(meta, meta::SUBSCRIPTION_ID)?)?;
     let agreed = edit::member(message.params?, "notifications")?;
     let resources = edit::member(agreed, "resourceSubscriptions");
     let resources = resources.and_then(|resources| serde_json::from_str(resources.get()).ok());
-    Some(Incoming::Acknowledged {
+    Some(IncomingAction::Acknowledged {
         id,
         resources: resources.unwrap_or_default(),
     })
@@ -105,7 +109,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
 
-    fn decided(text: &str) -> Incoming {
+    fn decided(text: &str) -> IncomingAction {
         decide(&Message::parse_str(text).unwrap())
     }
 
@@ -113,11 +117,11 @@ mod tests {
     fn servers_requests_are_questions_save_one() {
         assert_eq!(
             decided(r#"{"jsonrpc":"2.0","id":"p","method":"ping"}"#),
-            Incoming::Answer(r#"{"jsonrpc":"2.0","id":"p","result":{}}"#.to_owned())
+            IncomingAction::Answer(r#"{"jsonrpc":"2.0","id":"p","result":{}}"#.to_owned())
         );
         for asked in ["roots/list", "sampling/createMessage", "unheard/of"] {
             let text = format!(r#"{{"jsonrpc":"2.0","id":3,"method":"{asked}"}}"#);
-            assert_eq!(decided(&text), Incoming::Question);
+            assert_eq!(decided(&text), IncomingAction::Question);
         }
     }
 
@@ -130,39 +134,42 @@ mod tests {
         };
         assert_eq!(
             notification("notifications/progress", r#"{"progressToken":7,"progress":1}"#),
-            Incoming::Progress(7)
+            IncomingAction::Progress(7)
         );
         assert_eq!(
             notification("notifications/progress", r#"{"progressToken":"7","progress":1}"#),
-            Incoming::Progress(7)
+            IncomingAction::Progress(7)
         );
         assert_eq!(
             notification("notifications/progress", r#"{"progressToken":"x"}"#),
-            Incoming::Ignored
+            IncomingAction::Ignored
         );
         assert_eq!(
             notification("notifications/tools/list_changed", "{}"),
-            Incoming::ListChanged(&[ListKind::Tools])
+            IncomingAction::ListChanged(&[ListKind::Tools])
         );
         assert_eq!(
             notification("notifications/message", r#"{"level":"info","data":{"a":1}}"#),
-            Incoming::Log {
+            IncomingAction::Log {
                 level: Some("info".to_owned()),
                 text: r#"{"a":1}"#.to_owned()
             }
         );
-        assert_eq!(notification("notifications/unheard/of", "{}"), Incoming::Other);
+        assert_eq!(
+            notification("notifications/unheard/of", "{}"),
+            IncomingAction::Other
+        );
         assert_eq!(
             notification("notifications/subscriptions/acknowledged", "{}"),
-            Incoming::Ignored
+            IncomingAction::Ignored
         );
         assert_eq!(
             decided(r#"{"jsonrpc":"2.0","id":12,"result":{}}"#),
-            Incoming::Response(12)
+            IncomingAction::Response(12)
         );
         assert_eq!(
             decided(r#"{"jsonrpc":"2.0","id":"theirs","result":{}}"#),
-            Incoming::Ignored
+            IncomingAction::Ignored
         );
     }
 }

@@ -26,10 +26,10 @@ use troupe_protocol::upstream::LogSource;
 use troupe_sandbox::Refusals;
 
 use super::connection_context::ConnectionContext;
-use super::endpoint::Endpoint;
+use super::endpoint::ResolvedEndpoint;
 use super::incoming::messages_of_batch;
 use crate::upstream::call::processes::ServerProcesses;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use crate::upstream::lifecycle::startup::Startup;
 use crate::upstream::lifecycle::web_server::says_it_listens;
@@ -39,8 +39,8 @@ mod lines;
 pub(in crate::upstream) mod preparation;
 pub(in crate::upstream) mod sandboxed;
 
-use lines::{Line, Lines};
-use sandboxed::{Confinement, Confirmation};
+use lines::{Line, LineDecoder};
+use sandboxed::{Confinement, InstallConfirmation};
 use troupe_processes::CommandLine;
 use troupe_processes::process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
 use troupe_processes::single_process::{ProcessPermit, RunningProcess};
@@ -57,14 +57,14 @@ const LAST_WORDS_WAIT: Duration = Duration::from_millis(100);
 const EXIT_STATUS_WAIT: Duration = Duration::from_millis(500);
 
 /// A queued line, and the call whose request it is.
-struct Outgoing {
+struct QueuedLine {
     line: String,
     call: Option<u64>,
 }
 
 /// A link to a child process.
 pub(in crate::upstream) struct StdioLink {
-    queue: mpsc::Sender<Outgoing>,
+    queue: mpsc::Sender<QueuedLine>,
     queued_bytes: Arc<AtomicUsize>,
     message_bytes_max: usize,
     connection_context: Arc<ConnectionContext>,
@@ -74,7 +74,7 @@ pub(in crate::upstream) struct StdioLink {
     permit: ProcessPermit,
     pub sandbox: Option<SandboxSupport>,
     pub refusals: Option<Arc<Refusals>>,
-    pub confirmation: Option<Arc<Confirmation>>,
+    pub confirmation: Option<Arc<InstallConfirmation>>,
 }
 
 impl StdioLink {
@@ -84,11 +84,11 @@ impl StdioLink {
         reason = "the task is owned by the link and ends with it"
     )]
     pub async fn start(
-        endpoint: &Endpoint,
+        endpoint: &ResolvedEndpoint,
         dependencies: &ConnectionDependencies,
         connection_context: &Arc<ConnectionContext>,
     ) -> Result<Self, SpawnError> {
-        let Endpoint::Stdio {
+        let ResolvedEndpoint::Stdio {
             command,
             args,
             cwd,
@@ -152,7 +152,7 @@ impl StdioLink {
         let (queue, lines) = mpsc::channel(WRITE_QUEUE_LINES_MAX);
         let queued_bytes = Arc::new(AtomicUsize::new(0));
         let stop = CancellationToken::new();
-        let pump = Pump {
+        let pump = ProcessIo {
             connection_context: Arc::clone(connection_context),
             queue: queue.downgrade(),
             queued_bytes: Arc::clone(&queued_bytes),
@@ -182,7 +182,7 @@ impl StdioLink {
     }
 
     /// Sends a request and waits for its answer. The call must be in the table.
-    pub async fn call(&self, id: u64, line: String) -> Result<RawReply, Failure> {
+    pub async fn call(&self, id: u64, line: String) -> Result<RawReply, TransportFailure> {
         let answer = self
             .connection_context
             .calls
@@ -190,28 +190,28 @@ impl StdioLink {
         if let Err(failure) = self.send(line, Some(id)) {
             return Err(match failure {
                 // The process ended a moment ago, and its last output is still being read.
-                Failure::NotSent(_) => {
+                TransportFailure::NotSent(_) => {
                     let wait = 2 * LAST_WORDS_WAIT + EXIT_STATUS_WAIT;
                     let _ = tokio::time::timeout(wait, self.connection_context.ended()).await;
-                    Failure::NotSent(self.connection_context.reason())
+                    TransportFailure::NotSent(self.connection_context.reason())
                 }
                 other => other,
             });
         }
-        let lost = || Failure::Lost(self.connection_context.reason());
+        let lost = || TransportFailure::Lost(self.connection_context.reason());
         answer.await.unwrap_or_else(|_| Err(lost()))
     }
 
     /// Queues a line that has no answer.
-    pub fn send(&self, line: String, call: Option<u64>) -> Result<(), Failure> {
+    pub fn send(&self, line: String, call: Option<u64>) -> Result<(), TransportFailure> {
         if line.len() > self.message_bytes_max {
-            return Err(Failure::TooLarge(self.message_bytes_max));
+            return Err(TransportFailure::TooLarge(self.message_bytes_max));
         }
         enqueue(&self.queue, &self.queued_bytes, line, call).map_err(|refused| match refused {
-            Refused::Full => Failure::Overloaded(
+            QueueRefusal::Full => TransportFailure::Overloaded(
                 "too many messages are waiting to be written to the process; retry later".to_owned(),
             ),
-            Refused::Closed => Failure::NotSent(self.connection_context.reason()),
+            QueueRefusal::Closed => TransportFailure::NotSent(self.connection_context.reason()),
         })
     }
 
@@ -269,35 +269,35 @@ impl Drop for StdioLink {
     }
 }
 
-enum Refused {
+enum QueueRefusal {
     Full,
     Closed,
 }
 
 fn enqueue(
-    queue: &mpsc::Sender<Outgoing>,
+    queue: &mpsc::Sender<QueuedLine>,
     queued_bytes: &AtomicUsize,
     line: String,
     call: Option<u64>,
-) -> Result<(), Refused> {
+) -> Result<(), QueueRefusal> {
     let bytes = line.len();
     if queued_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes > WRITE_QUEUE_BYTES_MAX {
         queued_bytes.fetch_sub(bytes, Ordering::Relaxed);
-        return Err(Refused::Full);
+        return Err(QueueRefusal::Full);
     }
-    queue.try_send(Outgoing { line, call }).map_err(|error| {
+    queue.try_send(QueuedLine { line, call }).map_err(|error| {
         queued_bytes.fetch_sub(bytes, Ordering::Relaxed);
         match error {
-            mpsc::error::TrySendError::Full(_) => Refused::Full,
-            mpsc::error::TrySendError::Closed(_) => Refused::Closed,
+            mpsc::error::TrySendError::Full(_) => QueueRefusal::Full,
+            mpsc::error::TrySendError::Closed(_) => QueueRefusal::Closed,
         }
     })
 }
 
 /// The task that owns the process.
-struct Pump {
+struct ProcessIo {
     connection_context: Arc<ConnectionContext>,
-    queue: mpsc::WeakSender<Outgoing>,
+    queue: mpsc::WeakSender<QueuedLine>,
     queued_bytes: Arc<AtomicUsize>,
     stop: CancellationToken,
     message_bytes_max: usize,
@@ -310,8 +310,8 @@ struct Pump {
     _running: RunningProcess,
 }
 
-impl Pump {
-    async fn run(self, tree: ProcessTree, pipes: Pipes, lines: mpsc::Receiver<Outgoing>) {
+impl ProcessIo {
+    async fn run(self, tree: ProcessTree, pipes: Pipes, lines: mpsc::Receiver<QueuedLine>) {
         let _end = ProcessEnd {
             connection_context: Arc::clone(&self.connection_context),
             startup: Arc::clone(&self.startup),
@@ -375,7 +375,8 @@ impl Pump {
     /// Reads messages until the process closes its output.
     async fn read(&self, stdout: ChildStdout) -> String {
         let stdout = self.startup.single_process.counted(stdout);
-        let mut lines = FramedRead::with_capacity(stdout, Lines::new(self.message_bytes_max), 16 * 1024);
+        let mut lines =
+            FramedRead::with_capacity(stdout, LineDecoder::new(self.message_bytes_max), 16 * 1024);
         loop {
             match lines.next().await {
                 Some(Ok(Line::Whole(line))) => self.received(line),
@@ -395,7 +396,7 @@ impl Pump {
         connection_context.log.note(&format!(
             "dropped a message of more than {bytes_max} bytes (upstream.message_bytes_max)"
         ));
-        let failure = Failure::TooLarge(bytes_max);
+        let failure = TransportFailure::TooLarge(bytes_max);
         match id {
             Some(id) => {
                 // The caller may have stopped waiting.
@@ -468,7 +469,7 @@ impl Pump {
     }
 
     /// Writes queued lines, several with one system call.
-    async fn write(&self, mut stdin: ChildStdin, mut lines: mpsc::Receiver<Outgoing>) -> String {
+    async fn write(&self, mut stdin: ChildStdin, mut lines: mpsc::Receiver<QueuedLine>) -> String {
         let mut batch = Vec::with_capacity(WRITE_BATCH_LINES_MAX);
         let mut buffer = Vec::with_capacity(8 * 1024);
         let mut has_written = false;

@@ -7,7 +7,7 @@ use serde_json::Value;
 use troupe_outbound::programs::is_for_installation;
 use url::Url;
 
-use super::{Installation, Settings, Variables, certificates, hosts_in, link, text_of};
+use super::{Installation, InstallerSettings, Variables, certificates, hosts_in, link, text_of};
 use troupe_processes::environment::is_secret;
 
 /// Only at this level does npm mention a file that it cannot read. It must not write a file.
@@ -20,7 +20,7 @@ const NOT_FOR_SCRIPTS: [&str; 5] = ["loglevel", "userconfig", "globalconfig", "p
 const SECRET_BYTES_MIN: usize = 8;
 
 /// The settings of the download, and those of the scripts of packages: the same without credentials.
-pub async fn of(installation: &Installation<'_>) -> io::Result<(Settings, Settings)> {
+pub async fn of(installation: &Installation<'_>) -> io::Result<(InstallerSettings, InstallerSettings)> {
     let mut download = installation.settings_of_variables(true).await;
     let mut scripts = installation.settings_of_variables(false).await;
     // npm refuses this option and this variable in a project, but not the same in the `.npmrc` of the scripts.
@@ -93,7 +93,7 @@ fn use_file(
     installation: &Installation<'_>,
     kind: &str,
     file: &Path,
-    download: &mut Settings,
+    download: &mut InstallerSettings,
 ) -> io::Result<String> {
     let shown = file.display();
     let text = text_of(file)
@@ -136,8 +136,8 @@ fn use_file(
 fn use_setting(
     key: &str,
     mut value: Value,
-    download: &mut Settings,
-    scripts: &mut Settings,
+    download: &mut InstallerSettings,
+    scripts: &mut InstallerSettings,
 ) -> io::Result<()> {
     let text = value.as_str().unwrap_or_default().to_owned();
     let url = Url::parse(&text)

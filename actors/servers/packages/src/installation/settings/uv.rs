@@ -7,9 +7,9 @@ use percent_encoding::percent_decode_str;
 use regex::Regex;
 use troupe_outbound::programs::is_for_installation;
 
-use super::{Installation, Settings, Variables, hosts_in, link, variable};
+use super::{Installation, InstallerSettings, Variables, hosts_in, link, variable};
 use crate::versions::entries;
-use troupe_outbound::runner::Runner;
+use troupe_outbound::runner::PackageRunner;
 use troupe_processes::CommandLine;
 
 const SYSTEM_FILES: [&str; 2] = ["/etc/uv/uv.toml", "/etc/xdg/uv/uv.toml"];
@@ -17,7 +17,7 @@ const PYTHONS: [&str; 3] = ["python", "pypy", "graalpy"];
 /// A URL or a file in uv's answer, whose lines are joined.
 const LOCATION: &str = r#"scheme: "(?<scheme>\w+)",.*?host: (None|Some\(\w+\("?(?<host>[^",]+)"?,\),\)),port: (None|Some\((?<port>\d+),\)),path: "(?<path>[^"]*)"|(Local|RequirementsTxt)\("(?<file>/[^"]*)""#;
 
-pub async fn of(installation: &Installation<'_>) -> io::Result<Settings> {
+pub async fn of(installation: &Installation<'_>) -> io::Result<InstallerSettings> {
     let line = installation.line;
     let runner = installation.runner;
     let mut settings = installation.settings_of_variables(true).await;
@@ -142,7 +142,7 @@ async fn check_paths(installation: &Installation<'_>, paths: &[PathBuf]) -> io::
 }
 
 /// The Pythons on the `PATH`, those that uv manages, and one that is named by its path.
-pub fn pythons(runner: &Runner, line: &CommandLine<'_>) -> Vec<PathBuf> {
+pub fn pythons(runner: &PackageRunner, line: &CommandLine<'_>) -> Vec<PathBuf> {
     let path = variable(line, "PATH").unwrap_or_default();
     let managed = managed_pythons(line).into_iter().map(|python| python.join("bin"));
     let named = runner

@@ -6,7 +6,7 @@
 use troupe_protocol::server::{Argument, ArgumentKind, Input, Package, TransportKind};
 use url::Url;
 
-use super::{Derived, Inputs, SuppliedValues, template};
+use super::{DerivedTransport, InputResolver, SuppliedValues, template};
 use crate::draft::missing::inline;
 use crate::draft::{DraftTransport, DraftValue, DraftValues};
 
@@ -61,16 +61,16 @@ impl Arg {
 }
 
 /// How to start a package.
-pub(super) fn transport(package: &Package, given: &SuppliedValues) -> Result<Derived, String> {
+pub(super) fn transport(package: &Package, given: &SuppliedValues) -> Result<DerivedTransport, String> {
     if package.transport.kind != TransportKind::Stdio {
         let kind: &str = package.transport.kind.into();
         return Err(format!(
             "transport.type is `{kind}`, but Troupe starts packages only with the transport `stdio`"
         ));
     }
-    let mut inputs = Inputs::default();
-    let runtime_args = arguments(&mut inputs, &package.runtime_arguments, Receiver::Runner);
-    let package_args = arguments(&mut inputs, &package.package_arguments, Receiver::Package);
+    let mut inputs = InputResolver::default();
+    let runtime_args = arguments(&mut inputs, &package.runtime_arguments, ArgumentReceiver::Runner);
+    let package_args = arguments(&mut inputs, &package.package_arguments, ArgumentReceiver::Package);
     let mut env = given.env.clone();
     inputs.add("env", &package.environment_variables, &mut env);
     let (command, args) = command_line(package, runtime_args, package_args, &mut env)?;
@@ -81,7 +81,7 @@ pub(super) fn transport(package: &Package, given: &SuppliedValues) -> Result<Der
         cwd: None,
         env,
     };
-    Ok(Derived {
+    Ok(DerivedTransport {
         transport: Some(transport),
         missing: inputs.missing,
         notes: Vec::new(),
@@ -122,7 +122,7 @@ fn command_line(
         "npx" => {
             let registry = other_registry(package, "registry.npmjs.org")
                 .map(|url| vec!["--registry".to_owned(), url.to_string()]);
-            let target = Target::find(package, runtime_args, &NPX)?;
+            let target = PackageTarget::find(package, runtime_args, &NPX)?;
             let mut args = vec!["-y".to_owned()];
             args.extend(registry.into_iter().flatten());
             args.extend(target.words("--package", '@'));
@@ -136,7 +136,7 @@ fn command_line(
                 }
                 vec!["--default-index".to_owned(), url.to_string()]
             });
-            let target = Target::find(package, runtime_args, &UVX)?;
+            let target = PackageTarget::find(package, runtime_args, &UVX)?;
             let mut args: Vec<String> = index.into_iter().flatten().collect();
             args.extend(target.words("--from", '='));
             args.extend(server_args);
@@ -145,7 +145,7 @@ fn command_line(
         "dnx" => {
             let source = other_registry(package, "api.nuget.org")
                 .map(|url| vec!["--source".to_owned(), url.to_string()]);
-            let target = Target::find(package, runtime_args, &DNX)?;
+            let target = PackageTarget::find(package, runtime_args, &DNX)?;
             let mut args = vec![target.spec('@')];
             args.extend(target.options);
             args.push("--yes".to_owned());
@@ -241,7 +241,7 @@ const DNX: RunnerOptions = RunnerOptions {
 };
 
 /// The package that `npx`, `uvx` or `dnx` runs.
-struct Target<'a> {
+struct PackageTarget<'a> {
     package: &'a Package,
     /// Options of the runner.
     options: Vec<String>,
@@ -254,7 +254,7 @@ struct Target<'a> {
     args: Vec<String>,
 }
 
-impl<'a> Target<'a> {
+impl<'a> PackageTarget<'a> {
     /// Divides the arguments of the runner.
     fn find(package: &'a Package, args: Vec<Arg>, known: &RunnerOptions) -> Result<Self, String> {
         let mut target = Self {
@@ -475,7 +475,7 @@ fn repository(image: &str) -> &str {
 
 /// The program that arguments are for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Receiver {
+pub(crate) enum ArgumentReceiver {
     /// The runner, such as `docker`: entries repeat its command line, with options that have no value of their own.
     Runner,
     /// The package: an option without a value is one that the user may set.
@@ -483,7 +483,7 @@ pub(crate) enum Receiver {
 }
 
 /// What arguments put on the command line.
-fn arguments(inputs: &mut Inputs, arguments: &[Argument], receiver: Receiver) -> Vec<Arg> {
+fn arguments(inputs: &mut InputResolver, arguments: &[Argument], receiver: ArgumentReceiver) -> Vec<Arg> {
     let mut line = Vec::new();
     for argument in arguments {
         let name = argument.name.as_deref();
@@ -511,7 +511,7 @@ fn arguments(inputs: &mut Inputs, arguments: &[Argument], receiver: Receiver) ->
 }
 
 /// Whether an option is set and has no value.
-pub(crate) fn is_bare_flag(argument: &Argument, receiver: Receiver) -> bool {
+pub(crate) fn is_bare_flag(argument: &Argument, receiver: ArgumentReceiver) -> bool {
     let Input {
         value,
         default,
@@ -531,7 +531,7 @@ pub(crate) fn is_bare_flag(argument: &Argument, receiver: Receiver) -> bool {
     match (format.as_deref(), receiver) {
         _ if is_about_a_value => false,
         (Some("boolean"), _) => *is_required == Some(true),
-        (None, Receiver::Runner) => *is_required != Some(false),
+        (None, ArgumentReceiver::Runner) => *is_required != Some(false),
         _ => false,
     }
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::*;
 
-fn derived(parts: Value) -> Derived {
+fn derived(parts: Value) -> DerivedTransport {
     let mut manifest = json!({"name": "com.example/x", "description": "x", "version": "1.0.0"});
     manifest
         .as_object_mut()
@@ -15,7 +15,7 @@ fn derived(parts: Value) -> Derived {
     transport(&manifest, &SuppliedValues::default())
 }
 
-fn package(parts: Value) -> Derived {
+fn package(parts: Value) -> DerivedTransport {
     let mut package = json!({"transport": {"type": "stdio"}});
     package
         .as_object_mut()
@@ -24,7 +24,7 @@ fn package(parts: Value) -> Derived {
     derived(json!({"packages": [package]}))
 }
 
-fn command_line(derived: &Derived) -> String {
+fn command_line(derived: &DerivedTransport) -> String {
     match &derived.transport {
         Some(DraftTransport::Stdio { command, args, .. }) => format!("{command} {}", args.join(" ")),
         other => format!("{other:?}"),
@@ -182,7 +182,7 @@ fn the_older_transport_is_for_servers_that_speak_no_other() {
 
 #[test]
 fn a_manifest_that_says_nothing_gives_nothing() {
-    assert_eq!(derived(json!({})), Derived::default());
+    assert_eq!(derived(json!({})), DerivedTransport::default());
 }
 
 #[test]

@@ -8,11 +8,11 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::command_paths;
 use troupe_protocol::server::{OfficialStatus, ServerName};
 
-use super::values::Values;
+use super::values::ServerValues;
 use super::{tool_choice, windows};
 use crate::draft::missing::inline;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues};
-use crate::import::{ImportContext, Item};
+use crate::import::{ImportContext, ImportItem};
 
 /// The most bytes of one text.
 const TEXT_BYTES_MAX: usize = 32 * 1024;
@@ -41,15 +41,15 @@ pub(super) struct ServerEntry<'a> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum EntryKind {
     Stdio,
     Http,
     Sse,
 }
 
 impl ServerEntry<'_> {
-    pub fn read(&self, value: &Value) -> Result<Item, String> {
-        let mut members = Members::new(value)?;
+    pub fn read(&self, value: &Value) -> Result<ImportItem, String> {
+        let mut members = EntryMembers::new(value)?;
         let is_disabled = members.is_disabled();
         let title = members.text(&["title", "displayName", "display_name"]);
         let description = members.text(&["description"]);
@@ -66,7 +66,7 @@ impl ServerEntry<'_> {
         let command = members.take(&["command", "cmd"]);
         let (transport, values) = match (url, command, kind) {
             (Some((_, url)), None, kind) => self.http(&url, kind, &mut members)?,
-            (Some((_, url)), Some(_), kind) if kind != Some(Kind::Stdio) => {
+            (Some((_, url)), Some(_), kind) if kind != Some(EntryKind::Stdio) => {
                 notes.push("the entry has a URL and a command; Troupe uses the URL".to_owned());
                 self.http(&url, kind, &mut members)?
             }
@@ -98,7 +98,7 @@ impl ServerEntry<'_> {
             )
         }));
         notes.extend(members.ignored(self.server));
-        Ok(Item {
+        Ok(ImportItem {
             index: self.index,
             name_hints: vec![self.server.to_string()],
             manifest: draft::local_manifest(self.server, title, description),
@@ -117,11 +117,11 @@ impl ServerEntry<'_> {
     fn http(
         &self,
         url: &Value,
-        kind: Option<Kind>,
-        members: &mut Members,
-    ) -> Result<(DraftTransport, Values<'_>), String> {
+        kind: Option<EntryKind>,
+        members: &mut EntryMembers,
+    ) -> Result<(DraftTransport, ServerValues<'_>), String> {
         let own = literals(&members.pairs(&["env", "envs", "environment"])?);
-        let mut values = Values::new(self.context, self.inputs, own, false);
+        let mut values = ServerValues::new(self.context, self.inputs, own, false);
         let url = inline(values.template(&text("url", url)?, None));
         let mut headers = DraftValues::new();
         for (name, value) in members.pairs(&["headers", "http_headers", "httpHeaders"])? {
@@ -143,7 +143,7 @@ impl ServerEntry<'_> {
             headers.insert("Authorization".to_owned(), value);
         }
         let transport = match kind {
-            Some(Kind::Sse) => DraftTransport::Sse { url, headers },
+            Some(EntryKind::Sse) => DraftTransport::Sse { url, headers },
             _ => DraftTransport::StreamableHttp { url, headers },
         };
         Ok((transport, values))
@@ -152,9 +152,9 @@ impl ServerEntry<'_> {
     fn stdio(
         &self,
         command: &Value,
-        members: &mut Members,
+        members: &mut EntryMembers,
         notes: &mut Vec<String>,
-    ) -> Result<(DraftTransport, Values<'_>), String> {
+    ) -> Result<(DraftTransport, ServerValues<'_>), String> {
         let mut words = match command {
             // One list with the program and its arguments.
             Value::Array(words) => texts("command", words)?,
@@ -178,7 +178,7 @@ impl ServerEntry<'_> {
         {
             *text = command_paths::with_home(text, "${userHome}");
         }
-        let mut values = Values::new(self.context, self.inputs, literals(&env), true);
+        let mut values = ServerValues::new(self.context, self.inputs, literals(&env), true);
         values.project = self.project;
         let mut variables = DraftValues::new();
         for (name, value) in &env {
@@ -271,13 +271,13 @@ fn literals(variables: &[(String, String)]) -> BTreeMap<String, String> {
         let pieces = super::placeholder::pieces(value);
         pieces
             .iter()
-            .all(|piece| matches!(piece, super::placeholder::Piece::Text(_)))
+            .all(|piece| matches!(piece, super::placeholder::TextPiece::Text(_)))
     };
     variables.iter().filter(is_literal).cloned().collect()
 }
 
 /// The value of a header or variable: to be encrypted, unless it refers to secrets.
-fn value_of(values: &mut Values<'_>, text: &str, variable: Option<&str>) -> Result<DraftValue, String> {
+fn value_of(values: &mut ServerValues<'_>, text: &str, variable: Option<&str>) -> Result<DraftValue, String> {
     let template = values.template(text, variable);
     if !SecretTemplate::is_meant_by(&template) {
         return Ok(DraftValue::Seal(template.replace("$$", "$").into()));
@@ -309,9 +309,9 @@ fn texts(member: &str, values: &[Value]) -> Result<Vec<String>, String> {
 }
 
 /// The members of an entry; each is taken out when it is read, so that the others can be named.
-struct Members(Map<String, Value>);
+struct EntryMembers(Map<String, Value>);
 
-impl Members {
+impl EntryMembers {
     fn new(value: &Value) -> Result<Self, String> {
         let object = value.as_object();
         let mut members = object
@@ -409,7 +409,7 @@ impl Members {
         is_disabled
     }
 
-    fn kind(&mut self) -> Result<Option<Kind>, String> {
+    fn kind(&mut self) -> Result<Option<EntryKind>, String> {
         let mut kind = None;
         for member in ["type", "transportType", "transport_type", "transport"] {
             let Some(given) = self.text(&[member]) else {
@@ -418,10 +418,10 @@ impl Members {
             let letters = given.chars().filter(char::is_ascii_alphanumeric);
             let word: String = letters.collect::<String>().to_ascii_lowercase();
             kind = Some(match word.as_str() {
-                "stdio" | "local" | "command" | "process" => Kind::Stdio,
+                "stdio" | "local" | "command" | "process" => EntryKind::Stdio,
                 "http" | "https" | "streamablehttp" | "streamable" | "httpstream" | "remote" | "url"
-                | "mcp" => Kind::Http,
-                "sse" | "httpsse" => Kind::Sse,
+                | "mcp" => EntryKind::Http,
+                "sse" | "httpsse" => EntryKind::Sse,
                 "builtin" | "platform" | "frontend" | "inlinepython" => {
                     return Err(format!(
                         "extensions of the type {given:?} run inside the client and cannot be imported"

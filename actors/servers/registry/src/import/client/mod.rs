@@ -31,7 +31,7 @@ use serde_json::{Map, Value};
 use troupe_protocol::server::ServerName;
 
 use super::super::error::RegistryError;
-use super::{ImportContext, Read};
+use super::{ImportContext, ParsedImport};
 use entry::ServerEntry;
 
 /// Members that contain servers, wherever they are; editors put the client's name in front, as `amp.mcpServers`.
@@ -59,7 +59,7 @@ const SERVER_MEMBERS: [&str; 10] = [
 const DEPTH_MAX: usize = 5;
 
 /// Some servers of a file.
-struct Section<'a> {
+struct FileSection<'a> {
     servers: Vec<(&'a str, &'a Value)>,
     /// The inputs that VS Code asks for.
     inputs: Option<&'a Value>,
@@ -71,14 +71,14 @@ pub(super) fn read(
     root: &Value,
     context: &ImportContext,
     folder: Option<&str>,
-) -> Result<Read, RegistryError> {
+) -> Result<ParsedImport, RegistryError> {
     let sections = sections(root);
     if sections.is_empty() {
         return Err(RegistryError::import(
             "the file contains no servers; expected {\"mcpServers\": {\"NAME\": {\"command\": …} or {\"url\": …}}}",
         ));
     }
-    let mut read = Read::default();
+    let mut read = ParsedImport::default();
     let mut known: BTreeMap<ServerName, Vec<&Value>> = BTreeMap::new();
     let variants = variants(&sections);
     let mut index = 0;
@@ -143,7 +143,7 @@ pub(super) fn read(
 }
 
 /// The different entries of each name, each with the first project that has it. An entry outside of projects has no project.
-fn variants<'a>(sections: &[Section<'a>]) -> BTreeMap<&'a str, Vec<(&'a Value, Option<&'a str>)>> {
+fn variants<'a>(sections: &[FileSection<'a>]) -> BTreeMap<&'a str, Vec<(&'a Value, Option<&'a str>)>> {
     let mut variants: BTreeMap<&str, Vec<(&Value, Option<&str>)>> = BTreeMap::new();
     for section in sections {
         for &(name, value) in &section.servers {
@@ -176,7 +176,7 @@ pub(super) fn is_server(value: &Value) -> bool {
     has_member(value) || value.get("config").is_some_and(has_member)
 }
 
-fn sections(root: &Value) -> Vec<Section<'_>> {
+fn sections(root: &Value) -> Vec<FileSection<'_>> {
     let mut found = Vec::new();
     search(root, None, None, DEPTH_MAX, &mut found);
     if !found.is_empty() {
@@ -184,7 +184,7 @@ fn sections(root: &Value) -> Vec<Section<'_>> {
     }
     // One server alone.
     if is_server(root) && name::of_server(root).is_some() {
-        found.push(Section {
+        found.push(FileSection {
             servers: vec![("", root)],
             inputs: None,
             project: None,
@@ -198,7 +198,7 @@ fn sections(root: &Value) -> Vec<Section<'_>> {
         _ => false,
     };
     if is_bare && contains_servers(root) {
-        found.push(Section {
+        found.push(FileSection {
             servers: servers_of(root),
             inputs: None,
             project: None,
@@ -213,12 +213,12 @@ fn search<'a>(
     parent: Option<&str>,
     project: Option<&'a str>,
     depth_left: usize,
-    found: &mut Vec<Section<'a>>,
+    found: &mut Vec<FileSection<'a>>,
 ) {
     let Some(object) = value.as_object() else { return };
     for (name, member) in object {
         if is_section(object, parent, name, member) {
-            found.push(Section {
+            found.push(FileSection {
                 servers: servers_of(member),
                 inputs: object.get("inputs").or_else(|| object.get("mcp.inputs")),
                 project,

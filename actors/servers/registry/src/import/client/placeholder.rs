@@ -12,7 +12,7 @@
 
 /// A part of a text.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Piece<'a> {
+pub(super) enum TextPiece<'a> {
     Text(&'a str),
     /// A reference to a secret of Troupe.
     Secret(&'a str),
@@ -21,7 +21,7 @@ pub(super) enum Piece<'a> {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Placeholder<'a> {
-    pub kind: Kind,
+    pub kind: PlaceholderKind,
     pub name: &'a str,
     pub default: Option<&'a str>,
     /// The placeholder as it is written.
@@ -29,7 +29,7 @@ pub(super) struct Placeholder<'a> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum PlaceholderKind {
     /// An environment variable, written as shells write it.
     Shell,
     /// An environment variable, written in a way that only clients understand.
@@ -66,10 +66,10 @@ const CLIENT_NAMES: [&str; 19] = [
 /// The beginning of the names of secrets that GitHub Copilot's coding agent has.
 const COPILOT_SECRET: &str = "COPILOT_MCP_";
 
-pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
+pub(super) fn pieces(text: &str) -> Vec<TextPiece<'_>> {
     if text.starts_with(COPILOT_SECRET) && is_name(text) {
-        return vec![Piece::Placeholder(Placeholder {
-            kind: Kind::Variable,
+        return vec![TextPiece::Placeholder(Placeholder {
+            kind: PlaceholderKind::Variable,
             name: text,
             default: None,
             text,
@@ -102,24 +102,24 @@ pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
             continue;
         };
         if next > start {
-            pieces.push(Piece::Text(&text[start..next]));
+            pieces.push(TextPiece::Text(&text[start..next]));
         }
         pieces.push(piece);
         start = next + length;
         at = next + length;
     }
     if start < text.len() {
-        pieces.push(Piece::Text(&text[start..]));
+        pieces.push(TextPiece::Text(&text[start..]));
     }
     pieces
 }
 
-fn names_in_lower_case(piece: &Piece<'_>) -> bool {
-    matches!(piece, Piece::Placeholder(found) if found.name.contains(|c: char| c.is_ascii_lowercase()))
+fn names_in_lower_case(piece: &TextPiece<'_>) -> bool {
+    matches!(piece, TextPiece::Placeholder(found) if found.name.contains(|c: char| c.is_ascii_lowercase()))
 }
 
 /// Reads a placeholder whose braces open before `inner_at`.
-fn braced(text: &str, inner_at: usize) -> Option<(Piece<'_>, usize)> {
+fn braced(text: &str, inner_at: usize) -> Option<(TextPiece<'_>, usize)> {
     let mut depth = 1;
     let close = text[inner_at..].char_indices().find_map(|(at, c)| {
         depth += match c {
@@ -132,10 +132,10 @@ fn braced(text: &str, inner_at: usize) -> Option<(Piece<'_>, usize)> {
     let inner = text[inner_at..close].trim();
     let whole = &text[..=close];
     if inner.starts_with("secret:") {
-        return Some((Piece::Secret(whole), whole.len()));
+        return Some((TextPiece::Secret(whole), whole.len()));
     }
     let placeholder = classify(inner, whole)?;
-    Some((Piece::Placeholder(placeholder), whole.len()))
+    Some((TextPiece::Placeholder(placeholder), whole.len()))
 }
 
 fn classify<'a>(inner: &'a str, text: &'a str) -> Option<Placeholder<'a>> {
@@ -148,24 +148,28 @@ fn classify<'a>(inner: &'a str, text: &'a str) -> Option<Placeholder<'a>> {
     // `${{ secrets.NAME }}`
     if let Some(expression) = inner.strip_prefix('{').and_then(|inner| inner.strip_suffix('}')) {
         let name = expression.trim().rsplit('.').next()?;
-        return is_name(name).then(|| placeholder(Kind::Variable, name));
+        return is_name(name).then(|| placeholder(PlaceholderKind::Variable, name));
     }
     if CLIENT_NAMES.contains(&inner) {
-        return Some(placeholder(Kind::Client, inner));
+        return Some(placeholder(PlaceholderKind::Client, inner));
     }
     match inner.split_once(':') {
-        Some(("input" | "promptString", id)) => return Some(placeholder(Kind::Input, id)),
-        Some(("env", variable)) => return variable_with_default(variable, Kind::Variable, text),
+        Some(("input" | "promptString", id)) => return Some(placeholder(PlaceholderKind::Input, id)),
+        Some(("env", variable)) => return variable_with_default(variable, PlaceholderKind::Variable, text),
         Some(("workspaceFolder" | "command" | "config" | "file", _)) => {
-            return Some(placeholder(Kind::Client, inner));
+            return Some(placeholder(PlaceholderKind::Client, inner));
         }
         _ => {}
     }
-    variable_with_default(inner, Kind::Shell, text)
+    variable_with_default(inner, PlaceholderKind::Shell, text)
 }
 
 /// `NAME`, `NAME:-default`, and the other forms that shells have.
-fn variable_with_default<'a>(inner: &'a str, kind: Kind, text: &'a str) -> Option<Placeholder<'a>> {
+fn variable_with_default<'a>(
+    inner: &'a str,
+    kind: PlaceholderKind,
+    text: &'a str,
+) -> Option<Placeholder<'a>> {
     let end = inner.find(|c: char| !is_name_character(c)).unwrap_or(inner.len());
     let (name, rest) = inner.split_at(end);
     if !is_name(name) {
@@ -192,7 +196,7 @@ fn variable_with_default<'a>(inner: &'a str, kind: Kind, text: &'a str) -> Optio
 }
 
 /// Reads `$NAME` in capitals, unless it is a part of a word.
-fn bare(text: &str, before: Option<char>) -> Option<(Piece<'_>, usize)> {
+fn bare(text: &str, before: Option<char>) -> Option<(TextPiece<'_>, usize)> {
     let after = &text[1..];
     let is_capital = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
     let length = after.find(|c: char| !is_capital(c)).unwrap_or(after.len());
@@ -203,12 +207,12 @@ fn bare(text: &str, before: Option<char>) -> Option<(Piece<'_>, usize)> {
         return None;
     }
     let placeholder = Placeholder {
-        kind: Kind::Shell,
+        kind: PlaceholderKind::Shell,
         name,
         default: None,
         text: &text[..=length],
     };
-    Some((Piece::Placeholder(placeholder), length + 1))
+    Some((TextPiece::Placeholder(placeholder), length + 1))
 }
 
 fn is_name_character(c: char) -> bool {
@@ -223,11 +227,11 @@ fn is_name(name: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn found(text: &str) -> Vec<(Kind, &str, Option<&str>)> {
+    fn found(text: &str) -> Vec<(PlaceholderKind, &str, Option<&str>)> {
         let pieces = pieces(text).into_iter();
         pieces
             .filter_map(|piece| match piece {
-                Piece::Placeholder(found) => Some((found.kind, found.name, found.default)),
+                TextPiece::Placeholder(found) => Some((found.kind, found.name, found.default)),
                 _ => None,
             })
             .collect()
@@ -236,24 +240,39 @@ mod tests {
     #[test]
     fn each_spelling_is_found() {
         for (text, kind, name, default) in [
-            ("a${TOKEN}b", Kind::Shell, "TOKEN", None),
-            ("${URL:-http://h:1/x}", Kind::Shell, "URL", Some("http://h:1/x")),
-            ("${A:-${B:-c}}", Kind::Shell, "A", Some("${B:-c}")),
-            ("Bearer $API_KEY", Kind::Shell, "API_KEY", None),
-            ("${env:TOKEN}", Kind::Variable, "TOKEN", None),
-            ("{env:TOKEN}", Kind::Variable, "TOKEN", None),
-            ("${{ secrets.TOKEN }}", Kind::Variable, "TOKEN", None),
-            ("Bearer {{TOKEN}}", Kind::Variable, "TOKEN", None),
-            ("${input:my token}", Kind::Input, "my token", None),
-            ("${workspaceFolder}/x", Kind::Client, "workspaceFolder", None),
+            ("a${TOKEN}b", PlaceholderKind::Shell, "TOKEN", None),
+            (
+                "${URL:-http://h:1/x}",
+                PlaceholderKind::Shell,
+                "URL",
+                Some("http://h:1/x"),
+            ),
+            ("${A:-${B:-c}}", PlaceholderKind::Shell, "A", Some("${B:-c}")),
+            ("Bearer $API_KEY", PlaceholderKind::Shell, "API_KEY", None),
+            ("${env:TOKEN}", PlaceholderKind::Variable, "TOKEN", None),
+            ("{env:TOKEN}", PlaceholderKind::Variable, "TOKEN", None),
+            ("${{ secrets.TOKEN }}", PlaceholderKind::Variable, "TOKEN", None),
+            ("Bearer {{TOKEN}}", PlaceholderKind::Variable, "TOKEN", None),
+            ("${input:my token}", PlaceholderKind::Input, "my token", None),
+            (
+                "${workspaceFolder}/x",
+                PlaceholderKind::Client,
+                "workspaceFolder",
+                None,
+            ),
             (
                 "${workspaceFolder:api}",
-                Kind::Client,
+                PlaceholderKind::Client,
                 "workspaceFolder:api",
                 None,
             ),
-            ("{file:~/.key}", Kind::Client, "file:~/.key", None),
-            ("COPILOT_MCP_KEY", Kind::Variable, "COPILOT_MCP_KEY", None),
+            ("{file:~/.key}", PlaceholderKind::Client, "file:~/.key", None),
+            (
+                "COPILOT_MCP_KEY",
+                PlaceholderKind::Variable,
+                "COPILOT_MCP_KEY",
+                None,
+            ),
         ] {
             assert_eq!(found(text), [(kind, name, default)], "{text}");
         }
@@ -276,6 +295,6 @@ mod tests {
         ] {
             assert_eq!(found(text), [], "{text}");
         }
-        assert_eq!(pieces("${secret:a/b}"), [Piece::Secret("${secret:a/b}")]);
+        assert_eq!(pieces("${secret:a/b}"), [TextPiece::Secret("${secret:a/b}")]);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::example::examples;
-use super::placeholder::{Kind, Piece, Placeholder, pieces};
+use super::placeholder::{Placeholder, PlaceholderKind, TextPiece, pieces};
 use crate::draft::missing::{EXAMPLE, MissingValue, escaped, own_variable};
 use crate::import::ImportContext;
 
@@ -13,7 +13,7 @@ use crate::import::ImportContext;
 const DEFAULTS_DEPTH_MAX: u32 = 4;
 
 /// The values of one server.
-pub(super) struct Values<'a> {
+pub(super) struct ServerValues<'a> {
     context: &'a ImportContext,
     inputs: Option<&'a Value>,
     /// The value of `${workspaceFolder}`.
@@ -30,7 +30,7 @@ pub(super) struct Values<'a> {
     depth: u32,
 }
 
-impl<'a> Values<'a> {
+impl<'a> ServerValues<'a> {
     pub fn new(
         context: &'a ImportContext,
         inputs: Option<&'a Value>,
@@ -55,9 +55,9 @@ impl<'a> Values<'a> {
         let mut template = String::with_capacity(text.len());
         for piece in pieces(text) {
             match piece {
-                Piece::Text(text) => self.push_text(&mut template, text, variable),
-                Piece::Secret(reference) => template.push_str(reference),
-                Piece::Placeholder(placeholder) => {
+                TextPiece::Text(text) => self.push_text(&mut template, text, variable),
+                TextPiece::Secret(reference) => template.push_str(reference),
+                TextPiece::Placeholder(placeholder) => {
                     template.push_str(&self.value(&placeholder, variable));
                 }
             }
@@ -95,7 +95,7 @@ impl<'a> Values<'a> {
             .is_some_and(|(name, _)| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-'));
         for piece in pieces(text) {
             match piece {
-                Piece::Placeholder(placeholder) if placeholder.kind == Kind::Shell => {
+                TextPiece::Placeholder(placeholder) if placeholder.kind == PlaceholderKind::Shell => {
                     template.push_str(&escaped(placeholder.text));
                     let name = placeholder.name;
                     let is_known = self.own.contains_key(name) || self.context.variables.contains_key(name);
@@ -104,10 +104,10 @@ impl<'a> Values<'a> {
                         needed.push(name.to_owned());
                     }
                 }
-                Piece::Text(text) if is_header => self.push_text(&mut template, text, None),
-                Piece::Text(text) => template.push_str(&escaped(text)),
-                Piece::Secret(reference) => template.push_str(reference),
-                Piece::Placeholder(placeholder) => template.push_str(&self.value(&placeholder, None)),
+                TextPiece::Text(text) if is_header => self.push_text(&mut template, text, None),
+                TextPiece::Text(text) => template.push_str(&escaped(text)),
+                TextPiece::Secret(reference) => template.push_str(reference),
+                TextPiece::Placeholder(placeholder) => template.push_str(&self.value(&placeholder, None)),
             }
         }
         (template, needed)
@@ -122,9 +122,9 @@ impl<'a> Values<'a> {
     fn value(&mut self, placeholder: &Placeholder<'_>, variable: Option<&str>) -> String {
         let name = placeholder.name;
         match placeholder.kind {
-            Kind::Input => self.input(name),
-            Kind::Client => self.client_value(placeholder),
-            Kind::Shell | Kind::Variable => {
+            PlaceholderKind::Input => self.input(name),
+            PlaceholderKind::Client => self.client_value(placeholder),
+            PlaceholderKind::Shell | PlaceholderKind::Variable => {
                 if variable != Some(name)
                     && let Some(own) = self.own.get(name).cloned()
                 {

@@ -6,7 +6,7 @@ use axum::{Json, extract::State};
 use serde::Deserialize;
 use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
-use troupe_policy::{Known, Policy, compares_paths_as_text, impact_of};
+use troupe_policy::{ImpactScope, Policy, compares_paths_as_text, impact_of};
 use troupe_protocol::pattern::matches;
 use troupe_protocol::{
     access::{
@@ -117,7 +117,7 @@ async fn show_access_matrix(
 
 /// The callers and servers that exist, and the servers that a rule names before they are added. Owners get their servers only,
 /// and what virtual servers offer of them.
-fn known(state: &ApiState, reader: &Principal, policy: &Policy, mut named: Vec<String>) -> Known {
+fn known(state: &ApiState, reader: &Principal, policy: &Policy, mut named: Vec<String>) -> ImpactScope {
     let registry = state.registry.view();
     let virtual_servers = state.virtual_servers.view();
     named.retain(|name| !name.contains('*') && !virtual_servers.keys().any(|known| known.as_str() == name));
@@ -134,20 +134,20 @@ fn known(state: &ApiState, reader: &Principal, policy: &Policy, mut named: Vec<S
                 own_parts.push((Arc::new(part), registry.entry(server.name.as_str()).is_some()));
             }
         }
-        return Known {
+        return ImpactScope {
             principals: policy.principals(),
             virtual_servers: own_parts,
             servers: own.owns.into_iter().collect(),
-            ..Known::default()
+            ..ImpactScope::default()
         };
     }
-    Known {
+    ImpactScope {
         principals: policy.principals(),
         servers: enabled.chain(named).chain([BUILTIN_SERVER.to_owned()]).collect(),
         virtual_servers: virtual_servers
             .map(|server| (Arc::clone(server), registry.entry(server.name.as_str()).is_some()))
             .collect(),
-        ..Known::default()
+        ..ImpactScope::default()
     }
 }
 

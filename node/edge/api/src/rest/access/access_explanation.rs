@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::{Json, extract::State};
 use serde_json::{Value, value::to_raw_value};
 use troupe_edge::{ApiError, ApiJson, ApiResult};
-use troupe_policy::{Action, Arguments, Caller, Policy, Reason, arguments_read_by};
+use troupe_policy::{Action, Arguments, Caller, DecisionReason, Policy, arguments_read_by};
 use troupe_protocol::condition::may_have_argument;
 use troupe_protocol::text::nearest;
 use troupe_protocol::{
@@ -139,7 +139,7 @@ async fn explained(
     }
     let mut closed_by = Vec::new();
     match decision.reason {
-        Reason::Asks => {
+        DecisionReason::Asks => {
             let asking = policy
                 .asking_rules(&caller, server.as_str(), &action)
                 .map(|rule| {
@@ -153,7 +153,7 @@ async fn explained(
                 reason = format!("{reason}. All of these must approve: {}", asking.join(", and "));
             }
         }
-        Reason::NotAllowed => {
+        DecisionReason::NotAllowed => {
             closed_by = policy.closing_rules(caller.via(), server.as_str());
             let ids: Vec<String> = closed_by.iter().map(|rule| rule.id.to_string()).collect();
             reason = format!(
@@ -161,7 +161,7 @@ async fn explained(
                 ids.join(", ")
             );
         }
-        Reason::ClosedByDefault => {
+        DecisionReason::ClosedByDefault => {
             let name = principal.virtual_server().unwrap_or(server);
             reason = format!(
                 "{reason} (`troupe access default`). To open the server, run `troupe access allow CALLERS {name}`"
@@ -255,7 +255,8 @@ fn differing(
         let decision = policy.decide(&caller, server.as_str(), action);
         let refusal = refusal_at_entry(state, &caller, server);
         let allowed = decision.allowed && refusal.is_none();
-        let is_asked_alike = (decision.reason == Reason::Asks) == (usual.reason == Reason::Asks);
+        let is_asked_alike =
+            (decision.reason == DecisionReason::Asks) == (usual.reason == DecisionReason::Asks);
         if allowed != usual.allowed || (allowed && !is_asked_alike) {
             found.push(CredentialDecision {
                 name: principal.name,

@@ -24,7 +24,7 @@ use url::form_urlencoded;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::servers::logins::Callback;
+use crate::rest::servers::logins::LoginCallback;
 use crate::state::ApiState;
 
 /// Paths at which a sign-in begins and ends. Authorization servers must know the latter.
@@ -34,7 +34,7 @@ pub const CALLBACK_PATH: &str = "/api/v1/login/account/callback";
 const BEGUN_AGE_S: u64 = 600;
 
 /// The cookies of a sign-in at the public address.
-struct Cookies {
+struct SignInCookies {
     /// Name of the cookie for a sign-in in progress. Its prefix keeps other hosts from setting it (RFC 6265bis, section 4.1.3).
     begun: &'static str,
     scope: CookieScope,
@@ -44,7 +44,7 @@ struct Cookies {
 const BEGUN_SAME_SITE: &str = "SameSite=Lax";
 const SESSION_SAME_SITE: &str = "SameSite=Strict";
 
-impl Cookies {
+impl SignInCookies {
     fn of(state: &ApiState) -> Self {
         let scope = state.address.public_cookie_scope();
         let begun = match (scope.is_secure, scope.path.as_str()) {
@@ -99,7 +99,7 @@ async fn login_options(State(state): State<ApiState>) -> Json<LoginOptions> {
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
-struct Beginning {
+struct SignInQuery {
     /// `true`: the person chooses an account, even if the browser is already signed in at the authorization server.
     #[serde(default)]
     anew: bool,
@@ -110,13 +110,13 @@ struct Beginning {
 
 /// Redirects a browser to the authorization server.
 #[utoipa::path(
-    get, path = "/api/v1/login/account", tag = "session", params(Beginning), security(()),
+    get, path = "/api/v1/login/account", tag = "session", params(SignInQuery), security(()),
     responses((status = 303, description = "redirects to the authorization server, or to the UI if account sign-in is unavailable"))
 )]
 async fn begin_sign_in(
     State(state): State<ApiState>,
     from: Option<Extension<ConnectInfo<SocketAddr>>>,
-    ApiQuery(beginning): ApiQuery<Beginning>,
+    ApiQuery(beginning): ApiQuery<SignInQuery>,
 ) -> ApiResult<Response> {
     if state.issuers.is_empty() {
         return Err(no_accounts());
@@ -126,7 +126,7 @@ async fn begin_sign_in(
         .begin_sign_in(beginning.issuer.as_deref(), beginning.anew);
     Ok(match begun.await {
         Ok(SignIn { url, kept }) => {
-            let cookies = Cookies::of(&state);
+            let cookies = SignInCookies::of(&state);
             let kept = cookies.set_begun(&kept, BEGUN_AGE_S);
             let to = Redirect::to(url.as_str());
             (AppendHeaders([(header::SET_COOKIE, kept)]), to).into_response()
@@ -148,16 +148,16 @@ fn back_refused(state: &ApiState, code: &str) -> Redirect {
 
 /// Completes a sign-in through the authorization server and sets the session cookie.
 #[utoipa::path(
-    get, path = "/api/v1/login/account/callback", tag = "session", params(Callback), security(()),
+    get, path = "/api/v1/login/account/callback", tag = "session", params(LoginCallback), security(()),
     responses((status = 303, description = "redirects to the UI, signed in or with an error code"))
 )]
 async fn complete_sign_in(
     State(state): State<ApiState>,
     from: Option<Extension<ConnectInfo<SocketAddr>>>,
     headers: HeaderMap,
-    ApiQuery(callback): ApiQuery<Callback>,
+    ApiQuery(callback): ApiQuery<LoginCallback>,
 ) -> Response {
-    let cookies = Cookies::of(&state);
+    let cookies = SignInCookies::of(&state);
     let Some(kept) = cookie(&headers, cookies.begun) else {
         // Any link can lead a browser here, so this does not count as a failed sign-in.
         return back_refused(&state, &Code::LoginFailed.to_string()).into_response();
@@ -191,7 +191,11 @@ async fn complete_sign_in(
     }
 }
 
-async fn signed_in(state: &ApiState, kept: &str, callback: Callback) -> ApiResult<(Principal, SecretString)> {
+async fn signed_in(
+    state: &ApiState,
+    kept: &str,
+    callback: LoginCallback,
+) -> ApiResult<(Principal, SecretString)> {
     if state.issuers.is_empty() {
         return Err(no_accounts());
     }

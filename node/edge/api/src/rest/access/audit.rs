@@ -13,7 +13,7 @@ use troupe_runtime::Deadline;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::everywhere::{self, Scope, as_it_is, located};
+use crate::everywhere::{self, RequestScope, as_it_is, located};
 use crate::state::ApiState;
 
 /// Longest wait for entries that are being written. Shorter than the time that other nodes wait for the response.
@@ -37,7 +37,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 async fn list_audit(
     State(state): State<ApiState>,
     caller: Caller,
-    scope: Scope,
+    scope: RequestScope,
     ApiQuery(query): ApiQuery<AuditQuery>,
 ) -> ApiResult<Json<AuditPage>> {
     let limit = query.limit.unwrap_or(PAGE_ITEMS_DEFAULT) as usize;

@@ -15,7 +15,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::state::ApiState;
 
 /// For each name under which calls are counted: the clients that have or had it. The calls belong to the first.
-type Holders = BTreeMap<String, Vec<RuleCaller>>;
+type ClientHolders = BTreeMap<String, Vec<RuleCaller>>;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(show_client_summary))
@@ -61,7 +61,7 @@ pub(crate) fn counted_as(state: &ApiState, client: &RuleCaller) -> Vec<String> {
     names_of(&holders(state), client)
 }
 
-fn names_of(holders: &Holders, client: &RuleCaller) -> Vec<String> {
+fn names_of(holders: &ClientHolders, client: &RuleCaller) -> Vec<String> {
     let own = holders.iter().filter(|(_, all)| all.first() == Some(client));
     own.map(|(name, _)| name.clone()).collect()
 }
@@ -73,8 +73,8 @@ fn holder_of(key: &str, user: Option<&str>) -> RuleCaller {
     }
 }
 
-fn holders(state: &ApiState) -> Holders {
-    let mut holders = Holders::new();
+fn holders(state: &ApiState) -> ClientHolders {
+    let mut holders = ClientHolders::new();
     let keys = state.access.list().into_iter().map(|key| (key.name, key.user));
     let revoked = state.access.revoked_keys().into_iter();
     for (name, user) in keys.chain(revoked.map(|key| (key.name, key.user))) {
@@ -102,7 +102,7 @@ fn account_name(user: &str) -> String {
 }
 
 /// The user with this name, or else the holder of the key or account.
-fn client_named(asked: &str, holders: &Holders, users: &[User]) -> Option<RuleCaller> {
+fn client_named(asked: &str, holders: &ClientHolders, users: &[User]) -> Option<RuleCaller> {
     let user = RuleCaller::User(plain_name(asked).to_owned());
     if asked.starts_with("user:") || users.iter().any(|user| user.name == asked) {
         return Some(user);

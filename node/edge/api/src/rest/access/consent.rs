@@ -20,7 +20,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::access_explanation::TOOLS_TIMEOUT;
 use super::keys::{check_evasion, judges_only_key_roles};
-use crate::oauth::authorization::{Authorization, Kind};
+use crate::oauth::authorization::{AuthorizationRequest, OAuthErrorKind};
 use crate::state::ApiState;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
@@ -41,13 +41,13 @@ async fn check_consent(
     ApiJson(request): ApiJson<ConsentRequest>,
 ) -> ApiResult<Json<Consent>> {
     check_own_page(&state, &caller, &headers)?;
-    let authorization = Authorization::read(&state, &headers, &request.query).await?;
+    let authorization = AuthorizationRequest::read(&state, &headers, &request.query).await?;
     let servers = match authorization.terms(&state) {
         Ok((grant, terms)) => {
             let new = new_grant(&state, &caller, grant, request)?;
             match check_person(&state, &caller, &new).await {
                 Ok(key) => Ok(reached_servers(&state, &new.grant, key, &terms).await),
-                Err(error) => Err(Kind::AccessDenied.because(error.to_string())),
+                Err(error) => Err(OAuthErrorKind::AccessDenied.because(error.to_string())),
             }
         }
         Err(error) => Err(error),
@@ -68,11 +68,11 @@ async fn answer_consent(
     ApiJson(request): ApiJson<ConsentRequest>,
 ) -> ApiResult<Json<ConsentAnswer>> {
     check_own_page(&state, &caller, &headers)?;
-    let authorization = Authorization::read(&state, &headers, &request.query).await?;
+    let authorization = AuthorizationRequest::read(&state, &headers, &request.query).await?;
     let terms = if request.is_approved {
         authorization.terms(&state)
     } else {
-        Err(Kind::AccessDenied.because("the user declined the request"))
+        Err(OAuthErrorKind::AccessDenied.because("the user declined the request"))
     };
     let redirect_url = match terms {
         Ok((grant, terms)) => {

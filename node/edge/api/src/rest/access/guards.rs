@@ -16,7 +16,7 @@ use troupe_protocol::{
     server::ServerName,
 };
 use troupe_runtime::Deadline;
-use troupe_setup::kinds::{Guards, ObjectError};
+use troupe_setup::kinds::{GuardKind, ObjectError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -74,7 +74,7 @@ async fn set_with_baseline(
     definition: &GuardDefinition,
     by: &str,
 ) -> Result<Guard, ObjectError> {
-    let prepared = state.setups.prepare::<Guards>(name, definition, by).await?;
+    let prepared = state.setups.prepare::<GuardKind>(name, definition, by).await?;
     state
         .guards
         .check_secret(definition)
@@ -149,7 +149,7 @@ async fn remove_guard(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "guard.remove", &name);
-    let removed = state.setups.remove::<Guards>(&name).await;
+    let removed = state.setups.remove::<GuardKind>(&name).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

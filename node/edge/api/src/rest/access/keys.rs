@@ -17,7 +17,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::servers::server_accounts;
 use crate::state::ApiState;
-use crate::status::findings::Cautions;
+use crate::status::findings::ChangeWarnings;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -77,7 +77,7 @@ async fn create_key(
     let caution = info.sponsor.map(|_| "this key stops when the person who made it leaves, until an administrator runs `troupe key take-over`".to_owned());
     Ok((
         StatusCode::CREATED,
-        Extension(Cautions(Vec::from_iter(caution))),
+        Extension(ChangeWarnings(Vec::from_iter(caution))),
         Json(CreatedKey {
             info,
             key: key.expose_secret().to_owned(),
@@ -137,7 +137,7 @@ async fn revoke_key(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(id): ApiPath<String>,
-) -> ApiResult<(Extension<Cautions>, StatusCode)> {
+) -> ApiResult<(Extension<ChangeWarnings>, StatusCode)> {
     let key = key_id(&id)?;
     let keys_before = state.access.keys_for(&caller.principal);
     let known = state.access.keys_for(&caller.principal).into_iter();
@@ -155,7 +155,7 @@ async fn revoke_key(
     let cautions = connected_with(&state, &revoked?, keys_before);
     // The accounts of a key without a user.
     server_accounts::remove(&state, |secret| is_secret_of_owner(secret, &key.to_string())).await?;
-    Ok((Extension(Cautions(cautions)), StatusCode::NO_CONTENT))
+    Ok((Extension(ChangeWarnings(cautions)), StatusCode::NO_CONTENT))
 }
 
 /// Names the clients to which a browser with this key has consented.

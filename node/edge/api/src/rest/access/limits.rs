@@ -9,7 +9,7 @@ use troupe_protocol::{
     known_fields::KnownFields,
     limits::{CallerLimit, Limit, LimitDefinition, ListedLimit},
 };
-use troupe_setup::kinds::Limits;
+use troupe_setup::kinds::LimitKind;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::access_explanation::named;
@@ -117,7 +117,7 @@ async fn set_limit(
     let audited = state.auditing(&caller, "limit.set", &name);
     let set = state
         .setups
-        .set::<Limits>(&name, &definition, &caller.principal.name)
+        .set::<LimitKind>(&name, &definition, &caller.principal.name)
         .await;
     audited.ended(&set);
     Ok(Json(set?))
@@ -134,7 +134,7 @@ async fn remove_limit(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "limit.remove", &name);
-    let removed = state.setups.remove::<Limits>(&name).await;
+    let removed = state.setups.remove::<LimitKind>(&name).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

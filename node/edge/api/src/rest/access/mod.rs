@@ -33,11 +33,11 @@ use troupe_protocol::{
 };
 use troupe_registry::RegistryError;
 use troupe_runtime::clock;
-use troupe_setup::references::{Refers, Target};
+use troupe_setup::references::{HasReferences, ReferenceTarget};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
-use crate::status::{findings::Cautions, setup::override_warning, sponsored_keys};
+use crate::status::{findings::ChangeWarnings, setup::override_warning, sponsored_keys};
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -112,7 +112,7 @@ async fn change_user(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
     ApiJson(patch): ApiJson<UserPatch>,
-) -> ApiResult<(Extension<Cautions>, Json<User>)> {
+) -> ApiResult<(Extension<ChangeWarnings>, Json<User>)> {
     let action = match patch.is_deactivated {
         Some(true) => "user.deactivate",
         Some(false) => "user.activate",
@@ -135,7 +135,7 @@ async fn change_user(
             }
         }
     }
-    Ok((Extension(Cautions(cautions)), Json(user)))
+    Ok((Extension(ChangeWarnings(cautions)), Json(user)))
 }
 
 /// The user with this name, if SCIM manages the user.
@@ -153,7 +153,7 @@ async fn remove_user(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(name): ApiPath<String>,
-) -> ApiResult<(Extension<Cautions>, StatusCode)> {
+) -> ApiResult<(Extension<ChangeWarnings>, StatusCode)> {
     let caution = provisioned_user(&state, &name).map(|_| {
         format!("the identity provider manages the user `{name}`, and can create the user again; unassign the person there")
     });
@@ -165,7 +165,7 @@ async fn remove_user(
     cautions.extend(caution);
     state.setups.set_user_aside(&removed).await?;
     state.vault.refresh().await;
-    Ok((Extension(Cautions(cautions)), StatusCode::NO_CONTENT))
+    Ok((Extension(ChangeWarnings(cautions)), StatusCode::NO_CONTENT))
 }
 
 /// Creates a link that signs the user in once. Earlier links of the user stop working.
@@ -201,7 +201,7 @@ async fn link_account(
     ApiJson(NewLinkedAccount { account }): ApiJson<NewLinkedAccount>,
 ) -> ApiResult<Json<User>> {
     let audited = state.auditing(&caller, "user.link", &format!("{name} ({account})"));
-    let limits = limits_with(&state, Target::Account, &account);
+    let limits = limits_with(&state, ReferenceTarget::Account, &account);
     let linked = if limits.is_empty() {
         state.access.link_account(&name, &account).await
     } else {
@@ -279,7 +279,7 @@ async fn remove_group(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "group.remove", &name);
-    let limits = limits_with(&state, Target::Group, &name);
+    let limits = limits_with(&state, ReferenceTarget::Group, &name);
     let removed = if limits.is_empty() {
         state.access.remove_group(&name).await
     } else {
@@ -291,7 +291,7 @@ async fn remove_group(
 }
 
 /// The limits that name this caller, as an error lists them.
-pub(crate) fn limits_with(state: &ApiState, target: Target, name: &str) -> Vec<String> {
+pub(crate) fn limits_with(state: &ApiState, target: ReferenceTarget, name: &str) -> Vec<String> {
     let limits = state.limits.list().into_iter();
     let meant = limits.filter(|limit| limit.definition.refers_to(target, name));
     meant.map(|limit| format!("limit {}", limit.name)).collect()

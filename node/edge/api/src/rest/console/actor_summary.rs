@@ -12,7 +12,7 @@ use troupe_protocol::{
 use utoipa::IntoParams;
 
 use super::actor_work::{describe, sort, work_of};
-use crate::everywhere::{Scope, as_it_is, located};
+use crate::everywhere::{RequestScope, as_it_is, located};
 use crate::state::ApiState;
 
 const ACTORS_MAX: usize = 50;
@@ -39,7 +39,7 @@ pub(super) struct ActorQuery {
 pub(super) async fn summarise_actors(
     State(state): State<ApiState>,
     caller: Caller,
-    scope: Scope,
+    scope: RequestScope,
     ApiQuery(query): ApiQuery<ActorQuery>,
 ) -> Json<ActorSummary> {
     let others = scope.ask_others::<ActorSummary>(&state, &caller, as_it_is).await;

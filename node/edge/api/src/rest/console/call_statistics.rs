@@ -14,7 +14,7 @@ use troupe_protocol::{
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::everywhere::{Scope, as_it_is, joined};
+use crate::everywhere::{RequestScope, as_it_is, joined};
 use crate::state::ApiState;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
@@ -30,7 +30,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 async fn list_call_statistics(
     State(state): State<ApiState>,
     caller: Caller,
-    scope: Scope,
+    scope: RequestScope,
 ) -> Json<Page<CallStatistics>> {
     let here = statistics(state.node_id, &state.upstreams.gate().meter().figures());
     let others = scope.ask_others(&state, &caller, as_it_is).await;

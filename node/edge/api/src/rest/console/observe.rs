@@ -16,7 +16,7 @@ use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::actor_work::{describe, sort, when_suspended};
-use crate::everywhere::{self, Located, Scope, as_it_is, joined, located, whole_list};
+use crate::everywhere::{self, Located, RequestScope, as_it_is, joined, located, whole_list};
 use crate::state::ApiState;
 
 /// Timeout for the state of an actor. After it, the last known state is shown.
@@ -41,7 +41,11 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     params(("node" = Option<String>, Query, description = "name or ID of a member, or all (default)")),
     responses((status = 200, body = Page<ActorReport>))
 )]
-async fn list_actors(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<Page<ActorReport>> {
+async fn list_actors(
+    State(state): State<ApiState>,
+    caller: Caller,
+    scope: RequestScope,
+) -> Json<Page<ActorReport>> {
     let here = located(state.system.directory().reports(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
     let mut page = joined(here, others);
@@ -56,7 +60,11 @@ async fn list_actors(State(state): State<ApiState>, caller: Caller, scope: Scope
     params(("node" = Option<String>, Query, description = "name or ID of a member, or all (default)")),
     responses((status = 200, body = Page<ActorTree>))
 )]
-async fn actor_tree(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<Page<ActorTree>> {
+async fn actor_tree(
+    State(state): State<ApiState>,
+    caller: Caller,
+    scope: RequestScope,
+) -> Json<Page<ActorTree>> {
     let mut reports = located(state.system.directory().reports(), state.node_id);
     describe(&state, &mut reports).await;
     let here = ActorTree::from_reports(reports);
@@ -173,7 +181,7 @@ fn unknown_actor(id: &str) -> ApiError {
 async fn list_traces(
     State(state): State<ApiState>,
     caller: Caller,
-    scope: Scope,
+    scope: RequestScope,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<TraceSummary>> {
     let here = located(state.system.traces().latest(TRACES_MAX), state.node_id);
@@ -204,7 +212,7 @@ async fn list_traces(
 async fn show_trace(
     State(state): State<ApiState>,
     caller: Caller,
-    scope: Scope,
+    scope: RequestScope,
     ApiPath(id): ApiPath<String>,
 ) -> ApiResult<Json<Trace>> {
     let others = scope.ask_others::<Trace>(&state, &caller, as_it_is).await;
@@ -239,7 +247,11 @@ fn with_spans(trace: Trace, change: impl Fn(Span) -> Span) -> Trace {
     params(("node" = Option<String>, Query, description = "name or ID of a member, or all (default)")),
     responses((status = 200, body = DeadLetters))
 )]
-async fn list_dead_letters(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<DeadLetters> {
+async fn list_dead_letters(
+    State(state): State<ApiState>,
+    caller: Caller,
+    scope: RequestScope,
+) -> Json<DeadLetters> {
     let mut here = state.system.dead_letters().read();
     here.items = located(here.items, state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;

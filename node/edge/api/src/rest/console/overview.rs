@@ -12,7 +12,7 @@ use troupe_protocol::{
 
 use super::root_causes::without_effects;
 use crate::disk::DiskSpace;
-use crate::everywhere::{Scope, as_it_is};
+use crate::everywhere::{RequestScope, as_it_is};
 use crate::metrics::process;
 use crate::state::ApiState;
 use crate::status;
@@ -31,7 +31,7 @@ const WARNINGS_MAX: usize = 100;
 pub(super) async fn show_overview(
     State(state): State<ApiState>,
     caller: Caller,
-    scope: Scope,
+    scope: RequestScope,
 ) -> Json<Overview> {
     let others = scope.ask_others::<Overview>(&state, &caller, as_it_is).await;
     let mut overview = Overview::default();
@@ -72,7 +72,7 @@ pub(super) async fn show_overview(
         }
     }));
     overview.nodes.sort_by(|a, b| a.name.cmp(&b.name));
-    if matches!(scope, Scope::Everywhere { .. }) {
+    if matches!(scope, RequestScope::Everywhere { .. }) {
         let shared = shared_warnings(&state, &state.cluster.status().await).await;
         overview.warnings.extend(shared.into_iter().map(Attention::from));
         overview.warnings.extend(status::call_warnings(&state).await);

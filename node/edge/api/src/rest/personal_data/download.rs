@@ -28,7 +28,7 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(download_own_data))
 }
 
-enum Part {
+enum DownloadPart {
     User(serde_json::Value),
     /// With the position of its owner.
     Chat(ConversationId, usize),
@@ -71,7 +71,7 @@ async fn download_own_data(State(state): State<ApiState>, caller: Caller) -> Api
 }
 
 /// The owners of the chats, and the parts of the archive.
-fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, Vec<Part>)> {
+fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, Vec<DownloadPart>)> {
     let policy = state.access.policy().load_full();
     let user = policy.caller(principal).user().cloned();
     let mut keys = state.access.list();
@@ -85,31 +85,31 @@ fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, V
     }
     let instructions = state.conversations.instructions(principal)?.text;
     let about = json!({ "user": user, "keys": keys, "instructions": instructions });
-    let mut parts = vec![Part::User(about)];
+    let mut parts = vec![DownloadPart::User(about)];
     let mut identities: Vec<String> = principal.linked.iter().map(|user| user.identity()).collect();
     for (position, owner) in owners.iter().enumerate() {
         identities.push(owner.identity());
         for chat in state.conversations.all_of(owner)? {
-            parts.push(Part::Chat(chat, position));
+            parts.push(DownloadPart::Chat(chat, position));
         }
     }
     let mut documents = given_by(&state.store, &identities)?;
     documents.retain(|id| !state.documents.is_withdrawn(*id, principal));
-    parts.extend(documents.into_iter().map(Part::Document));
-    parts.push(Part::End);
+    parts.extend(documents.into_iter().map(DownloadPart::Document));
+    parts.push(DownloadPart::End);
     Ok((owners, parts))
 }
 
 /// Empty for what was deleted meanwhile. An error breaks the download off, so that it never looks complete.
-async fn pack(state: &ApiState, owners: &[Principal], part: Part) -> io::Result<Bytes> {
+async fn pack(state: &ApiState, owners: &[Principal], part: DownloadPart) -> io::Result<Bytes> {
     match part {
-        Part::User(about) => entry("user.json", &serde_json::to_vec_pretty(&about)?),
-        Part::Chat(id, owner) => match state.conversations.get(id, &owners[owner]).await {
+        DownloadPart::User(about) => entry("user.json", &serde_json::to_vec_pretty(&about)?),
+        DownloadPart::Chat(id, owner) => match state.conversations.get(id, &owners[owner]).await {
             Ok(chat) => entry(&format!("chats/{id}.json"), &serde_json::to_vec_pretty(&chat)?),
             Err(ConversationError::NotFound(_)) => Ok(Bytes::new()),
             Err(error) => Err(io::Error::other(error.to_string())),
         },
-        Part::Document(id) => match state.documents.file_of_any(id).await {
+        DownloadPart::Document(id) => match state.documents.file_of_any(id).await {
             Ok((document, file)) => {
                 let name = document.name.replace(['/', '\\'], "_");
                 entry(&format!("documents/{id}-{name}"), &file)
@@ -117,7 +117,7 @@ async fn pack(state: &ApiState, owners: &[Principal], part: Part) -> io::Result<
             Err(DocumentError::NotFound(_)) => Ok(Bytes::new()),
             Err(error) => Err(io::Error::other(error.to_string())),
         },
-        Part::End => Ok(Bytes::from_static(END)),
+        DownloadPart::End => Ok(Bytes::from_static(END)),
     }
 }
 

@@ -6,7 +6,7 @@ use troupe_protocol::access::ErasedUser;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
-use crate::status::{findings::Cautions, sponsored_keys};
+use crate::status::{findings::ChangeWarnings, sponsored_keys};
 
 /// The path of erasures, which take as long as the user's data requires.
 pub const ERASURE_PATH: &str = "/api/v1/users/{name}/erasure";
@@ -26,12 +26,12 @@ async fn erase_user(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(name): ApiPath<String>,
-) -> ApiResult<(Extension<Cautions>, Json<ErasedUser>)> {
+) -> ApiResult<(Extension<ChangeWarnings>, Json<ErasedUser>)> {
     let subject = state.removals.subject(&name).await?;
     let users = subject.erasure.users();
     let audited = state.auditing(&caller, "person.erase", &subject.erasure.pseudonym());
     let erased = state.removals.erase(subject).await;
     audited.ended(&erased);
-    let cautions = Cautions(sponsored_keys::cautions(&state, &users));
+    let cautions = ChangeWarnings(sponsored_keys::cautions(&state, &users));
     Ok((Extension(cautions), Json(erased?)))
 }

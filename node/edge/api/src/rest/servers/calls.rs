@@ -21,7 +21,7 @@ use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::offers::error_of_server;
-use crate::everywhere::{self, Scope, as_it_is, located};
+use crate::everywhere::{self, RequestScope, as_it_is, located};
 use crate::state::ApiState;
 
 /// How long a request for a long call waits for its end.
@@ -46,13 +46,13 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 async fn list_calls(
     State(state): State<ApiState>,
     caller: Caller,
-    scope: Scope,
+    scope: RequestScope,
 ) -> ApiResult<Json<Page<CallInFlight>>> {
     let here = located(state.upstreams.calls(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
     let mut page = everywhere::calls(here, others);
     let viewer = state.viewer(&caller.principal);
-    if matches!(scope, Scope::Everywhere { .. }) {
+    if matches!(scope, RequestScope::Everywhere { .. }) {
         add_long_calls(&mut page.items, state.upstreams.long_calls(None).await?);
         page.total = page.items.len() as u64;
     }

@@ -23,9 +23,9 @@ use troupe_protocol::{
         },
     },
 };
-use troupe_registry::proposal::Entered;
+use troupe_registry::proposal::EnteredValues;
 use troupe_runtime::Deadline;
-use troupe_setup::kinds::{Catalogs, ObjectError};
+use troupe_setup::kinds::{CatalogKind, ObjectError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::servers;
@@ -81,7 +81,7 @@ async fn add_catalog(
     DocumentJson(new): DocumentJson<NewCatalog>,
 ) -> ApiResult<Json<Catalog>> {
     let audited = state.auditing(&caller, "catalog.add", name.as_str());
-    let added = match state.setups.check_room::<Catalogs>(name.as_str()) {
+    let added = match state.setups.check_room::<CatalogKind>(name.as_str()) {
         Ok(()) => state.catalogs.add(&name, new).await.map_err(ObjectError::of),
         Err(full) => Err(full),
     };
@@ -116,7 +116,7 @@ async fn remove_catalog(
     ApiPath(name): ApiPath<ServerName>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "catalog.remove", name.as_str());
-    let removed = state.setups.remove::<Catalogs>(name.as_str()).await;
+    let removed = state.setups.remove::<CatalogKind>(name.as_str()).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)
@@ -189,7 +189,7 @@ async fn install_entry(
     let name = installed?;
     servers::forget_former(&state, &name).await?;
     let mut detail = servers::detail_of(&state, &name, &caller).await?;
-    let entered = Entered::new(&request.values, &request.env, &request.args);
+    let entered = EnteredValues::new(&request.values, &request.env, &request.args);
     detail.proposed_permissions = state
         .catalogs
         .proposal(entered, detail.operation.sandbox.as_ref())

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use troupe_adapters::grpc;
-use troupe_adapters::openapi::{self, DocumentError, Documents, Fetching};
+use troupe_adapters::openapi::{self, DescriptionStore, DocumentError, FetchOptions};
 use troupe_edge::ApiResult;
 use troupe_protocol::{
     access::SecretTemplate,
@@ -94,7 +94,7 @@ async fn fetching(
     state: &ApiState,
     templates: BTreeMap<String, Option<SecretTemplate>>,
     ca_certificate: Option<String>,
-) -> Fetching {
+) -> FetchOptions {
     let is_shared = |template: &SecretTemplate| {
         template
             .secrets()
@@ -112,7 +112,7 @@ async fn fetching(
             headers.insert(name, value);
         }
     }
-    Fetching {
+    FetchOptions {
         headers,
         ca_certificate: ca_certificate.filter(|pem| !pem.is_empty()),
         is_offline: false,
@@ -120,7 +120,7 @@ async fn fetching(
 }
 
 async fn stored(state: &ApiState, name: &ServerName, digest: String) -> Result<String, DocumentError> {
-    let documents = Documents::new(&state.store);
+    let documents = DescriptionStore::new(&state.store);
     let name = name.clone();
     let reading = blocking(move || documents.get(&name, &digest));
     reading.await.unwrap_or(Err(DocumentError::Internal))

@@ -135,7 +135,7 @@ async fn describe_client(State(state): State<ApiState>, headers: HeaderMap) -> J
 /// The parameters with which an authorization server redirects back.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct Callback {
+pub(crate) struct LoginCallback {
     /// The `state` of the login.
     #[serde(default)]
     pub state: String,
@@ -150,7 +150,7 @@ pub(crate) struct Callback {
     error_description: Option<String>,
 }
 
-impl Callback {
+impl LoginCallback {
     /// The error in short form, if there is one.
     pub fn refusal(&self) -> Option<String> {
         let error = self.error.as_deref()?;
@@ -183,7 +183,7 @@ impl Callback {
 
 /// Completes an OAuth login. The authorization server redirects the browser here.
 #[utoipa::path(
-    get, path = "/api/v1/oauth/callback", tag = "servers", params(Callback), security(()),
+    get, path = "/api/v1/oauth/callback", tag = "servers", params(LoginCallback), security(()),
     responses((status = 200, description = "an HTML page for the user"))
 )]
 async fn complete_login(
@@ -191,7 +191,7 @@ async fn complete_login(
     from_node: Option<Extension<FromNode>>,
     uri: Uri,
     headers: HeaderMap,
-    ApiQuery(callback): ApiQuery<Callback>,
+    ApiQuery(callback): ApiQuery<LoginCallback>,
 ) -> Response {
     let is_forwarded = from_node.is_some();
     let shared = node_in(&callback.state);

@@ -21,7 +21,7 @@ use axum::{
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use serde::Deserialize;
 use troupe_edge::extract::DocumentJson;
-use troupe_edge::state::Missing;
+use troupe_edge::state::MissingReason;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_outbound::{ConnectOptions, EraPolicy};
 use troupe_protocol::{
@@ -33,7 +33,7 @@ use troupe_protocol::{
         ServerName, ServerPage, ServerPatch, ServerQuery, ServerSummary, Sharing,
     },
 };
-use troupe_registry::proposal::Entered;
+use troupe_registry::proposal::EnteredValues;
 use troupe_registry::{ImportContext, RegistryError, account_origin, changed_sandbox, transport_to_test};
 use troupe_runtime::Deadline;
 use utoipa::{IntoParams, ToSchema};
@@ -124,9 +124,9 @@ async fn register_server(
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
 }
 
-fn entered_in(new: &NewServer) -> Entered {
+fn entered_in(new: &NewServer) -> EnteredValues {
     let command = new.command.as_deref().unwrap_or_default();
-    Entered::of_command(command, &new.args, new.cwd.as_deref(), new.env.clone())
+    EnteredValues::of_command(command, &new.args, new.cwd.as_deref(), new.env.clone())
 }
 
 /// Removes the owners of a former server of this name, if its removal was interrupted.
@@ -190,7 +190,7 @@ fn import_context(state: &ApiState, headers: &HeaderMap) -> ImportContext {
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct Reading {
+struct ConsistencyQuery {
     /// `local` (default): return the state that this node knows. `linearizable`: first wait until this node has all
     /// changes that any node acknowledged before the request.
     #[param(inline)]
@@ -209,14 +209,14 @@ enum Consistency {
 /// Returns the details of one server. Only administrators see the server's arguments, environment, headers and complete
 /// URL.
 #[utoipa::path(
-    get, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path), Reading),
+    get, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path), ConsistencyQuery),
     responses((status = 200, body = ServerDetail))
 )]
 async fn show_server(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(name): ApiPath<String>,
-    ApiQuery(reading): ApiQuery<Reading>,
+    ApiQuery(reading): ApiQuery<ConsistencyQuery>,
 ) -> ApiResult<Json<ServerDetail>> {
     if reading.consistency == Consistency::Linearizable {
         state.registry.linearized_view(state.work_deadline()).await?;
@@ -295,8 +295,8 @@ pub async fn reachable(state: &ApiState, name: &str) -> ApiResult<ServerName> {
     let is_known = || slug.is_builtin() || state.registry.view().get(slug.as_str()).is_some();
     match state.find(|| is_known().then_some(())).await {
         Ok(()) => Ok(slug),
-        Err(Missing::Unknown) => Err(not_found().into()),
-        Err(Missing::NotReadYet) => {
+        Err(MissingReason::Unknown) => Err(not_found().into()),
+        Err(MissingReason::NotReadYet) => {
             let detail = "this node has just started and has not read all servers yet; retry";
             Err(ApiError::new(Code::PlacedElsewhere, detail))
         }

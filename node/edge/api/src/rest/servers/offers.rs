@@ -6,7 +6,7 @@ use axum::{Json, extract::State};
 use serde::{Deserialize, Serialize};
 use serde_json::{json, value::RawValue};
 use tokio::time::Instant;
-use troupe_calls::{Answer, Client, ClientRequest, Endpoint};
+use troupe_calls::{ClientRequest, GatewayResponse, McpClient, McpEndpoint};
 use troupe_connections::upstream::{CallOptions, OnBehalfOf, UpstreamHandle};
 use troupe_edge::extract::OptionalJson;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
@@ -25,7 +25,7 @@ use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::{reachable, shown};
-use crate::everywhere::{Scope, as_it_is, log_lines};
+use crate::everywhere::{RequestScope, as_it_is, log_lines};
 use crate::state::ApiState;
 
 /// Timeout for a list of a server, including its start.
@@ -131,8 +131,8 @@ async fn through_gateway(
 ) -> ApiResult<Json<CallToolResponse>> {
     let began = Instant::now();
     let request = ClientRequest {
-        endpoint: Endpoint::Server(reachable(state, BUILTIN_SERVER).await?),
-        client: Client {
+        endpoint: McpEndpoint::Server(reachable(state, BUILTIN_SERVER).await?),
+        client: McpClient {
             era: Era::Legacy,
             url_era: Era::Legacy,
             principal: caller.principal.clone(),
@@ -147,12 +147,12 @@ async fn through_gateway(
         disconnected: None,
     };
     match state.gateway.answer(request).await {
-        Answer::Result(result) => Ok(Json(CallToolResponse {
+        GatewayResponse::Result(result) => Ok(Json(CallToolResponse {
             result: RawValue::from_string(result.into()).unwrap_or_default(),
             correlation_id: troupe_edge::problem::current_id(),
             duration_ms: began.elapsed().as_secs_f64() * 1_000.0,
         })),
-        Answer::Error { object, .. } => Err(ApiError::new(
+        GatewayResponse::Error { object, .. } => Err(ApiError::new(
             Code::UpstreamError,
             format!("the server returned an error: {object}"),
         )),
@@ -269,7 +269,7 @@ impl LogQuery {
         here: Vec<LogLine>,
         state: &ApiState,
         caller: &Caller,
-        scope: Scope,
+        scope: RequestScope,
     ) -> Page<LogLine> {
         let others = scope.ask_others(state, caller, as_it_is).await;
         let mut page = log_lines(self.choose(here), others);
@@ -302,7 +302,7 @@ async fn show_log(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
     ApiQuery(query): ApiQuery<LogQuery>,
-    scope: Scope,
+    scope: RequestScope,
 ) -> ApiResult<Json<Page<LogLine>>> {
     let name = reachable(&state, &name).await?;
     let here = state.viewer(&caller.principal).log(&name);
@@ -324,7 +324,7 @@ async fn show_own_log(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
     ApiQuery(query): ApiQuery<LogQuery>,
-    scope: Scope,
+    scope: RequestScope,
 ) -> ApiResult<Json<Page<LogLine>>> {
     let name = shown(&state, &caller, &name).await?;
     let here = state.viewer(&caller.principal).own_log(&name);

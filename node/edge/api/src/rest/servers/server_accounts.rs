@@ -8,7 +8,7 @@ use futures::future::join_all;
 use http::{HeaderMap, StatusCode, header};
 use secrecy::SecretString;
 use serde::Deserialize;
-use troupe_connections::upstream::{AccountKey, CONNECT_TOOL, OnBehalfOf, Owner};
+use troupe_connections::upstream::{AccountKey, CONNECT_TOOL, ConnectionOwner, OnBehalfOf};
 use troupe_edge::auth::{cookie, set_cookie};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
@@ -82,13 +82,18 @@ impl AccountQuery {
 }
 
 /// A personal account, and its server.
-struct Subject {
+struct AccountSubject {
     identity: String,
     account: AccountKey,
     entry: std::sync::Arc<ServerEntry>,
 }
 
-async fn subject(state: &ApiState, caller: &Caller, name: &str, query: &AccountQuery) -> ApiResult<Subject> {
+async fn subject(
+    state: &ApiState,
+    caller: &Caller,
+    name: &str,
+    query: &AccountQuery,
+) -> ApiResult<AccountSubject> {
     let name = shown(state, caller, name).await?;
     let identity = query.identity(state, caller)?;
     let entry = state.registry.view().get(name.as_str());
@@ -103,7 +108,7 @@ async fn subject(state: &ApiState, caller: &Caller, name: &str, query: &AccountQ
         let detail = "to connect an account at a server, sign in or send an API key";
         ApiError::new(Code::Forbidden, detail)
     })?;
-    Ok(Subject {
+    Ok(AccountSubject {
         identity,
         account,
         entry,
@@ -319,7 +324,7 @@ fn checked(
 pub async fn first_use(state: &ApiState, identity: &str, server: &ServerName) {
     let owner = OnBehalfOf {
         profile: Profile::NONE,
-        owner: Owner::Identity(identity),
+        owner: ConnectionOwner::Identity(identity),
         session: None,
     };
     let deadline = state.work_deadline().earlier(Deadline::within(TRIAL_TIMEOUT));

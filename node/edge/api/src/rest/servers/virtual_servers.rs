@@ -11,7 +11,7 @@ use troupe_protocol::{
 };
 use troupe_registry::{VirtualServer, VirtualServerError};
 use troupe_setup::kinds::{ObjectError, VirtualServers};
-use troupe_setup::{Plan, SetupError};
+use troupe_setup::{ApplyPlan, SetupError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -106,7 +106,7 @@ async fn set_usable(
 }
 
 /// Checks the virtual servers that a plan changes, as [`set_usable`] does. The tools of servers that also change are not known yet.
-pub(crate) async fn check_planned(state: &ApiState, plan: &Plan) -> Result<(), SetupError> {
+pub(crate) async fn check_planned(state: &ApiState, plan: &ApplyPlan) -> Result<(), SetupError> {
     let before = &plan.before;
     let after = &plan.after;
     let stays =

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::Instant;
-use troupe_adapters::openapi::Documents;
+use troupe_adapters::openapi::DescriptionStore;
 use troupe_machine::read_setup_files;
-use troupe_policy::audit::Act;
+use troupe_policy::audit::AuditedAction;
 use troupe_protocol::{
     access::Principal,
     setup::{ApplySetup, SetupFile},
@@ -70,7 +70,7 @@ struct Folder {
 }
 
 /// The last moment at which this node had the applied files.
-struct Agreement {
+struct LastMatch {
     own_time: Timestamp,
     applied: AppliedFolder,
 }
@@ -82,25 +82,25 @@ impl Folder {
         let mut digests = String::new();
         let mut modified_at = Timestamp::default();
         for file in &files {
-            digests.push_str(&Documents::digest(&file.text));
+            digests.push_str(&DescriptionStore::digest(&file.text));
             let time = std::fs::metadata(&file.name).and_then(|metadata| metadata.modified());
             let time = time.map_err(|error| format!("cannot read {}: {error}", file.name))?;
             modified_at = modified_at.max(jiff::Timestamp::try_from(time).unwrap_or_default().into());
         }
         Ok(Self {
             files,
-            digest: Documents::digest(&digests),
+            digest: DescriptionStore::digest(&digests),
             modified_at,
         })
     }
 
     /// Whether these files replace the applied ones. The order that a node has seen counts before times, because clocks differ and
     /// the removal of a file leaves no time.
-    fn follows(&self, applied: &AppliedFolder, agreement: Option<&Agreement>, node: &str) -> bool {
+    fn follows(&self, applied: &AppliedFolder, agreement: Option<&LastMatch>, node: &str) -> bool {
         if applied.node == node {
             return true;
         }
-        if let Some(Agreement {
+        if let Some(LastMatch {
             own_time,
             applied: former,
         }) = agreement
@@ -138,7 +138,7 @@ async fn follow(weak: WeakApiState) {
             match &folder {
                 Ok(own) if own.digest == applied.digest => {
                     let own_time = own.modified_at;
-                    agreement = Some(Agreement { own_time, applied });
+                    agreement = Some(LastMatch { own_time, applied });
                 }
                 _ => differs = true,
             }
@@ -172,7 +172,7 @@ async fn follow(weak: WeakApiState) {
 async fn catch_up(
     state: &ApiState,
     folder: Folder,
-    agreement: Option<&Agreement>,
+    agreement: Option<&LastMatch>,
 ) -> Result<Option<String>, SetupError> {
     let progress = &state.setups.folder;
     let prune = state.config.node.setup_prune;
@@ -207,7 +207,7 @@ async fn catch_up(
     };
     let by = Principal::node();
     let applying = Box::pin(super::apply(state, &request, &by));
-    let report = Act::run(&by, "setup.apply", SOURCE, applying).await?;
+    let report = AuditedAction::run(&by, "setup.apply", SOURCE, applying).await?;
     for note in &report.notes {
         tracing::info!(%note, "the setup folder is applied with a note");
     }

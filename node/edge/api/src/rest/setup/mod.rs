@@ -3,8 +3,8 @@
 mod folder;
 
 use axum::{Json, extract::State};
-use troupe_adapters::openapi::{self, DocumentError, Fetching};
-use troupe_policy::audit::{Act, NewAuditEvent};
+use troupe_adapters::openapi::{self, DocumentError, FetchOptions};
+use troupe_policy::audit::{AuditedAction, NewAuditEvent};
 use troupe_protocol::{
     access::{Principal, Role},
     error::Code,
@@ -12,7 +12,7 @@ use troupe_protocol::{
     setup::{ApplySetup, ExportedSetup, ManagedObject, SetupAction, SetupReport},
 };
 use troupe_secrets::sensitive::without_credentials;
-use troupe_setup::{Plan, SetupError};
+use troupe_setup::{ApplyPlan, SetupError};
 use troupe_store::WriteError;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -92,7 +92,7 @@ async fn make_plan(
     request: &ApplySetup,
     by: &Principal,
     sends_secrets: bool,
-) -> Result<Plan, SetupError> {
+) -> Result<ApplyPlan, SetupError> {
     let describe = |mut server: NewServer| async move {
         if server.openapi.is_some() && !sends_secrets {
             describe_without_secrets(&mut server, by)
@@ -117,10 +117,10 @@ async fn describe_without_secrets(server: &mut NewServer, by: &Principal) -> Res
         return Ok(());
     };
     let url = serde_json::json!(source.url);
-    let fetching = Fetching {
+    let fetching = FetchOptions {
         ca_certificate: server.ca_certificate.clone().filter(|pem| !pem.is_empty()),
         is_offline: !by.may(Role::Admin) || without_credentials("url", &url) != url,
-        ..Fetching::default()
+        ..FetchOptions::default()
     };
     match openapi::prepare(source, &fetching).await {
         Err(DocumentError::Unreachable { .. }) if fetching.is_offline || !server.headers.is_empty() => Ok(()),
@@ -182,7 +182,7 @@ async fn apply_once(
         }
     }
     state.setups.commit(&mut plan).await?;
-    if !Act::current().is_some_and(|act| act.has_entries()) {
+    if !AuditedAction::current().is_some_and(|act| act.has_entries()) {
         audit(state, &plan, &request.source, by).await;
     }
     state.vault.refresh().await;
@@ -190,7 +190,7 @@ async fn apply_once(
 }
 
 /// Records each change under the action of its single command, where the write has not added entries to the chain.
-async fn audit(state: &ApiState, plan: &Plan, source: &str, by: &Principal) {
+async fn audit(state: &ApiState, plan: &ApplyPlan, source: &str, by: &Principal) {
     for changes in plan.report.changes.chunks(AUDITED_AT_ONCE_MAX) {
         for change in changes {
             let [add, alter, remove] = match change.table.as_str() {

@@ -14,7 +14,7 @@ use super::{HTTP_2, OverTls, http2, plain_http};
 use crate::certificates::ACME_CHALLENGE;
 use crate::port::listener::{ConnectionLimits, serve_http1};
 use crate::port::stall::CutWhenStalled;
-use crate::port::{Answered, Port};
+use crate::port::{Port, ResponseFuture};
 
 /// First byte of a TLS handshake. No HTTP method starts with it.
 const TLS_HANDSHAKE: u8 = 0x16;
@@ -38,7 +38,7 @@ pub async fn serve_connection(
     let is_local = is_same_machine(peer, stream.local_addr().ok());
     let stream = CutWhenStalled::new(stream, limits.write_stall_timeout);
     if first_byte != TLS_HANDSHAKE {
-        let answer = move |request: Request| -> Answered {
+        let answer = move |request: Request| -> ResponseFuture {
             if let Some(answer) = plain_http::challenge_answer(&port.state, &request) {
                 Box::pin(std::future::ready(answer))
             } else if is_local {

@@ -18,7 +18,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::port::Answered;
+use crate::port::ResponseFuture;
 use crate::port::listener::ConnectionLimits;
 
 /// Concurrent requests of one connection.
@@ -28,7 +28,7 @@ const STREAMS_MAX: u32 = 256;
 pub async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: SocketAddr,
-    answer: impl Fn(Request) -> Answered + Send + 'static,
+    answer: impl Fn(Request) -> ResponseFuture + Send + 'static,
     limits: ConnectionLimits,
     stop: CancellationToken,
 ) {
@@ -76,10 +76,10 @@ fn with_host(mut request: Request) -> Request {
 
 /// The requests of one connection. They end when this value is dropped.
 #[derive(Default)]
-struct Requests(Arc<Mutex<Running>>);
+struct Requests(Arc<Mutex<RunningRequest>>);
 
 #[derive(Default)]
-struct Running {
+struct RunningRequest {
     tasks: JoinSet<()>,
     /// Whether a request arrived since the last look.
     is_active: bool,
@@ -97,7 +97,7 @@ impl Requests {
 
 /// Starts requests. Weak, because each request holds a copy.
 #[derive(Clone)]
-struct RequestExecutor(Weak<Mutex<Running>>);
+struct RequestExecutor(Weak<Mutex<RunningRequest>>);
 
 impl<F: Future<Output = ()> + Send + 'static> Executor<F> for RequestExecutor {
     fn execute(&self, request: F) {

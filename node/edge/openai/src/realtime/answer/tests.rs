@@ -22,8 +22,8 @@ fn names(events: &[EventBody]) -> Vec<String> {
     events.iter().map(name).collect()
 }
 
-fn spoken() -> Spoken {
-    Spoken::new(
+fn spoken() -> SpokenResponse {
+    SpokenResponse::new(
         Modality::Text,
         "c".to_owned(),
         None,
@@ -92,7 +92,7 @@ fn events_of_a_turn_have_the_order_that_clients_expect() {
 
 #[test]
 fn spoken_answers_are_synthesised_sentence_by_sentence() {
-    let mut spoken = Spoken::new(Modality::Audio, "c".to_owned(), None, 4, None);
+    let mut spoken = SpokenResponse::new(Modality::Audio, "c".to_owned(), None, 4, None);
     let whole = turn("answered", "It is noon. In Paris.", json!([]));
     let first = ConversationEvent::AnswerChunk {
         turn_id: whole.id,
@@ -132,11 +132,11 @@ fn spoken_answers_are_synthesised_sentence_by_sentence() {
 
 #[test]
 fn interrupted_answers_keep_their_written_text() {
-    let mut spoken = Spoken::new(Modality::Audio, "c".to_owned(), None, 4, None);
+    let mut spoken = SpokenResponse::new(Modality::Audio, "c".to_owned(), None, 4, None);
     let turn = turn("approval_needed", "I would pay it. Shall I?", json!([]));
     assert!(spoken.on(&ConversationEvent::TurnEnded { turn }).is_empty());
     spoken.next_sentence();
-    let events = spoken.stop(Stop::Speech);
+    let events = spoken.stop(StopReason::Speech);
     assert_eq!(names(&events)[0], "response.output_item.added");
     let output = serde_json::to_value(spoken.into_output()).unwrap();
     assert_eq!(output[0]["content"][0]["transcript"], "I would pay it. Shall I?");
@@ -165,7 +165,7 @@ fn cancelled_responses_keep_their_text_and_the_reason() {
         offset: 0,
         text: "It".to_owned(),
     });
-    let events = spoken.stop(Stop::Client);
+    let events = spoken.stop(StopReason::Client);
     let done = serde_json::to_value(events.last().unwrap()).unwrap();
     assert_eq!(done["response"]["status"], "cancelled");
     assert_eq!(done["response"]["status_details"]["reason"], "client_cancelled");

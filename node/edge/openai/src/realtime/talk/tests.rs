@@ -3,7 +3,7 @@ use serde_json::{Value, json};
 
 use super::*;
 
-fn on(talk: &mut Talk, event: Value) -> Answer<Vec<EventBody>> {
+fn on(talk: &mut VoiceSession, event: Value) -> HandlerResult<Vec<EventBody>> {
     talk.on(serde_json::from_value(event).unwrap())
 }
 
@@ -14,8 +14,8 @@ fn message(role: &str, text: &str) -> Value {
 
 #[test]
 fn the_last_message_of_the_person_is_the_question() {
-    let mut talk = Talk::new("troupe".to_owned(), None);
-    let nothing = talk.said(&ResponseWish::default()).unwrap_err();
+    let mut talk = VoiceSession::new("troupe".to_owned(), None);
+    let nothing = talk.said(&ResponseOptions::default()).unwrap_err();
     assert_eq!(nothing.body().error.param.as_deref(), Some("response"));
     for (role, text) in [
         ("system", "brief"),
@@ -25,7 +25,7 @@ fn the_last_message_of_the_person_is_the_question() {
     ] {
         on(&mut talk, message(role, text)).unwrap();
     }
-    let said = talk.said(&ResponseWish::default()).unwrap();
+    let said = talk.said(&ResponseOptions::default()).unwrap();
     assert_eq!(said.question, "c");
     let before = [
         (Speaker::User, "a".to_owned()),
@@ -37,14 +37,18 @@ fn the_last_message_of_the_person_is_the_question() {
         json!({"type": "conversation.item.delete", "item_id": "c"}),
     )
     .unwrap();
-    assert_eq!(talk.said(&ResponseWish::default()).unwrap().question, "a");
+    assert_eq!(talk.said(&ResponseOptions::default()).unwrap().question, "a");
     assert_eq!(talk.last_id().as_deref(), Some("b"));
 }
 
 #[test]
 fn a_noise_does_not_repeat_the_question() {
-    let mut talk = Talk::new("troupe".to_owned(), None);
-    let asked = |talk: &mut Talk| talk.said(&ResponseWish::default()).ok().map(|said| said.question);
+    let mut talk = VoiceSession::new("troupe".to_owned(), None);
+    let asked = |talk: &mut VoiceSession| {
+        talk.said(&ResponseOptions::default())
+            .ok()
+            .map(|said| said.question)
+    };
     on(&mut talk, message("user", "cancel order 3")).unwrap();
     talk.add_sound("cough".to_owned()).unwrap();
     talk.understood("cough", "");
@@ -73,7 +77,7 @@ fn all_parts_of_messages_count_against_the_limit() {
         json!({"content": vec![part; MESSAGES_BYTES_MAX / PART_BYTES / 4]}),
     ];
     for mut item in fillings {
-        let mut talk = Talk::new("troupe".to_owned(), None);
+        let mut talk = VoiceSession::new("troupe".to_owned(), None);
         item["type"] = json!("message");
         item["role"] = json!("user");
         let mut add = |place: usize| {
@@ -104,7 +108,7 @@ fn all_parts_of_messages_count_against_the_limit() {
 
 #[test]
 fn invalid_events_name_the_member_and_change_nothing() {
-    let mut talk = Talk::new("troupe".to_owned(), None);
+    let mut talk = VoiceSession::new("troupe".to_owned(), None);
     on(&mut talk, message("user", "a")).unwrap();
     let before = talk.session.clone();
     let image = json!([{"type": "input_image", "image_url": "data:"}]);
@@ -145,7 +149,7 @@ fn invalid_events_name_the_member_and_change_nothing() {
 
 #[test]
 fn changes_keep_other_settings() {
-    let mut talk = Talk::new("troupe".to_owned(), None);
+    let mut talk = VoiceSession::new("troupe".to_owned(), None);
     let quiet = json!({"type": "session.update", "session": {"type": "realtime", "audio": {"input": {"turn_detection": null}}}});
     on(&mut talk, quiet).unwrap();
     assert_eq!(talk.session.audio.input.turn_detection, None);
@@ -160,7 +164,7 @@ fn changes_keep_other_settings() {
 
 #[test]
 fn unknown_voices_become_the_default_voice() {
-    let mut talk = Talk::new("troupe".to_owned(), None);
+    let mut talk = VoiceSession::new("troupe".to_owned(), None);
     for (wanted, speaks) in [("am_michael", "am_michael"), ("marin", "heart")] {
         let change = json!({"type": "session.update", "session": {"audio": {"output": {"voice": wanted}}}});
         on(&mut talk, change).unwrap();

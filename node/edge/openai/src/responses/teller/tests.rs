@@ -8,19 +8,19 @@ use super::*;
 
 const ANSWER: &str = "It is 21:30 in 東京 😀.";
 
-fn teller() -> Teller {
+fn teller() -> ResponseEncoder {
     let place = ResponsePlace {
         conversation_id: ConversationId::from_ulid(Ulid(1)),
         turn_id: TurnId::from_ulid(Ulid(2)),
     };
-    let head = Head {
+    let head = ResponseHead {
         model: "troupe".to_owned(),
         created_at: 7,
         previous_response_id: None,
         prompt_bytes: 25,
         options: ResponseOptions::default(),
     };
-    Teller::new(place, head)
+    ResponseEncoder::new(place, head)
 }
 
 /// A turn with one call: running, answered by the tool, ended.

@@ -6,24 +6,24 @@ use troupe_protocol::access::{Delegation, NewGroup, RuleCaller, User, UserId};
 use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
-use super::record::{Record, free_name};
-use super::{Provision, ProvisionedKind, id_among};
+use super::record::{ProvisionedRecord, free_name};
+use super::{ProvisionRequest, ProvisionedKind, id_among};
 use crate::access::directory::state::rules_naming;
-use crate::access::{Access, AccessError};
+use crate::access::{AccessActor, AccessError};
 
 const KIND: ProvisionedKind = ProvisionedKind::Group;
 
-impl Access {
+impl AccessActor {
     /// Returns the ID of the record.
     pub(super) fn provision_group(
         &self,
         batch: &mut RecordBatch,
-        change: &Provision,
+        change: &ProvisionRequest,
         by: &str,
     ) -> Result<String, AccessError> {
         let directory = self.state.directory();
         let former = self.provisioned().former(batch, change)?;
-        let mut record = Record::after(former.as_ref(), change, clock::now())?;
+        let mut record = ProvisionedRecord::after(former.as_ref(), change, clock::now())?;
         if former.is_none() {
             let wanted = record.name(KIND);
             let provisioned = self.provisioned().group_names()?;
@@ -52,7 +52,7 @@ impl Access {
         &self,
         batch: &mut RecordBatch,
         group: &str,
-        change: &Provision,
+        change: &ProvisionRequest,
     ) -> Result<(), AccessError> {
         let provisioned = self.provisioned().user_ids()?;
         let directory = self.state.directory();
@@ -112,7 +112,7 @@ impl Access {
     pub(super) fn deprovision_group(
         &self,
         batch: &mut RecordBatch,
-        record: &Record,
+        record: &ProvisionedRecord,
         limited_groups: &[String],
     ) -> Result<(), AccessError> {
         let directory = self.state.directory();

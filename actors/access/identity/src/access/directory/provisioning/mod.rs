@@ -19,8 +19,8 @@ use troupe_protocol::access::{Principal, User, UserId};
 use troupe_protocol::time::Timestamp;
 
 use super::DirectoryMessage;
-use crate::access::{Access, AccessError, AccessHandle};
-use record::Record;
+use crate::access::{AccessActor, AccessError, AccessHandle};
+use record::ProvisionedRecord;
 pub(super) use storage::ProvisionedTrees;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
@@ -32,7 +32,7 @@ pub enum ProvisionedKind {
 
 /// A user or group as the provider sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Provisioned {
+pub struct ProvisionedResource {
     pub id: String,
     /// What the provider sent, without `id`, `meta`, `schemas`, `members`, `groups` and `password`.
     pub attributes: Map<String, Value>,
@@ -45,7 +45,7 @@ pub struct Provisioned {
 
 /// A new user or group, or the whole new state of one.
 #[derive(Debug, Clone)]
-pub struct Provision {
+pub struct ProvisionRequest {
     pub kind: ProvisionedKind,
     /// ID and version of what is replaced.
     pub former: Option<(String, u64)>,
@@ -58,8 +58,12 @@ pub struct Provision {
     pub has_provider: bool,
 }
 
-impl Access {
-    pub(super) async fn provision(&mut self, change: &Provision, by: &str) -> Result<String, AccessError> {
+impl AccessActor {
+    pub(super) async fn provision(
+        &mut self,
+        change: &ProvisionRequest,
+        by: &str,
+    ) -> Result<String, AccessError> {
         self.change(|access, batch| match change.kind {
             ProvisionedKind::User => access.provision_user(batch, change, by),
             ProvisionedKind::Group => access.provision_group(batch, change, by),
@@ -98,7 +102,7 @@ impl AccessHandle {
         &self,
         kind: ProvisionedKind,
         id: &str,
-    ) -> Result<Option<Provisioned>, AccessError> {
+    ) -> Result<Option<ProvisionedResource>, AccessError> {
         self.kept.linearize_for_write().await?;
         let record = self.kept.directory.provisioned.get(kind, id)?;
         Ok(self.with_related(kind, Vec::from_iter(record)).await?.pop())
@@ -109,7 +113,7 @@ impl AccessHandle {
         &self,
         kind: ProvisionedKind,
         name: &str,
-    ) -> Result<Option<Provisioned>, AccessError> {
+    ) -> Result<Option<ProvisionedResource>, AccessError> {
         self.kept.linearize_for_write().await?;
         let record = self.kept.directory.provisioned.named(kind, name)?;
         Ok(self.with_related(kind, Vec::from_iter(record)).await?.pop())
@@ -120,7 +124,7 @@ impl AccessHandle {
         &self,
         kind: ProvisionedKind,
         mut keep: impl FnMut(&Map<String, Value>) -> bool,
-    ) -> Result<Vec<Provisioned>, AccessError> {
+    ) -> Result<Vec<ProvisionedResource>, AccessError> {
         self.kept.linearize_for_write().await?;
         let mut records = Vec::new();
         for record in self.kept.directory.provisioned.all(kind) {
@@ -137,7 +141,11 @@ impl AccessHandle {
     /// # Errors
     /// [`AccessError::Outdated`] if `former` has changed or is gone, [`AccessError::Taken`] if a name or account belongs to another, and
     /// the errors of the same change by command.
-    pub async fn provision(&self, by: &Principal, change: Provision) -> Result<Provisioned, AccessError> {
+    pub async fn provision(
+        &self,
+        by: &Principal,
+        change: ProvisionRequest,
+    ) -> Result<ProvisionedResource, AccessError> {
         let kind = change.kind;
         let by = by.name.clone();
         let change = Box::new(change);
@@ -218,8 +226,8 @@ impl AccessHandle {
     async fn with_related(
         &self,
         kind: ProvisionedKind,
-        records: Vec<Record>,
-    ) -> Result<Vec<Provisioned>, AccessError> {
+        records: Vec<ProvisionedRecord>,
+    ) -> Result<Vec<ProvisionedResource>, AccessError> {
         if records.is_empty() {
             return Ok(Vec::new());
         }
@@ -232,7 +240,7 @@ impl AccessHandle {
         }
     }
 
-    fn with_groups(&self, users: Vec<Record>) -> Result<Vec<Provisioned>, AccessError> {
+    fn with_groups(&self, users: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
         let mut groups = HashMap::new();
         for group in self.kept.directory.provisioned.all(ProvisionedKind::Group) {
             let group = group?;
@@ -250,7 +258,7 @@ impl AccessHandle {
     }
 
     /// Reads the store, not the view: members that are older than their group's version would be written back by a PATCH.
-    fn with_members(&self, groups: Vec<Record>) -> Result<Vec<Provisioned>, AccessError> {
+    fn with_members(&self, groups: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
         let provisioned = self.kept.directory.provisioned.user_ids()?;
         let mut members = HashMap::new();
         for group in &groups {

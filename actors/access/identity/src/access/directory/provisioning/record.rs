@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use troupe_protocol::access::{User, UserId};
 use troupe_protocol::time::Timestamp;
 
-use super::{Provision, Provisioned, ProvisionedKind};
+use super::{ProvisionRequest, ProvisionedKind, ProvisionedResource};
 use crate::access::AccessError;
 use crate::access::state::{KEY_NAME_CHARS_MAX, check_name};
 
@@ -14,7 +14,7 @@ const ATTRIBUTES_BYTES_MAX: usize = 16 * 1024;
 pub(super) const EXTERNAL_ID: &str = "externalId";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Record {
+pub(super) struct ProvisionedRecord {
     /// The ID of the user, who may have been linked to another user since. A random one for a group.
     pub id: UserId,
     /// The name of a group in Troupe.
@@ -44,9 +44,13 @@ impl ProvisionedKind {
     }
 }
 
-impl Record {
+impl ProvisionedRecord {
     /// The record after a change. A new one has a random ID.
-    pub fn after(former: Option<&Self>, change: &Provision, now: Timestamp) -> Result<Self, AccessError> {
+    pub fn after(
+        former: Option<&Self>,
+        change: &ProvisionRequest,
+        now: Timestamp,
+    ) -> Result<Self, AccessError> {
         let is_inactive = match change.attributes.get("active") {
             None | Some(Value::Null) => former.is_some_and(|former| former.is_inactive),
             Some(Value::Bool(is_active)) => !is_active,
@@ -106,8 +110,8 @@ impl Record {
         text.filter(|text| !text.is_empty())
     }
 
-    pub fn shown(self, related: Vec<(String, String)>) -> Provisioned {
-        Provisioned {
+    pub fn shown(self, related: Vec<(String, String)>) -> ProvisionedResource {
+        ProvisionedResource {
             id: self.id.to_string(),
             attributes: self.attributes,
             related,
@@ -148,8 +152,11 @@ mod tests {
 
     use super::*;
 
-    fn after(former: Option<&Record>, attributes: Value) -> Result<Record, AccessError> {
-        let change = Provision {
+    fn after(
+        former: Option<&ProvisionedRecord>,
+        attributes: Value,
+    ) -> Result<ProvisionedRecord, AccessError> {
+        let change = ProvisionRequest {
             kind: ProvisionedKind::User,
             former: None,
             attributes: serde_json::from_value(attributes).unwrap(),
@@ -157,7 +164,7 @@ mod tests {
             account: None,
             has_provider: false,
         };
-        Record::after(former, &change, Timestamp::default())
+        ProvisionedRecord::after(former, &change, Timestamp::default())
     }
 
     #[test]

@@ -7,8 +7,8 @@ use troupe_protocol::access::{User, UserId};
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, RecordChange, ReplicatedTree, Store, StoreError};
 
-use super::record::{EXTERNAL_ID, Record};
-use super::{Provision, ProvisionedKind, ids_of};
+use super::record::{EXTERNAL_ID, ProvisionedRecord};
+use super::{ProvisionRequest, ProvisionedKind, ids_of};
 use crate::access::AccessError;
 
 /// By `user/ID`, `group/ID` and `deleted/ID`. The last are users whom the provider has deleted, and who are still users of Troupe.
@@ -28,7 +28,7 @@ const VALUES_LIFE_CYCLE: LifeCycle =
 
 #[derive(Clone)]
 pub(in crate::access) struct ProvisionedTrees {
-    records: ReplicatedTree<Record>,
+    records: ReplicatedTree<ProvisionedRecord>,
     values: ReplicatedTree<UserId>,
 }
 
@@ -40,27 +40,35 @@ impl ProvisionedTrees {
         }
     }
 
-    pub(super) fn get(&self, kind: ProvisionedKind, id: &str) -> Result<Option<Record>, StoreError> {
+    pub(super) fn get(
+        &self,
+        kind: ProvisionedKind,
+        id: &str,
+    ) -> Result<Option<ProvisionedRecord>, StoreError> {
         self.records.get(&format!("{kind}/{id}"))
     }
 
     pub(super) fn all(
         &self,
         kind: ProvisionedKind,
-    ) -> impl Iterator<Item = Result<Record, StoreError>> + use<> {
+    ) -> impl Iterator<Item = Result<ProvisionedRecord, StoreError>> + use<> {
         let records = self.records.scan_prefix(&format!("{kind}/"));
         records.map(|record| record.map(|(_, record)| record))
     }
 
-    pub(super) fn named(&self, kind: ProvisionedKind, name: &str) -> Result<Option<Record>, StoreError> {
+    pub(super) fn named(
+        &self,
+        kind: ProvisionedKind,
+        name: &str,
+    ) -> Result<Option<ProvisionedRecord>, StoreError> {
         self.holder(kind, kind.name_attribute(), &name.to_lowercase())
     }
 
-    pub(super) fn with_external_id(&self, id: &str) -> Result<Option<Record>, StoreError> {
+    pub(super) fn with_external_id(&self, id: &str) -> Result<Option<ProvisionedRecord>, StoreError> {
         self.holder(ProvisionedKind::User, EXTERNAL_ID, id)
     }
 
-    pub(super) fn deleted_with_external_id(&self, id: &str) -> Result<Option<Record>, StoreError> {
+    pub(super) fn deleted_with_external_id(&self, id: &str) -> Result<Option<ProvisionedRecord>, StoreError> {
         for record in self.records.scan_prefix("deleted/") {
             let (_, record) = record?;
             if record.external_id() == Some(id) {
@@ -75,7 +83,7 @@ impl ProvisionedTrees {
         kind: ProvisionedKind,
         attribute: &str,
         value: &str,
-    ) -> Result<Option<Record>, StoreError> {
+    ) -> Result<Option<ProvisionedRecord>, StoreError> {
         match self.values.get(&value_key(kind, attribute, value))? {
             Some(id) => self.get(kind, &id.to_string()),
             None => Ok(None),
@@ -96,7 +104,7 @@ impl ProvisionedTrees {
         groups.map(|group| group.map(|group| group.group)).collect()
     }
 
-    pub(super) fn of_user(&self, user: &User) -> Result<Option<Record>, StoreError> {
+    pub(super) fn of_user(&self, user: &User) -> Result<Option<ProvisionedRecord>, StoreError> {
         for id in ids_of(user) {
             if let Some(record) = self.get(ProvisionedKind::User, &id.to_string())? {
                 return Ok(Some(record));
@@ -106,7 +114,7 @@ impl ProvisionedTrees {
     }
 
     /// What remains of a user whom the provider has deleted.
-    pub(super) fn deleted(&self, user: &User) -> Result<Option<Record>, StoreError> {
+    pub(super) fn deleted(&self, user: &User) -> Result<Option<ProvisionedRecord>, StoreError> {
         for id in ids_of(user) {
             if let Some(record) = self.records.get(&deleted_key(id))? {
                 return Ok(Some(record));
@@ -129,7 +137,7 @@ impl ProvisionedTrees {
         batch: &mut RecordBatch,
         kind: ProvisionedKind,
         id: &str,
-    ) -> Result<Option<Record>, StoreError> {
+    ) -> Result<Option<ProvisionedRecord>, StoreError> {
         let key = format!("{kind}/{id}");
         let known = self.records.get_versioned(&key)?;
         self.records
@@ -141,8 +149,8 @@ impl ProvisionedTrees {
     pub(super) fn former(
         &self,
         batch: &mut RecordBatch,
-        change: &Provision,
-    ) -> Result<Option<Record>, AccessError> {
+        change: &ProvisionRequest,
+    ) -> Result<Option<ProvisionedRecord>, AccessError> {
         let Some((id, version)) = &change.former else {
             return Ok(None);
         };
@@ -157,8 +165,8 @@ impl ProvisionedTrees {
         &self,
         batch: &mut RecordBatch,
         kind: ProvisionedKind,
-        former: Option<&Record>,
-        record: &Record,
+        former: Option<&ProvisionedRecord>,
+        record: &ProvisionedRecord,
     ) -> Result<(), AccessError> {
         let before = former
             .map(|former| unique_values(kind, former))
@@ -183,7 +191,7 @@ impl ProvisionedTrees {
         Ok(self.records.put_into(batch, &key, record)?)
     }
 
-    pub(super) fn remove(&self, batch: &mut RecordBatch, kind: ProvisionedKind, record: &Record) {
+    pub(super) fn remove(&self, batch: &mut RecordBatch, kind: ProvisionedKind, record: &ProvisionedRecord) {
         self.records.remove_into(batch, &format!("{kind}/{}", record.id));
         for (_, key) in unique_values(kind, record) {
             self.values.remove_into(batch, &key);
@@ -191,7 +199,11 @@ impl ProvisionedTrees {
     }
 
     /// Keeps only what tells the same person from another one with the same name.
-    pub(super) fn put_deleted(&self, batch: &mut RecordBatch, mut record: Record) -> Result<(), StoreError> {
+    pub(super) fn put_deleted(
+        &self,
+        batch: &mut RecordBatch,
+        mut record: ProvisionedRecord,
+    ) -> Result<(), StoreError> {
         record.attributes.retain(|attribute, _| attribute == EXTERNAL_ID);
         self.records.put_into(batch, &deleted_key(record.id), &record)
     }
@@ -217,7 +229,7 @@ impl ProvisionedTrees {
             return Ok(present(&deleted_key(holder))?.is_none().then_some(change));
         }
         if change.tree == RECORDS_TREE
-            && let Some(mut record) = change.value::<Record>()?
+            && let Some(mut record) = change.value::<ProvisionedRecord>()?
         {
             if change.key.starts_with(ABSENT) {
                 return Ok(None);
@@ -311,7 +323,7 @@ impl ProvisionedTrees {
             self.remove(batch, kind, &former);
             return Ok(());
         };
-        let renamed = Record {
+        let renamed = ProvisionedRecord {
             group: new.to_owned(),
             ..former.clone()
         };
@@ -320,7 +332,7 @@ impl ProvisionedTrees {
 }
 
 /// The attributes of a record that must be unique, each with its key.
-fn unique_values(kind: ProvisionedKind, record: &Record) -> Vec<(&'static str, String)> {
+fn unique_values(kind: ProvisionedKind, record: &ProvisionedRecord) -> Vec<(&'static str, String)> {
     let name = record.name(kind).to_lowercase();
     let values = [
         (kind.name_attribute(), name.as_str()),

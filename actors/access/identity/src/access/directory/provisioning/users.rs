@@ -6,25 +6,25 @@ use troupe_protocol::access::{LinkedAccount, NewUser, Principal, Role, User, Use
 use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
-use super::record::{Record, free_name};
-use super::{Provision, ProvisionedKind};
-use crate::access::directory::proofs::{Met, groups_of};
-use crate::access::{Access, AccessError};
+use super::record::{ProvisionedRecord, free_name};
+use super::{ProvisionRequest, ProvisionedKind};
+use crate::access::directory::proofs::{StatementRecords, groups_of};
+use crate::access::{AccessActor, AccessError};
 
 const KIND: ProvisionedKind = ProvisionedKind::User;
 const NEEDS_ACCOUNT: &str = "`externalId` is required, because a deactivation would not reach the person's account without it. \
                              At the identity provider, map it to the claim that oauth.subject_claim names";
 
-impl Access {
+impl AccessActor {
     /// Returns the ID of the record.
     pub(super) fn provision_user(
         &self,
         batch: &mut RecordBatch,
-        change: &Provision,
+        change: &ProvisionRequest,
         by: &str,
     ) -> Result<String, AccessError> {
         let former = self.provisioned().former(batch, change)?;
-        let mut record = Record::after(former.as_ref(), change, clock::now())?;
+        let mut record = ProvisionedRecord::after(former.as_ref(), change, clock::now())?;
         let keeps_account = former
             .as_ref()
             .is_some_and(|former| former.external_id() == record.external_id());
@@ -61,7 +61,7 @@ impl Access {
     pub(super) fn deprovision_user(
         &self,
         batch: &mut RecordBatch,
-        mut record: Record,
+        mut record: ProvisionedRecord,
     ) -> Result<(), AccessError> {
         let provisioned_groups = self.provisioned().group_names()?;
         record.is_inactive = true;
@@ -92,7 +92,7 @@ impl Access {
     pub(in crate::access::directory) fn meet_provisioned(
         &self,
         batch: &mut RecordBatch,
-        met: &mut Met,
+        met: &mut StatementRecords,
         name: &str,
     ) -> Result<(), AccessError> {
         let directory = self.state.directory();
@@ -155,7 +155,7 @@ impl Access {
     }
 
     /// The user of a record, and that of its account. They differ if the account had a user before it met the record.
-    fn users_of(&self, record: &Record) -> Vec<&User> {
+    fn users_of(&self, record: &ProvisionedRecord) -> Vec<&User> {
         let ids = std::iter::once(record.id).chain(record.account);
         let mut users: Vec<&User> = ids.filter_map(|id| self.state.directory().user(id)).collect();
         users.dedup_by_key(|user| user.id);
@@ -163,7 +163,7 @@ impl Access {
     }
 
     /// The existing user that a new record is about: that of its account, or without a provider that of its name.
-    fn adopted_user(&self, record: &Record) -> Result<Option<&User>, AccessError> {
+    fn adopted_user(&self, record: &ProvisionedRecord) -> Result<Option<&User>, AccessError> {
         let directory = self.state.directory();
         if let Some(user) = record.account.and_then(|account| directory.user(account)) {
             return match self.provisioned().of_user(user)? {
@@ -205,7 +205,7 @@ impl Access {
     }
 
     /// Only an administrator can tell that a further account is the same person.
-    fn check_new_account(&self, record: &Record) -> Result<(), AccessError> {
+    fn check_new_account(&self, record: &ProvisionedRecord) -> Result<(), AccessError> {
         let directory = self.state.directory();
         let holder = record.account.and_then(|account| directory.user(account));
         if holder.is_some() && holder == directory.user(record.id) {
@@ -222,7 +222,7 @@ impl Access {
     fn add_provisioned_user(
         &self,
         batch: &mut RecordBatch,
-        record: &mut Record,
+        record: &mut ProvisionedRecord,
         by: &str,
     ) -> Result<(), AccessError> {
         let directory = self.state.directory();

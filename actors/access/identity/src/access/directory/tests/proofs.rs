@@ -5,7 +5,7 @@ use std::time::Duration;
 use troupe_protocol::access::{Account, UserId};
 use ulid::Ulid;
 
-use super::super::{ProofTerms, Standing, Statement};
+use super::super::{AccountStanding, AccountStatement, ProofTerms};
 use super::*;
 
 const ADA: &str = "800102030405060708090a0b0c0d0e0f";
@@ -27,8 +27,8 @@ fn account(id: &str, stated_ms: i64, groups: &[&str]) -> Account {
 }
 
 /// Shows a token to the directory; returns whether that caused a write.
-fn show(directory: &mut Directory, terms: ProofTerms, account: Account, role: Option<Role>) -> bool {
-    let statement = Statement {
+fn show(directory: &mut UserDirectory, terms: ProofTerms, account: Account, role: Option<Role>) -> bool {
+    let statement = AccountStatement {
         name: "oauth:ada",
         account: &account,
         role,
@@ -43,13 +43,13 @@ fn show(directory: &mut Directory, terms: ProofTerms, account: Account, role: Op
 }
 
 /// The role and standing of the user of the account `ADA`.
-fn state(directory: &Directory) -> (Role, Option<Standing>) {
+fn state(directory: &UserDirectory) -> (Role, Option<AccountStanding>) {
     let user = directory.user(UserId::of_account(ADA).unwrap()).unwrap();
     (user.role, directory.standing(user))
 }
 
-fn vouched_at(ms: i64) -> Option<Standing> {
-    Some(Standing::VouchedAt(Timestamp::from_unix_ms(ms)))
+fn vouched_at(ms: i64) -> Option<AccountStanding> {
+    Some(AccountStanding::VouchedAt(Timestamp::from_unix_ms(ms)))
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn the_role_follows_the_newest_token() {
         (10, ADMIN, (Role::User, vouched_at(20))),
         (20, ADMIN, (Role::User, vouched_at(20))),
         (30, ADMIN, (Role::Admin, vouched_at(30))),
-        (30, None, (Role::User, Some(Standing::WithoutRole))),
+        (30, None, (Role::User, Some(AccountStanding::WithoutRole))),
         (40, Some(Role::Operator), (Role::Operator, vouched_at(40))),
     ] {
         show(&mut directory, TERMS, account(ADA, stated_ms, &[]), role);

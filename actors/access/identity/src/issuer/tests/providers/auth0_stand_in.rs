@@ -27,7 +27,7 @@ impl Documented for Auth0 {
 }
 
 fn settings(server: &RunningStandIn) -> IssuerSettings {
-    let mut settings = server.settings(Provider::Standard);
+    let mut settings = server.settings(ProviderKind::Standard);
     settings.name_claim = "email".to_owned();
     settings.role_claim = ROLES.to_owned();
     settings.admins = texts(&["admin"]);

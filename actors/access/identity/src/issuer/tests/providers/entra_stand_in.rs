@@ -53,7 +53,7 @@ impl Documented for Entra {
 
 fn settings(server: &RunningStandIn) -> IssuerSettings {
     let issuer_v1 = format!("{}/sts/tenant/", server.origin);
-    let mut settings = server.settings(Provider::Entra { issuer_v1 });
+    let mut settings = server.settings(ProviderKind::Entra { issuer_v1 });
     settings.audience = Some(APP.to_owned());
     client(&mut settings).scopes = texts(&["https://troupe.example/mcp/access"]);
     settings.subject_claim = "oid".to_owned();

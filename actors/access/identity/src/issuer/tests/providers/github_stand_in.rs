@@ -70,7 +70,7 @@ impl Documented for GitHub {
 }
 
 fn settings(server: &RunningStandIn) -> IssuerSettings {
-    let mut settings = server.settings(Provider::github_server(&server.issuer().parse().unwrap()));
+    let mut settings = server.settings(ProviderKind::github_server(&server.issuer().parse().unwrap()));
     settings.name_claim = "login".to_owned();
     settings.role_claim = "groups".to_owned();
     settings.users = texts(&["acme"]);

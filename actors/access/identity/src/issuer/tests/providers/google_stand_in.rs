@@ -62,7 +62,7 @@ impl Documented for Google {
 
 fn settings(server: &RunningStandIn) -> IssuerSettings {
     let token_info = format!("{}/tokeninfo", server.origin).parse().unwrap();
-    let mut settings = server.settings(Provider::Google { token_info });
+    let mut settings = server.settings(ProviderKind::Google { token_info });
     settings.name_claim = "email".to_owned();
     settings.role_claim = "hd".to_owned();
     settings.users = texts(&["example.org"]);

@@ -51,7 +51,7 @@ impl Documented for Keycloak {
 }
 
 fn settings(server: &RunningStandIn) -> IssuerSettings {
-    let mut settings = server.settings(Provider::Standard);
+    let mut settings = server.settings(ProviderKind::Standard);
     settings.audience = Some("troupe".to_owned());
     settings.name_claim = "preferred_username".to_owned();
     settings.role_claim = "realm_access.roles".to_owned();

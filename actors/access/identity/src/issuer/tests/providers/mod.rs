@@ -250,7 +250,7 @@ impl RunningStandIn {
     }
 
     /// The defaults of `[oauth]`, with a client ID and a secret.
-    fn settings(&self, provider: Provider) -> IssuerSettings {
+    fn settings(&self, provider: ProviderKind) -> IssuerSettings {
         IssuerSettings {
             issuer: self.issuer(),
             client: Some(OwnClient {
@@ -322,15 +322,15 @@ fn assert_names(message: &str, parts: &[&str]) {
 
 #[test]
 fn the_address_tells_the_provider() {
-    let of = |issuer: &str| Provider::of(&issuer.parse().unwrap());
+    let of = |issuer: &str| ProviderKind::of(&issuer.parse().unwrap());
     let entra = of("https://login.microsoftonline.com/1234/v2.0");
     let issuer_v1 = "https://sts.windows.net/1234/".to_owned();
-    assert_eq!(entra, Provider::Entra { issuer_v1 });
+    assert_eq!(entra, ProviderKind::Entra { issuer_v1 });
     assert!(matches!(
         of("https://accounts.google.com"),
-        Provider::Google { .. }
+        ProviderKind::Google { .. }
     ));
-    let github = |api: &str| Provider::GitHub {
+    let github = |api: &str| ProviderKind::GitHub {
         api: api.parse().unwrap(),
     };
     assert_eq!(
@@ -341,13 +341,13 @@ fn the_address_tells_the_provider() {
         of("https://acme.ghe.com/login/oauth"),
         github("https://api.acme.ghe.com/")
     );
-    let server = Provider::github_server(&"https://git.example.org/login/oauth".parse().unwrap());
+    let server = ProviderKind::github_server(&"https://git.example.org/login/oauth".parse().unwrap());
     assert_eq!(server, github("https://git.example.org/api/v3/"));
     for standard in [
         "https://acme.okta.com",
         "https://acme.eu.auth0.com/",
         "https://id.example.org/realms/x",
     ] {
-        assert_eq!(of(standard), Provider::Standard);
+        assert_eq!(of(standard), ProviderKind::Standard);
     }
 }

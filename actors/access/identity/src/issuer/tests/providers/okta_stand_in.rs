@@ -38,7 +38,7 @@ impl Documented for Okta {
 }
 
 fn settings(server: &RunningStandIn) -> IssuerSettings {
-    let mut settings = server.settings(Provider::Standard);
+    let mut settings = server.settings(ProviderKind::Standard);
     settings.name_claim = "preferred_username".to_owned();
     settings.role_claim = "groups".to_owned();
     settings.users = texts(&["Everyone"]);

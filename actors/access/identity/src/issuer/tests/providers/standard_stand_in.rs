@@ -45,7 +45,7 @@ async fn start(user_info: StatusCode, names_itself: bool) -> (RunningStandIn, Is
         names_itself,
     })
     .await;
-    let settings = server.settings(Provider::Standard);
+    let settings = server.settings(ProviderKind::Standard);
     (server, settings)
 }
 

@@ -20,9 +20,9 @@ use troupe_protocol::jsonrpc::{Message, RawMessage, edit};
 use troupe_protocol::mcp::{LogLevel, meta, method};
 use troupe_runtime::FastMap;
 
-use super::{CallTable, Entry, ProgressTo};
+use super::{CallEntry, CallTable, ProgressTo};
 use crate::upstream::messages::has_caller;
-use crate::upstream::to_client::questions::{Question, QuestionsTo};
+use crate::upstream::to_client::questions::{QuestionsTo, ServerQuestion};
 
 /// Time for which a server is assumed to process an abandoned call without a response.
 pub(super) const ABANDONED_FOR: Duration = Duration::from_secs(60);
@@ -52,7 +52,7 @@ impl CallerId {
 
 /// Why a server's message was not delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::upstream) enum Unattributed {
+pub(in crate::upstream) enum UndeliveredReason {
     /// No call is in flight.
     NoCall,
     /// Calls of several callers are in flight.
@@ -68,11 +68,11 @@ pub(in crate::upstream) enum Unattributed {
 }
 
 /// Whether a client received the question. Otherwise the question is returned with the reason.
-pub(in crate::upstream) type Asked = Result<(), (Question, Unattributed)>;
+pub(in crate::upstream) type QuestionDelivery = Result<(), (ServerQuestion, UndeliveredReason)>;
 
 /// Calls that were sent and abandoned. The server may still process them.
 #[derive(Default)]
-pub(super) struct Abandoned(HashMap<u64, AbandonedCall>);
+pub(super) struct AbandonedCalls(HashMap<u64, AbandonedCall>);
 
 pub(super) struct AbandonedCall {
     connection: u64,
@@ -81,7 +81,7 @@ pub(super) struct AbandonedCall {
     since: Instant,
 }
 
-impl Abandoned {
+impl AbandonedCalls {
     pub fn add(
         &mut self,
         id: u64,
@@ -122,7 +122,7 @@ impl Abandoned {
     }
 
     /// Whether all abandoned calls are from the principal of this call.
-    fn are_all_of(&mut self, call: &Entry) -> bool {
+    fn are_all_of(&mut self, call: &CallEntry) -> bool {
         self.calls().all(|(_, abandoned)| {
             abandoned.caller == call.caller
                 || are_same(abandoned.principal.as_deref(), call.call.principal.as_deref())
@@ -146,7 +146,7 @@ fn account_of(principal: &Principal) -> Option<&str> {
     Some(&account.id)
 }
 
-impl Entry {
+impl CallEntry {
     /// Whether the call is from a caller. Troupe's own calls, such as health checks, receive no questions and
     /// notifications.
     pub(super) fn is_of_caller(&self) -> bool {
@@ -182,12 +182,12 @@ impl ProgressTo {
     }
 
     /// Forwards a notification unchanged.
-    pub(super) fn pass(&self, message: &Message<'_>) -> Result<(), Unattributed> {
+    pub(super) fn pass(&self, message: &Message<'_>) -> Result<(), UndeliveredReason> {
         if !self.wants(message) {
             return Ok(());
         }
         match self.sender.try_send(RawMessage::from(message)) {
-            Err(TrySendError::Full(_)) => Err(Unattributed::SlowCaller),
+            Err(TrySendError::Full(_)) => Err(UndeliveredReason::SlowCaller),
             // The caller has disconnected.
             Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),
         }
@@ -236,19 +236,19 @@ impl CallTable {
     }
 
     /// Forwards a notification that arrived on the call's own stream.
-    pub fn forward(&self, id: u64, message: &Message<'_>) -> Result<(), Unattributed> {
+    pub fn forward(&self, id: u64, message: &Message<'_>) -> Result<(), UndeliveredReason> {
         let entries = self.entries.lock();
-        let entry = entries.get(&id).ok_or(Unattributed::NoCall)?;
+        let entry = entries.get(&id).ok_or(UndeliveredReason::NoCall)?;
         let progress = entry.call.progress.as_ref();
         progress.map_or(Ok(()), |progress| progress.pass(message))
     }
 
     /// Forwards a notification that does not name its call.
-    pub fn forward_to_caller(&self, message: &Message<'_>) -> Result<(), Unattributed> {
+    pub fn forward_to_caller(&self, message: &Message<'_>) -> Result<(), UndeliveredReason> {
         let entries = self.entries.lock();
         let caller = match self.only_caller(&entries) {
             // While a call of Troupe itself is in flight, the notification may be about that call.
-            Err(Unattributed::NoCall) if entries.values().all(Entry::is_of_caller) => {
+            Err(UndeliveredReason::NoCall) if entries.values().all(CallEntry::is_of_caller) => {
                 let caller = self.deferred.only_caller()?;
                 self.deferred.keep(caller, RawMessage::from(message));
                 return Ok(());
@@ -274,7 +274,7 @@ impl CallTable {
     ///
     /// `roots` are answered only on a call's own stream or over a connection that belongs to one client: otherwise
     /// the server would use them for all clients.
-    pub fn ask(self: &Arc<Self>, call: Option<u64>, mut question: Question) -> Asked {
+    pub fn ask(self: &Arc<Self>, call: Option<u64>, mut question: ServerQuestion) -> QuestionDelivery {
         let is_for_roots = question.method == method::ROOTS_LIST;
         if call.is_none() && !is_for_roots {
             let caller = self.only_caller(&self.entries.lock());
@@ -288,7 +288,7 @@ impl CallTable {
             let at_server = entries.values().filter(|entry| entry.is_at_server());
             let mut clients = at_server.filter_map(|entry| entry.call.questions.as_ref());
             if clients.any(|client| client.admits(&question)) {
-                return Err((question, Unattributed::RootsOfOneClient));
+                return Err((question, UndeliveredReason::RootsOfOneClient));
             }
         }
         let mut clients: Vec<(u64, QuestionsTo)> = {
@@ -311,7 +311,7 @@ impl CallTable {
         }
         clients.truncate(1);
         QuestionsTo::put_to_first(&clients, question)
-            .map_err(|question| (question, Unattributed::Unsupported))
+            .map_err(|question| (question, UndeliveredReason::Unsupported))
     }
 
     /// Sends a question to a caller through one of its calls, preferably through `first`. The question may belong to
@@ -320,8 +320,8 @@ impl CallTable {
         self: &Arc<Self>,
         caller: Option<CallerId>,
         first: Option<u64>,
-        mut question: Question,
-    ) -> Asked {
+        mut question: ServerQuestion,
+    ) -> QuestionDelivery {
         let mut clients: Vec<(u64, QuestionsTo)> = {
             let entries = self.entries.lock();
             let of_caller = entries
@@ -335,9 +335,9 @@ impl CallTable {
         clients.sort_by_cached_key(|(id, client)| (Some(*id) != first, client.put_through(), *id));
         question.may_belong_to_calls_of(self, caller);
         let reason = if self.has_one_process.load(Ordering::Relaxed) {
-            Unattributed::UnsupportedByThisCaller
+            UndeliveredReason::UnsupportedByThisCaller
         } else {
-            Unattributed::Unsupported
+            UndeliveredReason::Unsupported
         };
         QuestionsTo::put_to_first(&clients, question).map_err(|question| (question, reason))
     }
@@ -354,11 +354,13 @@ impl CallTable {
     }
 
     /// The caller of all calls that the server is processing, if it is the same for all.
-    fn only_caller(&self, entries: &FastMap<u64, Entry>) -> Result<Option<CallerId>, Unattributed> {
+    fn only_caller(&self, entries: &FastMap<u64, CallEntry>) -> Result<Option<CallerId>, UndeliveredReason> {
         let mut calls = entries.values().filter(|entry| entry.is_at_server());
-        let call = calls.next().ok_or(Unattributed::NoCall)?;
+        let call = calls.next().ok_or(UndeliveredReason::NoCall)?;
         let is_only =
             calls.all(|other| other.caller == call.caller) && self.abandoned.lock().are_all_of(call);
-        is_only.then_some(call.caller).ok_or(Unattributed::SeveralCallers)
+        is_only
+            .then_some(call.caller)
+            .ok_or(UndeliveredReason::SeveralCallers)
     }
 }

@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 
-use super::{CallTable, CallerId, Entry, ProgressTo, Unattributed};
+use super::{CallEntry, CallTable, CallerId, ProgressTo, UndeliveredReason};
 
 /// Maximum number and total size of deferred notifications; the oldest are dropped first.
 const NOTIFICATIONS_MAX: usize = 256;
@@ -27,12 +27,12 @@ const OTHERS_QUIET_MS: u64 = 250;
 const SEVERAL: u64 = u64::MAX;
 
 #[derive(Default)]
-pub(super) struct Deferred {
+pub(super) struct DeferredMessages {
     /// The id of the only caller so far; 0 before the first call.
     only_caller: AtomicU64,
     ended: EndedCalls,
     has_waiting: AtomicBool,
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<DeferredMessage>,
     tasks: Mutex<VecDeque<TaskToken>>,
 }
 
@@ -81,7 +81,7 @@ impl EndedCalls {
 }
 
 #[derive(Default)]
-struct Waiting {
+struct DeferredMessage {
     notifications: VecDeque<(CallerId, RawMessage)>,
     bytes: usize,
 }
@@ -93,7 +93,7 @@ struct TaskToken {
     token: Box<RawValue>,
 }
 
-impl Deferred {
+impl DeferredMessages {
     /// Records a call, and delivers the deferred notifications of its caller.
     pub fn called(&self, caller: CallerId, progress: Option<&ProgressTo>) {
         let only = self.only_caller.load(Ordering::Relaxed);
@@ -151,13 +151,13 @@ impl Deferred {
     }
 
     /// The caller of a message that arrives while no call is in flight.
-    pub fn only_caller(&self) -> Result<CallerId, Unattributed> {
+    pub fn only_caller(&self) -> Result<CallerId, UndeliveredReason> {
         match self.only_caller.load(Ordering::Relaxed) {
-            0 => Err(Unattributed::NoCall),
+            0 => Err(UndeliveredReason::NoCall),
             SEVERAL => self
                 .ended
                 .only_recent_caller()
-                .ok_or(Unattributed::SeveralCallers),
+                .ok_or(UndeliveredReason::SeveralCallers),
             only => Ok(CallerId(only)),
         }
     }
@@ -177,7 +177,7 @@ impl Deferred {
     }
 
     /// Stores the progress token of a call that started a task.
-    fn begin_task_of(&self, call: u64, entry: &Entry) {
+    fn begin_task_of(&self, call: u64, entry: &CallEntry) {
         let token = entry
             .call
             .progress

@@ -10,8 +10,8 @@ use tokio::time::Instant;
 use troupe_protocol::access::Principal;
 
 use super::attribution::are_same;
-use super::{CallTable, CallerId, Unattributed};
-use crate::upstream::to_client::questions::Question;
+use super::{CallTable, CallerId, UndeliveredReason};
+use crate::upstream::to_client::questions::ServerQuestion;
 
 /// Maximum time that a question waits for other calls to end.
 pub(in crate::upstream) const HELD_FOR: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 10 });
@@ -25,7 +25,7 @@ pub(super) struct HeldQuestions {
 }
 
 struct HeldQuestion {
-    question: Question,
+    question: ServerQuestion,
     /// The calls that the question may belong to.
     calls: Vec<PossibleCall>,
     since: Instant,
@@ -40,22 +40,22 @@ struct PossibleCall {
 
 impl HeldQuestion {
     /// The caller that the question belongs to, if only one is possible.
-    fn caller(&self) -> Result<Option<CallerId>, Unattributed> {
+    fn caller(&self) -> Result<Option<CallerId>, UndeliveredReason> {
         let mut open = self.calls.iter().filter(|call| !call.is_abandoned);
-        let first = open.next().ok_or(Unattributed::NoCall)?;
+        let first = open.next().ok_or(UndeliveredReason::NoCall)?;
         let is_certain = self.calls.iter().all(|call| {
             call.caller == first.caller
                 || (call.is_abandoned && are_same(call.principal.as_deref(), first.principal.as_deref()))
         });
         is_certain
             .then_some(first.caller)
-            .ok_or(Unattributed::SeveralCallers)
+            .ok_or(UndeliveredReason::SeveralCallers)
     }
 }
 
 impl CallTable {
     /// Stores a question until only one caller is possible. Returns the question if too many are waiting.
-    pub fn hold(&self, question: Question) -> Result<(), Question> {
+    pub fn hold(&self, question: ServerQuestion) -> Result<(), ServerQuestion> {
         let entries = self.entries.lock();
         let mut held = self.held.questions.lock();
         if held.len() >= HELD_MAX {
@@ -102,7 +102,7 @@ impl CallTable {
             let mut held = self.held.questions.lock();
             let is_released = |held: &mut HeldQuestion| {
                 change(held);
-                held.caller() != Err(Unattributed::SeveralCallers) || held.since.elapsed() >= HELD_FOR
+                held.caller() != Err(UndeliveredReason::SeveralCallers) || held.since.elapsed() >= HELD_FOR
             };
             let released = held.extract_if(.., is_released).collect();
             self.held.has_any.store(!held.is_empty(), Ordering::Relaxed);

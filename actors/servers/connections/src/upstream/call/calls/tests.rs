@@ -7,7 +7,7 @@ use troupe_runtime::Deadline;
 
 use super::*;
 use crate::upstream::testkit::question;
-use crate::upstream::to_client::questions::Question;
+use crate::upstream::to_client::questions::ServerQuestion;
 
 fn table(calls_max: usize) -> Arc<CallTable> {
     Arc::new(CallTable::new(ServerName::new("time").unwrap(), calls_max))
@@ -34,7 +34,7 @@ fn new_call(progress: Option<ProgressTo>) -> NewCall {
     }
 }
 
-fn asking(capabilities: &str) -> (NewCall, mpsc::Receiver<Question>) {
+fn asking(capabilities: &str) -> (NewCall, mpsc::Receiver<ServerQuestion>) {
     let raw = RawValue::from_string(capabilities.to_owned()).unwrap();
     let (to, questions) = QuestionsTo::channel(Profile::of(&ClientCapabilities::new(raw)));
     let call = NewCall {
@@ -67,7 +67,7 @@ fn at_server(
     table: &Arc<CallTable>,
     caller: Option<CallerId>,
     capabilities: &str,
-) -> (OpenCall, mpsc::Receiver<Question>) {
+) -> (OpenCall, mpsc::Receiver<ServerQuestion>) {
     at_server_for(table, caller, &format!("{caller:?}"), capabilities)
 }
 
@@ -77,7 +77,7 @@ fn at_server_for(
     caller: Option<CallerId>,
     name: &str,
     capabilities: &str,
-) -> (OpenCall, mpsc::Receiver<Question>) {
+) -> (OpenCall, mpsc::Receiver<ServerQuestion>) {
     let (call, questions) = asking(capabilities);
     let call = NewCall {
         principal: Some(principal(name)),
@@ -90,7 +90,7 @@ fn at_server_for(
 }
 
 /// The reason why no client was asked, if so.
-fn refusal(table: &Arc<CallTable>, call: Option<u64>, method: &str) -> Option<Unattributed> {
+fn refusal(table: &Arc<CallTable>, call: Option<u64>, method: &str) -> Option<UndeliveredReason> {
     let asked = table.ask(call, question(method).0);
     asked.err().map(|(_, reason)| reason)
 }
@@ -100,7 +100,7 @@ fn a_question_goes_to_the_client_of_its_call() {
     let table = table(9);
     assert_eq!(
         refusal(&table, None, "elicitation/create"),
-        Some(Unattributed::NoCall)
+        Some(UndeliveredReason::NoCall)
     );
     let (form, mut forms) = at_server(&table, ANN, r#"{"elicitation":{}}"#);
     let (model, mut models) = at_server(&table, BOB, r#"{"sampling":{}}"#);
@@ -109,11 +109,15 @@ fn a_question_goes_to_the_client_of_its_call() {
         (
             Some(form.id),
             "sampling/createMessage",
-            Some(Unattributed::Unsupported),
+            Some(UndeliveredReason::Unsupported),
         ),
         (Some(model.id), "sampling/createMessage", None),
-        (None, "elicitation/create", Some(Unattributed::SeveralCallers)),
-        (None, "roots/list", Some(Unattributed::Unsupported)),
+        (
+            None,
+            "elicitation/create",
+            Some(UndeliveredReason::SeveralCallers),
+        ),
+        (None, "roots/list", Some(UndeliveredReason::Unsupported)),
     ] {
         assert_eq!(refusal(&table, call, method), refused, "{call:?} {method}");
     }
@@ -161,8 +165,8 @@ async fn questions_about_an_abandoned_call_reach_only_its_caller() {
     drop(own);
     let (_other, _other_asked) = at_server(&table, BOB, FORMS);
     let asked = || refusal(&table, None, "elicitation/create");
-    assert_eq!(asked(), Some(Unattributed::SeveralCallers));
-    assert!(!table.complete(given_up, Err(Failure::Lost("late".to_owned()))));
+    assert_eq!(asked(), Some(UndeliveredReason::SeveralCallers));
+    assert!(!table.complete(given_up, Err(TransportFailure::Lost("late".to_owned()))));
     tokio::time::advance(attribution::ABANDONED_FOR).await;
     assert_eq!(asked(), None);
 }
@@ -189,7 +193,7 @@ fn a_question_waits_until_only_one_caller_is_possible() {
     let (_later, mut later_asked) = at_server(&table, BOB, FORMS);
     assert_eq!(table.refuse_held(), 0);
     assert!(asked.try_recv().is_err());
-    table.complete(other.id, Err(Failure::Lost("over".to_owned())));
+    table.complete(other.id, Err(TransportFailure::Lost("over".to_owned())));
     assert!(asked.try_recv().is_ok());
     assert!(later_asked.try_recv().is_err());
 }
@@ -211,7 +215,10 @@ fn log_messages_during_parallel_calls_reach_their_only_client() {
     let _calls = [listening(ANN), listening(ANN)];
     let _probe = table.begin(new_call(None)).unwrap();
     assert_eq!(table.forward_to_caller(&message), Ok(()));
-    assert_eq!(table.forward_to_caller(&message), Err(Unattributed::SlowCaller));
+    assert_eq!(
+        table.forward_to_caller(&message),
+        Err(UndeliveredReason::SlowCaller)
+    );
     assert_eq!(notifications.try_recv().unwrap().as_str(), text);
     assert!(
         notifications.try_recv().is_err(),
@@ -220,7 +227,7 @@ fn log_messages_during_parallel_calls_reach_their_only_client() {
     let _other = listening(BOB);
     assert_eq!(
         table.forward_to_caller(&message),
-        Err(Unattributed::SeveralCallers)
+        Err(UndeliveredReason::SeveralCallers)
     );
 }
 
@@ -231,7 +238,7 @@ async fn a_late_log_message_belongs_to_the_caller_of_the_last_call() {
     let late = || table.forward_to_caller(&Message::parse_str(log).unwrap());
     drop(table.begin_for(ANN, new_call(None)).unwrap());
     drop(table.begin_for(BOB, new_call(None)).unwrap());
-    assert_eq!(late(), Err(Unattributed::SeveralCallers));
+    assert_eq!(late(), Err(UndeliveredReason::SeveralCallers));
     tokio::time::advance(Duration::from_secs(1)).await;
     drop(table.begin_for(BOB, new_call(None)).unwrap());
     assert_eq!(late(), Ok(()));
@@ -245,7 +252,7 @@ async fn a_late_log_message_belongs_to_the_caller_of_the_last_call() {
     assert_eq!(notifications.try_recv().unwrap().as_str(), log);
     drop(next);
     tokio::time::advance(Duration::from_secs(3)).await;
-    assert_eq!(late(), Err(Unattributed::SeveralCallers));
+    assert_eq!(late(), Err(UndeliveredReason::SeveralCallers));
 }
 
 #[test]
@@ -292,7 +299,7 @@ fn notifications_between_calls_arrive_with_the_next_call() {
     drop(_other);
     assert_eq!(
         table.forward_to_caller(&Message::parse_str(log).unwrap()),
-        Err(Unattributed::SeveralCallers)
+        Err(UndeliveredReason::SeveralCallers)
     );
 }
 
@@ -357,7 +364,10 @@ fn a_call_is_listed_until_it_is_dropped_and_their_number_is_limited() {
         (listed[0].id, listed[0].principal.as_deref()),
         (CallId(call.id), Some("ada"))
     );
-    assert!(matches!(table.begin(new_call(None)), Err(Failure::Overloaded(_))));
+    assert!(matches!(
+        table.begin(new_call(None)),
+        Err(TransportFailure::Overloaded(_))
+    ));
     drop(call);
     assert_eq!(table.len(), 0);
     assert!(table.begin(new_call(None)).is_ok());
@@ -376,11 +386,11 @@ async fn a_lost_connection_loses_sent_calls_and_allows_others_to_be_repeated() {
     table.connection_lost(1, "killed");
     assert_eq!(
         sent_answer.await.unwrap().unwrap_err(),
-        Failure::Lost("killed".to_owned())
+        TransportFailure::Lost("killed".to_owned())
     );
     assert_eq!(
         queued_answer.await.unwrap().unwrap_err(),
-        Failure::NotSent("killed".to_owned())
+        TransportFailure::NotSent("killed".to_owned())
     );
     // The third was not yet given to a connection, so nothing happens to it.
     assert!(table.cancel(CallId(waiting.id)));

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use super::{Baseline, Counters, bytecode};
+use super::{WriteBaseline, WriteCounters, bytecode};
 use crate::upstream::call::process_tree::with_descendants;
 use troupe_processes::single_process::SingleProcess;
 use troupe_runtime::blocking;
@@ -17,49 +17,49 @@ const LOOKS_MAX: usize = 20;
 
 /// Why a process has written to a disk.
 #[derive(Debug)]
-pub(in crate::upstream) enum Cause {
+pub(in crate::upstream) enum WriteCause {
     /// Caches of an interpreter, or access times, up to this moment.
-    NoState(Baseline),
+    NoState(WriteBaseline),
     /// It has changed this file, and still has it open.
     File(PathBuf),
     Unknown,
 }
 
-impl Baseline {
+impl WriteBaseline {
     /// The cause of the writes since this moment.
-    pub async fn cause_of_writes(self, output: &Arc<SingleProcess>) -> Cause {
+    pub async fn cause_of_writes(self, output: &Arc<SingleProcess>) -> WriteCause {
         let mut earlier = None;
         for _ in 0..LOOKS_MAX {
             let output = Arc::clone(output);
             let Ok((counters, cause)) = blocking(move || self.look(&output)).await else {
                 break;
             };
-            if !matches!(cause, Cause::Unknown) || earlier == Some(counters) {
+            if !matches!(cause, WriteCause::Unknown) || earlier == Some(counters) {
                 return cause;
             }
             earlier = Some(counters);
             tokio::time::sleep(LOOK_AGAIN_AFTER).await;
         }
-        Cause::Unknown
+        WriteCause::Unknown
     }
 
     /// Blocks.
-    fn look(&self, output: &SingleProcess) -> (Counters, Cause) {
+    fn look(&self, output: &SingleProcess) -> (WriteCounters, WriteCause) {
         let tree = with_descendants(self.process);
-        let counters = Counters::of(&tree, output);
+        let counters = WriteCounters::of(&tree, output);
         if let Some(file) = tree
             .iter()
             .find_map(|process| changed_open_file(*process, self.files_after))
         {
-            return (counters, Cause::File(file));
+            return (counters, WriteCause::File(file));
         }
-        let written = Counters {
+        let written = WriteCounters {
             disk_bytes: counters.disk_bytes.wrapping_sub(self.counters.disk_bytes),
             passed_bytes: counters.passed_bytes.wrapping_sub(self.counters.passed_bytes),
         };
         let mut until = Self { counters, ..*self };
         if written.passed_bytes == 0 {
-            return (counters, Cause::NoState(until));
+            return (counters, WriteCause::NoState(until));
         }
         let caches = bytecode::written_after(&tree, self.files_after);
         let sizes: Vec<u64> = caches.iter().map(|cache| cache.bytes).collect();
@@ -67,16 +67,16 @@ impl Baseline {
             && are_only_caches(written, &sizes)
         {
             until.files_after = newest.written_at;
-            return (counters, Cause::NoState(until));
+            return (counters, WriteCause::NoState(until));
         }
-        (counters, Cause::Unknown)
+        (counters, WriteCause::Unknown)
     }
 }
 
 /// Whether the newest of these files make up all that was written; the older ones may precede the baseline. Either counter proves
 /// it: the first also grows with pipes and some sockets, the second with the metadata of a file system that has no journal.
-fn are_only_caches(written: Counters, newest_first: &[u64]) -> bool {
-    let mut explained = Counters::default();
+fn are_only_caches(written: WriteCounters, newest_first: &[u64]) -> bool {
+    let mut explained = WriteCounters::default();
     for bytes in newest_first {
         explained.passed_bytes += bytes;
         explained.disk_bytes += bytes.next_multiple_of(PAGE_BYTES);
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn a_small_file_beside_caches_is_not_overlooked() {
-        let written = |disk_bytes, passed_bytes| Counters {
+        let written = |disk_bytes, passed_bytes| WriteCounters {
             disk_bytes,
             passed_bytes,
         };

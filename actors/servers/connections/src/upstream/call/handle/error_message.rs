@@ -16,9 +16,9 @@ use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::text::shortened;
 use troupe_runtime::Deadline;
-use troupe_secrets::sensitive::{Masker, Purpose};
+use troupe_secrets::sensitive::{MaskPurpose, Masker};
 
-use super::server::{Target, UpstreamHandle};
+use super::server::{CallTarget, UpstreamHandle};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::credentials::resolution;
 
@@ -38,13 +38,13 @@ impl UpstreamHandle {
         params: Option<&RawValue>,
     ) -> CallCause {
         let (pool, key) = match &self.target {
-            Target::Live {
+            CallTarget::Live {
                 connection_pool,
                 pooled_server,
                 ..
             } => (connection_pool, &pooled_server.connection_key),
-            Target::Placed(placed) => (placed.connection_pool(), placed.connection_key()),
-            Target::Builtin(_) => return CallCause::default(),
+            CallTarget::Placed(placed) => (placed.connection_pool(), placed.connection_key()),
+            CallTarget::Builtin(_) => return CallCause::default(),
         };
         let name = self.name();
         let is_shared = key.identity.is_shared();
@@ -150,7 +150,7 @@ fn message_of(reply: &RawReply) -> Option<String> {
 fn masked(message: String, params: Option<&RawValue>) -> String {
     let masker = Masker {
         wanted: &[Secret, Email, Card, Iban],
-        ..Masker::of_secrets(Purpose::Record)
+        ..Masker::of_secrets(MaskPurpose::Record)
     };
     let message = unescaped(&message);
     let message = masker.text(&message).unwrap_or(message);

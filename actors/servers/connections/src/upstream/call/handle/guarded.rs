@@ -11,8 +11,10 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use troupe_outbound::UpstreamError;
 use troupe_policy::approvals::form::{self, FormAnswer};
-use troupe_policy::approvals::{ApprovalError, ApprovalsHandle, Grant, Question as Approval, wait_deadline};
-use troupe_policy::guards::{Checked, no_kept_result};
+use troupe_policy::approvals::{
+    ApprovalError, ApprovalGrant, ApprovalsHandle, PendingApproval as Approval, wait_deadline,
+};
+use troupe_policy::guards::{CheckOutcome, no_kept_result};
 use troupe_policy::{CallContext, CallPermit, CallRefused};
 use troupe_protocol::access::Principal;
 use troupe_protocol::call_approval::{ApprovalId, CallApproval};
@@ -24,10 +26,10 @@ use troupe_runtime::Deadline;
 use super::UpstreamsHandle;
 use super::server::UpstreamHandle;
 use crate::upstream::call::connection_key::OnBehalfOf;
-use crate::upstream::long::Runner;
+use crate::upstream::long::LongCallRunner;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::{Envelope, Params};
-use crate::upstream::to_client::questions::{Question, QuestionsTo};
+use crate::upstream::to_client::questions::{QuestionsTo, ServerQuestion};
 
 /// Why a request is not sent to its server.
 enum NotEntered {
@@ -43,7 +45,7 @@ impl From<UpstreamError> for NotEntered {
 }
 
 /// The client that may show the approval as a form.
-struct Client<'a> {
+struct ApprovalClient<'a> {
     questions: Option<&'a QuestionsTo>,
     /// Set for clients of 2026-07-28 at servers of 2026-07-28: they receive the form in the result.
     profile: Option<Profile>,
@@ -51,7 +53,7 @@ struct Client<'a> {
     answer: Option<(ApprovalId, FormAnswer)>,
 }
 
-impl Client<'_> {
+impl ApprovalClient<'_> {
     /// The user's answer about this approval. An answer about other arguments does not count.
     fn answer_about(&self, approval: &CallApproval) -> Option<FormAnswer> {
         let (id, answer) = self.answer?;
@@ -84,7 +86,7 @@ impl UpstreamHandle {
         method: &str,
         mut params: Option<Params>,
         mut options: CallOptions,
-        runner: Option<&Runner>,
+        runner: Option<&LongCallRunner>,
     ) -> Result<RawReply, UpstreamError> {
         let Some(principal) = options.principal.clone() else {
             return self
@@ -140,8 +142,8 @@ impl UpstreamHandle {
             envelope: Envelope::of(params.as_ref()),
             ..base
         };
-        let has_stream = runner.map_or(options.progress.is_some(), Runner::takes_forms);
-        let client = Client {
+        let has_stream = runner.map_or(options.progress.is_some(), LongCallRunner::takes_forms);
+        let client = ApprovalClient {
             questions: options.questions.as_ref(),
             // Clients of earlier revisions receive forms only on a stream.
             profile: (self.era() == Era::Modern && has_stream).then(|| Profile::of(&options.client)),
@@ -206,7 +208,7 @@ impl UpstreamHandle {
         request: &CallContext<'_>,
         mut options: CallOptions,
         permit: &mut CallPermit,
-        runner: Option<&Runner>,
+        runner: Option<&LongCallRunner>,
     ) -> Result<RawReply, UpstreamError> {
         self.gate().mark_request(request).await?;
         if let Some(runner) = runner {
@@ -257,9 +259,13 @@ impl UpstreamHandle {
     }
 
     /// Makes guards check a request.
-    async fn checked(&self, request: &CallContext<'_>, deadline: Deadline) -> Result<Checked, UpstreamError> {
+    async fn checked(
+        &self,
+        request: &CallContext<'_>,
+        deadline: Deadline,
+    ) -> Result<CheckOutcome, UpstreamError> {
         let Some(guards) = self.gate().guards() else {
-            return Ok(Checked::default());
+            return Ok(CheckOutcome::default());
         };
         let refused = |code, reason, notes, decider| {
             // The record has the address of a read, which a guard may have refused.
@@ -321,10 +327,10 @@ impl UpstreamHandle {
     async fn enter_approved(
         &self,
         request: &CallContext<'_>,
-        client: &Client<'_>,
-        runner: Option<&Runner>,
+        client: &ApprovalClient<'_>,
+        runner: Option<&LongCallRunner>,
         deadline: Deadline,
-    ) -> Result<(CallPermit, Option<Grant>), NotEntered> {
+    ) -> Result<(CallPermit, Option<ApprovalGrant>), NotEntered> {
         // The end of the wait for approvers. A change of the access rules begins another round, but does not extend the wait.
         let mut wait_until = None;
         let (approvals, grant) = loop {
@@ -344,13 +350,14 @@ impl UpstreamHandle {
             let approvals = approvals
                 .ok_or_else(|| refused(Code::ApprovalNeeded, "the call requires approval".to_owned()))?;
             // A chat has asked its user before the call, but not for rules that were added during the wait.
-            let has_asked =
-                request.source.is_chat() && wait_until.is_none() && !runner.is_some_and(Runner::has_approval);
+            let has_asked = request.source.is_chat()
+                && wait_until.is_none()
+                && !runner.is_some_and(LongCallRunner::has_approval);
             if let Some(runner) = runner {
                 runner.check_approval(approvals).map_err(failed)?;
             }
             if has_asked && needed.lets_chat_approve {
-                break (approvals, Grant::of_caller(&needed, request));
+                break (approvals, ApprovalGrant::of_caller(&needed, request));
             }
             let Some(mut approval) = approvals.ask(&needed, request).await.map_err(failed)? else {
                 continue;
@@ -365,12 +372,12 @@ impl UpstreamHandle {
                     .for_approval(request, Box::pin(ask_client(client, &shown)))
                     .await
                 {
-                    Asked::Answer(answer) => {
+                    FormOutcome::Answer(answer) => {
                         let answered = approvals.answer_form(&mut approval, answer, request.principal);
                         answered.await.map_err(failed)?;
                     }
-                    Asked::Later(result) => return Err(NotEntered::Answered(result)),
-                    Asked::Impossible => {}
+                    FormOutcome::Later(result) => return Err(NotEntered::Answered(result)),
+                    FormOutcome::Impossible => {}
                 }
                 is_form_closed = client.answer_about(&shown) == Some(FormAnswer::Nothing);
             }
@@ -433,7 +440,7 @@ impl UpstreamHandle {
         approvals: &ApprovalsHandle,
         approval: &Approval,
         refused: &(dyn Fn(Code, String) -> UpstreamError + Send + Sync),
-    ) -> Result<Grant, UpstreamError> {
+    ) -> Result<ApprovalGrant, UpstreamError> {
         match approvals.use_up(approval).await {
             Ok(Some(grant)) => Ok(grant),
             Ok(None) => {
@@ -446,7 +453,7 @@ impl UpstreamHandle {
 }
 
 /// Outcome of asking the client's user.
-enum Asked {
+enum FormOutcome {
     Answer(FormAnswer),
     /// The client asks its user after it has received this result.
     Later(Box<RawValue>),
@@ -454,22 +461,23 @@ enum Asked {
     Impossible,
 }
 
-async fn ask_client(client: &Client<'_>, approval: &CallApproval) -> Asked {
+async fn ask_client(client: &ApprovalClient<'_>, approval: &CallApproval) -> FormOutcome {
     if let Some(answer) = client.answer_about(approval) {
-        return Asked::Answer(answer);
+        return FormOutcome::Answer(answer);
     }
     let Some(params) = form::params(approval) else {
-        return Asked::Impossible;
+        return FormOutcome::Impossible;
     };
     let has_forms = |profile: Profile| profile.admits(method::ELICITATION_CREATE, Some(&params));
     if client.profile.is_some_and(has_forms) {
-        return form::input_required(approval.id, &params).map_or(Asked::Impossible, Asked::Later);
+        return form::input_required(approval.id, &params)
+            .map_or(FormOutcome::Impossible, FormOutcome::Later);
     }
     let Some(questions) = client
         .questions
         .filter(|questions| has_forms(questions.profile()))
     else {
-        return Asked::Impossible;
+        return FormOutcome::Impossible;
     };
     let (answered, answer) = oneshot::channel();
     let answer_to = Box::new(move |line: String| {
@@ -477,15 +485,16 @@ async fn ask_client(client: &Client<'_>, approval: &CallApproval) -> Asked {
         let _ = answered.send(line);
     });
     let Ok(id) = RawValue::from_string(format!("\"{}\"", approval.id)) else {
-        return Asked::Impossible;
+        return FormOutcome::Impossible;
     };
-    let question = Question::from_afar(method::ELICITATION_CREATE.to_owned(), Some(params), id, answer_to);
+    let question =
+        ServerQuestion::from_afar(method::ELICITATION_CREATE.to_owned(), Some(params), id, answer_to);
     match QuestionsTo::put_to_first(&[(0, questions.clone())], question) {
         Ok(()) => match answer.await {
-            Ok(line) => Asked::Answer(FormAnswer::of_response(&line)),
-            Err(_) => Asked::Impossible,
+            Ok(line) => FormOutcome::Answer(FormAnswer::of_response(&line)),
+            Err(_) => FormOutcome::Impossible,
         },
-        Err(_) => Asked::Impossible,
+        Err(_) => FormOutcome::Impossible,
     }
 }
 

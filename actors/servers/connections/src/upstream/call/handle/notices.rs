@@ -1,7 +1,7 @@
 //! Troupe's notices in the structured content of results for MCP clients.
 
 use troupe_policy::guards::{has_notice, with_declared_notice, with_structured_notice};
-use troupe_policy::kept::Outcome;
+use troupe_policy::kept::LongCallOutcome;
 use troupe_protocol::access::Principal;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::{RawReply, edit};
@@ -25,9 +25,9 @@ impl UpstreamsHandle {
         &self,
         call: &LongCall,
         principal: &Principal,
-        mut outcome: Outcome,
+        mut outcome: LongCallOutcome,
         is_notice_declared: bool,
-    ) -> Outcome {
+    ) -> LongCallOutcome {
         if !outcome.reply.as_ref().is_ok_and(is_with_notice) {
             return outcome;
         }

@@ -10,9 +10,9 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::call::processes::{Homes, ServerProcesses, owner_of};
+use crate::upstream::call::processes::{HomeManager, ServerProcesses, owner_of};
 use crate::upstream::call::running_calls::RunningCalls;
 use crate::upstream::disclosure;
 use crate::upstream::placed::address_of;
@@ -63,7 +63,7 @@ impl Drop for PausedProcesses {
 
 impl UpstreamsHandle {
     /// Names what looks after the files of servers. Called before any server starts.
-    pub fn keep_files_with(&self, homes: Weak<dyn Homes>) {
+    pub fn keep_files_with(&self, homes: Weak<dyn HomeManager>) {
         let _ = self.connection_pool.processes.homes.set(homes); // it is set only here
     }
 
@@ -99,7 +99,7 @@ impl UpstreamsHandle {
         if !pool.is_placed(name) {
             return None;
         }
-        address_of(name, &Identity::Everybody).owner(&pool.cluster.membership())
+        address_of(name, &ConnectionIdentity::Everybody).owner(&pool.cluster.membership())
     }
 
     /// The processes of a server on this node.

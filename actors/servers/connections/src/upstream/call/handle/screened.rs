@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
-use troupe_policy::guards::{GuardsHandle, Screen};
+use troupe_policy::guards::{GuardsHandle, TextMask};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ListKind, method};
 use troupe_runtime::Deadline;
@@ -21,7 +21,7 @@ impl UpstreamHandle {
         &self,
         request: &CallContext<'_>,
         mut options: CallOptions,
-        screen: Option<Screen>,
+        screen: Option<TextMask>,
     ) -> Result<RawReply, UpstreamError> {
         let listed = match screen {
             Some(_) => self.with_listed_uri(request, options.deadline).await,

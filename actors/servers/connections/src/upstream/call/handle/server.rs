@@ -24,7 +24,7 @@ use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::{Envelope, Params};
 use crate::upstream::placed::PlacedServer;
-use crate::upstream::transport::builtin::Builtin;
+use crate::upstream::transport::builtin::BuiltinConnection;
 use crate::upstream::transport::http::{self, ParamHeaders};
 
 /// How long a server's error or a notice waits for the list of the server's tools, which is usually cached.
@@ -33,11 +33,11 @@ pub(super) const LISTED_WITHIN: Duration = Duration::from_secs(1);
 /// Handle of one server, valid across restarts of the server. Cheap to clone.
 #[derive(Clone)]
 pub struct UpstreamHandle {
-    pub(in crate::upstream) target: Target,
+    pub(in crate::upstream) target: CallTarget,
 }
 
 #[derive(Clone)]
-pub(in crate::upstream) enum Target {
+pub(in crate::upstream) enum CallTarget {
     Live {
         connection_pool: OpaqueArc<UpstreamConnectionPool>,
         pooled_server: Arc<PooledServer>,
@@ -46,7 +46,7 @@ pub(in crate::upstream) enum Target {
     },
     /// A server that runs on one node of the cluster: this one or another.
     Placed(PlacedServer),
-    Builtin(Arc<Builtin>),
+    Builtin(Arc<BuiltinConnection>),
 }
 
 /// Error of a server that Troupe itself implements.
@@ -73,9 +73,9 @@ impl std::fmt::Debug for UpstreamHandle {
 impl UpstreamHandle {
     pub fn name(&self) -> &ServerName {
         match &self.target {
-            Target::Live { pooled_server, .. } => &pooled_server.name,
-            Target::Placed(placed) => placed.name(),
-            Target::Builtin(builtin) => builtin.calls.server(),
+            CallTarget::Live { pooled_server, .. } => &pooled_server.name,
+            CallTarget::Placed(placed) => placed.name(),
+            CallTarget::Builtin(builtin) => builtin.calls.server(),
         }
     }
 
@@ -83,43 +83,43 @@ impl UpstreamHandle {
     pub(in crate::upstream) fn connection_key(&self) -> &ConnectionKey {
         static OF_BUILTIN: ConnectionKey = ConnectionKey::SHARED;
         match &self.target {
-            Target::Live { pooled_server, .. } => &pooled_server.connection_key,
-            Target::Placed(placed) => placed.connection_key(),
-            Target::Builtin(_) => &OF_BUILTIN,
+            CallTarget::Live { pooled_server, .. } => &pooled_server.connection_key,
+            CallTarget::Placed(placed) => placed.connection_key(),
+            CallTarget::Builtin(_) => &OF_BUILTIN,
         }
     }
 
     /// The server's information from its last start.
     pub fn info(&self) -> Arc<UpstreamInfo> {
         match &self.target {
-            Target::Live {
+            CallTarget::Live {
                 pooled_server, info, ..
             } => pooled_server
                 .handshake
                 .info
                 .load_full()
                 .unwrap_or_else(|| Arc::clone(info)),
-            Target::Placed(placed) => placed.info(),
-            Target::Builtin(builtin) => builtin.server.info(),
+            CallTarget::Placed(placed) => placed.info(),
+            CallTarget::Builtin(builtin) => builtin.server.info(),
         }
     }
 
     /// The protocol generation in [`Self::info`], without changing the reference count that all callers share.
     pub fn era(&self) -> Era {
         match &self.target {
-            Target::Live {
+            CallTarget::Live {
                 pooled_server, info, ..
             } => {
                 let known = pooled_server.handshake.info.load();
                 known.as_ref().map_or(info.era, |known| known.era)
             }
-            Target::Placed(_) | Target::Builtin(_) => self.info().era,
+            CallTarget::Placed(_) | CallTarget::Builtin(_) => self.info().era,
         }
     }
 
     /// The transport detected at the server's address, if it differs from the registered one.
     pub fn other_transport(&self) -> Option<&'static str> {
-        let Target::Live { pooled_server, .. } = &self.target else {
+        let CallTarget::Live { pooled_server, .. } = &self.target else {
             return None;
         };
         let is_registered = matches!(*pooled_server.config.transport.lock(), Transport::Sse { .. });
@@ -256,18 +256,20 @@ impl UpstreamHandle {
             boxed(|| self.note_change(envelope, open_long_calls)).await;
         }
         match &self.target {
-            Target::Live { pooled_server, .. } if pooled_server.connection_key.is_shared() => {
+            CallTarget::Live { pooled_server, .. } if pooled_server.connection_key.is_shared() => {
                 pooled_server.request_filtered(method, envelope, options).await
             }
-            Target::Live {
+            CallTarget::Live {
                 connection_pool,
                 pooled_server,
                 ..
             } => boxed(|| request_dedicated(connection_pool, pooled_server, method, envelope, options)).await,
-            Target::Placed(placed) => {
+            CallTarget::Placed(placed) => {
                 placed.for_account_owner(boxed(|| placed.request(method, envelope, options)).await)
             }
-            Target::Builtin(builtin) => boxed(|| builtin.request(method, envelope.params, &options)).await,
+            CallTarget::Builtin(builtin) => {
+                boxed(|| builtin.request(method, envelope.params, &options)).await
+            }
         }
     }
 
@@ -333,9 +335,9 @@ impl UpstreamHandle {
     /// The access rules and limits that apply to requests on behalf of callers.
     pub(in crate::upstream) fn gate(&self) -> &CallGate {
         match &self.target {
-            Target::Live { connection_pool, .. } => &connection_pool.gate,
-            Target::Placed(placed) => placed.gate(),
-            Target::Builtin(builtin) => &builtin.gate,
+            CallTarget::Live { connection_pool, .. } => &connection_pool.gate,
+            CallTarget::Placed(placed) => placed.gate(),
+            CallTarget::Builtin(builtin) => &builtin.gate,
         }
     }
 
@@ -361,9 +363,9 @@ impl UpstreamHandle {
     /// built-in servers, and services described by OpenAPI or gRPC.
     pub fn own_problem(&self, error: &RawValue) -> Option<OwnProblem> {
         let is_own = match &self.target {
-            Target::Builtin(_) => true,
-            Target::Live { pooled_server, .. } => pooled_server.config.is_described(),
-            Target::Placed(placed) => placed.is_described(),
+            CallTarget::Builtin(_) => true,
+            CallTarget::Live { pooled_server, .. } => pooled_server.config.is_described(),
+            CallTarget::Placed(placed) => placed.is_described(),
         };
         if !is_own {
             return None;
@@ -386,13 +388,15 @@ impl UpstreamHandle {
         deadline: Deadline,
     ) -> Result<(), String> {
         match &self.target {
-            Target::Live { pooled_server, .. } => pooled_server.check_params(params, given, deadline).await,
-            Target::Placed(placed) => {
+            CallTarget::Live { pooled_server, .. } => {
+                pooled_server.check_params(params, given, deadline).await
+            }
+            CallTarget::Placed(placed) => {
                 let tools = boxed(|| placed.list(ListKind::Tools, deadline)).await;
                 // If the list cannot be read, the server itself reports the error.
                 tools.map_or(Ok(()), |tools| http::check_call(&tools, params, given))
             }
-            Target::Builtin(_) => Ok(()),
+            CallTarget::Builtin(_) => Ok(()),
         }
     }
 
@@ -408,11 +412,11 @@ impl UpstreamHandle {
         deadline: Deadline,
     ) -> Result<(), UpstreamError> {
         match &self.target {
-            Target::Live { pooled_server, .. } => {
+            CallTarget::Live { pooled_server, .. } => {
                 pooled_server.notify(method, params.as_deref(), deadline).await
             }
-            Target::Placed(placed) => placed.notify(method, params.as_deref(), deadline).await,
-            Target::Builtin(_) => Ok(()),
+            CallTarget::Placed(placed) => placed.notify(method, params.as_deref(), deadline).await,
+            CallTarget::Builtin(_) => Ok(()),
         }
     }
 
@@ -443,10 +447,10 @@ impl UpstreamHandle {
         deadline: Deadline,
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
         match &self.target {
-            Target::Live { pooled_server, .. } => pooled_server.list(kind, deadline).await,
-            Target::Placed(placed) => placed.list(kind, deadline).await,
-            Target::Builtin(builtin) if kind == ListKind::Tools => Ok(builtin.server.tools()),
-            Target::Builtin(_) => Ok(Arc::default()),
+            CallTarget::Live { pooled_server, .. } => pooled_server.list(kind, deadline).await,
+            CallTarget::Placed(placed) => placed.list(kind, deadline).await,
+            CallTarget::Builtin(builtin) if kind == ListKind::Tools => Ok(builtin.server.tools()),
+            CallTarget::Builtin(_) => Ok(Arc::default()),
         }
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
-use troupe_outbound::{ConnectOptions, KeptFiles, TestFiles, UpstreamError};
+use troupe_outbound::{ConnectOptions, FilePersistence, TestFiles, UpstreamError};
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::sandbox::SandboxRefusal;
@@ -17,22 +17,22 @@ use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
 use crate::upstream::call::calls::CallTable;
-use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 use crate::upstream::credentials::resolution;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies, connect};
 use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::lifecycle::trial;
 use crate::upstream::messages::connect_error;
 use crate::upstream::refusals::with_remedy;
 use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
-use troupe_logins::Bearers;
+use troupe_logins::BearerTokens;
 use troupe_outbound::sources::{SecretFailure, SecretSource};
 use troupe_server_log::LogRing;
 
 /// Result of a connection test.
 #[derive(Debug)]
-pub struct Trial {
+pub struct ConnectionTest {
     /// The server's information and tools, or why the connection failed.
     pub outcome: Result<(UpstreamInfo, Arc<Vec<ToolDescriptor>>), UpstreamError>,
     /// Whether the server rejected the credentials.
@@ -60,7 +60,7 @@ pub enum PathUse {
 /// What the attempts of one test have in common.
 struct TrialPlan<'a> {
     secrets: &'a dyn SecretSource,
-    bearers: &'a Bearers,
+    bearers: &'a BearerTokens,
     name: &'a ServerName,
     transport: &'a Transport,
     options: ConnectOptions,
@@ -79,7 +79,7 @@ impl UpstreamsHandle {
         transport: &Transport,
         options: ConnectOptions,
         start_timeout: Option<Duration>,
-    ) -> Trial {
+    ) -> ConnectionTest {
         let secrets = &*self.connection_pool.secrets;
         let bearers = &*self.connection_pool.bearers;
         self.try_out_with((secrets, bearers), name, transport, options, start_timeout)
@@ -89,12 +89,12 @@ impl UpstreamsHandle {
     /// As [`Self::try_out`], with these secrets and tokens.
     pub(in crate::upstream) async fn try_out_with(
         &self,
-        (secrets, bearers): (&dyn SecretSource, &Bearers),
+        (secrets, bearers): (&dyn SecretSource, &BearerTokens),
         name: &ServerName,
         transport: &Transport,
         options: ConnectOptions,
         start_timeout: Option<Duration>,
-    ) -> Trial {
+    ) -> ConnectionTest {
         let default = Duration::from_millis(self.connection_pool.settings.start_timeout_ms);
         let start_timeout = start_timeout.map_or(StartTimeout::Default(default), StartTimeout::Own);
         let mut plan = TrialPlan {
@@ -114,7 +114,10 @@ impl UpstreamsHandle {
         let Some(files) = files else {
             return self.attempt(&plan).await;
         };
-        if !matches!(plan.options.kept_files, KeptFiles::Nothing | KeptFiles::Packages) {
+        if !matches!(
+            plan.options.kept_files,
+            FilePersistence::Nothing | FilePersistence::Packages
+        ) {
             return self.attempt(&plan).await;
         };
         let test = Arc::new(TestRun::new(files));
@@ -137,7 +140,7 @@ impl UpstreamsHandle {
         with_copies
     }
 
-    async fn attempt(&self, plan: &TrialPlan<'_>) -> Trial {
+    async fn attempt(&self, plan: &TrialPlan<'_>) -> ConnectionTest {
         let TrialPlan {
             secrets,
             bearers,
@@ -168,7 +171,7 @@ impl UpstreamsHandle {
                 settings: Arc::clone(&self.connection_pool.settings),
                 profile: Profile::NONE,
                 is_legacy: false,
-                identity: Identity::Everybody,
+                identity: ConnectionIdentity::Everybody,
                 session: None,
                 options: plan.options.clone(),
                 processes: None,
@@ -189,7 +192,7 @@ impl UpstreamsHandle {
             let tools = trial::tools(&connection, &dependencies, deadline).await;
             connection.close().await;
             // Some servers require credentials only after the handshake.
-            is_unauthorized = tools.as_ref().is_err_and(Failure::is_unauthorized);
+            is_unauthorized = tools.as_ref().is_err_and(TransportFailure::is_unauthorized);
             let tools = tools.map_err(|failure| failure.into_error(name, ListKind::Tools.method()))?;
             Ok((UpstreamInfo::clone(&connection.info), Arc::new(tools)))
         };
@@ -199,7 +202,7 @@ impl UpstreamsHandle {
         } else {
             connected_within
         };
-        Trial {
+        ConnectionTest {
             outcome,
             is_unauthorized,
             connected_within,
@@ -218,7 +221,7 @@ impl UpstreamsHandle {
         transport: &Transport,
         options: ConnectOptions,
         start_timeout: Option<Duration>,
-    ) -> Trial {
+    ) -> ConnectionTest {
         let pool = &self.connection_pool;
         let secrets = WithUnsaved(unsaved.to_vec(), Arc::clone(&pool.secrets));
         self.try_out_with((&secrets, &pool.bearers), name, transport, options, start_timeout)

@@ -12,7 +12,7 @@ use crate::upstream::call::calls::CallerId;
 
 use super::millis;
 
-pub(in crate::upstream) struct Activity {
+pub(in crate::upstream) struct ConnectionActivity {
     /// The other times count from here.
     created_at: Instant,
     last_used_ms: AtomicU64,
@@ -23,7 +23,7 @@ pub(in crate::upstream) struct Activity {
     last_caller: AtomicU64,
 }
 
-impl Activity {
+impl ConnectionActivity {
     pub fn new() -> Self {
         Self {
             created_at: Instant::now(),
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn a_connection_is_in_use_until_its_last_session_ends() {
-        let activity = Activity::new();
+        let activity = ConnectionActivity::new();
         let [first, second, third] = [1, 2, 3].map(CallerId);
         for caller in [first, second, first] {
             activity.note_caller(caller);

@@ -9,9 +9,9 @@ use troupe_cluster::ClusterHandle;
 use troupe_processes::single_process::SingleProcess;
 use troupe_server_log::LogRing;
 
-use crate::upstream::call::connection_key::Identity;
-use crate::upstream::call::disk_writes::Cause;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 use crate::upstream::call::disk_writes::DiskWrites;
+use crate::upstream::call::disk_writes::WriteCause;
 use crate::upstream::call::processes::ServerProcesses;
 use crate::upstream::call::running_calls::RunningCall;
 use crate::upstream::call::running_calls::RunningCalls;
@@ -66,7 +66,7 @@ impl ProcessFiles {
     pub fn new(
         single_process: Arc<SingleProcess>,
         processes: Arc<ServerProcesses>,
-        owner: &Identity,
+        owner: &ConnectionIdentity,
         log: Arc<LogRing>,
     ) -> Self {
         Self {
@@ -125,9 +125,9 @@ impl ProcessFiles {
         };
         // Only this log names the file, because the name may be a caller's private data.
         let written = match baseline.cause_of_writes(&self.single_process).await {
-            Cause::NoState(until) => return self.disk_writes.lock().explained(until),
-            Cause::File(path) => path.display().to_string(),
-            Cause::Unknown => "a file that Troupe cannot name".to_owned(),
+            WriteCause::NoState(until) => return self.disk_writes.lock().explained(until),
+            WriteCause::File(path) => path.display().to_string(),
+            WriteCause::Unknown => "a file that Troupe cannot name".to_owned(),
         };
         self.log.note(&format!(
             "the process has written to {written} during or after a call; other nodes do not have that file"

@@ -12,9 +12,9 @@ use troupe_runtime::Deadline;
 
 use super::PooledServer;
 use crate::upstream::call::lists::{GivenList, ListKey};
-use crate::upstream::transport::connection::{Connection, Link};
+use crate::upstream::transport::connection::{Connection, TransportLink};
 use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
-use crate::upstream::transport::dormant::Recording;
+use crate::upstream::transport::dormant::RecordedHandshake;
 use troupe_protocol::mcp::frame::Dialect;
 
 /// The time for which a process runs without any call, and after which a busy one is looked at again.
@@ -46,7 +46,7 @@ pub(in crate::upstream) fn idle_stop_in(pooled_server: &PooledServer) -> Option<
 pub(in crate::upstream) async fn record(
     pooled_server: &Arc<PooledServer>,
     connection: &Connection,
-) -> Option<Recording> {
+) -> Option<RecordedHandshake> {
     let recording = match read_recording(&pooled_server, connection).await {
         Ok(recording) => recording,
         Err(error) => {
@@ -67,9 +67,9 @@ pub(in crate::upstream) async fn record(
 async fn read_recording(
     pooled_server: &Arc<PooledServer>,
     connection: &Connection,
-) -> Result<Recording, UpstreamError> {
+) -> Result<RecordedHandshake, UpstreamError> {
     let deadline = Deadline::within(RECORD_WITHIN);
-    let recording = Recording::of(
+    let recording = RecordedHandshake::of(
         connection,
         &pooled_server.calls,
         pooled_server.config.settings_digest(),
@@ -96,10 +96,10 @@ async fn read_recording(
 }
 
 /// The handshake in the file with the stored lists, if the server's settings are unchanged and all its lists are stored.
-pub(in crate::upstream) async fn recorded(pooled_server: &PooledServer) -> Option<Recording> {
+pub(in crate::upstream) async fn recorded(pooled_server: &PooledServer) -> Option<RecordedHandshake> {
     first_idle_check(&pooled_server)?;
     let stored = pooled_server.settings.stored_lists.as_ref()?;
-    let mut recording = Recording::read(
+    let mut recording = RecordedHandshake::read(
         &handshake_file(&pooled_server)?,
         &pooled_server.config.settings_digest(),
     )
@@ -113,7 +113,7 @@ pub(in crate::upstream) async fn recorded(pooled_server: &PooledServer) -> Optio
 
 pub(in crate::upstream) fn dormant(
     pooled_server: &PooledServer,
-    recording: Recording,
+    recording: RecordedHandshake,
     on_notice: OnNotice,
 ) -> Connection {
     let calls = Arc::clone(&pooled_server.calls);
@@ -124,7 +124,12 @@ pub(in crate::upstream) fn dormant(
         Era::Legacy => Dialect::LEGACY,
         Era::Modern => Dialect::MODERN,
     };
-    Connection::new(Link::Dormant(Box::new(recording)), dialect, info, context)
+    Connection::new(
+        TransportLink::Dormant(Box::new(recording)),
+        dialect,
+        info,
+        context,
+    )
 }
 
 /// The handshake of one person stays in memory.

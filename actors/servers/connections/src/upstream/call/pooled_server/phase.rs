@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::FromRepr)]
 #[repr(u8)]
-enum Phase {
+enum ServingPhase {
     #[default]
     Serving,
     /// The process is suspended, because this node holds no lease.
@@ -27,7 +27,7 @@ pub(in crate::upstream) enum PhaseEvent {
     Return,
 }
 
-impl Phase {
+impl ServingPhase {
     fn after(self, event: PhaseEvent) -> Self {
         match (self, event) {
             (Self::Serving, PhaseEvent::Suspend) => Self::Suspended,
@@ -43,35 +43,38 @@ impl Phase {
     }
 }
 
-/// A [`Phase`] that every call reads without a lock.
+/// A [`ServingPhase`] that every call reads without a lock.
 #[derive(Default)]
 pub(in crate::upstream) struct AtomicPhase(AtomicU8);
 
 impl AtomicPhase {
     pub fn apply(&self, event: PhaseEvent) {
-        let next = |phase| Some(Phase::from_repr(phase)?.after(event) as u8);
+        let next = |phase| Some(ServingPhase::from_repr(phase)?.after(event) as u8);
         // It cannot fail, because only phases are stored.
         let _ = self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
     }
 
-    fn get(&self) -> Phase {
-        Phase::from_repr(self.0.load(Ordering::Acquire)).unwrap_or_default()
+    fn get(&self) -> ServingPhase {
+        ServingPhase::from_repr(self.0.load(Ordering::Acquire)).unwrap_or_default()
     }
 
     pub fn is_suspended(&self) -> bool {
-        matches!(self.get(), Phase::Suspended | Phase::MovingSuspended)
+        matches!(
+            self.get(),
+            ServingPhase::Suspended | ServingPhase::MovingSuspended
+        )
     }
 
     /// Whether the server moves or has moved.
     pub fn is_moving(&self) -> bool {
         matches!(
             self.get(),
-            Phase::Moving | Phase::MovingSuspended | Phase::Finishing
+            ServingPhase::Moving | ServingPhase::MovingSuspended | ServingPhase::Finishing
         )
     }
 
     pub fn is_finishing(&self) -> bool {
-        self.get() == Phase::Finishing
+        self.get() == ServingPhase::Finishing
     }
 }
 
@@ -80,7 +83,7 @@ mod tests {
     use super::PhaseEvent::{FinishCalls, MoveAway, Resume, Return, Suspend};
     use super::*;
 
-    fn after(events: &[PhaseEvent]) -> Phase {
+    fn after(events: &[PhaseEvent]) -> ServingPhase {
         let phase = AtomicPhase::default();
         for event in events {
             phase.apply(*event);
@@ -90,21 +93,24 @@ mod tests {
 
     #[test]
     fn only_a_server_whose_calls_finish_can_return() {
-        assert_eq!(after(&[MoveAway, FinishCalls, MoveAway]), Phase::Finishing);
-        assert_eq!(after(&[MoveAway, FinishCalls, Return]), Phase::Serving);
-        assert_eq!(after(&[MoveAway, Return]), Phase::Moving);
-        assert_eq!(after(&[FinishCalls]), Phase::Serving);
+        assert_eq!(after(&[MoveAway, FinishCalls, MoveAway]), ServingPhase::Finishing);
+        assert_eq!(after(&[MoveAway, FinishCalls, Return]), ServingPhase::Serving);
+        assert_eq!(after(&[MoveAway, Return]), ServingPhase::Moving);
+        assert_eq!(after(&[FinishCalls]), ServingPhase::Serving);
     }
 
     #[test]
     fn a_new_lease_ends_a_suspension_but_no_move() {
-        assert_eq!(after(&[Suspend, Resume]), Phase::Serving);
-        assert_eq!(after(&[Suspend, MoveAway, Resume]), Phase::Moving);
-        assert_eq!(after(&[MoveAway, Suspend, Resume]), Phase::Moving);
+        assert_eq!(after(&[Suspend, Resume]), ServingPhase::Serving);
+        assert_eq!(after(&[Suspend, MoveAway, Resume]), ServingPhase::Moving);
+        assert_eq!(after(&[MoveAway, Suspend, Resume]), ServingPhase::Moving);
     }
 
     #[test]
     fn a_suspended_process_finishes_no_calls() {
-        assert_eq!(after(&[Suspend, MoveAway, FinishCalls]), Phase::MovingSuspended);
+        assert_eq!(
+            after(&[Suspend, MoveAway, FinishCalls]),
+            ServingPhase::MovingSuspended
+        );
     }
 }

@@ -9,14 +9,14 @@ use troupe_cluster::shared_status::SharedStatus;
 use troupe_cluster::{ActorLocation, ClusterHandle};
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::placed::Leaving;
+use crate::upstream::placed::DrainState;
 
 pub(in crate::upstream) struct ServerPlacement {
     /// Decides which node holds the connection, if the server is placed.
     pub address: Address,
     pub cluster: ClusterHandle,
     pub news: Arc<SharedStatus>,
-    pub leaving: Arc<Leaving>,
+    pub leaving: Arc<DrainState>,
     was_further_replica: AtomicBool,
 }
 

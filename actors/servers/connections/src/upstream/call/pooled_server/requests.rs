@@ -36,13 +36,13 @@ use crate::upstream::call::pooled_server::busy;
 use crate::upstream::call::pooled_server::log_level;
 use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::credentials::account::handle::as_login;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::messages::{CallOptions, UpstreamMessage};
 use crate::upstream::params::Envelope;
 use crate::upstream::refusals;
-use crate::upstream::transport::connection::{Call, Connection};
+use crate::upstream::transport::connection::{Connection, TransportCall};
 use crate::upstream::transport::dormant::is_recorded;
-use crate::upstream::transport::http::{self, Mirror, ParamHeaders};
+use crate::upstream::transport::http::{self, MirroredArgument, ParamHeaders};
 use troupe_protocol::mcp::frame;
 
 impl PooledServer {
@@ -91,7 +91,7 @@ impl PooledServer {
         self.activity.touch();
         let name = envelope.subject(method);
         let token = envelope.progress_token().map(RawValue::to_owned);
-        let outgoing = Outgoing {
+        let outgoing = OutgoingRequest {
             method,
             name: name.as_deref(),
             params: envelope.params,
@@ -152,7 +152,7 @@ impl PooledServer {
     async fn call_with_retries(
         self: &Arc<Self>,
         mut call: NewCall,
-        outgoing: &Outgoing<'_>,
+        outgoing: &OutgoingRequest<'_>,
     ) -> Result<RawReply, UpstreamError> {
         self.retries.earn();
         // A health check must notice each loss.
@@ -179,7 +179,7 @@ impl PooledServer {
     }
 
     /// Whether a second execution of the request is harmless.
-    fn is_repeatable(&self, outgoing: &Outgoing<'_>) -> bool {
+    fn is_repeatable(&self, outgoing: &OutgoingRequest<'_>) -> bool {
         match outgoing.name {
             Some(tool) if outgoing.method == method::TOOLS_CALL => self.lists.is_repeatable(tool),
             _ => retry::is_harmless(outgoing.method),
@@ -190,7 +190,7 @@ impl PooledServer {
     async fn call_with_circuit_breaker(
         self: &Arc<Self>,
         call: NewCall,
-        outgoing: &Outgoing<'_>,
+        outgoing: &OutgoingRequest<'_>,
     ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
         let server = &self.name;
         let method = outgoing.method;
@@ -251,7 +251,7 @@ impl PooledServer {
     async fn send_on_live_connection(
         self: &Arc<Self>,
         id: u64,
-        outgoing: &Outgoing<'_>,
+        outgoing: &OutgoingRequest<'_>,
     ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
         let method = outgoing.method;
         let name = outgoing.name;
@@ -296,7 +296,7 @@ impl PooledServer {
                 id,
             };
             let caller = self.caller_headers(&connection, id, method);
-            let call = Call {
+            let call = TransportCall {
                 caller: caller.as_deref(),
                 id,
                 method,
@@ -335,7 +335,7 @@ impl PooledServer {
                     let _ = boxed(|| self.list(ListKind::Tools, outgoing.deadline)).await;
                 }
                 Ok(reply) => return (CallOutcome::Works, Ok(reply)),
-                Err(Failure::NotSent(_)) if connection.connection_context.is_gone() => {}
+                Err(TransportFailure::NotSent(_)) if connection.connection_context.is_gone() => {}
                 Err(failure) => {
                     if failure.is_unauthorized()
                         && self.is_without_account()
@@ -378,7 +378,7 @@ impl PooledServer {
         connection: &Connection,
         method: &str,
         deadline: Deadline,
-    ) -> Option<Arc<HashMap<String, Vec<Mirror>>>> {
+    ) -> Option<Arc<HashMap<String, Vec<MirroredArgument>>>> {
         if method != method::TOOLS_CALL || self.lists.mirrors_nothing() || !connection.mirrors_arguments() {
             return None;
         }
@@ -423,12 +423,14 @@ impl PooledServer {
         let connection = self.ready(deadline).await?;
         let sent = tokio::time::timeout_at(deadline.instant(), connection.notify(method, params)).await;
         let in_time = sent.unwrap_or_else(|_| {
-            Err(Failure::NotSent(
+            Err(TransportFailure::NotSent(
                 "the server did not accept the notification in time".into(),
             ))
         });
         in_time.map_err(|failure| match failure {
-            Failure::NotSent(_) if self.phase.is_moving() => UpstreamError::Stopped(self.name.clone()),
+            TransportFailure::NotSent(_) if self.phase.is_moving() => {
+                UpstreamError::Stopped(self.name.clone())
+            }
             failure => self.masked(as_login(self, failure).into_error(&self.name, method)),
         })
     }
@@ -452,19 +454,19 @@ pub(in crate::upstream) async fn traced(
     let Some(context) = trace::current() else {
         return work.await;
     };
-    let title = Title { method, name };
+    let title = TraceTitle { method, name };
     system
         .trace(path, kind, title, context.correlation_id, work, outcome_of)
         .await
 }
 
 /// The title of a request in traces.
-struct Title<'a> {
+struct TraceTitle<'a> {
     method: &'a str,
     name: Option<&'a str>,
 }
 
-impl fmt::Display for Title<'_> {
+impl fmt::Display for TraceTitle<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.name {
             Some(name) if has_public_name(self.method) => write!(f, "{} {name}", self.method),
@@ -474,7 +476,7 @@ impl fmt::Display for Title<'_> {
 }
 
 /// A request before it has an id.
-struct Outgoing<'a> {
+struct OutgoingRequest<'a> {
     method: &'a str,
     name: Option<&'a str>,
     params: Option<&'a RawValue>,

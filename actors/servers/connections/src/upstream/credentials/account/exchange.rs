@@ -52,15 +52,15 @@ pub struct TokenExchange {
 }
 
 /// The time of the next exchange of an account's token. Locked during an exchange, so that many calls cause only one.
-type Renewal = Arc<tokio::sync::Mutex<Option<Instant>>>;
+type TokenRenewal = Arc<tokio::sync::Mutex<Option<Instant>>>;
 
 /// A node's state of exchanges.
 #[derive(Default)]
-pub(in crate::upstream) struct Exchanges {
+pub(in crate::upstream) struct TokenExchanges {
     settings: OnceLock<TokenExchange>,
     endpoint: OnceCell<Url>,
     presented: Mutex<PresentedTokens>,
-    renewals: Mutex<HashMap<AccountKey, Renewal>>,
+    renewals: Mutex<HashMap<AccountKey, TokenRenewal>>,
 }
 
 /// Digests of the tokens that callers have presented to this node, by identity. Each token is stored once, although
@@ -93,18 +93,18 @@ impl PresentedTokens {
 }
 
 #[derive(Deserialize)]
-struct Metadata {
+struct ExchangeMetadata {
     token_endpoint: Url,
 }
 
 #[derive(Deserialize)]
-struct Exchanged {
+struct ExchangedToken {
     access_token: String,
     expires_in: Option<u64>,
 }
 
 #[derive(Deserialize)]
-struct Refused {
+struct ExchangeRefusal {
     error: String,
     #[serde(default)]
     error_description: String,
@@ -198,8 +198,8 @@ impl UpstreamConnectionPool {
     }
 }
 
-impl Exchanges {
-    fn renewal_of(&self, account: &AccountKey) -> Renewal {
+impl TokenExchanges {
+    fn renewal_of(&self, account: &AccountKey) -> TokenRenewal {
         let mut renewals = self.renewals.lock();
         if renewals.len() >= REMEMBERED_MAX {
             renewals.retain(|_, renewal| Arc::strong_count(renewal) > 1);
@@ -222,7 +222,7 @@ async fn token_endpoint(issuer: &str) -> Result<Url, String> {
     let fetched = http_client::fetch(url, ANSWERED_WITHIN, ANSWER_BYTES_MAX).await;
     let (text, _) =
         fetched.map_err(|error| format!("cannot fetch the metadata of oauth.issuer ({error})"))?;
-    let metadata: Metadata = serde_json::from_slice(&text)
+    let metadata: ExchangeMetadata = serde_json::from_slice(&text)
         .map_err(|error| format!("cannot read the metadata of oauth.issuer ({error})"))?;
     Ok(metadata.token_endpoint)
 }
@@ -232,7 +232,7 @@ async fn request(
     endpoint: &Url,
     token: &SecretString,
     audience: &str,
-) -> Result<Exchanged, String> {
+) -> Result<ExchangedToken, String> {
     let form = form_of(settings, token, audience);
     let mut request = http_client::for_address(endpoint)?
         .post(endpoint.clone())
@@ -259,7 +259,7 @@ async fn request(
         return serde_json::from_slice(&body)
             .map_err(|_| "the response of the authorization server contains no access token".to_owned());
     }
-    let refused: Option<Refused> = serde_json::from_slice(&body).ok();
+    let refused: Option<ExchangeRefusal> = serde_json::from_slice(&body).ok();
     Err(match refused {
         Some(refused) => format!("{} {}", refused.error, refused.error_description)
             .trim_end()

@@ -14,20 +14,20 @@ use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed, boxed_future};
 
 use super::{AccountKey, AccountSecrets};
-use crate::upstream::call::connection_key::{ConnectionKey, Identity, OnBehalfOf};
+use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey, OnBehalfOf};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::{Target, UpstreamHandle, UpstreamsHandle};
+use crate::upstream::call::handle::{CallTarget, UpstreamHandle, UpstreamsHandle};
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::ConnectFailure;
 use crate::upstream::placed::PlacedServer;
 use crate::upstream::placed::address_of;
-use troupe_logins::{Bearers, LoginError, LoginOwner, Logins};
+use troupe_logins::{BearerTokens, LoginError, LoginOwner, Logins};
 use troupe_outbound::sources::SecretSource;
 
 /// The tokens of accounts, while a connection uses them. All connections of an account share them, because a refresh
 /// token can be used only once.
-pub(in crate::upstream) type AccountBearers = Mutex<HashMap<AccountKey, Weak<Bearers>>>;
+pub(in crate::upstream) type AccountBearers = Mutex<HashMap<AccountKey, Weak<BearerTokens>>>;
 
 /// When servers last rejected the credentials of accounts, in calls through this node.
 pub(in crate::upstream) type RejectedAccounts = Mutex<HashMap<AccountKey, Timestamp>>;
@@ -79,14 +79,14 @@ impl UpstreamsHandle {
         if !connection_pool.has_account(&account) {
             return Err(needs_account());
         }
-        let connection_key = ConnectionKey::of_identity(Identity::Principal(identity));
+        let connection_key = ConnectionKey::of_identity(ConnectionIdentity::Principal(identity));
         let opened = boxed(|| PlacedServer::open_for(connection_pool, server, connection_key, deadline));
         let placed = opened.await.map_err(|error| {
             connection_pool.note_error_of(&account, &error);
             connection_pool.for_account_owner(error)
         })?;
         Ok(UpstreamHandle {
-            target: Target::Placed(placed),
+            target: CallTarget::Placed(placed),
         })
     }
 
@@ -158,22 +158,29 @@ impl UpstreamHandle {
     /// Whether this is the connection of an account.
     pub fn is_of_account(&self) -> bool {
         match &self.target {
-            Target::Placed(placed) => placed.is_of_account(),
-            Target::Live { .. } | Target::Builtin(_) => false,
+            CallTarget::Placed(placed) => placed.is_of_account(),
+            CallTarget::Live { .. } | CallTarget::Builtin(_) => false,
         }
     }
 }
 
 /// The error of this connection. Rejected credentials of an account count as a missing login: the owner can set
 /// new ones. The shared connection has no account, so its error tells people to connect theirs.
-pub(in crate::upstream) fn as_login(pooled_server: &PooledServer, failure: Failure) -> Failure {
+pub(in crate::upstream) fn as_login(
+    pooled_server: &PooledServer,
+    failure: TransportFailure,
+) -> TransportFailure {
     match failure {
-        Failure::Refused { status: 401, .. } if pooled_server.account.is_some() => Failure::NeedsLogin,
-        Failure::Refused { status: 401, .. } if pooled_server.is_personal => Failure::NotSent(format!(
-            "the server requires an account. Connect your account on the page My accounts, or with \
+        TransportFailure::Refused { status: 401, .. } if pooled_server.account.is_some() => {
+            TransportFailure::NeedsLogin
+        }
+        TransportFailure::Refused { status: 401, .. } if pooled_server.is_personal => {
+            TransportFailure::NotSent(format!(
+                "the server requires an account. Connect your account on the page My accounts, or with \
                  `troupe account connect {}`",
-            pooled_server.name
-        )),
+                pooled_server.name
+            ))
+        }
         failure => failure,
     }
 }
@@ -234,7 +241,7 @@ impl UpstreamConnectionPool {
     pub fn for_owner<T>(
         &self,
         server: &ServerName,
-        identity: &Identity,
+        identity: &ConnectionIdentity,
         result: Result<T, UpstreamError>,
     ) -> Result<T, UpstreamError> {
         let account = || AccountKey::of_connection(identity, server);
@@ -280,7 +287,7 @@ impl UpstreamConnectionPool {
     }
 
     /// The secrets and tokens of a connection: those of its account, if it has one.
-    pub fn credentials_of(&self, account: Option<&AccountKey>) -> (Arc<dyn SecretSource>, Arc<Bearers>) {
+    pub fn credentials_of(&self, account: Option<&AccountKey>) -> (Arc<dyn SecretSource>, Arc<BearerTokens>) {
         let Some(account) = account else {
             return (Arc::clone(&self.secrets), Arc::clone(&self.bearers));
         };
@@ -291,7 +298,7 @@ impl UpstreamConnectionPool {
             return (secrets, bearers);
         }
         let identity = account.identity();
-        let bearers = Arc::new(Bearers::new(
+        let bearers = Arc::new(BearerTokens::new(
             Arc::clone(&self.servers),
             Arc::clone(&secrets),
             self.cluster.clone(),

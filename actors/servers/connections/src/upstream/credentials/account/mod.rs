@@ -22,11 +22,11 @@ pub(in crate::upstream) mod tool_list;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError, TemplatePart};
 use troupe_protocol::server::ServerName;
 
-use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_key::ConnectionIdentity;
 use troupe_outbound::sources::SecretChange;
 
-pub(in crate::upstream) use exchange::Exchanges;
 pub use exchange::TokenExchange;
+pub(in crate::upstream) use exchange::TokenExchanges;
 pub(in crate::upstream) use handle::{AccountBearers, RejectedAccounts};
 use secrets::AccountSecrets;
 pub use tool_list::CONNECT_TOOL;
@@ -64,16 +64,19 @@ impl AccountKey {
     }
 
     /// The account whose connection has this key.
-    pub(in crate::upstream) fn of_connection(identity: &Identity, server: &ServerName) -> Option<Self> {
+    pub(in crate::upstream) fn of_connection(
+        identity: &ConnectionIdentity,
+        server: &ServerName,
+    ) -> Option<Self> {
         match identity {
-            Identity::Principal(identity) => Self::new(identity, server),
-            Identity::Everybody | Identity::Session(_) => None,
+            ConnectionIdentity::Principal(identity) => Self::new(identity, server),
+            ConnectionIdentity::Everybody | ConnectionIdentity::Session(_) => None,
         }
     }
 
     /// The identity of the account's connections.
-    fn identity(&self) -> Identity {
-        Identity::Principal(self.owner.replace('.', ":"))
+    fn identity(&self) -> ConnectionIdentity {
+        ConnectionIdentity::Principal(self.owner.replace('.', ":"))
     }
 
     /// The secret that holds the result of an OAuth login.

@@ -25,10 +25,10 @@ use crate::upstream::call::connection_key::OnBehalfOf;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies};
 use crate::upstream::messages::UpstreamEvent;
-use crate::upstream::transport::connection::{Connection, Link};
+use crate::upstream::transport::connection::{Connection, TransportLink};
 use crate::upstream::transport::connection_context::ConnectionContext;
 use troupe_outbound::sources::SecretChange;
 use troupe_protocol::mcp::frame::Dialect;
@@ -120,9 +120,9 @@ pub(in crate::upstream) fn may_lack_account(failure: &ConnectFailure, is_process
     match failure {
         ConnectFailure::CommandNotFound { .. } => false,
         ConnectFailure::Other(
-            Failure::NeedsLogin
-            | Failure::NeedsScopes(_)
-            | Failure::Refused {
+            TransportFailure::NeedsLogin
+            | TransportFailure::NeedsScopes(_)
+            | TransportFailure::Refused {
                 status: 401 | 403, ..
             },
         ) => true,
@@ -159,7 +159,7 @@ pub(in crate::upstream) fn connect_without_account(
         Arc::clone(&dependencies.on_notice),
         dependencies.profile,
     );
-    let link = Link::Local(Arc::new(server));
+    let link = TransportLink::Local(Arc::new(server));
     Connection::new(link, Dialect::MODERN, info, connection_context)
 }
 

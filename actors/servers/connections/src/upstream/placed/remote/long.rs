@@ -5,18 +5,18 @@ use std::sync::Arc;
 use serde_json::value::RawValue;
 use troupe_protocol::mcp::method::TOOLS_CALL;
 
-use super::super::question::{self, Question};
+use super::super::question::{self, UpstreamRequest};
 use super::relay::CallRelay;
-use super::{Remote, RemoteCallError};
+use super::{RemoteCallError, RemoteServer};
 use crate::upstream::call::calls::NewCall;
-use crate::upstream::long::Order;
+use crate::upstream::long::LongCallRequest;
 use crate::upstream::messages::CallOptions;
 
-impl Remote {
+impl RemoteServer {
     /// Forwards notifications and questions until the runner is done. Dropping the future does not cancel the call.
     pub(in crate::upstream::placed) async fn run_long(
         self: &Arc<Self>,
-        order: &Order,
+        order: &LongCallRequest,
         params: &RawValue,
         options: &CallOptions,
     ) -> Result<(), RemoteCallError> {
@@ -30,7 +30,7 @@ impl Remote {
             begun.map_err(|failure| RemoteCallError::Final(failure.into_error(&self.name, TOOLS_CALL)))?;
         let address = &self.address(&order.connection_key);
         let request = question::request_id(options.caller());
-        let question = Question::LongCall {
+        let question = UpstreamRequest::LongCall {
             order: serde_json::to_string(order).map_err(|error| self.garbled(&error))?,
             params: self
                 .text_of(address, TOOLS_CALL, Some(params), options.deadline)

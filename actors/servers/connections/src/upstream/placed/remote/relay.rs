@@ -11,8 +11,8 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, edit};
 use troupe_protocol::mcp::{meta, method};
 
-use super::super::question::{ANSWERS, Question, Text};
-use super::{Remote, RemoteCallError};
+use super::super::question::{ANSWERS, RequestText, UpstreamRequest};
+use super::{RemoteCallError, RemoteServer};
 use crate::upstream::call::calls::{CallTable, CallerId};
 use troupe_cluster::ClusterError;
 use troupe_cluster::pieces::cut;
@@ -25,7 +25,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The call that notifications and questions of the server belong to.
 pub(super) struct CallRelay<'a> {
-    pub remote: &'a Arc<Remote>,
+    pub remote: &'a Arc<RemoteServer>,
     /// The table that has the call.
     pub calls: &'a Arc<CallTable>,
     pub address: &'a Address,
@@ -80,7 +80,7 @@ impl CallRelay<'_> {
                 remote.send_answer(&runtime, answer);
             }
         };
-        let question = crate::upstream::Question::from_afar(method, params, id, Box::new(answer_to));
+        let question = crate::upstream::ServerQuestion::from_afar(method, params, id, Box::new(answer_to));
         let calls = self.calls;
         if let Err((question, reason)) = calls.ask_caller(self.caller, Some(self.call), question) {
             question.refuse_because(reason, Some(calls.server()));
@@ -98,7 +98,7 @@ struct ClientAnswer {
     line: String,
 }
 
-impl Remote {
+impl RemoteServer {
     /// Sends the answer to a question to the node that asked. The call through which the client received the question may
     /// have ended: the question may belong to another call.
     fn send_answer(self: &Arc<Self>, runtime: &Handle, answer: ClientAnswer) {
@@ -142,7 +142,7 @@ impl Remote {
         let Some(line) = self.text_of(&address, WHAT, Some(&line), deadline).await? else {
             return Ok(());
         };
-        let answered = Question::Answered {
+        let answered = UpstreamRequest::Answered {
             request,
             number,
             line,
@@ -161,19 +161,19 @@ impl Remote {
     ) -> Result<(), ClusterError> {
         let mut rest = answer.line.as_str();
         let line = if cut(rest) == rest.len() {
-            Text::Whole(rest.to_owned())
+            RequestText::Whole(rest.to_owned())
         } else {
             let upload = fastrand::u128(..);
             while !rest.is_empty() {
                 let (piece, behind) = rest.split_at(cut(rest));
                 let text = piece.to_owned();
-                self.tell(node, Question::Piece { upload, text }, deadline)
+                self.tell(node, UpstreamRequest::Piece { upload, text }, deadline)
                     .await?;
                 rest = behind;
             }
-            Text::Uploaded(upload)
+            RequestText::Uploaded(upload)
         };
-        let answered = Question::Answered {
+        let answered = UpstreamRequest::Answered {
             request: answer.request,
             number: answer.number,
             line,
@@ -181,7 +181,12 @@ impl Remote {
         self.tell(node, answered, deadline).await
     }
 
-    async fn tell(&self, node: NodeId, question: Question, deadline: Deadline) -> Result<(), ClusterError> {
+    async fn tell(
+        &self,
+        node: NodeId,
+        question: UpstreamRequest,
+        deadline: Deadline,
+    ) -> Result<(), ClusterError> {
         let message = (self.name.clone(), question);
         let taken = self.cluster.ask_node(node, ANSWERS, &message, deadline);
         taken.await.map(drop)

@@ -7,7 +7,7 @@ fn set(uris: &[&str]) -> BTreeSet<String> {
 
 #[test]
 fn a_subscription_lasts_until_its_last_subscriber_leaves() {
-    let mut wants = Wants::default();
+    let mut wants = WantedResources::default();
     assert!(wants.add("a://1") && wants.add("a://1") && wants.add("a://2"));
     assert!(!wants.release("a://1"), "another client is subscribed");
     assert!(wants.release("a://1"));
@@ -25,7 +25,7 @@ fn a_subscription_lasts_until_its_last_subscriber_leaves() {
 
 #[test]
 fn the_number_of_subscriptions_of_a_node_is_limited() {
-    let mut wants = Wants::default();
+    let mut wants = WantedResources::default();
     for number in 0..RESOURCES_MAX {
         assert!(wants.add(&number.to_string()));
     }
@@ -36,7 +36,7 @@ fn the_number_of_subscriptions_of_a_node_is_limited() {
 /// Does not answer some subscriptions, and rejects one.
 struct Hanging;
 
-impl Subscribes for Hanging {
+impl SubscribeRequests for Hanging {
     fn ask<'a>(
         &'a self,
         _: &'static str,
@@ -94,7 +94,7 @@ async fn an_unanswered_subscription_does_not_delay_others() {
 }
 
 fn subscriptions() -> Arc<Subscriptions> {
-    Watches::default().of(&"s".parse().unwrap(), &ConnectionKey::SHARED)
+    ResourceWatches::default().of(&"s".parse().unwrap(), &ConnectionKey::SHARED)
 }
 
 #[test]
@@ -113,14 +113,14 @@ fn a_modern_server_that_acknowledges_too_late_is_asked_again() {
 #[test]
 fn only_differences_are_applied_and_a_new_connection_gets_all() {
     let mut made = ActiveSubscriptions::default();
-    made.begin_at(Where::Connection(1, 0));
+    made.begin_at(SubscriptionTarget::Connection(1, 0));
     made.uris = set(&["a", "b"]);
-    made.begin_at(Where::Connection(1, 0));
+    made.begin_at(SubscriptionTarget::Connection(1, 0));
     assert_eq!(
         made.difference(&set(&["b", "c"])),
         (vec!["c".to_owned()], vec!["a".to_owned()])
     );
-    made.begin_at(Where::Connection(1, 1));
+    made.begin_at(SubscriptionTarget::Connection(1, 1));
     assert_eq!(
         made.difference(&set(&["b"])),
         (vec!["b".to_owned()], Vec::new()),

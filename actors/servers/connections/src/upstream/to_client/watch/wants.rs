@@ -7,14 +7,14 @@ use troupe_protocol::id::NodeId;
 use super::RESOURCES_MAX;
 
 #[derive(Debug, Default)]
-pub(super) struct Wants {
+pub(super) struct WantedResources {
     /// Those of this node's clients, with their number.
     pub here: BTreeMap<String, usize>,
     /// Those of nodes that do not run the server, if this node does.
     pub of_nodes: HashMap<NodeId, BTreeSet<String>>,
 }
 
-impl Wants {
+impl WantedResources {
     /// Adds a subscriber; false if there are too many subscriptions.
     pub fn add(&mut self, uri: &str) -> bool {
         if self.here.len() >= RESOURCES_MAX && !self.here.contains_key(uri) {

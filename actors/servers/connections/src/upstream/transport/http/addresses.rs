@@ -28,8 +28,8 @@ use troupe_protocol::jsonrpc::RawReply;
 use url::{Position, Url};
 
 use super::http1_pool::Http1Pool;
-use crate::upstream::failure::Failure;
-use choice::{ADDRESSES_MAX, Standing};
+use crate::upstream::failure::TransportFailure;
+use choice::{ADDRESSES_MAX, AddressHealth};
 
 /// Interval at which the name is resolved, and addresses that do not respond are checked.
 const LOOK_EVERY: Duration = Duration::from_secs(15);
@@ -58,14 +58,14 @@ async fn resolve(name: String) -> Vec<IpAddr> {
 }
 
 /// One address, with its own connections.
-pub(super) struct Address {
+pub(super) struct ServerAddress {
     ip: IpAddr,
     pub connections: Arc<Http1Pool>,
     client: OnceLock<Result<Client, String>>,
-    standing: Mutex<Standing>,
+    standing: Mutex<AddressHealth>,
 }
 
-impl Address {
+impl ServerAddress {
     fn new(ip: IpAddr, url: &Url) -> Option<Arc<Self>> {
         let socket = SocketAddr::new(ip, url.port_or_known_default()?);
         Some(Arc::new(Self {
@@ -89,13 +89,13 @@ impl Address {
 }
 
 /// The addresses of one connection's server.
-pub(super) struct Addresses {
+pub(super) struct ServerAddresses {
     url: Url,
     ca_certificate: Option<String>,
     resolver: Resolver,
     responds_within: Duration,
-    listed: ArcSwap<Vec<Arc<Address>>>,
-    home: ArcSwapOption<Address>,
+    listed: ArcSwap<Vec<Arc<ServerAddress>>>,
+    home: ArcSwapOption<ServerAddress>,
     /// Locked while the home changes.
     is_bound: Mutex<bool>,
     turns: AtomicUsize,
@@ -103,14 +103,14 @@ pub(super) struct Addresses {
 }
 
 /// A call in flight at an address. Dropping it before its end casts doubt on the address.
-pub(super) struct Turn<'a> {
-    addresses: &'a Addresses,
-    address: Arc<Address>,
+pub(super) struct AddressGuard<'a> {
+    addresses: &'a ServerAddresses,
+    address: Arc<ServerAddress>,
     has_ended: bool,
 }
 
-impl<'a> Turn<'a> {
-    fn new(addresses: &'a Addresses, address: Arc<Address>) -> Self {
+impl<'a> AddressGuard<'a> {
+    fn new(addresses: &'a ServerAddresses, address: Arc<ServerAddress>) -> Self {
         address.standing.lock().calls += 1;
         Self {
             addresses,
@@ -124,7 +124,7 @@ impl<'a> Turn<'a> {
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for AddressGuard<'_> {
     fn drop(&mut self) {
         let mut standing = self.address.standing.lock();
         standing.calls -= 1;
@@ -136,7 +136,7 @@ impl Drop for Turn<'_> {
     }
 }
 
-impl Addresses {
+impl ServerAddresses {
     pub fn new(url: Url, ca_certificate: Option<String>, resolver: Resolver) -> Self {
         Self {
             url,
@@ -168,16 +168,16 @@ impl Addresses {
         self.home.load().is_some() || self.listed.load().len() > 1
     }
 
-    pub fn home(&self) -> Option<Arc<Address>> {
+    pub fn home(&self) -> Option<Arc<ServerAddress>> {
         self.home.load_full()
     }
 
-    pub fn turn_at_home(&self) -> Option<Turn<'_>> {
-        Some(Turn::new(self, self.home()?))
+    pub fn turn_at_home(&self) -> Option<AddressGuard<'_>> {
+        Some(AddressGuard::new(self, self.home()?))
     }
 
     /// Keeps all further requests at one address, because the server has state there. `None` is the home.
-    pub fn bind(&self, at: Option<&Arc<Address>>) {
+    pub fn bind(&self, at: Option<&Arc<ServerAddress>>) {
         let mut is_bound = self.is_bound.lock();
         if !*is_bound && at.is_some() {
             self.home.store(at.cloned());
@@ -200,21 +200,21 @@ impl Addresses {
     pub async fn call<F>(
         &self,
         may_spread: bool,
-        call_at: impl Fn(Option<Arc<Address>>) -> F,
-    ) -> Result<RawReply, Failure>
+        call_at: impl Fn(Option<Arc<ServerAddress>>) -> F,
+    ) -> Result<RawReply, TransportFailure>
     where
-        F: Future<Output = Result<RawReply, Failure>>,
+        F: Future<Output = Result<RawReply, TransportFailure>>,
     {
         for _ in 0..ADDRESSES_MAX {
             let is_spread = may_spread && !*self.is_bound.lock();
             let Some(address) = is_spread.then(|| self.choose()).flatten() else {
                 break;
             };
-            let turn = Turn::new(self, Arc::clone(&address));
+            let turn = AddressGuard::new(self, Arc::clone(&address));
             let reply = call_at(Some(Arc::clone(&address))).await;
             turn.end();
             match &reply {
-                Err(Failure::NotSent(_)) => {
+                Err(TransportFailure::NotSent(_)) => {
                     address.standing.lock().responds = false;
                     self.doubted.notify_one();
                     continue;
@@ -235,12 +235,12 @@ impl Addresses {
         reply
     }
 
-    fn choose(&self) -> Option<Arc<Address>> {
+    fn choose(&self) -> Option<Arc<ServerAddress>> {
         let listed = self.listed.load();
         if listed.len() < 2 {
             return None;
         }
-        let standings: Vec<Standing> = listed.iter().map(|address| *address.standing.lock()).collect();
+        let standings: Vec<AddressHealth> = listed.iter().map(|address| *address.standing.lock()).collect();
         let turn = self.turns.fetch_add(1, Ordering::Relaxed);
         let index = choice::choose(&standings, turn, Instant::now())?;
         listed.get(index).cloned()
@@ -275,7 +275,7 @@ impl Addresses {
         }
         let listed = found.into_iter().filter_map(|ip| {
             let known = former.iter().chain(home.iter()).find(|known| known.ip == ip);
-            known.cloned().or_else(|| Address::new(ip, &self.url))
+            known.cloned().or_else(|| ServerAddress::new(ip, &self.url))
         });
         self.listed.store(Arc::new(listed.collect()));
     }
@@ -316,7 +316,7 @@ impl Addresses {
         home_ip.filter(|ip| *ip != other.ip)
     }
 
-    async fn first_that_responds(&self) -> Option<Arc<Address>> {
+    async fn first_that_responds(&self) -> Option<Arc<ServerAddress>> {
         let mut listed = self.listed.load().to_vec();
         fastrand::shuffle(&mut listed);
         let mut checks = FuturesUnordered::new();
@@ -336,7 +336,7 @@ impl Addresses {
     }
 
     /// Any response passes, except that of a proxy whose server is missing.
-    async fn check(&self, address: &Address) -> bool {
+    async fn check(&self, address: &ServerAddress) -> bool {
         address.standing.lock().is_doubted = false;
         let status = timeout(self.responds_within, self.ask_for_options(address)).await;
         let responds = matches!(status, Ok(Some(status)) if !matches!(status.as_u16(), 502..=504));
@@ -344,7 +344,7 @@ impl Addresses {
         responds
     }
 
-    async fn ask_for_options(&self, address: &Address) -> Option<StatusCode> {
+    async fn ask_for_options(&self, address: &ServerAddress) -> Option<StatusCode> {
         if self.url.scheme() == "https" {
             let client = address.client(&self.url, self.ca_certificate.as_deref()).ok()?;
             let response = client.request(Method::OPTIONS, self.url.clone()).send().await;

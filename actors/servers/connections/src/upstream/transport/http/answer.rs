@@ -8,7 +8,7 @@ use troupe_protocol::retry::retry_after;
 use url::Url;
 
 use super::response::Response;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::transport::LARGE_MESSAGE_BYTES;
 
 /// Maximum length of an error body in messages to people.
@@ -16,14 +16,14 @@ const REFUSAL_BYTES_MAX: usize = 300;
 
 /// The type of a response body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Body {
+pub(super) enum BodyKind {
     Json,
     Events,
     Other,
 }
 
 /// The type that the response declares for its body.
-pub(super) fn body_of(response: &Response) -> Body {
+pub(super) fn body_of(response: &Response) -> BodyKind {
     let value = response.header("content-type").unwrap_or_default();
     let essence = value
         .split(|byte| *byte == b';')
@@ -36,11 +36,11 @@ pub(super) fn body_of(response: &Response) -> Body {
             .is_some_and(|end| end.eq_ignore_ascii_case(suffix))
     };
     if essence.eq_ignore_ascii_case(b"application/json") || ends_with(b"+json") {
-        Body::Json
+        BodyKind::Json
     } else if essence.eq_ignore_ascii_case(b"text/event-stream") {
-        Body::Events
+        BodyKind::Events
     } else {
-        Body::Other
+        BodyKind::Other
     }
 }
 
@@ -69,15 +69,15 @@ pub(super) fn asks_for_token(headers: &HeaderMap) -> bool {
 }
 
 /// Reads the whole body, up to a maximum size.
-pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, Failure> {
+pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, TransportFailure> {
     let expected = response.bytes_expected().unwrap_or_default();
     if expected > bytes_max as u64 {
-        return Err(Failure::TooLarge(bytes_max));
+        return Err(TransportFailure::TooLarge(bytes_max));
     }
     let mut body = Vec::with_capacity(expected as usize);
-    while let Some(chunk) = response.try_next().await.map_err(Failure::Lost)? {
+    while let Some(chunk) = response.try_next().await.map_err(TransportFailure::Lost)? {
         if body.len() + chunk.len() > bytes_max {
-            return Err(Failure::TooLarge(bytes_max));
+            return Err(TransportFailure::TooLarge(bytes_max));
         }
         if body.len() > LARGE_MESSAGE_BYTES && body.capacity() < body.len() + chunk.len() {
             body.reserve_exact(bytes_max - body.len());
@@ -88,7 +88,7 @@ pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Ve
 }
 
 /// Reads an error response as a failure with the beginning of its body.
-pub(super) async fn refusal(response: Response) -> Failure {
+pub(super) async fn refusal(response: Response) -> TransportFailure {
     let status = response.status().as_u16();
     let requested = retry_after(&response.headers(), SystemTime::now());
     let body = whole(response, 64 * 1024).await.unwrap_or_default();
@@ -96,7 +96,7 @@ pub(super) async fn refusal(response: Response) -> Failure {
 }
 
 /// A failure with the beginning of the body.
-pub(super) fn refused(status: u16, body: &[u8], retry_after: Option<Duration>) -> Failure {
+pub(super) fn refused(status: u16, body: &[u8], retry_after: Option<Duration>) -> TransportFailure {
     let text = String::from_utf8_lossy(&body[..body.len().min(REFUSAL_BYTES_MAX)]);
     let looks_like_a_page = text.trim_start().starts_with('<');
     let words = if looks_like_a_page {
@@ -104,7 +104,7 @@ pub(super) fn refused(status: u16, body: &[u8], retry_after: Option<Duration>) -
     } else {
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     };
-    Failure::Refused {
+    TransportFailure::Refused {
         status,
         body: words,
         retry_after,
@@ -119,13 +119,13 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::upstream::transport::http::transport::Target;
+    use crate::upstream::transport::http::transport::HttpTarget;
 
     #[tokio::test]
     async fn a_truncated_answer_reports_its_error_on_both_http_clients() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/mcp", listener.local_addr().unwrap());
-        let target = Target::new(url.parse().unwrap(), HeaderMap::new(), None, None).unwrap();
+        let target = HttpTarget::new(url.parse().unwrap(), HeaderMap::new(), None, None).unwrap();
         let cuts = async {
             for begun in [
                 "content-length: 100\r\n\r\n{\"jsonrpc\":",
@@ -155,7 +155,7 @@ mod tests {
         };
         let ((), ends) = tokio::join!(cuts, calls);
         for end in ends {
-            let Failure::Lost(words) = &end else {
+            let TransportFailure::Lost(words) = &end else {
                 panic!("{end:?}")
             };
             assert!(

@@ -9,16 +9,16 @@ use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply,
 use troupe_protocol::mcp::Era;
 use troupe_protocol::upstream::LogSource;
 
-use super::answer::{self, Body};
-use super::events::Events;
+use super::answer::{self, BodyKind};
+use super::events::SseEvents;
 use super::exchange::HttpLinkState;
 use super::response::Response;
 use super::unknown_session::names_unknown_session;
-use super::{Outgoing, listen};
-use crate::upstream::failure::Failure;
+use super::{EncodedRequest, listen};
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::transport::connection_context::reply_of;
 use crate::upstream::transport::forbidden::{forbidden_request, is_forbidden_request};
-use crate::upstream::transport::incoming::{Incoming, decide, messages_of_batch};
+use crate::upstream::transport::incoming::{IncomingAction, decide, messages_of_batch};
 
 /// Maximum number of times that the stream of one request is resumed.
 const RESUMPTIONS_MAX: usize = 1_000;
@@ -34,10 +34,10 @@ impl HttpLinkState {
     /// after the last event with an id.
     pub(super) async fn read_events(
         &self,
-        outgoing: &Outgoing<'_>,
+        outgoing: &EncodedRequest<'_>,
         response: Response,
-    ) -> Result<RawReply, Failure> {
-        let mut resume = Resume::default();
+    ) -> Result<RawReply, TransportFailure> {
+        let mut resume = ResumePoint::default();
         let mut response = response;
         for _ in 0..RESUMPTIONS_MAX {
             let (ended, is_broken) = match self.read_stream(outgoing, &mut response, &mut resume).await {
@@ -47,9 +47,9 @@ impl HttpLinkState {
                 }
                 Ok(None) => {
                     let words = "the response stream ended before the response".to_owned();
-                    (Failure::Lost(words), false)
+                    (TransportFailure::Lost(words), false)
                 }
-                Err(failure @ Failure::Lost(_)) => (failure, true),
+                Err(failure @ TransportFailure::Lost(_)) => (failure, true),
                 Err(failure) => return Err(failure),
             };
             drop(response);
@@ -63,7 +63,7 @@ impl HttpLinkState {
             let taken_up = Box::pin(self.take_up(last_event_id, resume.pause, is_broken)).await;
             response = taken_up.ok_or(ended)?;
         }
-        Err(Failure::Lost(format!(
+        Err(TransportFailure::Lost(format!(
             "the response stream ended {RESUMPTIONS_MAX} times before the response"
         )))
     }
@@ -72,8 +72,9 @@ impl HttpLinkState {
     /// server is unreachable: once it is back, it reports immediately if it does not know the call. Other responses
     /// during its start are ignored.
     async fn take_up(&self, last_event_id: &str, pause: Duration, is_broken: bool) -> Option<Response> {
-        let is_stream =
-            |resumed: &Response| answer::body_of(resumed) == Body::Events && resumed.status().is_success();
+        let is_stream = |resumed: &Response| {
+            answer::body_of(resumed) == BodyKind::Events && resumed.status().is_success()
+        };
         let mut rest = pause;
         let looks_max = if is_broken { BROKEN_LOOKS_MAX } else { 0 };
         for _ in 0..looks_max {
@@ -99,11 +100,11 @@ impl HttpLinkState {
 
     async fn read_stream(
         &self,
-        outgoing: &Outgoing<'_>,
+        outgoing: &EncodedRequest<'_>,
         response: &mut Response,
-        resume: &mut Resume,
-    ) -> Result<Option<RawReply>, Failure> {
-        let mut events = Events::new(response, self.message_bytes_max);
+        resume: &mut ResumePoint,
+    ) -> Result<Option<RawReply>, TransportFailure> {
+        let mut events = SseEvents::new(response, self.message_bytes_max);
         while let Some(mut event) = events.next().await? {
             resume.last_event_id = event.id.take().or(resume.last_event_id.take());
             resume.pause = event
@@ -122,7 +123,9 @@ impl HttpLinkState {
                     }
                 }
                 Err(error) if is_message_of_protocol(&data) => {
-                    return Err(Failure::Protocol(format!("the response is invalid ({error})")));
+                    return Err(TransportFailure::Protocol(format!(
+                        "the response is invalid ({error})"
+                    )));
                 }
                 Err(error) => {
                     let note = format!("an invalid event of the server was dropped: {error}");
@@ -146,7 +149,11 @@ impl HttpLinkState {
     }
 
     /// Handles a batch on the stream of a call. Returns the call's response if the batch contains it.
-    pub(super) async fn received_batch(&self, call: u64, text: &[u8]) -> Option<Result<RawReply, Failure>> {
+    pub(super) async fn received_batch(
+        &self,
+        call: u64,
+        text: &[u8],
+    ) -> Option<Result<RawReply, TransportFailure>> {
         let mut answer = None;
         for message in messages_of_batch(text) {
             match answer_in(call, &message) {
@@ -160,8 +167,8 @@ impl HttpLinkState {
     /// Handles a message on the stream of a call.
     async fn received_with_call(&self, call: u64, message: &Message<'_>) {
         match decide(message) {
-            Incoming::Progress(id) => self.connection_context.calls.progress(id, message),
-            Incoming::Log { level, text } => {
+            IncomingAction::Progress(id) => self.connection_context.calls.progress(id, message),
+            IncomingAction::Log { level, text } => {
                 self.connection_context.log.push(LogSource::Message, level, &text);
                 self.connection_context.forward(Some(call), message);
             }
@@ -176,12 +183,12 @@ fn is_message_of_protocol(text: &str) -> bool {
 }
 
 /// The position and delay for resuming a stream.
-struct Resume {
+struct ResumePoint {
     last_event_id: Option<CompactString>,
     pause: Duration,
 }
 
-impl Default for Resume {
+impl Default for ResumePoint {
     fn default() -> Self {
         Self {
             last_event_id: None,
@@ -200,14 +207,14 @@ pub(super) fn result_span(id: u64, message: &Message<'_>, text: &[u8]) -> Option
 }
 
 /// The result with this span, without a copy.
-pub(super) fn result_at(text: Vec<u8>, span: Range<usize>) -> Result<RawReply, Failure> {
+pub(super) fn result_at(text: Vec<u8>, span: Range<usize>) -> Result<RawReply, TransportFailure> {
     let result = edit::into_part(text, span).map(RawReply::Result);
-    result.ok_or_else(|| Failure::Protocol("the result is invalid".to_owned()))
+    result.ok_or_else(|| TransportFailure::Protocol("the result is invalid".to_owned()))
 }
 
 /// The reply, if the message is the response to this request. Some servers send errors with `id: null`, also for an
 /// unknown MCP session, which is treated like the status 404.
-pub(super) fn answer_in(id: u64, message: &Message<'_>) -> Option<Result<RawReply, Failure>> {
+pub(super) fn answer_in(id: u64, message: &Message<'_>) -> Option<Result<RawReply, TransportFailure>> {
     if message.kind != Kind::Response {
         return None;
     }
@@ -220,7 +227,7 @@ pub(super) fn answer_in(id: u64, message: &Message<'_>) -> Option<Result<RawRepl
     }
     let words = ErrorObject::read(error).map(|error| error.message);
     match words.filter(|words| names_unknown_session(words)) {
-        Some(body) => Some(Err(Failure::Refused {
+        Some(body) => Some(Err(TransportFailure::Refused {
             status: 404,
             body,
             retry_after: None,

@@ -7,7 +7,7 @@ use bytes::{Buf, Bytes};
 use compact_str::CompactString;
 use futures::{Stream, TryStreamExt};
 
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::transport::LARGE_MESSAGE_BYTES;
 
 /// Room for the name of the field `data`, which does not count towards the size of a message.
@@ -16,14 +16,14 @@ const DATA_FIELD_BYTES: usize = "data: ".len();
 const BUFFER_BYTES_MIN: usize = 256;
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Event {
+pub(super) struct SseEvent {
     pub kind: Option<CompactString>,
     pub id: Option<CompactString>,
     pub retry_ms: Option<u64>,
     pub data: String,
 }
 
-impl Event {
+impl SseEvent {
     /// Whether it carries a message. Servers also send empty events, and others such as `ping`, to keep a stream open.
     pub fn has_message(&self) -> bool {
         !self.data.is_empty() && self.kind.as_deref().is_none_or(|kind| kind == "message")
@@ -31,17 +31,17 @@ impl Event {
 }
 
 /// The events of a body. An event that exceeds the size limit is an error.
-pub(super) struct Events<Body> {
+pub(super) struct SseEvents<Body> {
     body: Body,
     unread: Bytes,
-    parser: Parser,
+    parser: SseParser,
 }
 
-impl<Body: Stream<Item = Result<Bytes, String>> + Unpin> Events<Body> {
+impl<Body: Stream<Item = Result<Bytes, String>> + Unpin> SseEvents<Body> {
     pub fn new(body: Body, bytes_max: usize) -> Self {
-        let parser = Parser {
+        let parser = SseParser {
             bytes_max,
-            ..Parser::default()
+            ..SseParser::default()
         };
         Self {
             body,
@@ -51,14 +51,15 @@ impl<Body: Stream<Item = Result<Bytes, String>> + Unpin> Events<Body> {
     }
 
     /// The next event; `None` at the end of the stream.
-    pub async fn next(&mut self) -> Result<Option<Event>, Failure> {
+    pub async fn next(&mut self) -> Result<Option<SseEvent>, TransportFailure> {
         loop {
             if let Some(event) = self.parser.read(&mut self.unread)? {
                 return Ok(Some(event));
             }
             // The connection can use the memory again.
             self.unread = Bytes::new();
-            let interrupted = |cause| Failure::Lost(format!("the response stream was interrupted ({cause})"));
+            let interrupted =
+                |cause| TransportFailure::Lost(format!("the response stream was interrupted ({cause})"));
             match self.body.try_next().await.map_err(interrupted)? {
                 Some(part) => self.unread = part,
                 None => return Ok(None),
@@ -68,9 +69,9 @@ impl<Body: Stream<Item = Result<Bytes, String>> + Unpin> Events<Body> {
 }
 
 #[derive(Default)]
-struct Parser {
+struct SseParser {
     bytes_max: usize,
-    event: Event,
+    event: SseEvent,
     /// The lines of data so far, each with a line feed, and after them the current line.
     buffer: Vec<u8>,
     line_start: usize,
@@ -78,9 +79,9 @@ struct Parser {
     is_after_first_line: bool,
 }
 
-impl Parser {
+impl SseParser {
     /// Takes bytes from the input until an event is complete.
-    fn read(&mut self, input: &mut Bytes) -> Result<Option<Event>, Failure> {
+    fn read(&mut self, input: &mut Bytes) -> Result<Option<SseEvent>, TransportFailure> {
         while !input.is_empty() {
             if std::mem::take(&mut self.is_after_cr) && input[0] == b'\n' {
                 input.advance(1);
@@ -104,11 +105,11 @@ impl Parser {
         Ok(None)
     }
 
-    fn push(&mut self, part: &[u8]) -> Result<(), Failure> {
+    fn push(&mut self, part: &[u8]) -> Result<(), TransportFailure> {
         let length = self.buffer.len() + part.len();
         let length_max = self.bytes_max + DATA_FIELD_BYTES;
         if length > length_max {
-            return Err(Failure::TooLarge(self.bytes_max));
+            return Err(TransportFailure::TooLarge(self.bytes_max));
         }
         let room = if length > LARGE_MESSAGE_BYTES {
             length_max
@@ -143,7 +144,7 @@ impl Parser {
     }
 
     /// The event before an empty line, if it has anything. Invalid UTF-8 is replaced, as the standard requires.
-    fn take_event(&mut self) -> Option<Event> {
+    fn take_event(&mut self) -> Option<SseEvent> {
         self.line_start = 0;
         self.buffer.pop();
         if !self.buffer.is_empty() {
@@ -151,7 +152,7 @@ impl Parser {
             self.event.data =
                 data.unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
         }
-        Some(std::mem::take(&mut self.event)).filter(|event| *event != Event::default())
+        Some(std::mem::take(&mut self.event)).filter(|event| *event != SseEvent::default())
     }
 }
 
@@ -163,12 +164,12 @@ mod tests {
 
     use super::*;
 
-    fn read(text: &str, piece_bytes: usize, bytes_max: usize) -> Result<Vec<Event>, Failure> {
+    fn read(text: &str, piece_bytes: usize, bytes_max: usize) -> Result<Vec<SseEvent>, TransportFailure> {
         let pieces = text
             .as_bytes()
             .chunks(piece_bytes)
             .map(|piece| Ok(Bytes::copy_from_slice(piece)));
-        let mut events = Events::new(stream::iter(pieces), bytes_max);
+        let mut events = SseEvents::new(stream::iter(pieces), bytes_max);
         let mut all = Vec::new();
         while let Some(event) = block_on(events.next())? {
             all.push(event);
@@ -190,7 +191,10 @@ mod tests {
             ["0123456789", "9876543210"]
         );
         for text in ["data: 0123456789a", "data: 01234\ndata: 56789\n\n"] {
-            assert!(matches!(read(text, 7, 10), Err(Failure::TooLarge(10))), "{text}");
+            assert!(
+                matches!(read(text, 7, 10), Err(TransportFailure::TooLarge(10))),
+                "{text}"
+            );
         }
     }
 
@@ -201,14 +205,14 @@ mod tests {
             piece_bytes in 1..20_usize,
         ) {
             let whole = stream::iter([Ok::<_, std::io::Error>(Bytes::from(text.clone()))]);
-            let expected = sse_stream::SseByteStream::new(whole).map(Result::unwrap).map(|event| Event {
+            let expected = sse_stream::SseByteStream::new(whole).map(Result::unwrap).map(|event| SseEvent {
                 kind: event.event.map(Into::into),
                 id: event.id.map(Into::into),
                 retry_ms: event.retry,
                 data: event.data.unwrap_or_default(),
             });
-            let mut expected: Vec<Event> = block_on(expected.collect());
-            expected.retain(|event| *event != Event::default());
+            let mut expected: Vec<SseEvent> = block_on(expected.collect());
+            expected.retain(|event| *event != SseEvent::default());
             prop_assert_eq!(read(&text, piece_bytes, 1_000).unwrap(), expected);
         }
     }

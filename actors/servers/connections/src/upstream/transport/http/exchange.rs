@@ -18,18 +18,18 @@ use troupe_protocol::retry::retry_after;
 use troupe_protocol::server::audience::SET_URL;
 use troupe_runtime::boxed;
 
-use super::Outgoing;
-use super::addresses::Address;
-use super::answer::{self, Body};
+use super::EncodedRequest;
+use super::addresses::ServerAddress;
+use super::answer::{self, BodyKind};
 use super::call_stream::{answer_in, result_at, result_span};
 use super::http1_pool::SendError;
 use super::response::Response;
-use super::transport::{Header, Target};
+use super::transport::{Header, HttpTarget};
 use super::unknown_session::{self, SessionVerdict, error_names_unknown_session};
 use crate::upstream::call::calls;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::to_client::questions::AnswerTo;
-use crate::upstream::transport::connection_context::{ConnectionContext, Notice};
+use crate::upstream::transport::connection_context::{ConnectionContext, ConnectionNotice};
 use troupe_protocol::mcp::frame;
 use troupe_protocol::mcp::frame::Dialect;
 
@@ -43,13 +43,13 @@ const ANSWERS_MAX: usize = 256;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An MCP session that a legacy server opened.
-pub(super) struct Session {
+pub(super) struct LegacySession {
     pub id: HeaderValue,
     /// When the server rejected a request with 400 in this new session: such rejections have another cause.
     confirmed_at: OnceLock<Instant>,
 }
 
-impl Session {
+impl LegacySession {
     pub fn new(id: HeaderValue) -> Self {
         Self {
             id,
@@ -65,7 +65,7 @@ impl Session {
 }
 
 /// A response with an error status, read to its end.
-struct Rejection {
+struct HttpRejection {
     status: StatusCode,
     body: Vec<u8>,
     wants_login: bool,
@@ -74,11 +74,11 @@ struct Rejection {
 
 /// The state that a connection and its streams share.
 pub(super) struct HttpLinkState {
-    pub target: Target,
+    pub target: HttpTarget,
     pub message_bytes_max: usize,
     pub connection_context: Arc<ConnectionContext>,
     pub dialect: RwLock<Dialect>,
-    pub session: ArcSwapOption<Session>,
+    pub session: ArcSwapOption<LegacySession>,
     /// The client capabilities that the server accepted in `initialize`.
     pub announced: Mutex<Profile>,
     /// Held while a session is opened, so that many calls with a lost session open one new session.
@@ -98,19 +98,19 @@ impl HttpLinkState {
 
     pub async fn post(
         &self,
-        outgoing: &Outgoing<'_>,
-        session: Option<&Session>,
-    ) -> Result<Response, Failure> {
+        outgoing: &EncodedRequest<'_>,
+        session: Option<&LegacySession>,
+    ) -> Result<Response, TransportFailure> {
         self.post_to(None, outgoing, session).await
     }
 
     /// `None` is the address of the handshake.
     async fn post_to(
         &self,
-        at: Option<&Arc<Address>>,
-        outgoing: &Outgoing<'_>,
-        session: Option<&Session>,
-    ) -> Result<Response, Failure> {
+        at: Option<&Arc<ServerAddress>>,
+        outgoing: &EncodedRequest<'_>,
+        session: Option<&LegacySession>,
+    ) -> Result<Response, TransportFailure> {
         let dialect = *self.dialect.read();
         let is_modern = dialect.era() == Era::Modern;
         let texts = [
@@ -166,18 +166,18 @@ impl HttpLinkState {
             sent => sent,
         };
         sent.map_err(|failed| match failed {
-            SendError::Broken(words) => Failure::Lost(words),
+            SendError::Broken(words) => TransportFailure::Lost(words),
             // Another address may take the call.
-            SendError::NotConnected(words) if at.is_some() => Failure::NotSent(words),
+            SendError::NotConnected(words) if at.is_some() => TransportFailure::NotSent(words),
             SendError::NotConnected(words) => {
                 // The connection's actor reconnects, and this request can wait for the new connection.
                 self.connection_context.lost(&words);
-                Failure::NotSent(words)
+                TransportFailure::NotSent(words)
             }
         })
     }
 
-    pub async fn call(&self, outgoing: &Outgoing<'_>) -> Result<RawReply, Failure> {
+    pub async fn call(&self, outgoing: &EncodedRequest<'_>) -> Result<RawReply, TransportFailure> {
         let Some(addresses) = self.target.addresses.as_ref().filter(|all| all.are_in_use()) else {
             return self.call_at(None, outgoing).await;
         };
@@ -189,7 +189,11 @@ impl HttpLinkState {
         boxed(|| addresses.call(may_spread, move |at| self.call_at(at, outgoing))).await
     }
 
-    async fn call_at(&self, at: Option<Arc<Address>>, outgoing: &Outgoing<'_>) -> Result<RawReply, Failure> {
+    async fn call_at(
+        &self,
+        at: Option<Arc<ServerAddress>>,
+        outgoing: &EncodedRequest<'_>,
+    ) -> Result<RawReply, TransportFailure> {
         let session = self.session.load_full();
         let response = self.post_to(at.as_ref(), outgoing, session.as_deref()).await?;
         if self.may_lack_scopes(&response) {
@@ -199,7 +203,7 @@ impl HttpLinkState {
             return boxed(|| self.call_rejected(outgoing, response, session)).await;
         }
         match self.read_answer(outgoing, response).await {
-            Err(Failure::Refused { status: 404, .. }) if session.is_some() => {
+            Err(TransportFailure::Refused { status: 404, .. }) if session.is_some() => {
                 boxed(|| self.call_in_new_session(outgoing, session)).await
             }
             Ok(RawReply::Error(error)) if error_names_unknown_session(&error) => {
@@ -214,11 +218,12 @@ impl HttpLinkState {
     /// returned.
     async fn call_in_doubt(
         &self,
-        outgoing: &Outgoing<'_>,
+        outgoing: &EncodedRequest<'_>,
         rejected: RawReply,
-        session: Option<Arc<Session>>,
-    ) -> Result<RawReply, Failure> {
-        if session.as_deref().is_none_or(Session::is_confirmed) || self.renew(session.as_ref()).await.is_err()
+        session: Option<Arc<LegacySession>>,
+    ) -> Result<RawReply, TransportFailure> {
+        if session.as_deref().is_none_or(LegacySession::is_confirmed)
+            || self.renew(session.as_ref()).await.is_err()
         {
             return Ok(rejected);
         }
@@ -235,10 +240,10 @@ impl HttpLinkState {
     /// Handles the rejection of a call by a legacy server.
     async fn call_rejected(
         &self,
-        outgoing: &Outgoing<'_>,
+        outgoing: &EncodedRequest<'_>,
         response: Response,
-        session: Option<Arc<Session>>,
-    ) -> Result<RawReply, Failure> {
+        session: Option<Arc<LegacySession>>,
+    ) -> Result<RawReply, TransportFailure> {
         let rejection = self.rejection(response).await?;
         let verdict = rejection.verdict(session.as_deref(), Some(outgoing.id));
         if self.has_new_session(verdict, session.as_ref()).await? {
@@ -251,14 +256,14 @@ impl HttpLinkState {
     /// Repeats a call in a new MCP session. The server did not know the old one, so it has not processed the call.
     async fn call_in_new_session(
         &self,
-        outgoing: &Outgoing<'_>,
-        session: Option<Arc<Session>>,
-    ) -> Result<RawReply, Failure> {
+        outgoing: &EncodedRequest<'_>,
+        session: Option<Arc<LegacySession>>,
+    ) -> Result<RawReply, TransportFailure> {
         self.renew(session.as_ref()).await?;
         self.repeat(outgoing).await
     }
 
-    async fn repeat(&self, outgoing: &Outgoing<'_>) -> Result<RawReply, Failure> {
+    async fn repeat(&self, outgoing: &EncodedRequest<'_>) -> Result<RawReply, TransportFailure> {
         let session = self.session.load_full();
         let response = self.post(outgoing, session.as_deref()).await?;
         if response.status().is_success() {
@@ -278,8 +283,8 @@ impl HttpLinkState {
     async fn has_new_session(
         &self,
         verdict: SessionVerdict,
-        rejected: Option<&Arc<Session>>,
-    ) -> Result<bool, Failure> {
+        rejected: Option<&Arc<LegacySession>>,
+    ) -> Result<bool, TransportFailure> {
         match verdict {
             SessionVerdict::Known => Ok(false),
             SessionVerdict::Unknown => self.renew(rejected).await.map(|()| true),
@@ -290,7 +295,7 @@ impl HttpLinkState {
 
     /// Sends a notification. If the server no longer knows the MCP session, the notification is repeated in a new
     /// one.
-    pub async fn send(&self, mcp_method: &str, line: &str) -> Result<(), Failure> {
+    pub async fn send(&self, mcp_method: &str, line: &str) -> Result<(), TransportFailure> {
         let session = self.session.load_full();
         let Err(rejection) = self.send_in(session.as_deref(), mcp_method, line).await? else {
             return Ok(());
@@ -309,11 +314,13 @@ impl HttpLinkState {
     /// Sends a notification in this MCP session. The inner error is the server's rejection.
     async fn send_in(
         &self,
-        session: Option<&Session>,
+        session: Option<&LegacySession>,
         mcp_method: &str,
         line: &str,
-    ) -> Result<Result<(), Rejection>, Failure> {
-        let response = self.post(&Outgoing::plain(0, mcp_method, line), session).await?;
+    ) -> Result<Result<(), HttpRejection>, TransportFailure> {
+        let response = self
+            .post(&EncodedRequest::plain(0, mcp_method, line), session)
+            .await?;
         if response.status().is_success() {
             return Ok(Ok(()));
         }
@@ -326,9 +333,9 @@ impl HttpLinkState {
         id: u64,
         profile: Profile,
         version: ProtocolVersion,
-    ) -> Result<RawReply, Failure> {
+    ) -> Result<RawReply, TransportFailure> {
         let line = frame::initialize(id, profile, version);
-        let outgoing = Outgoing::plain(id, method::INITIALIZE, line);
+        let outgoing = EncodedRequest::plain(id, method::INITIALIZE, line);
         let response = self.post(&outgoing, None).await?;
         let session = response.headers().get(header::SESSION_ID).cloned();
         let reply = self.read_answer(&outgoing, response).await?;
@@ -338,13 +345,13 @@ impl HttpLinkState {
             if session.is_some() || profile.can_be_asked() {
                 self.target.bind();
             }
-            self.session.store(session.map(Session::new).map(Arc::new));
+            self.session.store(session.map(LegacySession::new).map(Arc::new));
         }
         Ok(reply)
     }
 
     /// Replaces a session that the server no longer knows, unless another call has done so meanwhile.
-    async fn renew(&self, forgotten: Option<&Arc<Session>>) -> Result<(), Failure> {
+    async fn renew(&self, forgotten: Option<&Arc<LegacySession>>) -> Result<(), TransportFailure> {
         let _only_one = self.renewal.lock().await;
         let current = self.session.load_full();
         let is_renewed = match (&current, forgotten) {
@@ -365,7 +372,7 @@ impl HttpLinkState {
         let reply = self.initialize(calls::next_call_id(), profile, version).await?;
         if let RawReply::Error(error) = reply {
             let words = error_in_words(&error);
-            return Err(Failure::NotSent(format!(
+            return Err(TransportFailure::NotSent(format!(
                 "the server rejected a new session ({words})"
             )));
         }
@@ -377,10 +384,10 @@ impl HttpLinkState {
             return Err(self.failure_of(&rejection));
         }
         self.renewed.notify_waiters();
-        self.connection_context.notice(Notice::SessionRenewed);
+        self.connection_context.notice(ConnectionNotice::SessionRenewed);
         // A server that loses its sessions has probably been restarted, so its lists may have changed.
         use troupe_protocol::mcp::ListKind::{Prompts, ResourceTemplates, Resources, Tools};
-        self.connection_context.notice(Notice::ListChanged(&[
+        self.connection_context.notice(ConnectionNotice::ListChanged(&[
             Tools,
             Resources,
             ResourceTemplates,
@@ -391,12 +398,12 @@ impl HttpLinkState {
 
     pub async fn read_answer(
         &self,
-        outgoing: &Outgoing<'_>,
+        outgoing: &EncodedRequest<'_>,
         response: Response,
-    ) -> Result<RawReply, Failure> {
+    ) -> Result<RawReply, TransportFailure> {
         match (response.status().is_success(), answer::body_of(&response)) {
-            (true, Body::Events) => self.read_events(outgoing, response).await,
-            (true, Body::Json) => {
+            (true, BodyKind::Events) => self.read_events(outgoing, response).await,
+            (true, BodyKind::Json) => {
                 let body = answer::whole(response, self.message_bytes_max).await?;
                 let answer = match Message::parse_within(&body, self.message_bytes_max) {
                     Ok(message) => match result_span(outgoing.id, &message, &body) {
@@ -408,19 +415,21 @@ impl HttpLinkState {
                     Err(error) => match Message::parse_str(&String::from_utf8_lossy(&body)) {
                         Ok(message) => answer_in(outgoing.id, &message),
                         Err(_) => {
-                            return Err(Failure::Protocol(format!("the response is invalid ({error})")));
+                            return Err(TransportFailure::Protocol(format!(
+                                "the response is invalid ({error})"
+                            )));
                         }
                     },
                 };
                 answer.unwrap_or_else(|| {
-                    Err(Failure::Protocol(
+                    Err(TransportFailure::Protocol(
                         "the response belongs to another request".to_owned(),
                     ))
                 })
             }
-            (true, Body::Other) => {
+            (true, BodyKind::Other) => {
                 let status = response.status().as_u16();
-                Err(Failure::Protocol(format!(
+                Err(TransportFailure::Protocol(format!(
                     "the response (HTTP {status}) contains neither JSON nor an event stream"
                 )))
             }
@@ -431,7 +440,7 @@ impl HttpLinkState {
         }
     }
 
-    async fn rejection(&self, response: Response) -> Result<Rejection, Failure> {
+    async fn rejection(&self, response: Response) -> Result<HttpRejection, TransportFailure> {
         let status = response.status();
         let wants_login = self.target.wants_login(&response);
         let retry_after = retry_after(&response.headers(), SystemTime::now());
@@ -447,7 +456,7 @@ impl HttpLinkState {
         } else {
             answer::whole(response, self.message_bytes_max).await?
         };
-        Ok(Rejection {
+        Ok(HttpRejection {
             status,
             body,
             wants_login,
@@ -456,7 +465,7 @@ impl HttpLinkState {
     }
 
     /// The result of a rejected call: a JSON-RPC error in the body is the server's reply.
-    fn judge_rejection(&self, rejection: &Rejection) -> Result<RawReply, Failure> {
+    fn judge_rejection(&self, rejection: &HttpRejection) -> Result<RawReply, TransportFailure> {
         let message = Message::parse_within(&rejection.body, self.message_bytes_max)
             .ok()
             .filter(|message| message.kind == Kind::Response);
@@ -475,7 +484,7 @@ impl HttpLinkState {
         }
     }
 
-    fn failure_of(&self, rejection: &Rejection) -> Failure {
+    fn failure_of(&self, rejection: &HttpRejection) -> TransportFailure {
         if rejection.wants_login {
             return self.target.challenged();
         }
@@ -495,7 +504,7 @@ impl HttpLinkState {
     /// Sends the response to a request of the server.
     async fn answer(&self, line: String) {
         let session = self.session.load_full();
-        let outgoing = Outgoing::plain(0, "", line);
+        let outgoing = EncodedRequest::plain(0, "", line);
         if let Err(failure) = self.post(&outgoing, session.as_deref()).await {
             tracing::debug!(
                 reason = failure.reason(),
@@ -531,15 +540,15 @@ impl HttpLinkState {
     }
 }
 
-impl Rejection {
+impl HttpRejection {
     /// What the rejection says about the MCP session of a request with this id. Without a session, only an explicit
     /// message counts.
-    fn verdict(&self, session: Option<&Session>, request: Option<u64>) -> SessionVerdict {
+    fn verdict(&self, session: Option<&LegacySession>, request: Option<u64>) -> SessionVerdict {
         if self.wants_login {
             return SessionVerdict::Known;
         }
         match unknown_session::judge(self.status, &self.body, request) {
-            SessionVerdict::PerhapsUnknown if session.is_none_or(Session::is_confirmed) => {
+            SessionVerdict::PerhapsUnknown if session.is_none_or(LegacySession::is_confirmed) => {
                 SessionVerdict::Known
             }
             verdict => verdict,

@@ -27,7 +27,7 @@ use troupe_outbound::http_client::{CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, co
 use troupe_protocol::error::innermost;
 
 use connection::{Connection, Readiness};
-use framing::{Head, Next};
+use framing::{BodyState, ResponseHead};
 
 /// How long an idle connection is reused if the server announces no limit. uvicorn closes it after 5 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -63,11 +63,11 @@ pub(super) struct Http1Pool {
     origin: Uri,
     connector: HttpConnector,
     /// The most recently used connection is at the end.
-    idle: Mutex<VecDeque<Idle>>,
+    idle: Mutex<VecDeque<IdleConnection>>,
     sweeping: OnceLock<AbortOnDropHandle<()>>,
 }
 
-struct Idle {
+struct IdleConnection {
     connection: Box<Connection>,
     /// When the response arrived: the server does not know how long its caller kept it.
     since: Instant,
@@ -157,7 +157,7 @@ impl Http1Pool {
             Some(announced) => announced.saturating_sub(IDLE_MARGIN).min(IDLE_TIMEOUT_MAX),
             None => IDLE_TIMEOUT,
         };
-        let kept = Idle {
+        let kept = IdleConnection {
             connection,
             since,
             timeout,
@@ -195,7 +195,7 @@ async fn sweep(connections: Weak<Http1Pool>) {
     }
 }
 
-impl Idle {
+impl IdleConnection {
     fn readiness(&mut self, now: Instant) -> Readiness {
         match (self.connection.settle(), now - self.since) {
             (Readiness::Free, age) if age < self.timeout => Readiness::Free,
@@ -206,8 +206,8 @@ impl Idle {
 }
 
 impl PooledResponse {
-    pub fn head(&self) -> &Head {
-        static DROPPED: Head = Head::EMPTY;
+    pub fn head(&self) -> &ResponseHead {
+        static DROPPED: ResponseHead = ResponseHead::EMPTY;
         self.connection
             .as_ref()
             .map_or(&DROPPED, |connection| &connection.head)
@@ -216,8 +216,8 @@ impl PooledResponse {
     /// The remaining length of the body in bytes, if it is known.
     pub fn bytes_expected(&self) -> Option<u64> {
         match self.connection.as_ref()?.next {
-            Next::Bytes(left) => Some(left),
-            Next::Nothing => Some(0),
+            BodyState::Bytes(left) => Some(left),
+            BodyState::Nothing => Some(0),
             _ => None,
         }
     }

@@ -11,9 +11,9 @@ use troupe_protocol::jsonrpc::{Message, ParseError};
 use troupe_protocol::mcp::header;
 use troupe_protocol::retry::{Backoff, retry_after};
 
-use super::Outgoing;
-use super::answer::{self, Body};
-use super::events::{Event, Events};
+use super::EncodedRequest;
+use super::answer::{self, BodyKind};
+use super::events::{SseEvent, SseEvents};
 use super::exchange::HttpLinkState;
 use super::response::Response;
 use super::transport::Header;
@@ -29,7 +29,7 @@ const BACKOFF: Backoff = Backoff {
 const STABLE_AFTER: Duration = Duration::from_secs(10);
 
 /// Keeps the stream open while the connection exists, if the server supports the stream.
-pub(super) async fn run(link_state: Arc<HttpLinkState>, listen: Option<Outgoing<'static>>) {
+pub(super) async fn run(link_state: Arc<HttpLinkState>, listen: Option<EncodedRequest<'static>>) {
     let mut retries = 0;
     let mut last_event_id: Option<String> = None;
     while !link_state.connection_context.is_gone() {
@@ -43,7 +43,7 @@ pub(super) async fn run(link_state: Arc<HttpLinkState>, listen: Option<Outgoing<
         let mut requested = None;
         if let Some(response) = opened {
             requested = retry_after(&response.headers(), SystemTime::now());
-            let is_stream = response.status().is_success() && answer::body_of(&response) == Body::Events;
+            let is_stream = response.status().is_success() && answer::body_of(&response) == BodyKind::Events;
             if link_state.target.wants_login(&response) {
                 // The stream opens after the token was renewed or a person has logged in.
                 let _ = link_state.target.challenged();
@@ -107,8 +107,8 @@ pub(super) async fn open(link_state: &HttpLinkState, last_event_id: Option<&str>
 }
 
 async fn read(link_state: &HttpLinkState, response: Response, last_event_id: &mut Option<String>) {
-    let mut events = Events::new(response, link_state.message_bytes_max);
-    while let Ok(Some(Event { id, data, .. })) = events.next().await {
+    let mut events = SseEvents::new(response, link_state.message_bytes_max);
+    while let Ok(Some(SseEvent { id, data, .. })) = events.next().await {
         if let Some(id) = id {
             *last_event_id = Some(id.into());
         }

@@ -16,7 +16,7 @@ const DATA_KEYWORDS: [&str; 4] = ["const", "default", "enum", "examples"];
 
 /// An argument that is mirrored into a header.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Mirror {
+pub(crate) struct MirroredArgument {
     header: HeaderName,
     /// The property names that lead from the arguments to the value.
     path: Vec<String>,
@@ -25,7 +25,7 @@ pub(crate) struct Mirror {
 /// The mirrored arguments in a tool's input schema.
 ///
 /// What is wrong with an annotation. Tools with invalid annotations must not be used over HTTP.
-pub(crate) fn mirrors_of(schema: &Value) -> Result<Vec<Mirror>, String> {
+pub(crate) fn mirrors_of(schema: &Value) -> Result<Vec<MirroredArgument>, String> {
     let mut mirrors = Vec::new();
     visit(schema, &mut Vec::new(), true, &mut mirrors)?;
     let mut seen = HashSet::new();
@@ -39,7 +39,7 @@ pub(crate) fn mirrors_of(schema: &Value) -> Result<Vec<Mirror>, String> {
 }
 
 /// The headers for the arguments of one call.
-pub(crate) fn headers_for(mirrors: &[Mirror], params: &RawValue) -> HeaderMap {
+pub(crate) fn headers_for(mirrors: &[MirroredArgument], params: &RawValue) -> HeaderMap {
     let mut headers = HeaderMap::new();
     let Some(arguments) = edit::member(params, "arguments") else {
         return headers;
@@ -59,7 +59,7 @@ pub type ParamHeaders = BTreeMap<String, Option<String>>;
 ///
 /// Which header is missing, cannot be decoded, or differs from the argument.
 pub(crate) fn check(
-    mirrors: &[Mirror],
+    mirrors: &[MirroredArgument],
     params: Option<&RawValue>,
     given: &ParamHeaders,
 ) -> Result<(), String> {
@@ -99,7 +99,7 @@ fn is_same(in_header: &str, in_body: &str) -> bool {
             .is_some_and(|(header, body)| header == body)
 }
 
-impl Mirror {
+impl MirroredArgument {
     /// The argument as text for the header; `None` if it is absent or null.
     fn value_in(&self, arguments: &RawValue) -> Option<String> {
         let value = self
@@ -116,7 +116,7 @@ fn visit(
     schema: &Value,
     path: &mut Vec<String>,
     reachable: bool,
-    mirrors: &mut Vec<Mirror>,
+    mirrors: &mut Vec<MirroredArgument>,
 ) -> Result<(), String> {
     let members = match schema {
         Value::Object(members) => members,
@@ -151,7 +151,7 @@ fn visit(
     Ok(())
 }
 
-fn mirror(annotation: &Value, kind: Option<&Value>, path: &[String]) -> Result<Mirror, String> {
+fn mirror(annotation: &Value, kind: Option<&Value>, path: &[String]) -> Result<MirroredArgument, String> {
     if !matches!(
         kind.and_then(Value::as_str),
         Some("string" | "integer" | "boolean")
@@ -165,7 +165,7 @@ fn mirror(annotation: &Value, kind: Option<&Value>, path: &[String]) -> Result<M
     let header = format!("{}{}", header::PARAM_PREFIX, name.to_ascii_lowercase());
     let header = HeaderName::try_from(header)
         .map_err(|_| format!("`{ANNOTATION}` is {name:?}, which is not valid in the name of a header"))?;
-    Ok(Mirror {
+    Ok(MirroredArgument {
         header,
         path: path.to_vec(),
     })

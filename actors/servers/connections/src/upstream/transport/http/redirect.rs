@@ -8,7 +8,7 @@ use troupe_outbound::http_client::REDIRECTS_MAX;
 use url::Url;
 
 /// A request, or one that follows its redirects.
-pub(super) struct Hop<'a> {
+pub(super) struct RedirectHop<'a> {
     pub method: Method,
     pub url: Url,
     pub body: &'a str,
@@ -17,7 +17,7 @@ pub(super) struct Hop<'a> {
     redirects: usize,
 }
 
-impl<'a> Hop<'a> {
+impl<'a> RedirectHop<'a> {
     pub fn first(method: Method, url: Url, body: &'a str) -> Self {
         Self {
             method,

@@ -21,18 +21,18 @@ use troupe_protocol::jsonrpc::{Message, ParseError, RawReply};
 use url::Url;
 
 use super::FAREWELL_TIMEOUT;
-use super::addresses::Addresses;
-use super::answer::{self, Body};
-use super::events::{Event, Events};
+use super::addresses::ServerAddresses;
+use super::answer::{self, BodyKind};
+use super::events::{SseEvent, SseEvents};
 use super::http1_pool::SendError;
 use super::response::Response;
-use super::transport::Target;
+use super::transport::HttpTarget;
 use super::unknown_session::names_unknown_session;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use crate::upstream::to_client::questions::AnswerTo;
 use crate::upstream::transport::connection_context::ConnectionContext;
-use crate::upstream::transport::endpoint::Endpoint;
+use crate::upstream::transport::endpoint::ResolvedEndpoint;
 use crate::upstream::transport::incoming::messages_of_batch;
 
 /// Timeout for the event `endpoint` after the stream was opened.
@@ -49,7 +49,7 @@ pub(in crate::upstream) struct SseLink {
 
 /// The state that the connection and its stream share.
 struct SseLinkState {
-    target: Target,
+    target: HttpTarget,
     /// The URL for messages to the server.
     endpoint: ArcSwap<Url>,
     /// The URL to use if that one does not exist: the server may not know the path prefix that a proxy adds.
@@ -68,10 +68,10 @@ impl SseLink {
         reason = "the task is owned by the link and ends with it"
     )]
     pub async fn open(
-        endpoint: &Endpoint,
+        endpoint: &ResolvedEndpoint,
         dependencies: &ConnectionDependencies,
         connection_context: &Arc<ConnectionContext>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, TransportFailure> {
         let mut target = super::target_of(endpoint, dependencies)?;
         target.find_addresses(connection_context).await;
         target.bind();
@@ -84,7 +84,7 @@ impl SseLink {
             "",
         );
         let response = asked.await.map_err(|failed| match failed {
-            SendError::NotConnected(words) | SendError::Broken(words) => Failure::NotSent(words),
+            SendError::NotConnected(words) | SendError::Broken(words) => TransportFailure::NotSent(words),
         })?;
         // Relative URLs are relative to the URL after redirects.
         let base = response.url().clone();
@@ -98,16 +98,16 @@ impl SseLink {
         if !response.status().is_success() {
             return Err(answer::refusal(response).await);
         }
-        if answer::body_of(&response) != Body::Events {
-            return Err(Failure::Protocol(
+        if answer::body_of(&response) != BodyKind::Events {
+            return Err(TransportFailure::Protocol(
                 "the response to GET is not an event stream".to_owned(),
             ));
         }
-        let mut events = Events::new(response, message_bytes_max);
+        let mut events = SseEvents::new(response, message_bytes_max);
         let endpoint = timeout(ENDPOINT_WITHIN, endpoint_of(&mut events, &base)).await;
         let endpoint = endpoint.unwrap_or_else(|_| {
             let within = ENDPOINT_WITHIN.as_secs();
-            Err(Failure::Protocol(format!(
+            Err(TransportFailure::Protocol(format!(
                 "the server did not send the event `endpoint` within {within} s"
             )))
         })?;
@@ -134,13 +134,13 @@ impl SseLink {
         id: u64,
         caller: Option<&CallerHeaders>,
         line: String,
-    ) -> Result<RawReply, Failure> {
+    ) -> Result<RawReply, TransportFailure> {
         let turn = self
             .link_state
             .target
             .addresses
             .as_deref()
-            .and_then(Addresses::turn_at_home);
+            .and_then(ServerAddresses::turn_at_home);
         let reply = self.exchange(id, caller, line).await;
         if let Some(turn) = turn {
             turn.end();
@@ -153,13 +153,13 @@ impl SseLink {
         id: u64,
         caller: Option<&CallerHeaders>,
         line: String,
-    ) -> Result<RawReply, Failure> {
+    ) -> Result<RawReply, TransportFailure> {
         let connection_context = &self.link_state.connection_context;
         let mut answer = connection_context.calls.arm(id, connection_context.connection);
         if connection_context.is_gone() {
-            return Err(Failure::NotSent(connection_context.reason()));
+            return Err(TransportFailure::NotSent(connection_context.reason()));
         }
-        let lost = || Failure::Lost(connection_context.reason());
+        let lost = || TransportFailure::Lost(connection_context.reason());
         connection_context.calls.mark_sent([id]);
         // The response may arrive before the server has acknowledged the POST.
         tokio::select! {
@@ -173,7 +173,7 @@ impl SseLink {
     }
 
     /// Sends a notification or response.
-    pub async fn send(&self, line: String) -> Result<(), Failure> {
+    pub async fn send(&self, line: String) -> Result<(), TransportFailure> {
         self.link_state.post(None, line).await
     }
 
@@ -196,9 +196,9 @@ impl SseLink {
 }
 
 impl SseLinkState {
-    async fn post(&self, caller: Option<&CallerHeaders>, line: String) -> Result<(), Failure> {
+    async fn post(&self, caller: Option<&CallerHeaders>, line: String) -> Result<(), TransportFailure> {
         if line.len() > self.message_bytes_max {
-            return Err(Failure::TooLarge(self.message_bytes_max));
+            return Err(TransportFailure::TooLarge(self.message_bytes_max));
         }
         let response = loop {
             let endpoint = Url::clone(&self.endpoint.load());
@@ -210,10 +210,10 @@ impl SseLinkState {
                 &line,
             );
             let response = sent.await.map_err(|failed| match failed {
-                SendError::Broken(words) => Failure::Lost(words),
+                SendError::Broken(words) => TransportFailure::Lost(words),
                 SendError::NotConnected(words) => {
                     self.connection_context.lost(&words);
-                    Failure::NotSent(words)
+                    TransportFailure::NotSent(words)
                 }
             })?;
             let other = self.endpoint_below_prefix.lock().take();
@@ -239,7 +239,7 @@ impl SseLinkState {
         if matches!(status.as_u16(), 404 | 410) || names_unknown_session(&refusal.reason()) {
             self.connection_context
                 .lost("the server no longer knows the session");
-            return Err(Failure::NotSent(refusal.reason()));
+            return Err(TransportFailure::NotSent(refusal.reason()));
         }
         Err(refusal)
     }
@@ -271,7 +271,7 @@ impl SseLinkState {
     }
 
     /// Reads the stream to its end, which ends the connection.
-    async fn read(self: Arc<Self>, mut events: Events<Response>) {
+    async fn read(self: Arc<Self>, mut events: SseEvents<Response>) {
         let reason = loop {
             match events.next().await {
                 Ok(None) => break "the server ended the event stream".to_owned(),
@@ -291,7 +291,7 @@ impl SseLinkState {
         }
     }
 
-    fn received(&self, event: Event) {
+    fn received(&self, event: SseEvent) {
         if !event.has_message() {
             return;
         }
@@ -314,10 +314,10 @@ impl SseLinkState {
 }
 
 /// Reads the URL for messages from the first event.
-async fn endpoint_of(events: &mut Events<Response>, base: &Url) -> Result<Url, Failure> {
+async fn endpoint_of(events: &mut SseEvents<Response>, base: &Url) -> Result<Url, TransportFailure> {
     loop {
         let event = events.next().await?.ok_or_else(|| {
-            Failure::Protocol("the event stream ended before the event `endpoint`".to_owned())
+            TransportFailure::Protocol("the event stream ended before the event `endpoint`".to_owned())
         })?;
         if event.kind.as_deref() == Some("endpoint") {
             return endpoint_within(base, event.data.trim());
@@ -327,8 +327,8 @@ async fn endpoint_of(events: &mut Events<Response>, base: &Url) -> Result<Url, F
 
 /// Resolves the endpoint's URL relative to the stream's. It must have the same origin, because requests to it contain
 /// the credentials of the server's entry.
-fn endpoint_within(base: &Url, endpoint: &str) -> Result<Url, Failure> {
-    let wrong = |why: &str| Failure::Protocol(format!("the address in the event `endpoint` {why}"));
+fn endpoint_within(base: &Url, endpoint: &str) -> Result<Url, TransportFailure> {
+    let wrong = |why: &str| TransportFailure::Protocol(format!("the address in the event `endpoint` {why}"));
     if endpoint.is_empty() {
         return Err(wrong("is empty"));
     }

@@ -10,10 +10,10 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_runtime::Deadline;
 use url::Url;
 
-use super::Outgoing;
-use super::exchange::{HttpLinkState, Session};
+use super::EncodedRequest;
+use super::exchange::{HttpLinkState, LegacySession};
 use super::response::Response;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 
 /// Time for which a call waits for a token with more scopes.
 const WIDENED_WITHIN: Duration = Duration::from_secs(45);
@@ -29,10 +29,10 @@ impl HttpLinkState {
     /// Handles a response that may report insufficient scopes.
     pub(super) async fn call_with_more_scopes(
         &self,
-        outgoing: &Outgoing<'_>,
+        outgoing: &EncodedRequest<'_>,
         response: Response,
-        session: Option<&Session>,
-    ) -> Result<RawReply, Failure> {
+        session: Option<&LegacySession>,
+    ) -> Result<RawReply, TransportFailure> {
         let Some((bearer, scopes)) = self
             .target
             .bearer()
@@ -46,7 +46,7 @@ impl HttpLinkState {
                 return self.read_answer(outgoing, again).await;
             }
         }
-        Err(Failure::NeedsScopes(scopes.join(" ")))
+        Err(TransportFailure::NeedsScopes(scopes.join(" ")))
     }
 }
 

@@ -20,15 +20,15 @@ use troupe_protocol::address::is_on_this_machine;
 use troupe_runtime::boxed;
 use url::Url;
 
-use super::addresses::{Address, Addresses, system_resolver};
+use super::addresses::{ServerAddress, ServerAddresses, system_resolver};
 use super::answer;
 use super::cookies::Cookies;
 use super::http1_pool::{Http1Pool, SendError};
-use super::redirect::Hop;
+use super::redirect::RedirectHop;
 use super::response::Response;
-use crate::upstream::failure::Failure;
+use crate::upstream::failure::TransportFailure;
 use crate::upstream::transport::connection_context::ConnectionContext;
-use troupe_logins::{Bearer, LoginTarget, has_authorization_server};
+use troupe_logins::{BearerToken, LoginTarget, has_authorization_server};
 
 /// The variables that name a proxy for plain HTTP.
 const PROXY_VARIABLES: [&str; 4] = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];
@@ -39,12 +39,12 @@ const TLS_PROXY_VARIABLES: [&str; 4] = ["https_proxy", "HTTPS_PROXY", "all_proxy
 pub(super) type Header<'a> = (&'a str, &'a [u8]);
 
 /// A server's URL, its credentials, and the route to it.
-pub(super) struct Target {
+pub(super) struct HttpTarget {
     pub url: Url,
     /// The headers of all requests: those from the server's entry, which may be secret, and defaults.
     entry: HeaderMap,
     /// The token of an OAuth login, unless the entry has an `Authorization` header.
-    bearer: Option<Arc<Bearer>>,
+    bearer: Option<Arc<BearerToken>>,
     /// Whether the server has an authorization server. Determined at the first 401 response that does not say so.
     has_login: OnceCell<bool>,
     own: Option<DirectRoute>,
@@ -52,7 +52,7 @@ pub(super) struct Target {
     cookies: Cookies,
     names_caller: bool,
     /// `None` behind a proxy, and for a URL without a name.
-    pub addresses: Option<Arc<Addresses>>,
+    pub addresses: Option<Arc<ServerAddresses>>,
     _watching: Option<AbortOnDropHandle<()>>,
 }
 
@@ -63,14 +63,14 @@ struct DirectRoute {
     host: String,
 }
 
-impl Target {
+impl HttpTarget {
     /// Creates the target. Sends nothing yet.
     pub fn new(
         url: Url,
         mut entry: HeaderMap,
-        bearer: Option<Arc<Bearer>>,
+        bearer: Option<Arc<BearerToken>>,
         ca_certificate: Option<String>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, TransportFailure> {
         let goes_directly = is_on_this_machine(&url) || !has_proxy();
         let own = if goes_directly {
             DirectRoute::to(&url)
@@ -80,7 +80,7 @@ impl Target {
         if own.is_none() {
             // Created here to detect errors early. A direct route hardly ever needs the general client, which loads
             // all certificates that the machine trusts.
-            for_mcp_server(&url, ca_certificate.as_deref(), None).map_err(Failure::NotSent)?;
+            for_mcp_server(&url, ca_certificate.as_deref(), None).map_err(TransportFailure::NotSent)?;
         }
         // A compressing proxy would hold back the events of a stream.
         for (name, default) in [(ACCEPT_ENCODING, "identity"), (USER_AGENT, AGENT)] {
@@ -122,7 +122,7 @@ impl Target {
             return;
         };
         let resolver = system_resolver(name.to_owned());
-        let addresses = Arc::new(Addresses::new(
+        let addresses = Arc::new(ServerAddresses::new(
             self.url.clone(),
             self.ca_certificate.clone(),
             resolver,
@@ -144,7 +144,7 @@ impl Target {
         }
     }
 
-    fn home(&self) -> Option<Arc<Address>> {
+    fn home(&self) -> Option<Arc<ServerAddress>> {
         self.addresses.as_ref()?.home()
     }
 
@@ -171,7 +171,7 @@ impl Target {
         headers: &HeaderMap,
         url: &Url,
         caller: Option<&CallerHeaders>,
-        at: Option<&Arc<Address>>,
+        at: Option<&Arc<ServerAddress>>,
     ) {
         if caller.is_none() && headers.contains_key(SET_COOKIE) {
             self.cookies.keep(url, headers);
@@ -195,7 +195,7 @@ impl Target {
     /// As [`Self::send`], to one of the name's addresses. `None` is the address of the handshake.
     pub async fn send_to(
         &self,
-        at: Option<&Arc<Address>>,
+        at: Option<&Arc<ServerAddress>>,
         caller: Option<&CallerHeaders>,
         method: Method,
         headers: &[Header<'_>],
@@ -203,7 +203,7 @@ impl Target {
     ) -> Result<Response, SendError> {
         let address = at.cloned().or_else(|| self.home());
         let Some(own) = &self.own else {
-            let hop = Hop::first(method, self.url.clone(), body);
+            let hop = RedirectHop::first(method, self.url.clone(), body);
             return boxed(|| self.follow(address, caller, hop, headers))
                 .await
                 .map(Response::from);
@@ -218,7 +218,7 @@ impl Target {
             self.keep_cookies(&response.headers(), &self.url, caller, address.as_ref());
         }
         if response.status().is_redirection() {
-            let first = Hop::first(method, self.url.clone(), body);
+            let first = RedirectHop::first(method, self.url.clone(), body);
             if let Some(hop) = first.next(response.status(), response.header("location")) {
                 response.release();
                 return boxed(|| self.follow(address, caller, hop, headers))
@@ -274,16 +274,21 @@ impl Target {
         headers: &[Header<'_>],
         body: &str,
     ) -> Result<reqwest::Response, SendError> {
-        self.follow(self.home(), caller, Hop::first(method, url, body), headers)
-            .await
+        self.follow(
+            self.home(),
+            caller,
+            RedirectHop::first(method, url, body),
+            headers,
+        )
+        .await
     }
 
     /// Sends a request with the general client, and follows its redirects.
     async fn follow(
         &self,
-        address: Option<Arc<Address>>,
+        address: Option<Arc<ServerAddress>>,
         caller: Option<&CallerHeaders>,
-        mut hop: Hop<'_>,
+        mut hop: RedirectHop<'_>,
         headers: &[Header<'_>],
     ) -> Result<reqwest::Response, SendError> {
         loop {
@@ -313,9 +318,9 @@ impl Target {
 
     async fn send_hop(
         &self,
-        address: Option<&Arc<Address>>,
+        address: Option<&Arc<ServerAddress>>,
         caller: Option<&CallerHeaders>,
-        hop: &Hop<'_>,
+        hop: &RedirectHop<'_>,
         headers: &[Header<'_>],
     ) -> Result<reqwest::Response, SendError> {
         let client = match address {
@@ -370,7 +375,7 @@ impl Target {
     }
 
     /// The token of the OAuth login, if requests use one.
-    pub fn bearer(&self) -> Option<&Arc<Bearer>> {
+    pub fn bearer(&self) -> Option<&Arc<BearerToken>> {
         self.bearer.as_ref()
     }
 
@@ -380,11 +385,11 @@ impl Target {
     }
 
     /// Handles a response that requires a login: requests the renewal of the token, if there is one.
-    pub fn challenged(&self) -> Failure {
+    pub fn challenged(&self) -> TransportFailure {
         if let Some(bearer) = &self.bearer {
             bearer.challenge();
         }
-        Failure::NeedsLogin
+        TransportFailure::NeedsLogin
     }
 }
 

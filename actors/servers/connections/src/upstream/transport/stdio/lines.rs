@@ -20,20 +20,20 @@ pub(super) enum Line {
     TooLong { id: Option<u64> },
 }
 
-pub(super) struct Lines {
+pub(super) struct LineDecoder {
     bytes_max: usize,
     /// The part of the buffer before this position contains no line break.
     searched: usize,
-    passing_over: Option<Ends>,
+    passing_over: Option<LineEnds>,
 }
 
 /// The two ends of a line.
-struct Ends {
+struct LineEnds {
     begin: Vec<u8>,
     end: Vec<u8>,
 }
 
-impl Lines {
+impl LineDecoder {
     pub fn new(bytes_max: usize) -> Self {
         Self {
             bytes_max,
@@ -43,7 +43,7 @@ impl Lines {
     }
 }
 
-impl Decoder for Lines {
+impl Decoder for LineDecoder {
     type Item = Line;
     type Error = io::Error;
 
@@ -53,7 +53,7 @@ impl Decoder for Lines {
         let end = end.map(|end| searched + end);
         let bytes = end.unwrap_or(buffer.len());
         if self.passing_over.is_none() && bytes > self.bytes_max {
-            self.passing_over = Some(Ends::of(&buffer[..bytes]));
+            self.passing_over = Some(LineEnds::of(&buffer[..bytes]));
         } else if let Some(ends) = &mut self.passing_over {
             ends.go_on(&buffer[..bytes]);
         }
@@ -73,7 +73,7 @@ impl Decoder for Lines {
             }
             (Some(end), true) => {
                 buffer.advance(end + 1);
-                Ok(self.passing_over.take().map(Ends::into_line))
+                Ok(self.passing_over.take().map(LineEnds::into_line))
             }
             (None, false) => {
                 self.searched = buffer.len();
@@ -103,7 +103,7 @@ impl Decoder for Lines {
     }
 }
 
-impl Ends {
+impl LineEnds {
     fn of(line: &[u8]) -> Self {
         Self {
             begin: line[..line.len().min(END_BYTES)].to_vec(),
@@ -131,7 +131,7 @@ mod tests {
 
     /// The lines that are read if the text arrives in pieces of this size.
     fn found(text: &str, bytes_max: usize, piece: usize) -> Vec<Line> {
-        let mut lines = Lines::new(bytes_max);
+        let mut lines = LineDecoder::new(bytes_max);
         let mut buffer = BytesMut::new();
         let mut found = Vec::new();
         for piece in text.as_bytes().chunks(piece) {

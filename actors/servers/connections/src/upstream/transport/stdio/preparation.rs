@@ -11,8 +11,8 @@ use troupe_protocol::access::{SecretTemplate, TemplatePart};
 use troupe_protocol::server::{Sandbox, ServerName, Transport};
 
 use super::sandboxed;
-use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
-use troupe_outbound::runner::Runner;
+use crate::upstream::transport::endpoint::{ResolvedEndpoint, UpstreamSettings};
+use troupe_outbound::runner::PackageRunner;
 use troupe_packages::bundle;
 use troupe_processes::CommandLine;
 use troupe_processes::process::{SpawnError, find};
@@ -41,7 +41,7 @@ pub(in crate::upstream) fn to_install(mut transport: Transport, is_sandboxed: bo
         if !is_sandboxed {
             return None;
         }
-        let runner = Runner::of(command, args)?;
+        let runner = PackageRunner::of(command, args)?;
         args.truncate(args.len() - runner.args.len());
         // A file of npm's settings can name any variable.
         env.retain(|name, value| {
@@ -62,12 +62,12 @@ pub(in crate::upstream) fn to_install(mut transport: Transport, is_sandboxed: bo
 /// Installs what a start would install. The endpoint is that of [`to_install`].
 pub(in crate::upstream) async fn install(
     server: &ServerName,
-    endpoint: &Endpoint,
+    endpoint: &ResolvedEndpoint,
     options: &ConnectOptions,
     settings: &UpstreamSettings,
     log: &Arc<LogRing>,
 ) -> Result<(), SpawnError> {
-    let Endpoint::Stdio {
+    let ResolvedEndpoint::Stdio {
         command,
         args,
         cwd,
@@ -108,7 +108,7 @@ pub(in crate::upstream) fn missing(transport: &Transport, sandbox: Option<&Sandb
         return Some("the working directory is missing".to_owned());
     }
     let mut programs = vec![command.clone()];
-    if let Some(runner) = Runner::of(command, args)
+    if let Some(runner) = PackageRunner::of(command, args)
         && sandbox.is_some()
     {
         programs.push(runner.tool.beside(command));

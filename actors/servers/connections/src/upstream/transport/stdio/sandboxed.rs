@@ -11,25 +11,25 @@ use std::sync::Arc;
 
 use secrecy::ExposeSecret;
 use troupe_outbound::programs::{is_for_installation, script_of};
-use troupe_outbound::runner::Runner;
-use troupe_outbound::{ConnectOptions, KeptFiles};
+use troupe_outbound::runner::PackageRunner;
+use troupe_outbound::{ConnectOptions, FilePersistence};
 use troupe_packages::versions;
 use troupe_processes::CommandLine;
 use troupe_processes::confined::start;
 use troupe_protocol::server::{InstalledPackage, Operation, Sandbox, ServerName};
 use troupe_registry::package_locks;
-use troupe_sandbox::{Request, Running};
+use troupe_sandbox::{LaunchRequest, RunningSandbox};
 
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 pub(in crate::upstream) use test_run::TestRun;
 use troupe_packages::installation::Installation;
-pub(in crate::upstream) use troupe_packages::installed::{Confirmation, InstallAttempt};
-use troupe_packages::installed::{Destination, Installed};
+pub(in crate::upstream) use troupe_packages::installed::{InstallAttempt, InstallConfirmation};
+use troupe_packages::installed::{InstallDestination, InstalledFiles};
 use troupe_processes::environment::{certificate_files, for_sandbox};
 use troupe_processes::process;
 use troupe_processes::process::{Pipes, ProcessTree, SpawnError};
-use troupe_processes::server_files::{ServerFiles, Temporary};
+use troupe_processes::server_files::{ServerFiles, TemporaryFolder};
 use troupe_server_log::LogRing;
 
 const PACKAGES: &str = "packages";
@@ -37,14 +37,14 @@ const NO_FOLDER: &str = "this node has no folder for sandboxes";
 
 /// What has to live as long as the process.
 pub(super) struct Confinement {
-    pub running: Running,
-    package: Option<Installed>,
-    _temporary: Option<Temporary>,
-    _scratch: Temporary,
+    pub running: RunningSandbox,
+    package: Option<InstalledFiles>,
+    _temporary: Option<TemporaryFolder>,
+    _scratch: TemporaryFolder,
 }
 
 impl Confinement {
-    pub fn confirmation(&self) -> Option<Arc<Confirmation>> {
+    pub fn confirmation(&self) -> Option<Arc<InstallConfirmation>> {
         Some(Arc::clone(&self.package.as_ref()?.confirmation))
     }
 }
@@ -60,21 +60,21 @@ pub(super) async fn spawn(
     let folder = files.of(dependencies.calls.server());
     let kept = dependencies.options.kept_files;
     let home = match (kept, &dependencies.identity) {
-        (KeptFiles::All { registered_at }, user) if !user.is_one_client() => {
+        (FilePersistence::All { registered_at }, user) if !user.is_one_client() => {
             let user = user.home_owner();
             Some(folder.join(format!("homes/{}-{user}", registered_at.unix_ms())))
         }
         _ => None,
     };
     // A copy for each account or client would fill the disk.
-    let is_trial = !matches!(kept, KeptFiles::All { .. });
+    let is_trial = !matches!(kept, FilePersistence::All { .. });
     let may_copy_package = is_trial || (home.is_some() && dependencies.identity.digest().is_none());
     let temporary = home.is_none().then(|| files.temporary()).transpose();
     let temporary =
         temporary.map_err(|error| refused(format!("cannot create a temporary folder: {error}")))?;
     let scratch = temporary.as_ref().map_or(&folder, |temporary| &temporary.0);
 
-    let mut request = Request {
+    let mut request = LaunchRequest {
         program: process::find(line.command, line.cwd, line.env)?,
         args: line.args.to_vec(),
         cwd: line.cwd.map(PathBuf::from),
@@ -83,7 +83,7 @@ pub(super) async fn spawn(
         provided: certificate_files(),
         may_copy_package,
         allowed: allowed.clone(),
-        ..Request::default()
+        ..LaunchRequest::default()
     };
     // The node's folder is none of the server's.
     request.env.remove("TMPDIR");
@@ -97,11 +97,11 @@ pub(super) async fn spawn(
         isolated.map_err(|error| refused(format!("cannot copy its files for the test: {error}")))?;
     }
     let mut package = None;
-    if let Some(runner) = Runner::of(line.command, line.args) {
+    if let Some(runner) = PackageRunner::of(line.command, line.args) {
         let server = dependencies.calls.server();
         let mut destination = destination(server, files, &dependencies.options, &dependencies.settings);
         destination.attempt = dependencies.install_attempt;
-        if kept == KeptFiles::Nothing {
+        if kept == FilePersistence::Nothing {
             let folder = dependencies.test.as_ref().map_or(scratch, |test| &test.folder.0);
             destination.packages = folder.join(PACKAGES);
             destination.locks = None;
@@ -162,7 +162,7 @@ pub(super) async fn install(
     settings: &UpstreamSettings,
     log: &Arc<LogRing>,
 ) -> Result<(), SpawnError> {
-    let Some(runner) = Runner::of(line.command, line.args) else {
+    let Some(runner) = PackageRunner::of(line.command, line.args) else {
         return Ok(());
     };
     let Some(allowed) = &options.sandbox else {
@@ -187,12 +187,12 @@ fn destination(
     files: &ServerFiles,
     options: &ConnectOptions,
     settings: &UpstreamSettings,
-) -> Destination {
-    Destination {
+) -> InstallDestination {
+    InstallDestination {
         server: server.clone(),
         packages: files.of(server).join(PACKAGES),
         locks: settings.package_locks.clone(),
-        is_trial: !matches!(options.kept_files, KeptFiles::All { .. }),
+        is_trial: !matches!(options.kept_files, FilePersistence::All { .. }),
         libraries: options.libraries,
         library_age_min: settings.library_age_min,
         attempt: InstallAttempt::default(),

@@ -12,7 +12,7 @@ const AVOIDED_FOR: Duration = Duration::from_secs(30);
 
 /// What is known about an address.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Standing {
+pub(super) struct AddressHealth {
     /// Whether it has passed its last check, and refused no connection since.
     pub responds: bool,
     /// Whether a call was abandoned since its last check.
@@ -23,8 +23,8 @@ pub(super) struct Standing {
 }
 
 /// The index of the least busy address that responds. Equal ones take turns.
-pub(super) fn choose(all: &[Standing], turn: usize, now: Instant) -> Option<usize> {
-    let rank = |standing: &Standing| {
+pub(super) fn choose(all: &[AddressHealth], turn: usize, now: Instant) -> Option<usize> {
+    let rank = |standing: &AddressHealth| {
         let is_avoided = standing.abandoned_at.is_some_and(|at| now < at + AVOIDED_FOR);
         standing.responds.then_some((is_avoided, standing.calls))
     };
@@ -49,7 +49,7 @@ pub(super) fn of_one_family(mut found: Vec<IpAddr>) -> Vec<IpAddr> {
 mod tests {
     use super::*;
 
-    const IDLE: Standing = Standing {
+    const IDLE: AddressHealth = AddressHealth {
         responds: true,
         is_doubted: false,
         abandoned_at: None,
@@ -58,23 +58,28 @@ mod tests {
 
     #[test]
     fn the_least_busy_addresses_that_respond_take_turns() {
-        let all = [IDLE, Standing::default(), Standing { calls: 1, ..IDLE }, IDLE];
+        let all = [
+            IDLE,
+            AddressHealth::default(),
+            AddressHealth { calls: 1, ..IDLE },
+            IDLE,
+        ];
         let chosen = [0, 1, 2].map(|turn| choose(&all, turn, Instant::now()));
         assert_eq!(chosen, [Some(0), Some(3), Some(0)]);
-        assert_eq!(choose(&[Standing::default()], 0, Instant::now()), None);
+        assert_eq!(choose(&[AddressHealth::default()], 0, Instant::now()), None);
     }
 
     #[test]
     fn an_address_is_avoided_after_an_abandoned_call_unless_it_is_the_only_one() {
         let now = Instant::now();
-        let slow = Standing {
+        let slow = AddressHealth {
             abandoned_at: Some(now),
             ..IDLE
         };
-        let all = [slow, Standing { calls: 9, ..IDLE }];
+        let all = [slow, AddressHealth { calls: 9, ..IDLE }];
         assert_eq!(choose(&all, 0, now), Some(1));
         assert_eq!(choose(&all, 0, now + AVOIDED_FOR), Some(0));
-        assert_eq!(choose(&[Standing::default(), slow], 0, now), Some(1));
+        assert_eq!(choose(&[AddressHealth::default(), slow], 0, now), Some(1));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::upstream::transport::http::answer;
 use crate::upstream::transport::http::http1_pool::SendError;
-use crate::upstream::transport::http::transport::Target;
+use crate::upstream::transport::http::transport::HttpTarget;
 
 /// A server that answers with its number.
 #[derive(Default)]
@@ -67,12 +67,12 @@ impl Pair {
     async fn connect(&self) -> Caller {
         let found = Arc::clone(&self.found);
         let resolver: Resolver = Box::new(move || std::future::ready(found.lock().clone()).boxed());
-        let mut addresses = Addresses::new(self.url.clone(), None, resolver);
+        let mut addresses = ServerAddresses::new(self.url.clone(), None, resolver);
         addresses.responds_within = Duration::from_secs(3);
         addresses.find_home().await;
         assert_eq!(addresses.check_all().await, None);
         let addresses = Arc::new(addresses);
-        let mut target = Target::new(self.url.clone(), HeaderMap::new(), None, None).unwrap();
+        let mut target = HttpTarget::new(self.url.clone(), HeaderMap::new(), None, None).unwrap();
         target.addresses = Some(Arc::clone(&addresses));
         Caller { target, addresses }
     }
@@ -88,19 +88,19 @@ impl Pair {
 }
 
 struct Caller {
-    target: Target,
-    addresses: Arc<Addresses>,
+    target: HttpTarget,
+    addresses: Arc<ServerAddresses>,
 }
 
 impl Caller {
-    async fn call_at(&self, at: Option<Arc<Address>>) -> Result<RawReply, Failure> {
+    async fn call_at(&self, at: Option<Arc<ServerAddress>>) -> Result<RawReply, TransportFailure> {
         let sent = self
             .target
             .send_to(at.as_ref(), None, Method::POST, &[], "")
             .await;
         let response = sent.map_err(|failed| match failed {
-            SendError::NotConnected(words) => Failure::NotSent(words),
-            SendError::Broken(words) => Failure::Lost(words),
+            SendError::NotConnected(words) => TransportFailure::NotSent(words),
+            SendError::Broken(words) => TransportFailure::Lost(words),
         })?;
         let body = String::from_utf8(answer::whole(response, 1_024).await?).unwrap();
         Ok(RawReply::Result(RawValue::from_string(body).unwrap()))
@@ -167,7 +167,7 @@ async fn a_new_address_of_the_name_gets_calls() {
 async fn the_general_client_connects_to_the_chosen_address() {
     let pair = Pair::start().await;
     for number in 0..2 {
-        let address = Address::new(ip(number), &pair.url).unwrap();
+        let address = ServerAddress::new(ip(number), &pair.url).unwrap();
         let client = address.client(&pair.url, None).unwrap();
         let response = client.post(pair.url.clone()).send().await.unwrap();
         assert_eq!(response.text().await.unwrap(), number.to_string());

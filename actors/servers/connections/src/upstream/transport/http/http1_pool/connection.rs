@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
 
-use super::framing::{Head, Next};
+use super::framing::{BodyState, ResponseHead};
 
 /// Maximum size of one read. Only the part that responses fill takes memory.
 const READ_BYTES_MAX: usize = 64 * 1024;
@@ -28,8 +28,8 @@ pub(super) struct Connection {
     input: BytesMut,
     /// When the last bytes were read.
     pub read_at: Instant,
-    pub head: Head,
-    pub next: Next,
+    pub head: ResponseHead,
+    pub next: BodyState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,8 +48,8 @@ impl Connection {
             written: 0,
             input: BytesMut::new(),
             read_at: Instant::now(),
-            head: Head::EMPTY,
-            next: Next::Nothing,
+            head: ResponseHead::EMPTY,
+            next: BodyState::Nothing,
         }
     }
 
@@ -68,14 +68,14 @@ impl Connection {
         }
         self.output.extend_from_slice(b"\r\n");
         self.written = 0;
-        self.next = Next::Head;
+        self.next = BodyState::Head;
         poll_fn(|context| self.poll_exchange(context, body)).await
     }
 
     /// Reads while it writes, because a server may refuse a large request without reading it.
     fn poll_exchange(&mut self, context: &mut Context<'_>, body: &[u8]) -> Poll<Result<(), String>> {
         let sent = self.poll_send(context, body);
-        while self.next == Next::Head {
+        while self.next == BodyState::Head {
             if ready!(self.poll_input(context))? == 0 {
                 return Poll::Ready(Err("connection closed before message completed".to_owned()));
             }
@@ -119,7 +119,7 @@ impl Connection {
     pub fn poll_body(&mut self, context: &mut Context<'_>) -> Poll<Result<Option<Bytes>, String>> {
         let polled = self.poll_part(context);
         if matches!(polled, Poll::Ready(Err(_))) {
-            self.next = Next::Nothing;
+            self.next = BodyState::Nothing;
             self.head.keeps_alive = false;
         }
         polled
@@ -128,14 +128,14 @@ impl Connection {
     fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Result<Option<Bytes>, String>> {
         loop {
             let part = self.next.read_body(&mut self.input)?;
-            if part.is_some() || self.next == Next::Nothing {
+            if part.is_some() || self.next == BodyState::Nothing {
                 return Poll::Ready(Ok(part));
             }
             if ready!(self.poll_input(context))? == 0 {
-                if self.next != Next::BytesUntilClose {
+                if self.next != BodyState::BytesUntilClose {
                     return Poll::Ready(Err("end of file before the end of the response".to_owned()));
                 }
-                self.next = Next::Nothing;
+                self.next = BodyState::Nothing;
                 self.head.keeps_alive = false;
             }
         }

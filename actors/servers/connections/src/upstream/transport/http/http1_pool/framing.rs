@@ -17,7 +17,7 @@ const INVALID_CHUNK: &str = "the response has an invalid chunk";
 
 /// The status and the headers of a response. The next response uses the same memory.
 #[derive(Debug)]
-pub struct Head {
+pub struct ResponseHead {
     pub status: StatusCode,
     /// Whether the connection may carry another request.
     pub keeps_alive: bool,
@@ -28,7 +28,7 @@ pub struct Head {
 
 /// What comes next in a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Next {
+pub enum BodyState {
     Head,
     /// The rest of the body, with this length.
     Bytes(u64),
@@ -40,7 +40,7 @@ pub enum Next {
     Nothing,
 }
 
-impl Head {
+impl ResponseHead {
     pub const EMPTY: Self = Self {
         status: StatusCode::OK,
         keeps_alive: false,
@@ -81,8 +81,8 @@ impl Head {
         })
     }
 
-    /// Takes a head from the input, and returns what follows it: [`Next::Head`] while the final head is incomplete.
-    pub fn read(&mut self, input: &mut BytesMut) -> Result<Next, String> {
+    /// Takes a head from the input, and returns what follows it: [`BodyState::Head`] while the final head is incomplete.
+    pub fn read(&mut self, input: &mut BytesMut) -> Result<BodyState, String> {
         while let Some(is_http_1_1) = self.take(input, false)? {
             if self.status == StatusCode::SWITCHING_PROTOCOLS {
                 return Err("the server switched to another protocol".to_owned());
@@ -96,7 +96,7 @@ impl Head {
                 return self.body();
             }
         }
-        Ok(Next::Head)
+        Ok(BodyState::Head)
     }
 
     /// Returns whether the version is 1.1, if the head is complete.
@@ -134,9 +134,9 @@ impl Head {
         Ok(Some(is_http_1_1))
     }
 
-    fn body(&mut self) -> Result<Next, String> {
+    fn body(&mut self) -> Result<BodyState, String> {
         if matches!(self.status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED) {
-            return Ok(Next::Nothing);
+            return Ok(BodyState::Nothing);
         }
         let coding = self.items("transfer-encoding").last();
         let is_chunked = coding.map(|coding| coding.eq_ignore_ascii_case(b"chunked"));
@@ -149,15 +149,17 @@ impl Head {
             digits?.parse::<u64>().ok()
         });
         Ok(match (is_chunked, lengths.next()) {
-            (Some(true), _) => Next::ChunkSize,
-            (Some(false), _) | (None, None) => Next::BytesUntilClose,
-            (None, Some(Some(length))) if lengths.all(|other| other == Some(length)) => Next::after(length),
+            (Some(true), _) => BodyState::ChunkSize,
+            (Some(false), _) | (None, None) => BodyState::BytesUntilClose,
+            (None, Some(Some(length))) if lengths.all(|other| other == Some(length)) => {
+                BodyState::after(length)
+            }
             (None, Some(_)) => return Err("the response has an invalid Content-Length".to_owned()),
         })
     }
 }
 
-impl Next {
+impl BodyState {
     fn after(bytes_left: u64) -> Self {
         match bytes_left {
             0 => Self::Nothing,
@@ -232,14 +234,14 @@ mod tests {
     use super::*;
 
     /// The body, what is left to come, and whether the connection stays open.
-    fn read(response: &[u8], bytes_at_once: usize) -> Result<(Vec<u8>, Next, bool), String> {
-        let mut head = Head::EMPTY;
-        let mut next = Next::Head;
+    fn read(response: &[u8], bytes_at_once: usize) -> Result<(Vec<u8>, BodyState, bool), String> {
+        let mut head = ResponseHead::EMPTY;
+        let mut next = BodyState::Head;
         let mut input = BytesMut::new();
         let mut body = Vec::new();
         for arrived in response.chunks(bytes_at_once) {
             input.extend_from_slice(arrived);
-            if next == Next::Head {
+            if next == BodyState::Head {
                 next = head.read(&mut input)?;
             }
             while let Some(part) = next.read_body(&mut input)? {
@@ -255,38 +257,38 @@ mod tests {
             (
                 "1.1 200 OK\r\nContent-Length: 2\r\n\r\nabc",
                 "ab",
-                Next::Nothing,
+                BodyState::Nothing,
                 true,
             ),
             (
                 "1.1 200\r\nx-empty:\r\ncontent-length: 5, 5\r\n\r\nab",
                 "ab",
-                Next::Bytes(3),
+                BodyState::Bytes(3),
                 true,
             ),
             (
                 "1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n",
                 "",
-                Next::Nothing,
+                BodyState::Nothing,
                 true,
             ),
             (
                 "1.1 200 OK\r\nConnection: x, Close\r\ncontent-length: 0\r\n\r\n",
                 "",
-                Next::Nothing,
+                BodyState::Nothing,
                 false,
             ),
-            ("1.0 200 OK\n\nab", "ab", Next::BytesUntilClose, false),
+            ("1.0 200 OK\n\nab", "ab", BodyState::BytesUntilClose, false),
             (
                 "1.0 200 OK\r\nconnection: keep-alive\r\ncontent-length: 1\r\n\r\na",
                 "a",
-                Next::Nothing,
+                BodyState::Nothing,
                 true,
             ),
             (
                 "1.1 200 OK\r\ncontent-length: 9\r\ntransfer-encoding: chunked\r\n\r\n1;x=y\r\na\r\n0\r\nsum: 1\r\n\r\n",
                 "a",
-                Next::Nothing,
+                BodyState::Nothing,
                 false,
             ),
         ] {
@@ -327,7 +329,7 @@ mod tests {
         ) {
             let body: String = chunks.iter().map(|chunk| format!("{:X}\r\n{chunk}\r\n", chunk.len())).collect();
             let mut response = format!("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n{body}0\r\n\r\n").into_bytes();
-            prop_assert_eq!(read(&response, bytes_at_once), Ok((chunks.concat().into(), Next::Nothing, true)));
+            prop_assert_eq!(read(&response, bytes_at_once), Ok((chunks.concat().into(), BodyState::Nothing, true)));
             *damage.0.get_mut(&mut response) = damage.1;
             let _ = read(&response, bytes_at_once);
         }

@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use troupe_outbound::TestFiles;
 use troupe_runtime::blocking;
-use troupe_sandbox::{Request, WriteAccess, copy_missing};
+use troupe_sandbox::{LaunchRequest, WriteAccess, copy_missing};
 
-use troupe_processes::server_files::{ServerFiles, Temporary};
+use troupe_processes::server_files::{ServerFiles, TemporaryFolder};
 
 /// Maximum size of an allowed path that a test copies.
 const COPIED_BYTES_MAX: u64 = 256 << 20;
@@ -18,7 +18,7 @@ const COPIED_BYTES_MAX: u64 = 256 << 20;
 /// What the processes of one test share.
 pub(in crate::upstream) struct TestRun {
     /// For packages that are not kept.
-    pub(super) folder: Temporary,
+    pub(super) folder: TemporaryFolder,
     /// Whether the paths that the server may write are copied. Otherwise they are read-only.
     copies_paths: AtomicBool,
     has_started: AtomicBool,
@@ -49,7 +49,7 @@ impl TestRun {
     }
 
     /// Gives a request its throwaway files. Its private folder is a temporary one.
-    pub(super) async fn isolate(&self, files: &TestFiles, request: &mut Request) -> io::Result<()> {
+    pub(super) async fn isolate(&self, files: &TestFiles, request: &mut LaunchRequest) -> io::Result<()> {
         if let TestFiles::CopyOf(real) = files {
             let real = real.clone();
             let private = request.private.clone();
