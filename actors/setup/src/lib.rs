@@ -7,7 +7,7 @@
 //! - `export`; `apply`: the steps that wait; `plan`: the report and the batch; `draft`: all drafts together
 //! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
-//! - `former`: renames, and moves between sources; `belongings`: what removals take, and restores bring back
+//! - `former`: renames, and moves between sources; `dependents`: what removals take, and restores bring back
 //! - `rights`: who gains what; `risks`: what `--strict` refuses; `digest`: what `--digest` covers; `redaction`: masked credentials
 //! - `expectations`: whether they hold, and what a change does to them; `findings`: what is wrong with the current state
 //! - `progress`: which files of the folder are applied, and which servers wait for secrets
@@ -15,7 +15,7 @@
 //! State: replicated (trees `setup_sources`, `setup_expectations`, `setup_folder` and `setup_folder_error`).
 
 mod apply;
-mod belongings;
+mod dependents;
 mod difference;
 mod digest;
 mod draft;

@@ -115,6 +115,33 @@ const MOVED_MODULES: &[(&str, &str)] = &[
         "troupe_connections::upstream::transport::stdio::sandboxed::installed",
         "troupe_packages::installed",
     ),
+    ("troupe_policy::kept::upkeep", "troupe_policy::kept::actor"),
+    (
+        "troupe_policy::call_records::notes",
+        "troupe_policy::call_records::journal",
+    ),
+    ("troupe_limits::shared", "troupe_limits::context"),
+    (
+        "troupe_policy::call_records::shared",
+        "troupe_policy::call_records::context",
+    ),
+    ("troupe_conversation::keeper", "troupe_conversation::reconciler"),
+    ("troupe_conversation::shared", "troupe_conversation::context"),
+    (
+        "troupe_documents::vector_upkeep",
+        "troupe_documents::vector_reconciler",
+    ),
+    (
+        "troupe_connections::health::keeper",
+        "troupe_connections::health::reconciler",
+    ),
+    (
+        "troupe_connections::upstream::placed::keeping",
+        "troupe_connections::upstream::placed::pinning",
+    ),
+    ("troupe_placement::keeper", "troupe_placement::reconciler"),
+    ("troupe_placement::shared", "troupe_placement::context"),
+    ("troupe_policy::kept", "troupe_policy::stored_results"),
 ];
 
 /// The filter for this text of the settings.

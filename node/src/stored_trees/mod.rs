@@ -9,7 +9,7 @@ use troupe_adapters::openapi;
 
 use troupe_identity::access;
 use troupe_monitoring::{events, history};
-use troupe_policy::{approvals, audit, erasure, guards, kept};
+use troupe_policy::{approvals, audit, erasure, guards, stored_results};
 use troupe_protocol::id::NodeId;
 use troupe_secrets::vault;
 use troupe_store::life_cycle::PersonalData;
@@ -44,7 +44,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     events::open_trees(store);
     guards::open_trees(store);
     history::open_trees(store);
-    kept::open_trees(store)?;
+    stored_results::open_trees(store)?;
     troupe_policy::read_marks::open_trees(store);
     troupe_conversation::defaults::open_trees(store);
     troupe_glazyr::open_trees(store)?;

@@ -18,7 +18,7 @@ use troupe_outbound::sources::ServerSource;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
 use troupe_policy::PolicyHandle;
-use troupe_policy::kept::ResultsSettings;
+use troupe_policy::stored_results::ResultsSettings;
 use troupe_processes::orphans::OrphanGuard;
 use troupe_processes::process::ProcessLimits;
 use troupe_processes::server_files::ServerFiles;

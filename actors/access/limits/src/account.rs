@@ -7,8 +7,8 @@ use super::debt::UnreportedUsage;
 use super::definition::Quantity;
 use super::identity::BorrowerIdentity;
 use super::places::HeldPlaces;
-use super::purse::{LocalQuota, SpendOutcome};
 use super::wire::{OwnerRequest, OwnerResponse, UsageResponse};
+use crate::local_quota::{LocalQuota, SpendOutcome};
 
 /// The node's part in a count. A call locks it for some nanoseconds, and no other count.
 #[derive(Debug)]

@@ -11,8 +11,8 @@ use troupe_cluster::{EntityContext, EntityHost, ServiceError};
 use troupe_protocol::cluster::{EntityKind, Epoch};
 
 use crate::clock::now_ms;
+use crate::context::{LimitsContext, RPC};
 use crate::owner::{CountOwner, OwnedCount};
-use crate::shared::{LimitsContext, RPC};
 use crate::wire::{OwnerRequest, OwnerResponse};
 
 pub(super) struct LimitsHost {

@@ -10,11 +10,11 @@
 //! - here: the actor, which follows the records of limits and borrows ahead; `messages`: [`LimitsHandle`]
 //! - `permit`: admitting a call; `rules`: which limits it counts for; `definition`, `prices`: what a limit says; pure
 //! - `accounts`, `account`: the counts of a limit, and what the node has of one; `identity`: its requests' numbers
-//! - `ledger`, `purse`: lending and spending units, pure, with the reason why they are exact; `places`: calls at once, pure
+//! - `ledger`, `local_quota`: lending and spending units, pure, with the reason why they are exact; `places`: calls at once, pure
 //! - `tokens`: requests to language models, which are counted afterwards; `debt`: what a node has yet to report, pure
 //! - `host`, `owner`: the owner's side; `wire`: what the nodes say to each other
 //! - `usage`: how much of each limit is in use, for administrators and for each caller
-//! - `storage`: the records; `shared`: what all of these have in common; `clock`
+//! - `storage`: the records; `context`: what all of these have in common; `clock`
 //!
 //! State: limits and loans are replicated (trees `limits`, `limit_loans`). Loans for a second and places for running calls
 //! are in memory at their owner.
@@ -22,6 +22,7 @@
 mod account;
 mod accounts;
 mod clock;
+mod context;
 mod debt;
 mod definition;
 mod error;
@@ -29,14 +30,13 @@ mod gate;
 mod host;
 mod identity;
 mod ledger;
+mod local_quota;
 mod messages;
 mod owner;
 mod permit;
 mod places;
 mod prices;
-mod purse;
 mod rules;
-mod shared;
 mod storage;
 #[cfg(test)]
 mod tests;
@@ -59,9 +59,9 @@ pub use rules::LimitedCall;
 pub use tokens::ModelCounts;
 pub use usage::CallerCount;
 
+use context::LimitsContext;
 use host::LimitsHost;
 use rules::LimitRules;
-use shared::LimitsContext;
 use storage::LimitTrees;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, System,

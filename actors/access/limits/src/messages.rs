@@ -10,7 +10,7 @@ use troupe_store::ReplicatedTree;
 use troupe_store::apply_changes::apply_here;
 
 use crate::account::LimitAccount;
-use crate::shared::LimitsContext;
+use crate::context::LimitsContext;
 
 /// Messages to the actor.
 #[derive(strum::IntoStaticStr)]

@@ -13,10 +13,10 @@ use troupe_store::replicated::RecordVersion;
 use troupe_store::{RecordBatch, WriteError};
 
 use crate::clock::now_ms;
+use crate::context::LimitsContext;
 use crate::definition::Quantity;
 use crate::ledger::{QuotaLedger, QuotaTerms};
 use crate::places::{ConcurrencySlots, HELD_MS};
-use crate::shared::LimitsContext;
 use crate::wire::{
     LeaseRequest, OwnerRequest, OwnerResponse, SlotRequest, SpendRequest, UsageRequest, UsageResponse,
 };

@@ -13,8 +13,8 @@ use troupe_protocol::limits::{LimitShare, WhenUnavailable};
 use super::account::LimitAccount;
 use super::clock::now_ms;
 use super::messages::LimitsHandle;
-use super::purse::SpendOutcome;
 use super::rules::{Charge, LimitRule, LimitedCall};
+use crate::local_quota::SpendOutcome;
 
 /// How long a call waits for the owners of its limits.
 pub(super) const ADMITTED_WITHIN: Duration = Duration::from_secs(3);

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use troupe_protocol::id::NodeId;
 
 use super::identity::BorrowerIdentity;
-use super::purse::SpendOutcome;
 use super::wire::{Borrower, OwnerResponse, SlotRequest};
+use crate::local_quota::SpendOutcome;
 
 /// How long a node may use its places without hearing of the owner.
 pub(super) const HELD_MS: u64 = 10_000;

@@ -17,7 +17,7 @@ use troupe_runtime::clock;
 use crate::audit::AuditHandle;
 use crate::call_records::{CallRecordError, CallRecordsHandle, erase_former_records};
 use crate::erasure::Erasure;
-use crate::kept::ResultsHandle;
+use crate::stored_results::ResultsHandle;
 
 /// A step that can be repeated.
 pub type MaintenanceStep<'a, T = ()> = BoxFuture<'a, Result<T, ServiceError>>;

@@ -8,7 +8,7 @@
 //! - `rules`: access rules, and what they decide
 //! - `call`: a call as all checks see it; [`params`]: its parameters, whose envelope is read once
 //! - [`approvals`]: calls that a person has to approve; [`guards`]: checks of calls and results
-//! - [`kept`]: long calls, and results that are read later
+//! - [`stored_results`]: long calls, and results that are read later
 //! - [`read_marks`]: which servers a key has lately read
 //! - `gate`: applies rules, approvals, guards and limits to a call, and counts it
 //! - [`call_records`]: who called what; [`audit`]: who changed what; [`erasure`]: whose data is being erased
@@ -21,9 +21,9 @@ pub mod data_owner;
 pub mod erasure;
 mod gate;
 pub mod guards;
-pub mod kept;
 pub mod read_marks;
 mod rules;
+pub mod stored_results;
 #[cfg(test)]
 mod tests;
 

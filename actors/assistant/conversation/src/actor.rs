@@ -17,12 +17,12 @@ use troupe_store::WriteError;
 use super::calling::forms::OpenForm;
 use super::eviction::ActorActivity;
 use super::messages::{ConversationMessage, ConversationReply, MessageDetails};
-use super::shared::{ConversationContext, EventSender};
 use super::state::{ConversationState, TurnEffect};
 use super::steps::holding::BufferedSteps;
 use super::storage::fitting;
 use super::work::{CallStart, wait_of};
 use super::write_failures::UnwrittenEnd;
+use crate::context::{ConversationContext, EventSender};
 
 /// The actor of one conversation.
 pub(super) struct ConversationActor {

@@ -21,14 +21,14 @@ use troupe_runtime::clock;
 
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
-use super::keeper::ReconcilerMessage;
 use super::messages::MessageDetails;
 use super::placed::ConversationRequest;
-use super::shared::EventReceiver;
 use super::storage::record::{
     ConversationKind, ConversationOwner, ConversationRecord, EphemeralConversation, ThreadKey,
 };
 use super::turns_by_id::TurnPosition;
+use crate::context::EventReceiver;
+use crate::reconciler::ReconcilerMessage;
 
 /// How long conversations of a kind stay, and how many.
 #[derive(Debug, Clone, Copy)]

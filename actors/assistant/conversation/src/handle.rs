@@ -19,15 +19,15 @@ use ulid::Ulid;
 
 use super::calling::toolbox::ToolboxServices;
 use super::error::ConversationError;
-use super::keeper::ConversationReconciler;
 use super::live::MAILBOX_MESSAGES_MAX;
 use super::messages::MessageDetails;
 use super::placed::{ConversationRequest, ConversationResponse, ConversationsHost};
 use super::settings::ConversationSettings;
-use super::shared::{ConversationContext, EventReceiver};
 use super::storage::record::{ConversationKind, ConversationOwner, ConversationRecord};
 use super::thinking::beginning;
 use super::thinking::services::ModelServices;
+use crate::context::{ConversationContext, EventReceiver};
+use crate::reconciler::ConversationReconciler;
 use troupe_documents::attachments::ResultFileStore;
 use troupe_glazyr::ScreenReader;
 use troupe_router::RouterHandle;

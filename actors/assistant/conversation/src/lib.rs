@@ -19,15 +19,16 @@
 //! - `replacing`: edited and repeated questions; `searching`: full-text search
 //! - `saving`: how many conversations an owner may save; [`ephemeral`]: conversations that expire
 //! - `turns_by_id`: turns that clients name by id
-//! - `live`: the actors on this node; `eviction`: when they stop; `shared`: what they share
+//! - `live`: the actors on this node; `eviction`: when they stop; `context`: what they share
 //! - `placed`, `watch`: conversations on other nodes
-//! - `keeper`: resumes interrupted turns and deletes expired conversations
+//! - `reconciler`: resumes interrupted turns and deletes expired conversations
 //! - [`messages`], [`error`], [`settings`], [`defaults`]
 
 mod actor;
 mod asking;
 mod calling;
 mod choosing;
+mod context;
 mod data_owner;
 pub mod defaults;
 pub mod ephemeral;
@@ -36,18 +37,17 @@ mod eviction;
 pub mod handle;
 mod history;
 mod instructions;
-mod keeper;
 mod live;
 pub mod messages;
 mod placed;
 mod receiving;
+mod reconciler;
 mod replacing;
 mod responding;
 mod results;
 mod saving;
 mod searching;
 pub mod settings;
-mod shared;
 pub mod state;
 mod steps;
 pub mod storage;
@@ -61,15 +61,15 @@ use troupe_protocol::time::Timestamp;
 
 pub use calling::approval::ApprovalPolicy;
 pub use calling::toolbox::ToolboxServices;
+pub use context::EventReceiver;
 pub use ephemeral::{NewTurn, TurnStream};
 pub use error::ConversationError;
 pub use handle::{ConversationServices, ConversationsHandle};
 pub use messages::{ConversationMessage, MessageDetails};
-pub use results::keeping::ConversationResult;
+pub use results::writer::ConversationResult;
 pub use results::{ResultError, is_result_name};
 pub use searching::FoundTurn;
 pub use settings::ConversationSettings;
-pub use shared::EventReceiver;
 pub use state::TurnLimits;
 pub use storage::record::ThreadKey;
 pub use storage::{TREES, record};

@@ -15,9 +15,9 @@ use super::actor::ConversationActor;
 use super::error::ConversationError;
 use super::eviction::{ActorActivity, AwakeActor, RequestInFlight, idle_time};
 use super::handle::{ANSWER_WITHIN, ConversationsHandle};
-use super::keeper::ReconcilerMessage;
 use super::messages::ConversationMessage;
 use super::storage::record::ConversationKind;
+use crate::reconciler::ReconcilerMessage;
 
 /// Messages that wait for one conversation.
 pub(super) const MAILBOX_MESSAGES_MAX: u32 = 64;

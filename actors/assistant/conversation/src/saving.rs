@@ -17,11 +17,11 @@ use ulid::Ulid;
 use super::ephemeral::expiry;
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, valid_title};
-use super::shared::SAVING_LOCKS;
 use super::storage::ToSave;
 use super::storage::record::{
     ConversationKind, ConversationOwner, ConversationRecord, EphemeralConversation,
 };
+use crate::context::SAVING_LOCKS;
 
 /// Attempts to save a conversation while other nodes save conversations of the same owner.
 const SAVE_TRIES: u32 = 16;

@@ -15,7 +15,7 @@
 //! - `databases`: the tables of texts in SQLite; `querying`: SQL over them; `table_list`: tables as structured content
 //! - `result_tables`: the tables of tool results
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
-//! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
+//! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_reconciler`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person
@@ -51,7 +51,7 @@ mod result_tables;
 mod stand_in;
 mod table_list;
 mod upload;
-mod vector_upkeep;
+mod vector_reconciler;
 mod view;
 mod work;
 
@@ -400,7 +400,7 @@ impl Actor for DocumentsActor {
         if let Some(server) = Arc::clone(&self.shared.passages).server() {
             ctx.spawn(
                 "keep passages",
-                vector_upkeep::keep(server, Arc::clone(&self.shared)),
+                vector_reconciler::keep(server, Arc::clone(&self.shared)),
             );
         }
         ctx.every(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);

@@ -11,9 +11,9 @@ use serde::Deserialize;
 use troupe_protocol::language_model::ModelApi;
 
 use super::error::EndpointError;
-use super::habits::{DISPENSABLE, LearntQuirks, ProviderQuirks, ReasoningReplay};
 use super::parameters::FreeObjects;
 use super::request::{ChatRequest, FunctionTool, SHORT_DESCRIPTION_CHARS_MAX};
+use crate::quirks::{DISPENSABLE, LearntQuirks, ProviderQuirks, ReasoningReplay};
 
 impl ProviderQuirks {
     fn follow_in_completions(&mut self, error: &EndpointError) -> bool {

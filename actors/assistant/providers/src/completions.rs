@@ -12,11 +12,11 @@ use super::dialogue::{
     Dialogue, DialogueCall, DialogueContent, DialogueReply, DialogueStep, NO_SIGNATURE, NOTHING,
 };
 use super::error::EndpointError;
-use super::habits::{ProviderQuirks, ReasoningReplay};
 use super::listener::{ANSWER_BYTES_MAX, TextListener};
 use super::parameters::accepted_name;
 use super::request::{FunctionDeclaration, ToolChoice};
 use super::{EndpointSettings, PreparedRequest};
+use crate::quirks::{ProviderQuirks, ReasoningReplay};
 
 /// Bytes that are read of a refusal.
 const REFUSAL_BYTES_MAX: usize = 16 * 1024;

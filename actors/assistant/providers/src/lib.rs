@@ -13,7 +13,7 @@
 //!   of the answer; `written_calls`: calls within its text; `repetition`: answers without an end; `ending`: why it ended. Pure
 //! - `listener`: hands text on
 //! - [`error`]: what goes wrong, and whether another attempt may help. Pure
-//! - `adaptation`: what an endpoint refuses, and how requests change because of it; `habits`: these changes as they are stored
+//! - `adaptation`: what an endpoint refuses, and how requests change because of it; `quirks`: these changes as they are stored
 //! - `context`: how much its model reads. Pure
 //! - here: the client, with retries, outages and costs for all APIs
 
@@ -24,7 +24,6 @@ mod context;
 mod dialogue;
 mod ending;
 pub mod error;
-mod habits;
 mod listener;
 pub mod meter;
 pub mod models;
@@ -32,6 +31,7 @@ mod native;
 mod own_apis;
 mod parameters;
 mod picture;
+mod quirks;
 mod repetition;
 pub mod reply;
 pub mod request;
@@ -65,8 +65,8 @@ pub use service::ProviderService;
 use adaptation::RequestAttempt;
 use context::{ContextLimit, KnownContext};
 use dialogue::Dialogue;
-use habits::ProviderQuirks;
 use listener::TextListener;
+use quirks::ProviderQuirks;
 use sign_in::{Credentials, SignIn};
 use thoughts::ThoughtFilter;
 use troupe_multimodal::endpoint::usage::{EndpointTotals, Prices, TokenUsage, UsageCounter};

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::habits::LearntQuirks;
+use crate::quirks::LearntQuirks;
 
 /// Most bytes that are kept of one reply: the reasoning of some 100,000 tokens.
 const PARTS_BYTES_MAX: usize = 512 * 1024;

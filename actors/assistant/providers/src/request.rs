@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::habits::ProviderQuirks;
 use super::native::NativeReply;
 use super::parameters::{self, accepted_name};
 use super::picture::Picture;
 use crate::Arguments;
+use crate::quirks::ProviderQuirks;
 
 /// Longest description of a function for endpoints that refuse long ones, in characters.
 pub(super) const SHORT_DESCRIPTION_CHARS_MAX: usize = 1_024;

@@ -3,7 +3,7 @@
 //! openraft waits for the disk with each entry and answers nothing meanwhile. On slow disks followers would not hear of
 //! their leader, nor it of them: leases would run out, and voters elect others that are no quicker. So a leader asks voters
 //! from which it has had no answer for a moment whether they follow it still, and those say so from memory. What such an
-//! answer promises is in [`super::voice`].
+//! answer promises is in [`super::votes`].
 //!
 //! A disk that hangs is not slow: a node that openraft has kept waiting for longer than [`STUCK_AFTER`] neither asks nor
 //! answers, and falls silent as if it were gone.

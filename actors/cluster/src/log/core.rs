@@ -30,7 +30,7 @@ use super::receive::SnapshotReceiver;
 use super::repair::Repair;
 use super::stand::OwnStalls;
 use super::transport::RaftTransport;
-use super::voice::{VoteTracker, candidate_of};
+use super::votes::{VoteTracker, candidate_of};
 use super::words::LeaderWords;
 
 /// The leader, if there is one, and its term.

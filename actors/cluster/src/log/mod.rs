@@ -18,7 +18,7 @@
 //! - `members`: how the membership changes; `state`: who should vote; `reconcile`: the leader sees to it;
 //!   `stand`: when a voter stands for election; `hand_over`: to another leader
 //! - `recover`: going on alone after the majority was lost
-//! - `alive`: signs of life that no disk delays; `voice`: what they promise
+//! - `alive`: signs of life that no disk delays; `votes`: what they promise
 //! - `repair`: replaces a state that differs from the leader's; `difference`, `digest`: find that it does
 //!
 //! What is not here: who is alive, and who owns what ([`super::placement`]).
@@ -54,7 +54,7 @@ mod snapshot;
 mod stand;
 mod state;
 mod transport;
-mod voice;
+mod votes;
 mod wire;
 mod words;
 

@@ -27,7 +27,7 @@ use super::command::Term;
 use super::quorum::QuorumClock;
 use super::raft::{LogId, RaftNode, Snapshot, Types, Vote};
 use super::transport::{RaftTransport, TransportError};
-use super::voice::{VoteTracker, candidate_of};
+use super::votes::{VoteTracker, candidate_of};
 use super::wire::{
     AppendAnswer, AppendRequest, Heartbeat, LogRequest, SnapshotAnswer, SnapshotPart, VoteAnswer,
 };

@@ -17,7 +17,7 @@ use super::error::LogError;
 use super::machine::number;
 use super::propose::ProposalOutcome;
 use super::raft::RaftNode;
-use super::voice::candidate_of;
+use super::votes::candidate_of;
 use super::wire::{AppendAnswer, LeaderAnswer, LogRequest, VoteAnswer};
 use super::{repair, stand};
 use troupe_runtime::Deadline;

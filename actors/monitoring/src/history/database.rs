@@ -11,8 +11,8 @@ use troupe_store::files;
 
 use super::HistoryError;
 use super::counting::{HistoryRow, KEPT_S, STEPS_S, Series};
+use super::recent_calls::{TRAIL_ROW_S, TRAIL_STEP_S};
 use super::report::ReportPeriod;
-use super::trail::{TRAIL_ROW_S, TRAIL_STEP_S};
 
 /// At most 1 GiB. A commit does not wait for the disk: a power cut may cost the last rows, but no consistency.
 const SCHEMA: &str = "

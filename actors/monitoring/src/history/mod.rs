@@ -9,25 +9,25 @@
 //!
 //! # Layout
 //! - here: the actor and its handle
-//! - `counting`: calls into rows; `report`: rows into totals; `trail`: the last calls of each tool and client, in order
+//! - `counting`: calls into rows; `report`: rows into totals; `recent_calls`: the last calls of each tool and client, in order
 //! - `cause`: why calls failed, and whom that accuses; `offer`: what else is known of a server
-//! - `troubles`: the judge of health; `wording`, `remedy`: its warnings; `warnings`: the part of the handle that runs them
+//! - `alerts`: the judge of health; `wording`, `remedy`: its warnings; `warnings`: the part of the handle that runs them
 //! - `database`: the rows on disk; `key_uses`: when each API key was last used, and its former secrets
 //!
 //! State: local, and copied to all nodes (`history/` in the data folder); expected durations and troubles are replicated. The rows change
 //! too often for the replicated log, and for sled's synchronous file.
 
+mod alerts;
 mod cause;
 mod counting;
 mod database;
 mod key_uses;
 mod offer;
+mod recent_calls;
 mod remedy;
 mod report;
 #[cfg(test)]
 mod tests;
-mod trail;
-mod troubles;
 mod warnings;
 mod wording;
 
@@ -68,9 +68,9 @@ use troupe_store::{ReplicatedTree, Store, WriteError};
 use self::counting::{Counts, HistoryRow, KEPT_S, OwnSteps};
 use self::database::{HistoryDatabase, OriginVersions};
 use self::report::{Report, ReportPeriod};
-use self::trail::{CallsBySubject, OwnRecentCalls, TRAIL_STEP_S};
-use self::troubles::{Alert, UsualDurations};
 use self::warnings::HealthVerdict;
+use crate::history::alerts::{Alert, UsualDurations};
+use crate::history::recent_calls::{CallsBySubject, OwnRecentCalls, TRAIL_STEP_S};
 
 pub use self::offer::{ActiveServer, ActiveServers, ServerKind};
 pub use self::remedy::review_tool_changes;

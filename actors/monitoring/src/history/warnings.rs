@@ -14,9 +14,9 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{Change, RECORD_BYTES_MAX, RecordBatch, WriteError};
 
+use super::alerts::{Alert, Alerts, HealthEvaluator, changes};
+use super::recent_calls::{AlertSubject, CallsBySubject, SECOND_US, TRAIL_STEP_S};
 use super::report::ReportPeriod;
-use super::trail::{AlertSubject, CallsBySubject, SECOND_US, TRAIL_STEP_S};
-use super::troubles::{Alert, Alerts, HealthEvaluator, changes};
 use super::wording::{self, GroupWarning};
 use super::{ActiveServers, HistoryError, HistoryHandle, HistoryStorage, now_us};
 

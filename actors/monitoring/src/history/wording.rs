@@ -14,11 +14,11 @@ use troupe_protocol::server::audience::Messages;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 
+use super::alerts::{AlertState, Alerts, FailureAlert, LatencyAlert, RefusalAlert};
 use super::cause::{CallClass, RowCause};
 use super::offer::{ActiveServer, ActiveServers, ServerKind};
+use super::recent_calls::{AlertSubject, CallSample, SubjectKind, median_ms, ranked, total};
 use super::remedy;
-use super::trail::{AlertSubject, CallSample, SubjectKind, median_ms, ranked, total};
-use super::troubles::{AlertState, Alerts, FailureAlert, LatencyAlert, RefusalAlert};
 
 const NAMES_MAX: usize = 5;
 const REASON_CHARS_MAX: usize = 300;

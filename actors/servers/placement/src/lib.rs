@@ -9,25 +9,25 @@
 //!
 //! # Layout
 //! - `needs`: what a server asks of its nodes; `record`: who has its files; `plan`: the decisions. All pure
-//! - `planner`: the leader's loop; `keeper`: each node's loop; `moves`: planned moves
+//! - `planner`: the leader's loop; `reconciler`: each node's loop; `moves`: planned moves
 //! - `wire`: what nodes ask each other; `peers`: their answers
 //! - `home`: private home folders: copied, taken over, set aside, backed up; `copies`: what such a copy consists of
-//! - `report`: what people see; `shared`: what all of these use; `error`
+//! - `report`: what people see; `context`: what all of these use; `error`
 //!
 //! State: replicated (placements; tree `server_files`), from cluster format 4 on. The files are local, with a copy on a second node.
 
+mod context;
 mod copies;
 mod error;
 mod home;
-mod keeper;
 mod moves;
 mod needs;
 mod peers;
 mod plan;
 mod planner;
+mod reconciler;
 mod record;
 mod report;
-mod shared;
 mod wire;
 
 use std::path::{Path, PathBuf};
@@ -44,12 +44,12 @@ use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
 };
 
+pub use context::PlacementDependencies;
 pub use error::PlacementError;
 pub use home::{HomeSnapshots, SavedHome, SavedHomes};
 pub use record::{FilesRecord, home_of, open_trees};
-pub use shared::PlacementDependencies;
 
-use shared::PlacementContext;
+use context::PlacementContext;
 
 /// Shows and changes where servers run. Cheap to clone.
 #[derive(Clone)]
@@ -205,7 +205,7 @@ impl Actor for PlacementActor {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         peers::serve(&self.0);
         ctx.spawn_untraced("place servers", planner::run(Arc::clone(&self.0)));
-        ctx.spawn_untraced("look after servers", keeper::run(Arc::clone(&self.0)));
+        ctx.spawn_untraced("look after servers", reconciler::run(Arc::clone(&self.0)));
         ctx.spawn_untraced(
             "delete expired belongings",
             home::expiry::run(Arc::clone(&self.0)),

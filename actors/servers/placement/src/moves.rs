@@ -13,10 +13,10 @@ use troupe_protocol::text::shortened;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 
+use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::{give_up, nodes_after};
-use crate::shared::PlacementContext;
 
 /// How long an administrator waits for a move.
 const MOVE_WITHIN: Duration = Duration::from_secs(290);

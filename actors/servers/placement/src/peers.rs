@@ -15,9 +15,9 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
 
+use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::plan::NodeReport;
-use crate::shared::PlacementContext;
 use crate::wire::{METHOD, PlacementRequest, json};
 use checks::ServerChecks;
 

@@ -16,11 +16,11 @@ use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::replicated::WRITE_WITHIN;
 
+use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::{NodeLoads, NodeReport, PlanInput};
 use crate::record::{key_of, key_of_removed};
-use crate::shared::PlacementContext;
 use resting::RestingServers;
 
 /// The pause between two rounds while something waits for a node.

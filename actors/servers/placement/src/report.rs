@@ -4,9 +4,9 @@ use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningScope};
 use troupe_protocol::cluster::{ClusterFormat, Membership, Placement};
 use troupe_protocol::server::{ServerName, ServerPlacement};
 
+use crate::context::PlacementContext;
 use crate::needs::{LocalFiles, ServerRequirements};
 use crate::record::CopyProblem;
-use crate::shared::PlacementContext;
 
 impl PlacementContext {
     pub fn describe(&self, name: &ServerName) -> Option<ServerPlacement> {

@@ -16,11 +16,11 @@ use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
+use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::NodeReport;
 use crate::record::HomeCopy;
-use crate::shared::PlacementContext;
 
 /// The response depends on the variant of the request, so each variant has a function here that names its type.
 pub(crate) const METHOD: &str = "server_placement";

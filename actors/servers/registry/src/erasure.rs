@@ -7,8 +7,8 @@ use troupe_secrets::vault::{ACCOUNT_KEYS, VAULT_TREE};
 use troupe_store::replicated::RawRecord;
 use troupe_store::{RecordBatch, StoreError};
 
-use crate::belongings::account_in;
-use crate::set_aside::SoftDeletedTree;
+use crate::dependents::account_in;
+use crate::soft_deleted::SoftDeletedTree;
 
 impl SoftDeletedTree {
     /// Adds the removals to a batch, and returns the number of accounts.

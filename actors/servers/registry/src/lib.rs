@@ -14,7 +14,7 @@
 //! - `data_path`: whether a command names a data file, which binds it to a node
 //! - `answer_within`: the settings that let tool calls outlive their callers
 //! - `setup`: servers as a setup has them, and many changes as one batch
-//! - `belongings`: what else is stored under a server's name; `set_aside`: where removals keep it; `account_origin`: who gets accounts
+//! - `dependents`: what else is stored under a server's name; `soft_deleted`: where removals keep it; `account_origin`: who gets accounts
 //! - [`install`]: an entry of a catalogue as a server
 //! - [`proposal`]: the permissions that paths and URLs propose; [`package_locks`]: the installed versions
 //! - `view`, `list`, `search`, `official`: what can be read, as functions
@@ -25,8 +25,8 @@
 
 mod account_origin;
 mod answer_within;
-mod belongings;
 mod data_path;
+mod dependents;
 mod draft;
 mod erasure;
 mod error;
@@ -44,16 +44,16 @@ pub mod proposal;
 mod record;
 mod search;
 mod secrets;
-mod set_aside;
 mod setup;
 mod shell;
+mod soft_deleted;
 mod state;
 mod storage;
 mod view;
 pub mod virtual_servers;
 
 pub use account_origin::{account_origin, origin_of, without_version};
-pub use belongings::account_of;
+pub use dependents::account_of;
 pub use draft::seal::login_secret;
 pub use draft::transport_to_test;
 pub use error::RegistryError;
@@ -63,9 +63,9 @@ pub use messages::{CurrentFormat, RegistryEvent, RegistryHandle, RegistryMessage
 pub use process::{changed as changed_sandbox, check_install_format};
 pub use record::version::compare_versions;
 pub use secrets::SecretSealer;
-pub use set_aside::{DeletionReason, SoftDeleted, SoftDeletedTree};
 pub use setup::RegistryDraft;
 pub use shell::{RegistryActor, child};
+pub use soft_deleted::{DeletionReason, SoftDeleted, SoftDeletedTree};
 pub use state::Installation;
 pub use storage::TREES;
 pub use view::RegistryView;

@@ -21,7 +21,7 @@ use crate::import::ImportContext;
 use crate::options;
 use crate::placement::PlacementSettings;
 use crate::process::check_install_format;
-use crate::set_aside::{SoftDeleted, SoftDeletedTree};
+use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
 use crate::view::RegistryView;
 

@@ -18,8 +18,8 @@ use troupe_protocol::server::{
 use troupe_runtime::clock;
 use troupe_store::{RecordBatch, Store, WriteError};
 
-use crate::belongings::DependentRecords;
 use crate::data_path::DataPaths;
+use crate::dependents::DependentRecords;
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;

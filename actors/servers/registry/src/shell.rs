@@ -20,8 +20,8 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, 
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, WriteError};
 
-use crate::belongings::DependentRecords;
 use crate::data_path::DataPaths;
+use crate::dependents::DependentRecords;
 use crate::draft::{self, DraftTransport, ServerDraft, seal};
 use crate::error::RegistryError;
 use crate::import::{self, ImportContext};

@@ -10,7 +10,7 @@ use troupe_runtime::blocking;
 
 use crate::messages::RegistryEvent;
 use crate::record::{LIFE_CYCLE, RecordAssembler, SCHEMA_VERSION, StoredRecord, TREE, server_key};
-use crate::set_aside::SoftDeletedTree;
+use crate::soft_deleted::SoftDeletedTree;
 use crate::state::{RegistryChange, RegistryState};
 pub(super) use change::ChangePart;
 use troupe_runtime::Deadline;

@@ -10,7 +10,7 @@ use troupe_monitoring::history::HistoryHandle;
 use troupe_policy::audit::{self, AuditHandle, AuditSettings};
 use troupe_policy::call_records::{self, CallRecordsHandle, HashKey};
 use troupe_policy::guards::{self, GuardsHandle};
-use troupe_policy::kept;
+use troupe_policy::stored_results;
 use troupe_registry::{RegistryHandle, VirtualServersHandle, virtual_servers};
 use troupe_runtime::ChildSpec;
 use troupe_secrets::secret_sources::SecretSources;
@@ -78,7 +78,7 @@ pub(super) async fn build(
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);
     let (limits, limits_child) = troupe_limits::actor(system, top.child("limits"), store, cluster.clone())?;
-    let kept_parts = kept::ResultsDependencies {
+    let kept_parts = stored_results::ResultsDependencies {
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         cluster: cluster.clone(),
@@ -86,7 +86,7 @@ pub(super) async fn build(
         policy: access.policy().clone(),
         settings: settings::kept(config),
     };
-    let (kept, kept_child) = kept::actor(system, top.child("kept_results"), kept_parts)?;
+    let (kept, kept_child) = stored_results::actor(system, top.child("kept_results"), kept_parts)?;
     kept.follow_renames(registry.clone());
     let (guards, guards_child) = guards::actor(system, top.child("guards"), store, vault.clone(), kept)?;
     let (call_records, call_records_child) = build_call_records(config, ground)?.unzip();

@@ -11,8 +11,8 @@ use ulid::Ulid;
 
 use super::super::identity::BorrowerIdentity;
 use super::super::ledger::{LedgerRecord, QuotaLedger, QuotaTerms, QuotaUnit};
-use super::super::purse::{LocalQuota, SpendOutcome};
 use super::super::wire::{LeaseRequest, OwnerResponse};
+use crate::local_quota::{LocalQuota, SpendOutcome};
 
 const STEP_MS: u64 = 10;
 

@@ -65,13 +65,13 @@ impl Bed {
             usize::MAX,
         )
         .unwrap();
-        let settings = crate::kept::ResultsSettings {
+        let settings = crate::stored_results::ResultsSettings {
             calls_per_caller_max: 1,
             kept_for: std::time::Duration::from_secs(60),
         };
         let path = ActorPath::new("node/kept_results");
         let cluster = alone();
-        let parts = crate::kept::ResultsDependencies {
+        let parts = crate::stored_results::ResultsDependencies {
             store: store.clone(),
             blobs: troupe_blobs::testkit::service(&store, cluster.clone()),
             cluster,
@@ -79,7 +79,7 @@ impl Bed {
             policy: policy.clone(),
             settings,
         };
-        let (kept, _) = crate::kept::actor(&system, path, parts).unwrap();
+        let (kept, _) = crate::stored_results::actor(&system, path, parts).unwrap();
         let path = ActorPath::new("node/guards");
         let (guards, _) = guards::actor(&system, path, &store, vault, kept).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards, |_| false);

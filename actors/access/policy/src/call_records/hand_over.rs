@@ -14,7 +14,7 @@ use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use ulid::Ulid;
 
-use super::shared::RecordsContext;
+use super::context::RecordsContext;
 use super::{CallRecordError, LIMIT_MAX};
 
 /// Records that are written into one file.

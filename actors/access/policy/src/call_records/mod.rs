@@ -9,26 +9,26 @@
 //! - `queue`: calls that wait; `line`: a call as a line of JSON; `arguments`: how arguments are recorded;
 //!   `secrets`: masking; pure
 //! - `segments`: files, and how long they are kept; `search`: finding records in them
-//! - `shared`: writing, copying, asking other nodes; `hand_over`: copying the records of a node that leaves
-//! - `running`: calls that run; `notes`: their notes, and the files of these; `unknown`: copying and finding notes
+//! - `context`: writing, copying, asking other nodes; `hand_over`: copying the records of a node that leaves
+//! - `running`: calls that run; `journal`: their notes, and the files of these; `unknown`: copying and finding notes
 //! - `sentence`: why a call ended as it did, in words; `erase`: records without their person
 //! - `wire`: messages between nodes
 //!
 //! State: local files (`call_records/` in the data folder), each record on two nodes.
 
 mod arguments;
+mod context;
 mod erase;
 mod error;
 mod hand_over;
+mod journal;
 mod line;
-mod notes;
 mod queue;
 mod running;
 mod search;
 pub(crate) mod secrets;
 mod segments;
 mod sentence;
-mod shared;
 #[cfg(test)]
 mod tests;
 mod unknown;
@@ -61,8 +61,8 @@ pub use unknown::UnknownCalls;
 
 use crate::erasure::Erasure;
 use crate::{CallRecorder, FinishedCall, RunningId};
-use notes::NodeRun;
-use shared::RecordsContext;
+use context::RecordsContext;
+use journal::NodeRun;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 
 const LIMIT_DEFAULT: u32 = 50;

@@ -1,4 +1,4 @@
-//! Calls with an unknown outcome: writing and copying the [notes](super::notes) of running calls, and finding those of failed nodes.
+//! Calls with an unknown outcome: writing and copying the [notes](super::journal) of running calls, and finding those of failed nodes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,10 +14,10 @@ use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 
 use super::CallRecordError;
+use super::context::{RPC, RecordsContext};
+use super::journal::{Journal, JournalEntry, JournalHead, JournalStore, NodeRun, UnfinishedCall};
 use super::line::write_line;
-use super::notes::{Journal, JournalEntry, JournalHead, JournalStore, NodeRun, UnfinishedCall};
 use super::running::RunningCall;
-use super::shared::{RPC, RecordsContext};
 use super::wire::{RecordsRequest, RecordsResponse};
 use crate::CallOutcome;
 

@@ -8,10 +8,10 @@ use super::CallGate;
 use crate::approvals::ApprovalsHandle;
 use crate::call::{ApprovalNeeded, ApprovalProof, CallContext};
 use crate::guards::GuardsHandle;
-use crate::kept::ResultsHandle;
 use crate::rules::action::{Action, Arguments};
 use crate::rules::caller::Caller;
 use crate::rules::decision::{Decision, DecisionReason, Policy};
+use crate::stored_results::ResultsHandle;
 
 /// The approval that a permitted request still needs.
 pub(super) fn needed(

@@ -1,4 +1,4 @@
-//! Results that are too large for a conversation: they are [kept](crate::kept), and the client gets a link.
+//! Results that are too large for a conversation: they are [kept](crate::stored_results), and the client gets a link.
 
 use serde_json::json;
 use serde_json::value::RawValue;

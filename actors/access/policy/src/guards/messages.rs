@@ -20,7 +20,7 @@ use super::definitions::{self, ComparedList, ToolDefinition};
 use super::large::{self, KEPT_SCHEME};
 use super::{GuardError, GuardsContext};
 use crate::CallContext;
-use crate::kept::{ResultsHandle, StoredResult};
+use crate::stored_results::{ResultsHandle, StoredResult};
 
 /// Messages to the actor.
 #[derive(strum::IntoStaticStr)]

@@ -44,7 +44,7 @@ pub use structured_notice::{
 };
 pub use webhook::webhook_request;
 
-use crate::kept::ResultsHandle;
+use crate::stored_results::ResultsHandle;
 use definitions::{ComparedLists, ToolRecord, key_of};
 use storage::{GuardTrees, GuardsView};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};

@@ -3,8 +3,8 @@
 use troupe_protocol::conversation::Turn;
 use troupe_protocol::id::ConversationId;
 
-use crate::keeper::ReconcilerMessage;
-use crate::shared::ConversationContext;
+use crate::context::ConversationContext;
+use crate::reconciler::ReconcilerMessage;
 use crate::state::ConversationState;
 use troupe_tool_calls::long;
 

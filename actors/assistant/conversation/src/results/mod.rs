@@ -1,6 +1,6 @@
 //! Results by their names, among the conversations of their owner.
 
-pub(super) mod keeping;
+pub(super) mod writer;
 
 use serde_json::Value;
 use troupe_protocol::access::Principal;
@@ -12,7 +12,7 @@ use troupe_store::{StoreError, WriteError};
 use super::ConversationsHandle;
 use super::storage::record::{ConversationKind, ConversationOwner};
 use super::thinking::{ResultId, ResultName};
-use keeping::ConversationResult;
+use writer::ConversationResult;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ResultError {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use troupe_connections::upstream::LongCallOutcome;
 use troupe_outbound::UpstreamError;
-use troupe_policy::kept::{LongCallRecord, OpenQuestion};
+use troupe_policy::stored_results::{LongCallRecord, OpenQuestion};
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::{LongCall, LongCallId};
 use troupe_protocol::mcp::{Era, Profile};

@@ -7,7 +7,7 @@
 //! # Layout
 //! - `state`: when a server is online, degraded or offline, pure
 //! - `history`: uptime and latency over 24 hours, pure and bounded
-//! - `prober`: the actor of one server; `keeper`: the actor that starts and stops them as the registry says
+//! - `prober`: the actor of one server; `reconciler`: the actor that starts and stops them as the registry says
 //! - `placed`: which node probes what, and what nodes tell each other
 //! - `board`: what they write and everyone reads; `messages`: [`HealthHandle`]
 //! - `reach`: how a server is reached; the connections themselves are the business of [`crate::upstream`]
@@ -16,18 +16,18 @@
 
 mod board;
 mod history;
-mod keeper;
 mod messages;
 mod placed;
 mod prober;
 mod reach;
+mod reconciler;
 mod state;
 
 #[cfg(test)]
 mod tests;
 
-pub use keeper::child;
 pub use messages::{HealthError, HealthHandle, HealthSettings};
 pub use reach::{ProbeFailure, ProbeSuccess, ProbeTransport};
+pub use reconciler::child;
 
 pub use troupe_registry::HealthByServer;

@@ -16,8 +16,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire::AsJson;
 
 use super::board::HealthTable;
-use super::keeper::RunningProbers;
 use super::messages::{HealthError, ProberMessage, ReconcilerMessage};
+use super::reconciler::RunningProbers;
 use troupe_cluster::dispatcher::OwnershipCheck;
 use troupe_cluster::shared_status::{StatusPage, StatusReader};
 use troupe_cluster::{ActorLocation, ClusterHandle, EntityContext, EntityHost, ServiceError};

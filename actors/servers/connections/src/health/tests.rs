@@ -16,8 +16,8 @@ use troupe_protocol::server::{ServerName, Transport};
 use troupe_runtime::clock;
 use troupe_runtime::{ActorPath, Root, System, SystemConfig, testkit};
 
-use super::keeper::{EnabledServers, HealthDependencies, ProbedServers, build};
 use super::messages::{HealthHandle, HealthSettings};
+use super::reconciler::{EnabledServers, HealthDependencies, ProbedServers, build};
 use crate::upstream::tests::bed::{Bed, LEGACY, MODERN, name, text};
 
 /// The servers of a test, all enabled.

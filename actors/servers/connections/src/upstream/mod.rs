@@ -52,8 +52,8 @@ pub use to_client::watch::{ResourceWatch, WatchError};
 pub use transport::endpoint::UpstreamSettings;
 pub use transport::http::ParamHeaders;
 pub use transport::stdio::sandboxed::LockedVersions;
-pub use troupe_policy::kept::LongCallOutcome;
 use troupe_policy::params;
+pub use troupe_policy::stored_results::LongCallOutcome;
 
 #[cfg(test)]
 pub(crate) mod tests;

@@ -18,11 +18,11 @@ use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_WITHIN;
 
 use super::transfer::open_archive;
+use crate::context::PlacementContext;
 use crate::copies::archive;
 use crate::error::PlacementError;
 use crate::needs::{HomesInUse, ServerRequirements};
 use crate::record::{FilesRecord, HomeCopy};
-use crate::shared::PlacementContext;
 
 /// How long a start waits for a placement, or for a node that has its files: longer than a failure takes to be noticed.
 const PATIENCE: Duration = Duration::from_secs(10);

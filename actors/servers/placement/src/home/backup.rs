@@ -15,13 +15,13 @@ use troupe_store::BlobId;
 
 use super::folders::{ServerFolders, link};
 use super::transfer::write_archive;
+use crate::context::PlacementContext;
 use crate::copies::archive::homes_in;
 use crate::copies::chunker::chunks_of;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, write_list};
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, key_of};
-use crate::shared::PlacementContext;
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 

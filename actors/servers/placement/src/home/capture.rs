@@ -13,12 +13,12 @@ use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
+use crate::context::PlacementContext;
 use crate::copies::archive::HomeListing;
 use crate::copies::chunks::{CLOCK_TICK, HomeScan, SegmentCache};
 use crate::copies::index::{HomeVersion, write_list};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
-use crate::shared::PlacementContext;
 
 /// A copy is given up if it would pause the processes for longer.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(10);

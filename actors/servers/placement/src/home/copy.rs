@@ -15,6 +15,7 @@ use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 
 use super::capture::{CaptureWait, HomeCapture, PAUSE_MAX};
+use crate::context::PlacementContext;
 use crate::copies::archive::HomeListing;
 use crate::copies::chunker::CHUNK_BYTES_AVERAGE;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
@@ -22,7 +23,6 @@ use crate::copies::state::{ChangeCheck, CopyFailure, CopyState, HomeState, Publi
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, CopyProblem, FilesRecord, HomeCopy};
-use crate::shared::PlacementContext;
 
 /// The shortest time between two copies of a home.
 const COPY_EVERY: Duration = Duration::from_secs(2);

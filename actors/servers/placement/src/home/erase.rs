@@ -13,12 +13,12 @@ use troupe_store::files::remove_foreign_folder;
 
 use super::folders::{SET_ASIDE, copies_in, copy_in, entries};
 use super::snapshot::SNAPSHOTS;
+use crate::context::PlacementContext;
 use crate::copies::archive::homes_in;
 use crate::copies::index::CopyIndex;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, HomeCopy};
-use crate::shared::PlacementContext;
 
 /// The homes of a person.
 #[derive(Clone)]

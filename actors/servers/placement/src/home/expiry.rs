@@ -10,8 +10,8 @@ use troupe_store::files::remove_foreign_folder;
 use troupe_store::replicated::WRITE_WITHIN;
 
 use super::snapshot;
+use crate::context::PlacementContext;
 use crate::error::PlacementError;
-use crate::shared::PlacementContext;
 
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 

@@ -18,10 +18,10 @@ use troupe_store::BlobId;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
 
+use crate::context::PlacementContext;
 use crate::copies::archive::HomeListing;
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy};
-use crate::shared::PlacementContext;
 
 pub(super) const SET_ASIDE: &str = ".set-aside";
 const COPIES: &str = "copies";

@@ -10,12 +10,12 @@ use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 
 use super::capture::CaptureWait;
+use crate::context::PlacementContext;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::record::{FilesRecord, HomeCopy};
-use crate::shared::PlacementContext;
 
 const PATIENCE: CaptureWait = CaptureWait {
     wait: Duration::from_secs(2),

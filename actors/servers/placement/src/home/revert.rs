@@ -9,11 +9,11 @@ use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_WITHIN;
 
+use crate::context::PlacementContext;
 use crate::copies::archive;
 use crate::copies::index::{ArchiveReader, HomeVersion, HomeVersions};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy, RevertibleFailover};
-use crate::shared::PlacementContext;
 
 const REVERTIBLE_FOR: Duration = Duration::from_hours(7 * 24);
 

@@ -17,8 +17,8 @@ use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
 
 use super::folders::{ServerFolders, entries};
+use crate::context::PlacementContext;
 use crate::error::PlacementError;
-use crate::shared::PlacementContext;
 
 pub(super) const SNAPSHOTS: &str = ".upgrades";
 const KEPT_FOR: Duration = Duration::from_hours(7 * 24);

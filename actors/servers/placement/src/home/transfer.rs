@@ -13,11 +13,11 @@ use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
 use super::folders::{ServerFolders, indexes_in, unfinished_in};
+use crate::context::PlacementContext;
 use crate::copies::archive::DigestStream;
 use crate::copies::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy};
-use crate::shared::PlacementContext;
 
 impl PlacementContext {
     /// Whether all members know copies in chunks.

@@ -12,9 +12,9 @@ use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
 use super::folders::{renew, unfinished_in};
+use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::record::HomeCopy;
-use crate::shared::PlacementContext;
 
 const PIECE_BYTES: usize = 192 * 1024;
 /// Pieces under way at the same time, so that a distant node is hardly slower than a near one.

@@ -14,7 +14,7 @@ use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 
-use crate::shared::PlacementContext;
+use crate::context::PlacementContext;
 
 /// How long after the beginning of a server's first check questions wait for it.
 const FIRST_AWAITED: Duration = Duration::from_secs(1);

@@ -12,11 +12,11 @@ use troupe_store::life_cycle::ServerRemoval;
 use troupe_store::replicated::RawRecord;
 
 use super::RegistryDraft;
-use crate::belongings::{account_of, failed, secret_in, summary_of};
+use crate::dependents::{account_of, failed, secret_in, summary_of};
 use crate::draft::{LOCAL_NAMESPACE, local_manifest, seal};
 use crate::error::RegistryError;
 use crate::record::ServerRecord;
-use crate::set_aside::{DeletionReason, SoftDeleted};
+use crate::soft_deleted::{DeletionReason, SoftDeleted};
 use crate::state::{request_restart, updated};
 
 const FORMER_NAMES_MAX: usize = 8;

@@ -15,7 +15,7 @@ use crate::record::{
     DeletedServer, RecordWrite, ServerRecord, StoredRecord, deleted_writes, manifest_key, removal_writes,
     server_key, server_writes,
 };
-use crate::set_aside;
+use crate::soft_deleted;
 use crate::state::{RegistryChange, RegistryState};
 
 /// Small batches are written together up to this size.
@@ -58,7 +58,10 @@ impl RegistryStorage {
         for record in &change.puts {
             let sealed = secrets.remove(&record.name).unwrap_or_default();
             // Accounts must not return before their origin does.
-            let is_whole = sealed.changes.iter().any(|change| change.tree == set_aside::TREE);
+            let is_whole = sealed
+                .changes
+                .iter()
+                .any(|change| change.tree == soft_deleted::TREE);
             let batch = self.put(state, record, change, sealed)?;
             push_together(&mut batches, if is_whole { vec![batch] } else { pieces(batch) });
         }

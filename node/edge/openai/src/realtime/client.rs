@@ -25,12 +25,10 @@ use troupe_protocol::{
 use troupe_runtime::Ticker;
 use troupe_runtime::trace::new_correlation_id;
 
-use super::{
-    answer::{SpokenResponse, StopReason},
-    ears::{AudioInput, hold, whole},
-    pending::PendingAnswer,
-    talk::{VoiceSession, new_id},
-};
+use super::answer::{SpokenResponse, StopReason};
+use super::audio_input::{AudioInput, hold, whole};
+use super::pending::PendingAnswer;
+use super::talk::{VoiceSession, new_id};
 use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::state::OpenAiState;
 use crate::turn::InHand;

@@ -3,12 +3,12 @@
 //! # Layout
 //! - here: the route; [`client`]: one client, from the first event to the last
 //! - [`talk`]: settings and items of a session, pure
-//! - [`ears`]: the microphone; [`pending`]: the next response, pure
+//! - [`audio_input`]: the microphone; [`pending`]: the next response, pure
 //! - [`answer`]: a turn as events of a response, pure
 
 mod answer;
+mod audio_input;
 mod client;
-mod ears;
 mod pending;
 mod talk;
 

@@ -2,10 +2,10 @@
 //! day after its last question.
 //!
 //! # Layout
-//! - [`place`]: ids; [`teller`]: a turn as a response, whole or streamed. Both pure.
+//! - [`place`]: ids; [`encoder`]: a turn as a response, whole or streamed. Both pure.
 
+mod encoder;
 mod place;
-mod teller;
 
 use axum::{
     Json,
@@ -32,13 +32,14 @@ use troupe_protocol::{
 use troupe_runtime::clock;
 use ulid::Ulid;
 
-use self::{place::ResponsePlace, teller::ResponseHead};
+use self::place::ResponsePlace;
 use super::{
     error::{HandlerResult, OpenAiRefusal},
     housekeeping::{self, Housekeeping, Prompt},
     models, pieces,
     turn::{Continuation, InHand},
 };
+use crate::responses::encoder::ResponseHead;
 use crate::state::OpenAiState;
 
 /// Answers a question, whole or streamed. When the client hangs up, the turn is cancelled.
@@ -66,7 +67,7 @@ pub async fn create(
         conversation_id: turn.conversation_id(),
         turn_id: turn.turn_id(),
     };
-    let mut teller = teller::ResponseEncoder::new(place, head(&request, prompt_bytes));
+    let mut teller = encoder::ResponseEncoder::new(place, head(&request, prompt_bytes));
     if request.streams() {
         return Ok(pieces::response(turn, teller));
     }
@@ -133,7 +134,7 @@ pub async fn show(
         prompt_bytes: turn.question.len() as u64,
         options: ResponseOptions::default(),
     };
-    let mut teller = teller::ResponseEncoder::new(place, head);
+    let mut teller = encoder::ResponseEncoder::new(place, head);
     let is_cancelled = turn.status == TurnStatus::Cancelled;
     teller.on(&if turn.status.is_final() && !is_cancelled {
         ConversationEvent::TurnEnded { turn }
@@ -261,7 +262,7 @@ fn without_turn(request: &ResponseRequest, answer: &str, usage: Option<&ModelUsa
     };
     let mut head = head(request, request.input.to_string().len() as u64);
     head.options.store = false;
-    let mut teller = teller::ResponseEncoder::new(place, head);
+    let mut teller = encoder::ResponseEncoder::new(place, head);
     let mut events = teller.opening();
     events.extend(teller.answer(answer, usage));
     if request.streams() {
@@ -271,7 +272,7 @@ fn without_turn(request: &ResponseRequest, answer: &str, usage: Option<&ModelUsa
     }
 }
 
-impl pieces::StreamEncoder for teller::ResponseEncoder {
+impl pieces::StreamEncoder for encoder::ResponseEncoder {
     fn begin(&mut self) -> String {
         frames(&self.opening())
     }
@@ -283,7 +284,7 @@ impl pieces::StreamEncoder for teller::ResponseEncoder {
     fn fail(&mut self, refusal: &OpenAiRefusal) -> String {
         let error = refusal.body().error;
         let is_for_load = error.kind == "rate_limit_error";
-        frames(&teller::ResponseEncoder::fail(self, error.message, is_for_load))
+        frames(&encoder::ResponseEncoder::fail(self, error.message, is_for_load))
     }
 }
 

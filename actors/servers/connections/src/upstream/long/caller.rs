@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use troupe_outbound::{EarlierCall, UpstreamError};
 use troupe_policy::guards::with_notice;
-use troupe_policy::kept::{
+use troupe_policy::stored_results::{
     LongCallOutcome, LongCallRecord, LongCallStage, OutdatedReason, ResultsHandle, Waiter,
 };
 use troupe_policy::{CallContext, early};

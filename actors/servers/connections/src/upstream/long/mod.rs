@@ -1,6 +1,6 @@
 //! Long calls: tool calls that continue without their caller, because the tool has `answer_within`.
 //!
-//! The caller begins or joins a [record](troupe_policy::kept), and has a runner claim it: the node that holds the server, or for a
+//! The caller begins or joins a [record](troupe_policy::stored_results), and has a runner claim it: the node that holds the server, or for a
 //! server that is not placed, its own. The runner makes the ordinary request in a task of its own. Only notifications and questions pass
 //! from it to the caller; every caller takes the outcome from the record.
 //!
@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
-use troupe_policy::kept::{LongCallOutcome, LongCallRecord, ResultsError, ResultsHandle};
+use troupe_policy::stored_results::{LongCallOutcome, LongCallRecord, ResultsError, ResultsHandle};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::long_call::{LongCall, LongCallId};

@@ -8,7 +8,7 @@ use futures::{StreamExt, stream};
 use serde_json::value::{RawValue, to_raw_value};
 use tokio::sync::{mpsc, oneshot};
 use troupe_cluster::pieces::PIECE_BYTES_MAX;
-use troupe_policy::kept::{CallClaim, OpenQuestion, ResultsHandle};
+use troupe_policy::stored_results::{CallClaim, OpenQuestion, ResultsHandle};
 use troupe_protocol::jsonrpc::{Message, RawReply};
 use troupe_protocol::long_call::LongCallId;
 

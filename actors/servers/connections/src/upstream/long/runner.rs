@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_policy::approvals::{ApprovalError, ApprovalsHandle, PendingApproval as Approval};
-use troupe_policy::kept::{CallClaim, LongCallOutcome, LongCallRecord, ResultsError};
+use troupe_policy::stored_results::{CallClaim, LongCallOutcome, LongCallRecord, ResultsError};
 use troupe_policy::{CallContext, CallPermit};
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::error::{Code, Coded};

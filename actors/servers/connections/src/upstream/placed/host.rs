@@ -27,7 +27,7 @@ use super::finishing::{end, may_finish};
 use super::interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
 use super::leaving::{finish_calls, moving_away};
 use super::news::RPC;
-use super::question::{
+use super::wire::{
     ANSWERS, EncodedList, PartialResponse, RequestText, UpstreamRequest, UpstreamResponse, UpstreamResult,
     caller_of,
 };

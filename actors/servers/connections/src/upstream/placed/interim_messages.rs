@@ -12,7 +12,7 @@ use troupe_cluster::PartialSender;
 use troupe_cluster::pieces::{PIECE_BYTES_MAX, cut};
 use troupe_protocol::jsonrpc::RawMessage;
 
-use super::question::PartialResponse;
+use super::wire::PartialResponse;
 use crate::upstream;
 
 /// Time after which a question is no longer expected to be answered.

@@ -14,10 +14,10 @@
 //! - `remote`: requests to a server on another node, and the state that the caller's node keeps
 //! - `replicas`: which replica gets a call
 //! - `host`: the owner's side: answers other nodes, and hands over servers that it no longer owns
-//! - `keeping`: a process stays on this node when its former node returns
+//! - `pinning`: a process stays on this node when its former node returns
 //! - `attempts`: how often a request is repeated while the owner changes, and after its loss
 //! - `leaving`: running calls finish before the node gives its servers away; `finishing`: calls that take longer
-//! - `question`: the messages between the two
+//! - `wire`: the messages between the two
 //! - `interim_messages`: notifications and questions that precede a reply
 //! - `news`: what each node publishes about the servers it runs
 //!
@@ -30,13 +30,13 @@ mod attempts;
 mod finishing;
 mod host;
 mod interim_messages;
-mod keeping;
 mod leaving;
 mod news;
-mod question;
+mod pinning;
 mod remote;
 mod replicas;
 mod server;
+mod wire;
 
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::cluster::{Address, EntityKind};
@@ -47,9 +47,9 @@ use crate::upstream::call::connection_key::ConnectionIdentity;
 
 pub(super) use finishing::FinishingServers;
 pub(super) use host::UpstreamsHost;
-pub(super) use keeping::keep_processes;
 pub(super) use leaving::DrainState;
 pub(super) use news::{RemoteStatuses, UpstreamNews, read_others, share_logs};
+pub(super) use pinning::keep_processes;
 pub(super) use remote::RemoteServer;
 pub(super) use server::{PlacedServer, run_at_owner, runs_here, watch_remotely};
 

@@ -18,8 +18,9 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::wire::AsJson;
 
-use super::question::{self, EncodedList, PartialResponse, RequestText, UpstreamRequest, UpstreamResponse};
 use super::replicas::Replicas;
+use super::wire;
+use super::wire::{EncodedList, PartialResponse, RequestText, UpstreamRequest, UpstreamResponse};
 use super::{address_of, route};
 use crate::upstream::call::calls::{CallTable, NewCall};
 use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
@@ -204,7 +205,7 @@ impl RemoteServer {
             .then(|| frame::with_progress_token(envelope.params, call))
             .flatten();
         let params = with_token.as_deref().or(envelope.params);
-        let request = question::request_id(options.caller());
+        let request = wire::request_id(options.caller());
         let address = &route(&self.cluster, &self.name, &connection_key.identity, replica);
         let question = UpstreamRequest::Request {
             method: method.to_owned(),

@@ -7,7 +7,8 @@ use troupe_cluster::testkit::alone;
 use troupe_outbound::{StillRunning, UpstreamError};
 use troupe_policy::approvals::{ApprovalsHandle, Approver};
 use troupe_policy::audit::{self, AuditSettings};
-use troupe_policy::kept::{self, ResultsSettings};
+use troupe_policy::stored_results;
+use troupe_policy::stored_results::ResultsSettings;
 use troupe_policy::{CallContext, CallSource, Policy, PolicyHandle, PolicyRecords, guards};
 use troupe_protocol::access::{AccessRule, NewAccessRule, Principal, Role, RuleCaller, RuleEffect, RuleId};
 use troupe_protocol::call_approval::{ApprovalId, CallApprovalDecision};
@@ -69,7 +70,7 @@ impl LongBed {
         };
         let path = ActorPath::new("node/kept_results");
         let cluster = alone();
-        let parts = kept::ResultsDependencies {
+        let parts = stored_results::ResultsDependencies {
             store: store.clone(),
             blobs: troupe_blobs::testkit::service(&store, cluster.clone()),
             cluster,
@@ -77,7 +78,7 @@ impl LongBed {
             policy: policy.clone(),
             settings,
         };
-        let (kept, _) = kept::actor(system, path, parts).unwrap();
+        let (kept, _) = stored_results::actor(system, path, parts).unwrap();
         let (guards, _) = guards::actor(system, ActorPath::new("node/guards"), &store, vault, kept).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards.clone(), |_| false);
         let gate = bed.upstreams.gate();
@@ -309,7 +310,10 @@ async fn a_result_says_that_it_is_of_an_earlier_call() {
     let long = LongBed::new().await;
     let id = long.running("pid", true).await.id;
     let kept = long.bed.upstreams.gate().kept().unwrap();
-    let call = kept.wait(id, kept::LongCallRecord::has_ended).await.unwrap();
+    let call = kept
+        .wait(id, stored_results::LongCallRecord::has_ended)
+        .await
+        .unwrap();
     let notice = format!("which ended at {}", call.shown().ended_at.unwrap());
     let joined = format!("{:?}", long.call("pid").await.unwrap());
     assert!(joined.contains(&notice), "{joined}");

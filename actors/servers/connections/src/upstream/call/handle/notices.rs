@@ -1,7 +1,7 @@
 //! Troupe's notices in the structured content of results for MCP clients.
 
 use troupe_policy::guards::{has_notice, with_declared_notice, with_structured_notice};
-use troupe_policy::kept::LongCallOutcome;
+use troupe_policy::stored_results::LongCallOutcome;
 use troupe_protocol::access::Principal;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::{RawReply, edit};

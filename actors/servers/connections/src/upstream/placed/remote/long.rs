@@ -5,12 +5,13 @@ use std::sync::Arc;
 use serde_json::value::RawValue;
 use troupe_protocol::mcp::method::TOOLS_CALL;
 
-use super::super::question::{self, UpstreamRequest};
 use super::relay::CallRelay;
 use super::{RemoteCallError, RemoteServer};
 use crate::upstream::call::calls::NewCall;
 use crate::upstream::long::LongCallRequest;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::placed::wire;
+use crate::upstream::placed::wire::UpstreamRequest;
 
 impl RemoteServer {
     /// Forwards notifications and questions until the runner is done. Dropping the future does not cancel the call.
@@ -29,7 +30,7 @@ impl RemoteServer {
         let open =
             begun.map_err(|failure| RemoteCallError::Final(failure.into_error(&self.name, TOOLS_CALL)))?;
         let address = &self.address(&order.connection_key);
-        let request = question::request_id(options.caller());
+        let request = wire::request_id(options.caller());
         let question = UpstreamRequest::LongCall {
             order: serde_json::to_string(order).map_err(|error| self.garbled(&error))?,
             params: self

@@ -11,9 +11,9 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, edit};
 use troupe_protocol::mcp::{meta, method};
 
-use super::super::question::{ANSWERS, RequestText, UpstreamRequest};
 use super::{RemoteCallError, RemoteServer};
 use crate::upstream::call::calls::{CallTable, CallerId};
+use crate::upstream::placed::wire::{ANSWERS, RequestText, UpstreamRequest};
 use troupe_cluster::ClusterError;
 use troupe_cluster::pieces::cut;
 use troupe_runtime::Deadline;

@@ -11,8 +11,8 @@ use troupe_protocol::call_record::CallRecordOutcome;
 use super::seen::those;
 use super::{ActiveServer, Alert, AlertState, HealthEvaluator, RECENT_US};
 use crate::history::counting::{DurationHistogram, HOUR_S, HistoryRow, KEPT_S};
+use crate::history::recent_calls::{AlertSubject, CallSample, median_ms, total};
 use crate::history::report::ReportPeriod;
-use crate::history::trail::{AlertSubject, CallSample, median_ms, total};
 
 const SLOW_CALLS_MIN: u64 = 3;
 const SLOW_FACTOR: u64 = 3;

@@ -13,7 +13,7 @@ use crate::account_origin::account_origin;
 use crate::draft::seal::login_secret;
 use crate::error::RegistryError;
 use crate::record::ServerRecord;
-use crate::set_aside::{DeletionReason, SoftDeleted, SoftDeletedTree};
+use crate::soft_deleted::{DeletionReason, SoftDeleted, SoftDeletedTree};
 use crate::state::{RegistryChange, RegistryState};
 
 /// The owner and the server of the account that has the secret with this name.

@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 
 use super::counting::{HOUR_S, KEPT_S};
 use super::offer::{ActiveServer, ActiveServers};
+use super::recent_calls::{AlertSubject, CallSample, CallsBySubject, SECOND_US, SubjectKind};
 use super::report::ReportPeriod;
-use super::trail::{AlertSubject, CallSample, CallsBySubject, SECOND_US, SubjectKind};
 
 pub use self::failing::FailureAlert;
 pub use self::refused::RefusalAlert;

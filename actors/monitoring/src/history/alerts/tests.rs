@@ -10,7 +10,7 @@ use troupe_protocol::id::NodeId;
 use super::*;
 use crate::history::counting::{DurationHistogram, HistoryRow, Series, TRAIL_CALLS_MAX};
 use crate::history::offer::ServerKind;
-use crate::history::trail::OwnRecentCalls;
+use crate::history::recent_calls::OwnRecentCalls;
 use crate::history::wording::{self, GroupWarning};
 
 /// 2027-01-15 at 08:00 UTC.

@@ -12,9 +12,9 @@ use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_runtime::Deadline;
 use troupe_runtime::Ticker;
 
+use crate::context::{InstalledAhead, PlacementContext};
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
-use crate::shared::{InstalledAhead, PlacementContext};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const TIDY_EVERY: Duration = Duration::from_secs(5);

@@ -20,7 +20,7 @@ use super::{
 use crate::history::cause::{CallClass, RowCause};
 use crate::history::counting::TRAIL_CALLS_MAX;
 use crate::history::offer::ServerKind;
-use crate::history::trail::{AlertSubject, CallSample, SECOND_US, SubjectKind, ranked, total};
+use crate::history::recent_calls::{AlertSubject, CallSample, SECOND_US, SubjectKind, ranked, total};
 
 /// Fewer callers may all have made a mistake.
 const CALLERS_MIN: usize = 3;

@@ -2,7 +2,7 @@
 
 use super::{Alert, HealthEvaluator, KEPT_US, RECENT_US};
 use crate::history::counting::{STEPS_S, TRAIL_CALLS_MAX};
-use crate::history::trail::{AlertSubject, CallSample, SECOND_US, in_order, keep_latest, total};
+use crate::history::recent_calls::{AlertSubject, CallSample, SECOND_US, in_order, keep_latest, total};
 
 const STEP_US: i64 = STEPS_S[0].0 * SECOND_US;
 /// A step also has calls that ended so long before it.

@@ -10,11 +10,12 @@
 //! - `changes`: later changes of the caller, which make a result out of date; `questions`: those of the server, for a later caller
 //! - `presence`: the callers and runners on each node; `copies`: the second copy of each file
 //! - `renames`: the present name of a record's server
-//! - `upkeep`: the actor, which handles deliveries, lost runners and expired records
+//! - `actor`: the actor, which handles deliveries, lost runners and expired records
 //!
 //! State: replicated (tree `kept_results`, which a restore leaves as it is). Files are on two nodes. Callers, progress and questions are
 //! cached.
 
+mod actor;
 mod callers;
 mod changes;
 mod copies;
@@ -27,7 +28,6 @@ mod renames;
 mod run;
 #[cfg(test)]
 mod tests;
-mod upkeep;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -180,7 +180,7 @@ pub fn actor(
     changes::serve(&context);
     context.blobs.register(Arc::<ResultsContext>::downgrade(&context));
     questions::serve(&context);
-    let child = upkeep::child(system, path, Arc::clone(&context));
+    let child = actor::child(system, path, Arc::clone(&context));
     Ok((ResultsHandle { context }, child))
 }
 

@@ -21,8 +21,8 @@ use troupe_runtime::clock;
 use ulid::Ulid;
 
 use super::arguments::{ArgumentPolicy, HashKey};
+use super::journal::{JournalStore, NodeRun};
 use super::line::write_line;
-use super::notes::{JournalStore, NodeRun};
 use super::queue::RecordQueue;
 use super::running::RunningCalls;
 use super::segments::RecordSegments;

@@ -9,7 +9,7 @@ use troupe_protocol::error::Code;
 use super::seen::those;
 use super::{Alert, AlertState, BAD_CALLS_MIN, DAY_US, HealthEvaluator, MINUTE_US};
 use crate::history::counting::TRAIL_CALLS_MAX;
-use crate::history::trail::{AlertSubject, CallSample, has_share, total};
+use crate::history::recent_calls::{AlertSubject, CallSample, has_share, total};
 
 const REFUSED_PERCENT_MIN: u64 = 50;
 /// Unless it was refused throughout, a client with fewer served requests in a row may still be refused for some of its tools.

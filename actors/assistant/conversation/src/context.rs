@@ -21,10 +21,10 @@ use super::calling::toolbox::TurnTools;
 use super::defaults;
 use super::eviction::{AwakeActor, AwakeActors};
 use super::handle::{ANSWER_WITHIN, ConversationServices};
-use super::keeper::ReconcilerMessage;
 use super::messages::ConversationMessage;
 use super::storage::ConversationTrees;
 use super::storage::record::ConversationRecord;
+use crate::reconciler::ReconcilerMessage;
 use troupe_router::RouterHandle;
 use troupe_tool_calls::ToolCaller;
 
