@@ -23,7 +23,7 @@ use std::time::Duration;
 use troupe_multimodal::onnx;
 
 /// How long the process waits at its end for a model that is being loaded.
-const MODELS_END_WITHIN: Duration = Duration::from_secs(5);
+const MODELS_END_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs the command line.
 pub fn main() -> ExitCode {
@@ -36,6 +36,6 @@ pub fn main() -> ExitCode {
     // Fails only if a provider is installed already, which serves as well.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let code = cli::run();
-    onnx::close(MODELS_END_WITHIN);
+    onnx::close(MODELS_END_TIMEOUT);
     code
 }

@@ -311,7 +311,7 @@ impl Principal {
     }
 
     /// The principal with its kind, for error messages, such as "API key `laptop`".
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let kind = match (&self.key_id, &self.account, &self.user) {
             (Some(_), ..) => "API key",
             (None, Some(_), _) => "account",
@@ -515,8 +515,8 @@ mod tests {
             Role::User,
             "01KB3Z5V9G8M4N2P6Q7R8S9T0W".parse().unwrap(),
         );
-        assert_eq!(key.in_words(), "API key `laptop`");
-        assert_eq!(Principal::anonymous().in_words(), "caller `anonymous`");
+        assert_eq!(key.describe(), "API key `laptop`");
+        assert_eq!(Principal::anonymous().describe(), "caller `anonymous`");
     }
 
     #[test]

@@ -20,7 +20,7 @@ pub enum JsonError {
 /// Describes the first error in words.
 pub fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, JsonError> {
     let mut json = serde_json::Deserializer::from_slice(json);
-    let value = serde_path_to_error::deserialize(&mut json).map_err(in_words)?;
+    let value = serde_path_to_error::deserialize(&mut json).map_err(describe)?;
     json.end().map_err(syntax_error)?;
     Ok(value)
 }
@@ -29,7 +29,7 @@ fn syntax_error(error: serde_json::Error) -> JsonError {
     JsonError::Syntax(error.to_string())
 }
 
-fn in_words(error: serde_path_to_error::Error<serde_json::Error>) -> JsonError {
+fn describe(error: serde_path_to_error::Error<serde_json::Error>) -> JsonError {
     let field = error.path().to_string();
     let error = error.into_inner();
     if !error.is_data() {
@@ -56,8 +56,8 @@ pub(crate) fn explained(message: &str) -> String {
     if let Some((got, expected)) = types.and_then(|types| types.rsplit_once(", expected ")) {
         return format!(
             "expected {}, got {}",
-            expected_in_words(expected),
-            got_in_words(got)
+            describe_expected(expected),
+            describe_got(got)
         );
     }
     let variant = message.strip_prefix("unknown variant ");
@@ -67,7 +67,7 @@ pub(crate) fn explained(message: &str) -> String {
     }
 }
 
-fn expected_in_words(expected: &str) -> &str {
+fn describe_expected(expected: &str) -> &str {
     match expected {
         "a sequence" => "a list",
         "a map" => "an object",
@@ -79,7 +79,7 @@ fn expected_in_words(expected: &str) -> &str {
     }
 }
 
-fn got_in_words(got: &str) -> String {
+fn describe_got(got: &str) -> String {
     match got {
         "map" => "an object".to_owned(),
         "sequence" => "a list".to_owned(),

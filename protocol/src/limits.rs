@@ -234,7 +234,7 @@ impl LimitDefinition {
     }
 
     /// Description of the limit, such as `1000 calls per minute`.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let per = self.per.map(|per| format!(" per {per}")).unwrap_or_default();
         match (self.calls, self.calls_at_once, self.cost) {
             (Some(1), ..) => format!("1 call{per}"),
@@ -261,7 +261,7 @@ mod tests {
     fn a_short_definition_is_enough() {
         let text = r#"{"calls":1000,"per":"minute","each":"user"}"#;
         let definition: LimitDefinition = serde_json::from_str(text).unwrap();
-        assert_eq!(definition.in_words(), "1000 calls per minute");
+        assert_eq!(definition.describe(), "1000 calls per minute");
         assert_eq!(serde_json::to_string(&definition).unwrap(), text);
     }
 }

@@ -350,7 +350,7 @@ pub struct SetupReport {
 
 impl SetupReport {
     /// The report as lines of text.
-    pub fn in_words(&self, is_dry_run: bool) -> String {
+    pub fn describe(&self, is_dry_run: bool) -> String {
         let mut text = String::new();
         let mut counts = [0; 3];
         let mut line = |line: String| text.extend([escaped(&line), "\n".to_owned()]);
@@ -381,7 +381,7 @@ impl SetupReport {
             self.access_by_group
                 .as_ref()
                 .unwrap_or(&self.access)
-                .in_words()
+                .describe()
                 .lines()
                 .for_each(|impact| line(impact.to_owned()));
         }
@@ -484,7 +484,7 @@ pub enum RiskKind {
     Unprotects,
     /// An enabled server, a virtual server or the default model stops working, or is closed to every user.
     Stops,
-    /// A user or server is removed with its belongings, or personal accounts are disconnected.
+    /// A user or server is removed with its dependent records, or personal accounts are disconnected.
     Destroys,
 }
 

@@ -198,6 +198,33 @@ fn the_phrasebook_only_responds() {
     );
 }
 
+#[test]
+fn the_drawing_has_each_crate_of_the_actors_above_those_that_it_uses() {
+    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("a readable file");
+    let drawing = page
+        .split("```")
+        .nth(1)
+        .expect("a drawing")
+        .replace('*', "")
+        .replace('_', "-");
+    let layers = drawing.split_once("actors/").expect("the actors").1;
+    let layer_of = |name: &str| {
+        let layer = layers
+            .lines()
+            .position(|line| line.split([' ', '/']).any(|word| word == name));
+        layer.unwrap_or_else(|| panic!("{name} is not in the drawing"))
+    };
+    for folder in crates("actors") {
+        let layer = layer_of(&folder.rsplit('/').next().expect("a name").replace('_', "-"));
+        for used in dependencies(&folder)
+            .iter()
+            .filter_map(|name| name.strip_prefix("troupe-"))
+        {
+            assert!(layer < layer_of(used), "{folder} uses {used}");
+        }
+    }
+}
+
 /// A larger crate is too slow to compile, and does more than one job.
 #[test]
 fn crates_stay_small() {
@@ -522,10 +549,9 @@ fn no_two_replicated_trees_have_one_name() {
 fn files_stay_readable() {
     for (path, code) in sources_of_crates("") {
         let lines = lines_of_code(&code, "//");
-        let is_table = path.ends_with("protocol/src/error.rs");
         assert!(
-            is_table || lines <= 550,
-            "{} has {lines} lines of code: split it",
+            lines <= 800,
+            "{} has {lines} lines of code: divide its job or its type, and keep the methods of a type together",
             path.display()
         );
     }

@@ -15,7 +15,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_secrets::vault::{VaultError, VaultHandle};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use x509_parser::parse_x509_certificate;
 
@@ -373,7 +373,7 @@ impl AcmeAuthority {
 
     async fn secret(&self, name: &str) -> Result<SecretString, AcmeError> {
         let template: SecretTemplate = format!("${{secret:{name}}}").parse()?;
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         Ok(self.vault.resolve_for(&template, SECRET_USER, deadline).await?)
     }
 
@@ -392,7 +392,7 @@ impl AcmeAuthority {
         self.tree.put_into(&mut batch, KEY, &record)?;
         Ok(self
             .store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await?)
     }
 }

@@ -31,7 +31,7 @@ use crate::link::ServiceError;
 use crate::log::{LogError, LogHandle, MemberCommand, MemberRefusal};
 
 /// How long letting a newcomer in may take.
-const ADMIT_WITHIN: Duration = Duration::from_secs(8);
+const ADMIT_TIMEOUT: Duration = Duration::from_secs(8);
 /// How many members a join string names, at most.
 const ADDRESSES_MAX: usize = 4;
 /// Invitations that may be open; more are refused.
@@ -196,7 +196,7 @@ impl Admission {
         key: KeyFingerprint,
         applicant: JoiningNode,
     ) -> Result<EnrolGrant, JoinRefusal> {
-        let deadline = Deadline::within(ADMIT_WITHIN);
+        let deadline = Deadline::within(ADMIT_TIMEOUT);
         let (oldest, newest) = applicant.wire_versions;
         if newest < WIRE_VERSION_MIN || oldest > WIRE_VERSION_MAX {
             let detail = format!(

@@ -19,7 +19,7 @@ use troupe_protocol::cluster::{ClusterFormat, NodeLabels};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, System};
 
 /// How long one attempt to say that this node has started may take.
-const ANNOUNCE_WITHIN: Duration = Duration::from_secs(5);
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after an attempt that failed.
 const ANNOUNCE_AGAIN: Duration = Duration::from_millis(200);
 
@@ -205,7 +205,11 @@ async fn announce(parts: &EntranceDependencies) {
                 Err(_) => return,
             },
         };
-        match parts.log.change(command, Deadline::within(ANNOUNCE_WITHIN)).await {
+        match parts
+            .log
+            .change(command, Deadline::within(ANNOUNCE_TIMEOUT))
+            .await
+        {
             Ok(_) => {}
             Err(error) => {
                 tracing::debug!(%error, "cannot report the start of this node to the cluster yet; retrying");
@@ -229,7 +233,7 @@ async fn announce_labels(parts: EntranceDependencies) {
             let command = MemberCommand::SetLabels { id, labels };
             if parts
                 .log
-                .change(command, Deadline::within(ANNOUNCE_WITHIN))
+                .change(command, Deadline::within(ANNOUNCE_TIMEOUT))
                 .await
                 .is_err()
             {

@@ -20,11 +20,11 @@ use crate::rpc;
 use troupe_runtime::Deadline;
 
 /// How long other nodes may take to say how many placed actors they run.
-pub(super) const COUNT_WITHIN: Duration = Duration::from_millis(400);
+pub(super) const COUNT_TIMEOUT: Duration = Duration::from_millis(400);
 /// How often a draining node is asked how many it still runs.
 const COUNT_AGAIN: Duration = Duration::from_millis(100);
 /// Maximum time for the running work of a node that an operator drains, before its placed actors move.
-const FINISH_WITHIN_MAX: Duration = Duration::from_secs(10);
+const FINISH_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 /// How many servers an error names.
 const SERVERS_NAMED_MAX: usize = 20;
 
@@ -99,7 +99,7 @@ impl ClusterHandle {
     pub async fn drain(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         if self.state_to_drain(node)? == MemberState::Up {
             // At least half of the time remains for the hand-over.
-            let within = Deadline::within((deadline.remaining() / 2).min(FINISH_WITHIN_MAX));
+            let within = Deadline::within((deadline.remaining() / 2).min(FINISH_TIMEOUT_MAX));
             let finished = self.ask_node(node, rpc::FINISH_WORK, &(), within);
             if let Err(error) = finished.await {
                 tracing::debug!(%node, %error, "draining a node before all of its running work has finished");
@@ -209,7 +209,7 @@ impl ClusterHandle {
     }
 
     async fn runs_nothing(&self, node: NodeId, deadline: Deadline) -> bool {
-        let within = deadline.earlier(Deadline::within(COUNT_WITHIN));
+        let within = deadline.earlier(Deadline::within(COUNT_TIMEOUT));
         match self.placed_at(node, within).await {
             Ok(placed) => placed.total() == 0,
             Err(_) => self.is_down(node),
@@ -293,7 +293,7 @@ impl ClusterHandle {
         if !self.is_down(node) {
             self.drain(node, deadline).await?;
             self.check_drained(node)?;
-            let within = Deadline::within((deadline.remaining() / 2).min(FINISH_WITHIN_MAX));
+            let within = Deadline::within((deadline.remaining() / 2).min(FINISH_TIMEOUT_MAX));
             let finished = self.ask_node(node, rpc::FINISH_REQUESTS, &(), within);
             if let Err(error) = finished.await {
                 tracing::debug!(%node, %error, "removing a node before all forwarded requests have been answered");

@@ -28,7 +28,7 @@ use crate::log::LogHandle;
 use crate::rpc;
 
 /// Longest wait for a node that does not answer. It is declared down soon after, and then no longer asked.
-const SHOWN_WITHIN: Duration = Duration::from_millis(500);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_millis(500);
 
 tokio::task_local! {
     /// The members that do not show the latest change of the current task.
@@ -79,7 +79,7 @@ impl ClusterHandle {
         let membership = self.membership();
         let others = membership.members.values();
         let others = others.filter(|member| member.id != self.node_id());
-        let deadline = Deadline::within(self.with_stall(SHOWN_WITHIN));
+        let deadline = Deadline::within(self.with_stall(PROPAGATION_TIMEOUT));
         let asked = others.map(|member| async move {
             let shown = self.ask_node(member.id, rpc::WAIT_FOR_APPLIED, &applied, deadline);
             let has_confirmed = member.state != MemberState::Down && shown.await.is_ok();

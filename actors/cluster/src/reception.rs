@@ -21,7 +21,7 @@ use super::identity::{
 use troupe_runtime::Deadline;
 
 /// How long an invitation may take, with the removal of the former node.
-const INVITE_WITHIN: Duration = Duration::from_secs(10);
+const INVITE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Decides about all newcomers.
 pub(super) struct JoinHandler {
@@ -47,7 +47,7 @@ impl EnrolDesk for JoinHandler {
             // A node that was alone holds its lease without an end until it knows of the new member.
             let mut epochs = node.epochs.subscribe();
             let is_known = epochs.wait_for(|_| node.view.load().membership.members.contains_key(&admitted));
-            match tokio::time::timeout(INVITE_WITHIN, is_known).await {
+            match tokio::time::timeout(INVITE_TIMEOUT, is_known).await {
                 Ok(Ok(_)) => Ok(grant),
                 Ok(Err(_)) | Err(_) => Err(stopping()),
             }
@@ -83,7 +83,7 @@ fn refused<E: Coded>(error: &E) -> JoinRefusal {
 }
 
 async fn invite(cluster: &ClusterHandle, newcomer: &NewNode) -> Result<JoinString, JoinRefusal> {
-    let deadline = Deadline::within(INVITE_WITHIN);
+    let deadline = Deadline::within(INVITE_TIMEOUT);
     if let Some(log) = cluster.log() {
         log.linearize(deadline).await.map_err(|error| refused(&error))?;
     }

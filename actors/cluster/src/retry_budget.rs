@@ -15,7 +15,7 @@ const PATIENCE: Duration = Duration::from_secs(8);
 /// On a node that follows no majority: others may have to do the work.
 const PATIENCE_WITHOUT_LEASE: Duration = Duration::from_secs(2);
 /// The longest pause before it is looked again who the owner is.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// One that waits for an owner.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ impl RetryBudget {
 
     /// Waits until it is worth looking again who the owner is. False when it has been waited for long enough.
     pub async fn wait(&mut self) -> bool {
-        self.wait_at_most(LOOK_AGAIN_AFTER).await
+        self.wait_at_most(POLL_INTERVAL).await
     }
 
     /// As [`wait`](Self::wait), with another pause. A new owner ends the pause.

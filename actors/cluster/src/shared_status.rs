@@ -58,7 +58,7 @@ pub struct StatusPage {
 #[derive(Debug)]
 pub struct SharedStatus {
     life: u64,
-    kept: Mutex<StoredStatus>,
+    stored: Mutex<StoredStatus>,
     latest: watch::Sender<u64>,
 }
 
@@ -75,7 +75,7 @@ impl Default for SharedStatus {
     fn default() -> Self {
         Self {
             life: fastrand::u64(1..),
-            kept: Mutex::default(),
+            stored: Mutex::default(),
             latest: watch::Sender::new(0),
         }
     }
@@ -96,8 +96,8 @@ impl SharedStatus {
             );
             return;
         }
-        let mut kept = self.kept.lock();
-        let version = kept.put(key, text);
+        let mut stored = self.stored.lock();
+        let version = stored.put(key, text);
         // Under the lock, so that versions are published in order: readers wait for higher versions only.
         self.latest.send_replace(version);
     }
@@ -125,13 +125,13 @@ impl SharedStatus {
     }
 
     fn page(&self, since: StatusCursor) -> StatusPage {
-        let kept = self.kept.lock();
-        let is_beginning = since.life != self.life || since.version < kept.forgotten;
+        let stored = self.stored.lock();
+        let is_beginning = since.life != self.life || since.version < stored.forgotten;
         let after = if is_beginning { 0 } else { since.version };
         let mut bytes = 0;
         let mut version = after;
         let mut entries = Vec::new();
-        for (number, (key, text)) in kept.by_version.range(after + 1..) {
+        for (number, (key, text)) in stored.by_version.range(after + 1..) {
             if bytes >= PAGE_BYTES_MAX {
                 break;
             }
@@ -140,7 +140,7 @@ impl SharedStatus {
             entries.push((key.clone(), text.clone()));
         }
         // A beginning that takes several pages must not be taken for one that missed something.
-        let version = version.max(kept.forgotten);
+        let version = version.max(stored.forgotten);
         StatusPage {
             now: StatusCursor {
                 life: self.life,
@@ -302,14 +302,14 @@ mod tests {
             let telling = reader.borrow(); // blocks the publication
             scope.spawn(|| shared_status.publish("key", "text".to_owned()));
             while shared_status
-                .kept
+                .stored
                 .try_lock()
-                .is_some_and(|kept| kept.version == 0)
+                .is_some_and(|stored| stored.version == 0)
             {
                 std::thread::yield_now();
             }
             std::thread::sleep(Duration::from_millis(50));
-            assert!(shared_status.kept.try_lock().is_none());
+            assert!(shared_status.stored.try_lock().is_none());
             drop(telling);
         });
         assert_eq!(*reader.borrow(), 1);

@@ -12,7 +12,7 @@ use troupe_protocol::id::NodeId;
 use super::handle::ClusterHandle;
 use super::link::LinksHandle;
 use super::log::{LogError, LogHandle, voters_wanted};
-use super::operate::COUNT_WITHIN;
+use super::operate::COUNT_TIMEOUT;
 use troupe_runtime::Deadline;
 
 /// A larger difference between two clocks causes a warning.
@@ -83,7 +83,7 @@ impl ClusterHandle {
         } else if member.state == MemberState::Down {
             None
         } else {
-            self.placed_at(member.id, Deadline::within(COUNT_WITHIN))
+            self.placed_at(member.id, Deadline::within(COUNT_TIMEOUT))
                 .await
                 .ok()
         };

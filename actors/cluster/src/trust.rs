@@ -26,7 +26,7 @@ const KEY: &str = "caught_up_at";
 const ROUNDS_MIN: u32 = 10;
 const ROUND_INTERVAL_MAX: Duration = Duration::from_secs(60);
 const ROUND_AGAIN: Duration = Duration::from_millis(250);
-const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(2);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// When this node last caught up with the majority.
 pub(super) fn tree(store: &Store) -> Result<TypedTree<Timestamp>, StoreError> {
@@ -127,11 +127,11 @@ impl ClusterHandle {
     /// Applies everything that was acknowledged before this call.
     async fn catch_up(&self) -> Result<(), LogError> {
         let Some(log) = self.log() else { return Ok(()) };
-        match log.linearize(Deadline::within(CAUGHT_UP_WITHIN)).await {
+        match log.linearize(Deadline::within(CATCH_UP_TIMEOUT)).await {
             // A read fails if a round trip takes longer than a heartbeat. A write does not.
             Err(_) if self.holds_lease() => {
                 let nothing = LogCommand::Records(RecordBatch::default());
-                let written = log.write(nothing, Deadline::within(CAUGHT_UP_WITHIN)).await;
+                let written = log.write(nothing, Deadline::within(CATCH_UP_TIMEOUT)).await;
                 written.map(drop)
             }
             read => read.map(drop),

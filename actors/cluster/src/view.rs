@@ -34,7 +34,7 @@ pub(crate) struct Owners {
     /// Those that are up or drain.
     alive: Vec<NodeId>,
     placements: Placements,
-    kept: PinnedProcesses,
+    pinned: PinnedProcesses,
     format: ClusterFormat,
 }
 
@@ -46,7 +46,7 @@ impl Owners {
             placements: Arc::clone(&membership.placements),
             epoch: membership.epoch,
             up: membership.eligible().map(|member| member.id).collect(),
-            kept: membership.kept.clone(),
+            pinned: membership.pinned.clone(),
             format: membership.format(),
         }
     }
@@ -59,7 +59,7 @@ impl Owners {
         match self.up.as_slice() {
             [] => None,
             [only] => Some(*only),
-            up => address.owner_in(up, &self.kept, self.format),
+            up => address.owner_in(up, &self.pinned, self.format),
         }
     }
 }

@@ -34,7 +34,7 @@ pub const TRACES_MAX: usize = 1_000;
 /// Failed and slow traces that are kept beyond these.
 const NOTABLE_MAX: usize = 500;
 /// An ordinary request does not push out a trace that is younger.
-const KEPT_FOR_MIN: Duration = Duration::from_secs(1);
+const RETENTION_MIN: Duration = Duration::from_secs(1);
 const SLOW_FROM_US: u64 = 1_000_000;
 /// Steps kept of one trace; more are counted but not kept.
 pub const SPANS_PER_TRACE_MAX: usize = 512;
@@ -119,7 +119,7 @@ struct StoredTraces {
 
 impl StoredTraces {
     fn has_room(&self, now: Instant) -> bool {
-        let is_old = |(_, stored): &(CorrelationId, Instant)| now - *stored >= KEPT_FOR_MIN;
+        let is_old = |(_, stored): &(CorrelationId, Instant)| now - *stored >= RETENTION_MIN;
         self.order.len() < TRACES_MAX || self.order.front().is_some_and(is_old)
     }
 
@@ -163,7 +163,7 @@ impl StoredTraces {
 /// The traces of a node.
 #[derive(Debug, Default)]
 pub struct TraceStore {
-    kept: Mutex<StoredTraces>,
+    stored: Mutex<StoredTraces>,
     exporter: OnceLock<Arc<dyn SpanExporter>>,
     /// The running steps that are exported when they end.
     to_export: Mutex<FastMap<SpanId, FinishedSpan>>,
@@ -249,12 +249,12 @@ impl TraceStore {
             let exported = open.for_export();
             self.to_export.lock().insert(span, exported);
         }
-        let mut kept = self.kept.lock();
-        open.is_stored = kept.has_room(open.began) || kept.traces.contains_key(&correlation_id);
+        let mut stored = self.stored.lock();
+        open.is_stored = stored.has_room(open.began) || stored.traces.contains_key(&correlation_id);
         let evicted = open
             .is_stored
-            .then(|| kept.add(correlation_id, open.record(None)));
-        drop((kept, evicted));
+            .then(|| stored.add(correlation_id, open.record(None)));
+        drop((stored, evicted));
         open
     }
 
@@ -280,18 +280,18 @@ impl TraceStore {
 
     /// One trace, if it is still kept.
     pub fn get(&self, correlation_id: CorrelationId) -> Option<Trace> {
-        let kept = self.kept.lock();
-        let recorded = kept.traces.get(&correlation_id)?;
+        let stored = self.stored.lock();
+        let recorded = stored.traces.get(&correlation_id)?;
         let spans = recorded.spans.iter().map(SpanRecord::to_span).collect();
         Some(Trace::from_spans(correlation_id, spans, recorded.dropped))
     }
 
     /// The traces begun last, newest first.
     pub fn latest(&self, traces_max: usize) -> Vec<TraceSummary> {
-        let kept = self.kept.lock();
-        let newest_first = kept.order.iter().rev().take(traces_max);
+        let stored = self.stored.lock();
+        let newest_first = stored.order.iter().rev().take(traces_max);
         newest_first
-            .filter_map(|(id, _)| kept.traces.get(id).map(|recorded| summary(*id, recorded)))
+            .filter_map(|(id, _)| stored.traces.get(id).map(|recorded| summary(*id, recorded)))
             .collect()
     }
 }
@@ -395,8 +395,8 @@ impl OpenSpan<'_> {
             exporter.export(span);
         }
         let TraceContext { correlation_id, span } = self.context;
-        let mut kept = self.store.kept.lock();
-        let recorded = kept.traces.get_mut(&correlation_id);
+        let mut stored = self.store.stored.lock();
+        let recorded = stored.traces.get_mut(&correlation_id);
         if self.is_stored {
             let record =
                 recorded.and_then(|trace| trace.spans.iter_mut().rfind(|record| record.span == span));
@@ -404,8 +404,8 @@ impl OpenSpan<'_> {
                 record.ended = Some((handled_us, outcome));
             }
         } else if recorded.is_some() || is_failure(&outcome) || handled_us >= SLOW_FROM_US {
-            let evicted = kept.add(correlation_id, self.record(Some((handled_us, outcome))));
-            drop((kept, evicted));
+            let evicted = stored.add(correlation_id, self.record(Some((handled_us, outcome))));
+            drop((stored, evicted));
         }
     }
 

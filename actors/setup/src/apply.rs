@@ -8,7 +8,7 @@ use troupe_protocol::setup::{ApplySetup, RiskKind, Setup, SetupFile};
 use troupe_registry::origin_of;
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
-use troupe_store::replicated::{Conflict, WRITE_WITHIN};
+use troupe_store::replicated::{Conflict, WRITE_TIMEOUT};
 use troupe_store::{TreeChange, WriteError};
 use troupe_tools::document::ToolDocument;
 
@@ -36,6 +36,31 @@ struct PlanInput {
 }
 
 impl Setups {
+    /// Blocks.
+    fn plan_input(
+        &self,
+        mut draft: SetupDraft,
+        order: ApplyOptions,
+        wanted: Setup,
+    ) -> Result<PlanInput, SetupError> {
+        let before = draft.export();
+        let digest = digest::of_files(&order, &wanted);
+        let (before, renamed) = self.rename_in(&mut draft, before, &wanted, &order)?;
+        let wanted = if order.files.have_masks() {
+            redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?
+        } else {
+            wanted
+        };
+        Ok(PlanInput {
+            draft,
+            renamed,
+            order,
+            before,
+            wanted,
+            digest,
+        })
+    }
+
     /// Checks a setup, and changes nothing. `describe` fetches and checks the OpenAPI document or gRPC descriptors of a server.
     /// It may leave a document unfetched only for a plan that will not be committed.
     ///
@@ -56,12 +81,15 @@ impl Setups {
         }
         acceptance::check(&wanted.accept).map_err(|fault| files.error(&[fault]))?;
         let accepted = wanted.accept.clone();
-        self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        self.parts
+            .store
+            .linearize(Deadline::within(WRITE_TIMEOUT))
+            .await?;
         let mut changes = self
             .parts
             .store
             .follow(&[access::TREES, troupe_registry::TREES, &OTHER_TREES[..]].concat());
-        let mut draft = self.draft().await?;
+        let draft = self.draft().await?;
         let this = self.clone();
         let order = ApplyOptions {
             files,
@@ -71,24 +99,7 @@ impl Setups {
             by: by.to_owned(),
             tools,
         };
-        let reading = try_blocking(move || {
-            let before = draft.export();
-            let digest = digest::of_files(&order, &wanted);
-            let (before, renamed) = this.rename_in(&mut draft, before, &wanted, &order)?;
-            let wanted = if order.files.have_masks() {
-                redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?
-            } else {
-                wanted
-            };
-            Ok::<_, SetupError>(PlanInput {
-                draft,
-                renamed,
-                order,
-                before,
-                wanted,
-                digest,
-            })
-        });
+        let reading = try_blocking(move || this.plan_input(draft, order, wanted));
         let PlanInput {
             draft,
             renamed,

@@ -1,4 +1,4 @@
-//! The belongings of servers and users in a setup. [`RegistryDraft`] renames, sets aside and restores them.
+//! The dependent records of servers and users in a setup. [`RegistryDraft`] renames, sets aside and restores them.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +45,7 @@ impl Setups {
     }
 
     /// What the draft takes from users and servers, in words. `before` is the policy before the change.
-    pub(super) fn belongings_lost(
+    pub(super) fn dependents_lost(
         &self,
         draft: &SetupDraft,
         before: &Policy,
@@ -61,7 +61,7 @@ impl Setups {
         for taken in draft.registry.taken() {
             let count = taken.user.as_ref().and_then(|user| keys.get(&user.name));
             let mut words = Vec::from_iter(count.map(|count| counted(*count, "key")));
-            words.extend(self.belongings_in_words(taken));
+            words.extend(self.describe_dependents(taken));
             if !words.is_empty() {
                 lost.entry(id_of(taken)).or_default().extend(words);
             }
@@ -104,7 +104,7 @@ impl Setups {
         }
         offers.retain(|id, _| !objects.contains_key(id) && !restores.contains_key(id));
         for ((table, name), offer) in offers.iter().take(FINDINGS_SHOWN_MAX) {
-            let words = self.belongings_in_words(offer).join(", ");
+            let words = self.describe_dependents(offer).join(", ");
             let keys = if offer.user.is_some() {
                 "; keys never return"
             } else {
@@ -125,7 +125,7 @@ impl Setups {
     /// Shows each restore as a new field `restored`.
     pub(super) fn report_restores(&self, draft: &SetupDraft, report: &mut SetupReport) {
         for (id, offer) in &draft.restores {
-            let mut words = self.belongings_in_words(offer);
+            let mut words = self.describe_dependents(offer);
             words.push(format!("as removed at {}", offer.at));
             let field = "restored".to_owned();
             let to = Some(json!(words.join(", ")).to_string());
@@ -142,37 +142,37 @@ impl Setups {
     }
 
     /// Such as "12 personal accounts", "a login", "a home folder of 3 MB". Empty if people would miss nothing.
-    fn belongings_in_words(&self, belongings: &SoftDeleted) -> Vec<String> {
+    fn describe_dependents(&self, dependents: &SoftDeleted) -> Vec<String> {
         let mut words = Vec::new();
         for (count, noun) in [
-            (belongings.accounts, "personal account"),
-            (belongings.secrets, "secret"),
+            (dependents.accounts, "personal account"),
+            (dependents.secrets, "secret"),
         ] {
             words.extend((count > 0).then(|| counted(count, noun)));
         }
-        if belongings.has_login {
+        if dependents.has_login {
             words.push("a login".to_owned());
         }
-        if let Some(files) = troupe_placement::home_of(&self.parts.store, belongings) {
+        if let Some(files) = troupe_placement::home_of(&self.parts.store, dependents) {
             words.push(match files.copied_bytes() {
                 Some(bytes) => format!("a home folder of {} MB", bytes.div_ceil(1_000_000)),
                 None => "a home folder".to_owned(),
             });
         }
-        if belongings.user.is_some() {
+        if dependents.user.is_some() {
             words.push("the access to chats and documents".to_owned());
         }
         words
     }
 }
 
-fn id_of(belongings: &SoftDeleted) -> ObjectId {
-    let table = if belongings.user.is_some() {
+fn id_of(dependents: &SoftDeleted) -> ObjectId {
+    let table = if dependents.user.is_some() {
         "users"
     } else {
         "servers"
     };
-    (table.to_owned(), belongings.name.clone())
+    (table.to_owned(), dependents.name.clone())
 }
 
 fn counted(count: usize, noun: &str) -> String {

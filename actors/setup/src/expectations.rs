@@ -126,7 +126,7 @@ impl SetupTransition<'_> {
         let mut notes = Vec::from_iter(take_changes(report));
         for (name, verdict) in self.verdicts_after(&wanted.expectations) {
             if let ExpectationVerdict::Broken(reason) = verdict {
-                let line = |text| files.in_words(&FileFault::at(&[TABLE, &name], text));
+                let line = |text| files.describe(&FileFault::at(&[TABLE, &name], text));
                 match self.broken_by_change(&name, &wanted.expectations[&name], &reason, &report.access) {
                     Some(reason) => failed.push(line(format!("does not hold: {reason}"))),
                     None => already_broken.push(line(format!(

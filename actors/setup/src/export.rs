@@ -4,7 +4,7 @@ use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{CatalogSetup, ExportedSetup, Setup};
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use crate::{SetupError, Setups, difference, files, names, redaction};
 
@@ -12,7 +12,10 @@ impl Setups {
     /// # Errors
     /// When no majority is reachable, or the store cannot read.
     pub async fn export(&self) -> Result<ExportedSetup, SetupError> {
-        self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        self.parts
+            .store
+            .linearize(Deadline::within(WRITE_TIMEOUT))
+            .await?;
         let draft = self.draft().await?;
         let this = self.clone();
         try_blocking(move || {

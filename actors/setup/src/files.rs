@@ -107,7 +107,7 @@ impl ParsedFiles {
             if !faults.is_empty() {
                 return Err(error_of(
                     faults.len(),
-                    faults.iter().map(|fault| in_words(&file, fault)),
+                    faults.iter().map(|fault| describe(&file, fault)),
                 ));
             }
             read.files.push(file);
@@ -131,20 +131,20 @@ impl ParsedFiles {
     }
 
     /// The fault with its file and line, if the files have its object.
-    pub fn in_words(&self, fault: &FileFault) -> String {
+    pub fn describe(&self, fault: &FileFault) -> String {
         let part = |position: usize| fault.path.get(position).cloned().unwrap_or_default();
         match self
             .places
             .get(&(part(0), part(1)))
             .or(self.places.get(&(part(0), String::new())))
         {
-            Some(position) => in_words(&self.files[*position], fault),
+            Some(position) => describe(&self.files[*position], fault),
             None => format!("{}: {}", dotted(&fault.path), printable(&fault.text)),
         }
     }
 
     pub fn error(&self, faults: &[FileFault]) -> SetupError {
-        error_of(faults.len(), faults.iter().map(|fault| self.in_words(fault)))
+        error_of(faults.len(), faults.iter().map(|fault| self.describe(fault)))
     }
 }
 
@@ -247,7 +247,7 @@ fn unknown_key(key: &str, known: &[&str]) -> String {
     }
 }
 
-fn in_words(file: &SetupFile, fault: &FileFault) -> String {
+fn describe(file: &SetupFile, fault: &FileFault) -> String {
     let mut start = 0;
     let document = toml_edit::Document::parse(file.text.as_str());
     let mut item = document.as_ref().ok().map(|document| document.as_item());

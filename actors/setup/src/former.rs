@@ -18,7 +18,7 @@ use crate::references::{self, Reference, ReferenceStrength, Rename};
 use crate::{ApplyOptions, ObjectId, ObjectSources, SetupError, Setups};
 
 /// Later, the former name may mean another person or server.
-const REVERTED_WITHIN_MS: i64 = 7 * 24 * 3_600_000;
+const REVERT_WINDOW_MS: i64 = 7 * 24 * 3_600_000;
 
 /// The last rename of an object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,7 +139,7 @@ fn renames_of(
         for (id, record) in sources.iter() {
             let Some(former) = &record.former else { continue };
             let revert = Rename::new(&id.0, &id.1, &former.name);
-            let is_recent = now.unix_ms() - former.until.unix_ms() < REVERTED_WITHIN_MS;
+            let is_recent = now.unix_ms() - former.until.unix_ms() < REVERT_WINDOW_MS;
             if is_recent && record.source == order.source && !files.has(id) && files.has(&revert.new_id()) {
                 candidates.push((revert, false));
             }
@@ -370,10 +370,10 @@ pub(super) fn suspected_renames(
     after: &SetupObjects,
 ) -> Vec<String> {
     let mut notes = Vec::new();
-    let with_belongings = left_over
+    let with_dependents = left_over
         .iter()
         .filter(|id| matches!(id.0.as_str(), "servers" | "users"));
-    for gone in with_belongings.take(FINDINGS_SHOWN_MAX) {
+    for gone in with_dependents.take(FINDINGS_SHOWN_MAX) {
         let mut equal = after.iter().filter(|(id, object)| {
             id.0 == gone.0 && !before.contains_key(*id) && before.get(gone) == Some(*object)
         });

@@ -98,7 +98,7 @@ impl Setups {
             .partition(|fault| before.rules.get(&fault.path[1]) == after.rules.get(&fault.path[1]));
         doubts.extend(tools.doubts().into_iter().chain(ended));
         let shown = doubts.iter().chain(&unchanged).take(FINDINGS_SHOWN_MAX);
-        report.notes.extend(shown.map(|doubt| files.in_words(doubt)));
+        report.notes.extend(shown.map(|doubt| files.describe(doubt)));
         report.notes.extend(notes_on_sources(order, &sources, &pruned));
 
         let policy = draft.directory.policy();
@@ -117,7 +117,7 @@ impl Setups {
                     .iter()
                     .map(|gain| printable(&gain.text)),
             );
-            let lost = self.belongings_lost(&draft, &former_policy);
+            let lost = self.dependents_lost(&draft, &former_policy);
             report.risks = risks_of(&transition, &report.access, &doubts, &lost);
         }
         let broken_expectations = transition.check(wanted, files, &sources, &mut report);

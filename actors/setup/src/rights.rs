@@ -168,7 +168,7 @@ pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<GainedRight> {
         if is_beyond_impact && !former.is_some_and(|former| allows_all(former, rule)) {
             add(
                 None,
-                format!("the rule {name} may allow more calls: {}", rule.in_words()),
+                format!("the rule {name} may allow more calls: {}", rule.describe()),
             );
         }
     }

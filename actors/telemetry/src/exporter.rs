@@ -32,7 +32,7 @@ const SPANS_MAX: usize = 16_384;
 /// Between exports of spans and logs.
 const EXPORT_PAUSE: Duration = Duration::from_secs(1);
 /// For what waits when the node stops.
-const LAST_EXPORT_WITHIN: Duration = Duration::from_secs(2);
+const LAST_EXPORT_TIMEOUT: Duration = Duration::from_secs(2);
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 
 /// Reads all metrics of the node.
@@ -304,7 +304,7 @@ impl Actor for TelemetryActor {
 
     async fn stopped(&mut self, _: &ExitReason) {
         let last = [Signal::Traces, Signal::Metrics, Signal::Logs].map(|signal| self.0.export(signal));
-        let _ = tokio::time::timeout(LAST_EXPORT_WITHIN, join_all(last)).await;
+        let _ = tokio::time::timeout(LAST_EXPORT_TIMEOUT, join_all(last)).await;
     }
 
     fn snapshot(&self) -> serde_json::Value {

@@ -35,7 +35,7 @@ pub async fn list(client: &Client) -> Result<Page<CallInFlight>, CliError> {
     Ok(all)
 }
 
-pub fn list_in_words(page: &Page<CallInFlight>) -> String {
+pub fn describe_list(page: &Page<CallInFlight>) -> String {
     let mut table = Table::new(&["id", "caller", "call", "state", "duration", "progress"]);
     for call in &page.items {
         let id = match call.long_call {
@@ -50,7 +50,7 @@ pub fn list_in_words(page: &Page<CallInFlight>) -> String {
             id,
             or_dash(call.principal.as_ref()),
             called,
-            state_in_words(call.state.unwrap_or(LongCallState::Running)),
+            describe_state(call.state.unwrap_or(LongCallState::Running)),
             duration(call.age_ms),
             or_dash(call.progress.as_ref()),
         ]);
@@ -58,7 +58,7 @@ pub fn list_in_words(page: &Page<CallInFlight>) -> String {
     table.or("no running calls")
 }
 
-fn state_in_words(state: LongCallState) -> String {
+fn describe_state(state: LongCallState) -> String {
     match state {
         LongCallState::Unknown => "outcome unknown".to_owned(),
         state => state.to_string().replace('_', " "),
@@ -73,10 +73,10 @@ pub async fn show(client: &Client, id: &str, output: Output) -> Result<ExitCode,
     }
     let exit_code = tool_result::exit_code(&answer["result"]);
     output.show(answer, |LongCallDetail { call, result, .. }| match result {
-        Some(result) => tool_result::in_words(&serde_json::from_str(result.get()).unwrap_or_default()),
+        Some(result) => tool_result::describe(&serde_json::from_str(result.get()).unwrap_or_default()),
         None => match &call.progress {
-            Some(progress) => format!("{} ({progress})", state_in_words(call.state)),
-            None => state_in_words(call.state),
+            Some(progress) => format!("{} ({progress})", describe_state(call.state)),
+            None => describe_state(call.state),
         },
     })?;
     Ok(exit_code)
@@ -94,7 +94,7 @@ pub async fn cancel(client: &Client, id: &str, output: Output) -> Result<ExitCod
     } else {
         let not_own = match client.delete(&["me", "calls", id]).await {
             Ok(call) => {
-                output.show(call, |call: LongCall| cancelled_in_words(&call))?;
+                output.show(call, |call: LongCall| describe_cancelled(&call))?;
                 return Ok(ExitCode::SUCCESS);
             }
             Err(error) if error.has_code(Code::LongCallNotFound) || error.has_code(Code::Forbidden) => error,
@@ -109,13 +109,13 @@ pub async fn cancel(client: &Client, id: &str, output: Output) -> Result<ExitCod
     Ok(ExitCode::SUCCESS)
 }
 
-fn cancelled_in_words(call: &LongCall) -> String {
+fn describe_cancelled(call: &LongCall) -> String {
     match call.state {
         LongCallState::Cancelled => format!("cancelled call {}", call.id),
         state => format!(
             "call {} had already ended ({}); discarded its result, so an equal call runs again",
             call.id,
-            state_in_words(state)
+            describe_state(state)
         ),
     }
 }

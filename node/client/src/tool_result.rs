@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use serde_json::Value;
 
 /// The texts of a `CallToolResult`, else its data. Other content is named by its type.
-pub fn in_words(result: &Value) -> String {
+pub fn describe(result: &Value) -> String {
     let content = result["content"].as_array().map_or(&[][..], Vec::as_slice);
     let parts = content.iter().map(|part| match part["text"].as_str() {
         Some(text) => text.to_owned(),
@@ -37,12 +37,12 @@ mod tests {
     fn a_result_without_text_shows_its_data() {
         let data = json!({ "total": 3 });
         let both = json!({ "content": [{ "type": "text", "text": "three" }], "structuredContent": data });
-        assert_eq!(in_words(&both), "three");
+        assert_eq!(describe(&both), "three");
         for content in [json!([]), Value::Null, json!([{ "type": "text", "text": "" }])] {
             let result = json!({ "content": content, "structuredContent": data });
-            assert_eq!(in_words(&result), format!("{data:#}"));
+            assert_eq!(describe(&result), format!("{data:#}"));
         }
         let picture = json!({ "content": [{ "type": "image", "data": "" }] });
-        assert_eq!(in_words(&picture), "[image]");
+        assert_eq!(describe(&picture), "[image]");
     }
 }

@@ -4,7 +4,7 @@ use std::{ops::Range, path::Path};
 
 use troupe_protocol::text::line_and_column;
 
-use crate::wording::{in_words, unknown_setting};
+use crate::wording::{describe_fault, unknown_setting};
 
 /// An invalid configuration. `Display` is one line for people.
 #[derive(Debug, thiserror::Error, PartialEq)]
@@ -64,7 +64,7 @@ fn describe(text: &str, span: Range<usize>, message: &str) -> String {
         return unknown;
     }
     let path = setting.map(|setting| setting.path());
-    let message = in_words(message, path.as_deref());
+    let message = describe_fault(message, path.as_deref());
     let is_rule = message.starts_with("must ");
     let is_shown =
         |value: &&str| !value.is_empty() && value.len() <= VALUE_BYTES_MAX && !value.contains('\n');

@@ -15,7 +15,7 @@ use troupe_protocol::text::nearest;
 
 use super::{
     ClusterConfig, Config, ConfigError, EdgeConfig, Label, ListenChoice, LogFilter, LogFormat, NameChoice,
-    ZoneChoice, address, paths, secrets, wording::in_words,
+    ZoneChoice, address, paths, secrets, wording::describe_fault,
 };
 
 /// The default settings file, used if it exists.
@@ -118,7 +118,7 @@ fn overlay_variable(config: Config, name: &str, value: &str) -> Result<Config, C
     };
     *slot = typed_like(slot, value).map_err(invalid)?;
     // Through text: `Table::try_into` would compile a second deserializer for every section.
-    toml::from_str(&sections.to_string()).map_err(|error| invalid(in_words(error.message(), None)))
+    toml::from_str(&sections.to_string()).map_err(|error| invalid(describe_fault(error.message(), None)))
 }
 
 fn setting_slot<'a>(sections: &'a mut Table, name: &str) -> Option<&'a mut Value> {

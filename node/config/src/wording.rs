@@ -7,7 +7,7 @@ use crate::Config;
 
 /// Describes what is valid: `must be a whole number, such as 30000`, with the default of the setting as an example. Other
 /// messages stay as they are.
-pub(super) fn in_words(message: &str, setting: Option<&str>) -> String {
+pub(super) fn describe_fault(message: &str, setting: Option<&str>) -> String {
     if let Some(expected) = expected_type(message) {
         let valid = format!("must be {}", valid_value(expected));
         let setting = if !valid.contains("such as") { setting } else { None };

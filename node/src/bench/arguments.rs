@@ -16,7 +16,7 @@ use super::endpoint_planner::EndpointPlanner;
 use crate::tree::embedded_planner;
 
 /// Timeout of one question.
-const QUESTION_WITHIN: Duration = Duration::from_secs(60);
+const QUESTION_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Args)]
 pub struct ArgumentsArgs {
@@ -50,12 +50,12 @@ pub async fn run(args: ArgumentsArgs, output: Output) -> Result<ExitCode, CliErr
     let text = std::fs::read_to_string(&args.pairs).map_err(|error| named(error.to_string()))?;
     let lines: Vec<ToolLine> = parse_lines(&text).map_err(|error| named(error.to_string()))?;
     let planner = planner(&args)?;
-    let mut report = bench::run(&lines, &*planner, QUESTION_WITHIN).await;
+    let mut report = bench::run(&lines, &*planner, QUESTION_TIMEOUT).await;
     // Who reads the misses of the kept questions has begun to tune on them.
     report.misses.retain(|miss| miss.set == bench::PairSet::Tuning);
     report.misses.truncate(args.misses);
     let answer = serde_json::to_value(&report).map_err(|error| CliError::Failed(error.to_string()))?;
-    output.show(answer, |_: serde_json::Value| in_words(&report, &*planner))?;
+    output.show(answer, |_: serde_json::Value| describe(&report, &*planner))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -80,13 +80,13 @@ fn planner(args: &ArgumentsArgs) -> Result<Arc<dyn Planner>, CliError> {
     let key = read_key_file("--key-file", args.key_file.as_deref().unwrap_or_default());
     let settings = EndpointSettings {
         api_key: key.map_err(|error| failed(error.to_string()))?,
-        ..EndpointSettings::new(url.clone(), model, QUESTION_WITHIN)
+        ..EndpointSettings::new(url.clone(), model, QUESTION_TIMEOUT)
     };
     let client = ChatClient::new(settings).map_err(|error| failed(error.to_string()))?;
     Ok(EndpointPlanner::new(client, Arc::new(RulesPlanner)))
 }
 
-fn in_words(report: &ArgumentsReport, planner: &dyn Planner) -> String {
+fn describe(report: &ArgumentsReport, planner: &dyn Planner) -> String {
     let mut text = format!("arguments filled by {}\n", planner.kind());
     for (set, figures) in [("tuning", report.tuning), ("kept", report.kept)] {
         let ArgumentsFigures {

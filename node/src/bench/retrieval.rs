@@ -18,7 +18,7 @@ use troupe_runtime::blocking;
 
 use super::{
     model_folders,
-    routing::{model, times_in_words},
+    routing::{describe_times, model},
 };
 
 /// The files, all three or none.
@@ -73,7 +73,7 @@ impl RetrievalArgs {
         let measured = blocking(move || measure(&files, lexical, models.as_deref())).await;
         let report = measured.map_err(super::interrupted)??;
         let answer = serde_json::to_value(&report).map_err(|error| CliError::Failed(error.to_string()))?;
-        output.show(answer, |_: serde_json::Value| in_words(&report))?;
+        output.show(answer, |_: serde_json::Value| describe(&report))?;
         Ok(Some(ExitCode::SUCCESS))
     }
 }
@@ -106,7 +106,7 @@ fn measure(files: &Files, lexical: bool, models: Option<&Path>) -> Result<Retrie
     measured.map_err(|error| CliError::Failed(error.to_string()))
 }
 
-fn in_words(report: &RetrievalReport) -> String {
+fn describe(report: &RetrievalReport) -> String {
     let RetrievalReport {
         documents,
         passages,
@@ -121,7 +121,7 @@ fn in_words(report: &RetrievalReport) -> String {
             figures.ndcg_at_10,
             figures.recall_at_10,
             figures.mrr_at_10,
-            times_in_words(figures.search),
+            describe_times(figures.search),
         );
     };
     line("lexical search", &report.words);
@@ -135,7 +135,7 @@ fn in_words(report: &RetrievalReport) -> String {
             text,
             "time to embed the passages: {:.1} s; to embed a question: {}",
             report.vectors_s,
-            times_in_words(report.query_vector),
+            describe_times(report.query_vector),
         );
     }
     text.truncate(text.trim_end().len());

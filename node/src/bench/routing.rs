@@ -29,7 +29,7 @@ use super::calls::{self, CachingEmbedder};
 use super::model_folders;
 
 /// Timeout of a request to an endpoint.
-const REQUEST_WITHIN: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const MODEL_OPTIONS: &str = "Embedding model";
 const ENDPOINT_OPTIONS: &str = "Endpoint for embeddings";
 
@@ -83,7 +83,7 @@ pub async fn run(args: RoutingArgs, output: Output) -> Result<ExitCode, CliError
     let mut report = measured.map_err(super::interrupted)??;
     report.misses.truncate(shown_misses);
     let answer = serde_json::to_value(&report).map_err(|error| CliError::Failed(error.to_string()))?;
-    output.show(answer, |_: serde_json::Value| in_words(&report))?;
+    output.show(answer, |_: serde_json::Value| describe(&report))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -124,7 +124,7 @@ impl EndpointModel {
             address: EndpointAddress {
                 base_url: url.clone(),
                 api_key: key.map_err(|error| failed(error.to_string()))?,
-                timeout: REQUEST_WITHIN,
+                timeout: REQUEST_TIMEOUT,
                 prices: Prices::default(),
             },
             model: args.model.clone().unwrap_or_default(),
@@ -168,7 +168,7 @@ fn lines<Line: for<'de> serde::Deserialize<'de>>(path: &Path) -> Result<Vec<Line
     bench::parse_lines(&text).map_err(|error| named(error.to_string()))
 }
 
-fn in_words(report: &RoutingReport) -> String {
+fn describe(report: &RoutingReport) -> String {
     let RoutingReport {
         servers,
         tools,
@@ -183,7 +183,7 @@ fn in_words(report: &RoutingReport) -> String {
     let mut text = format!("{queries} queries on {tools} tools of {servers} servers, by {how}\n");
     for (kind, figures) in [("server", &report.server), ("tool", &report.tool)] {
         if let Some(figures) = figures {
-            text.push_str(&ranking_in_words(kind, figures));
+            text.push_str(&describe_ranking(kind, figures));
         }
     }
     let _ = write!(
@@ -200,9 +200,9 @@ fn in_words(report: &RoutingReport) -> String {
         report.confidence.refused,
         report.index_words_ms,
         report.index_vectors_ms,
-        times_in_words(report.query),
-        times_in_words(report.query_vector),
-        times_in_words(report.query_search),
+        describe_times(report.query),
+        describe_times(report.query_vector),
+        describe_times(report.query_search),
     );
     for miss in &report.misses {
         let place = miss
@@ -217,7 +217,7 @@ fn in_words(report: &RoutingReport) -> String {
     text
 }
 
-fn ranking_in_words(kind: &str, figures: &RankingFigures) -> String {
+fn describe_ranking(kind: &str, figures: &RankingFigures) -> String {
     let scores = |of: &str, scores: RankingScores| {
         format!(
             "{kind:6} hit@1 {:.3}   hit@3 {:.3}   hit@5 {:.3}   MRR {:.3}   nDCG@10 {:.3}   {of}\n",
@@ -232,6 +232,6 @@ fn ranking_in_words(kind: &str, figures: &RankingFigures) -> String {
     text
 }
 
-pub(super) fn times_in_words(times: TimeFigures) -> String {
+pub(super) fn describe_times(times: TimeFigures) -> String {
     format!("p50 {:.2} ms, p99 {:.2} ms", times.p50_ms, times.p99_ms)
 }

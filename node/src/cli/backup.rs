@@ -113,7 +113,7 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     }
     let contents = header_of(&args.file).and_then(|header| header.contents);
     if let Some(contents) = &contents {
-        output.note(&contents_in_words(contents));
+        output.note(&describe_contents(contents));
         if contents.homes_incomplete > 0 {
             output.note(
                 "warning: the backup is incomplete, because a server's call did not end, its node did not answer, or its home \
@@ -194,7 +194,7 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
             "{} is {state} backup, created {made_at} by Troupe {}\n{}\npassphrase: {passphrase}",
             path.display(),
             origin.version,
-            contents_in_words(&contents)
+            describe_contents(&contents)
         )
     })?;
     Ok(ExitCode::SUCCESS)
@@ -205,7 +205,7 @@ fn incomplete_homes_warning(servers: &[String]) -> String {
     format!("warning: in the backup, the home folders of these servers are missing or outdated: {servers}")
 }
 
-fn contents_in_words(contents: &ContentCounts) -> String {
+fn describe_contents(contents: &ContentCounts) -> String {
     let mut text = format!(
         "{}, {}, {}",
         counted(contents.records, "record"),
@@ -257,7 +257,7 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
     let answer = restored?;
     let option = key_option(has_passphrase == Some(true));
     output.show(answer, |restored: Restored| {
-        in_words(&args.file, &restored, option)
+        describe(&args.file, &restored, option)
     })?;
     Ok(ExitCode::SUCCESS)
 }
@@ -280,7 +280,7 @@ fn key_option(has_passphrase: bool) -> &'static str {
     }
 }
 
-fn withdrawals_in_words(kept: &KeptWithdrawals) -> String {
+fn describe_withdrawals(kept: &KeptWithdrawals) -> String {
     let line = |what: &str, names: &[String]| {
         if names.is_empty() {
             String::new()
@@ -307,7 +307,7 @@ fn withdrawals_in_words(kept: &KeptWithdrawals) -> String {
     text
 }
 
-fn in_words(file: &Path, restored: &Restored, key_option: &str) -> String {
+fn describe(file: &Path, restored: &Restored, key_option: &str) -> String {
     let mut text = format!(
         "{}: {} restored, {} removed, {} unchanged",
         file.display(),
@@ -316,7 +316,7 @@ fn in_words(file: &Path, restored: &Restored, key_option: &str) -> String {
         restored.unchanged
     );
     if let Some(withdrawals) = &restored.withdrawals {
-        text.push_str(&withdrawals_in_words(withdrawals));
+        text.push_str(&describe_withdrawals(withdrawals));
     }
     if !restored.homes.is_empty() {
         let servers = restored.homes.join(", ");
@@ -365,13 +365,13 @@ fn in_words(file: &Path, restored: &Restored, key_option: &str) -> String {
         );
     }
     for name in &restored.secrets_to_set {
-        let _ = write!(text, "\n  troupe secret set {name}{}", purpose_in_words(name));
+        let _ = write!(text, "\n  troupe secret set {name}{}", describe_purpose(name));
     }
     text
 }
 
 /// What a value of a server is for, as a comment. The names of such secrets end with a revision (`.2`) that users never chose.
-fn purpose_in_words(secret: &SecretName) -> String {
+fn describe_purpose(secret: &SecretName) -> String {
     let parts: Vec<&str> = secret.as_str().split('/').collect();
     let ["server", server, kind, key] = parts.as_slice() else {
         return String::new();
@@ -457,7 +457,7 @@ mod tests {
             "secrets_to_set": ["token", "server/shop/scheme/api_key.2", "server/shop/header/X-Team"],
         });
         let restored: Restored = serde_json::from_value(answer).unwrap();
-        let text = in_words(Path::new("a.backup"), &restored, "--key-file");
+        let text = describe(Path::new("a.backup"), &restored, "--key-file");
         let commands: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  ")).collect();
         assert_eq!(
             commands,

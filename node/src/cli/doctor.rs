@@ -97,7 +97,7 @@ pub async fn run(target: &Target, args: DoctorArgs, output: Output) -> Result<Ex
         json!({ "healthy": healthy, "checks": checks }),
         |answer: serde_json::Value| {
             let checks: Vec<Check> = serde_json::from_value(answer["checks"].clone()).unwrap_or_default();
-            in_words(&checks)
+            describe(&checks)
         },
     )?;
     Ok(if healthy {
@@ -107,7 +107,7 @@ pub async fn run(target: &Target, args: DoctorArgs, output: Output) -> Result<Ex
     })
 }
 
-fn in_words(checks: &[Check]) -> String {
+fn describe(checks: &[Check]) -> String {
     let mut table = Table::new(&["check", "verdict", "detail"]);
     for check in checks {
         let verdict = match check.verdict {
@@ -179,8 +179,8 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
         ("port", config.edge.listen, "--listen"),
         ("port for nodes", for_nodes, "--cluster-listen"),
     ];
-    let running = if answers { node.as_ref() } else { None };
-    let mut used = running.into_iter().flat_map(|(_, node)| &node.addresses);
+    let answering = if answers { node.as_ref() } else { None };
+    let mut used = answering.into_iter().flat_map(|(_, node)| &node.addresses);
     checks.extend(ports.map(|(name, listen, flag)| match used.next() {
         Some(address) => Check::new(name, CheckVerdict::Ok, format!("{address}: the running node")),
         None => port(name, listen, flag, answers),

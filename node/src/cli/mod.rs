@@ -312,10 +312,10 @@ pub fn run() -> ExitCode {
 fn wrong_line(error: &clap::Error) -> ExitCode {
     let printed = error.render().to_string();
     if VALUES.iter().any(|(parser, _)| printed.contains(parser)) {
-        let in_words = VALUES
+        let describe = VALUES
             .iter()
             .fold(printed, |line, (parser, valid)| line.replace(parser, valid));
-        eprint!("{in_words}");
+        eprint!("{describe}");
     } else {
         // A closed pipe is no error.
         let _ = error.print();

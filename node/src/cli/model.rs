@@ -80,7 +80,7 @@ async fn list(target: &Target, config: &Config, output: Output) -> Result<ExitCo
     let own = models(config)?.list().map_err(failed)?;
     let folder = own.folder.clone();
     let shelf = shelf_of_node(target, config, output).await.unwrap_or(own);
-    output.show(json!(shelf), |shelf| in_words(shelf, &folder))?;
+    output.show(json!(shelf), |shelf| describe(shelf, &folder))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -112,7 +112,7 @@ pub async fn ask_node(target: &Target) -> Result<ModelShelf, CliError> {
 }
 
 /// The list, and the folder into which this command downloads.
-fn in_words(shelf: ModelShelf, folder: &str) -> String {
+fn describe(shelf: ModelShelf, folder: &str) -> String {
     let mut table = Table::new(&["model", "installed", "size", "licence", "purpose", "publisher"]);
     for model in shelf.models {
         let size = format!("{:.1} MB", model.size_bytes as f64 / MB);

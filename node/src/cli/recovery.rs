@@ -16,7 +16,7 @@ use super::rejoin;
 use crate::tree::{Node, StartError};
 
 /// Interval at which the disk is tested.
-const TRY_EVERY: Duration = Duration::from_secs(1);
+const TRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Size of the test write: enough for a start and some further writes.
 const SPACE_BYTES: usize = 16 * 1024 * 1024;
 /// Minimum lifetime of a process before it restarts, so that a disk that keeps failing causes little load.
@@ -24,7 +24,7 @@ const RESTARTS_APART: Duration = Duration::from_secs(10);
 /// How long a start waits for disk space.
 const START_WAITS: Duration = Duration::from_secs(30);
 /// Timeout for an orderly shutdown.
-const STOP_WITHIN: Duration = Duration::from_secs(15);
+const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Starts a node. If the disk is full, waits for space for some time, so that a service manager does not restart the node
 /// continuously.
@@ -71,7 +71,7 @@ pub fn disk_is_back(node: &Node) -> impl Future<Output = ()> + use<> {
 /// Tests the disk until it accepts writes.
 async fn until_writable(data: &Path) {
     loop {
-        tokio::time::sleep(TRY_EVERY).await;
+        tokio::time::sleep(TRY_INTERVAL).await;
         let data = data.to_owned();
         let tried = blocking(move || files::check_writable(&data, SPACE_BYTES));
         if matches!(tried.await, Ok(Ok(()))) {
@@ -83,7 +83,7 @@ async fn until_writable(data: &Path) {
 /// Stops a node whose store has failed, as orderly as possible.
 pub async fn stop(node: Node) {
     tracing::warn!("the disk accepts writes again: restarting");
-    if tokio::time::timeout(STOP_WITHIN, node.shutdown()).await.is_err() {
+    if tokio::time::timeout(STOP_TIMEOUT, node.shutdown()).await.is_err() {
         tracing::warn!("some components of the node did not stop in time");
     }
 }

@@ -36,7 +36,7 @@ use crate::trial_build;
 
 /// Time to stop the actors, after work was handed over and calls have finished. Service managers kill the process a little later
 /// (`STOP_MARGIN_S` in `service`).
-const STOP_ACTORS_WITHIN: Duration = Duration::from_secs(18);
+const STOP_ACTORS_TIMEOUT: Duration = Duration::from_secs(18);
 
 #[derive(Debug, Default, Args)]
 pub struct UpArgs {
@@ -251,7 +251,7 @@ async fn greet(node: &Node) {
             let code = node.state.access.mint_login_code(&first.principal()).await;
             let link = code.map(|code| login_url(&url, code.expose_secret()));
             let link = link.map_err(|error| error.to_string());
-            println!("{}", first_key_in_words(first, &link, &link_command));
+            println!("{}", describe_first_key(first, &link, &link_command));
         }
         // Other output may be stored, for example in the system journal, where other users could read the key.
         Some(first) => println!(
@@ -263,7 +263,7 @@ async fn greet(node: &Node) {
 }
 
 /// The first administrator key and a login link, for a person at a terminal.
-fn first_key_in_words(first: &FirstStart, link: &Result<String, String>, link_command: &str) -> String {
+fn describe_first_key(first: &FirstStart, link: &Result<String, String>, link_command: &str) -> String {
     let key = format!(
         "\nadministrator key (shown only once): {}\ncommands on this machine read the key from {}",
         first.key.expose_secret(),
@@ -291,7 +291,7 @@ async fn finish(node: Node) -> Result<ExitCode, CliError> {
     let config = &node.state.config;
     let limit = config.cluster.drain_timeout_ms.millis()
         + config.node.shutdown_timeout_ms.millis()
-        + STOP_ACTORS_WITHIN;
+        + STOP_ACTORS_TIMEOUT;
     // On a thread of its own, because all threads of the runtime may wait for the disk.
     let timer = thread::Builder::new().name("stop-timeout".to_owned());
     if let Err(error) = timer.spawn(move || end_process_after(limit)) {

@@ -34,7 +34,7 @@ const DISMISSED_AFTER: Duration = Duration::from_secs(5);
 
 /// A node without a link counts as down after this time: a broken link is replaced sooner.
 const OUT_OF_REACH_AFTER: Duration = Duration::from_millis(500);
-const LOOK_FOR_OTHERS_EVERY: Duration = Duration::from_millis(20);
+const DISCOVERY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The cluster of this node, before its actors start.
 pub struct JoinedCluster {
@@ -266,7 +266,7 @@ async fn no_successor_left(cluster: &ClusterHandle) {
         if successors.is_empty() || reached_at.elapsed() >= OUT_OF_REACH_AFTER {
             return;
         }
-        tokio::time::sleep(LOOK_FOR_OTHERS_EVERY).await;
+        tokio::time::sleep(DISCOVERY_INTERVAL).await;
     }
 }
 
@@ -283,7 +283,7 @@ fn successors(cluster: &ClusterHandle) -> Vec<bool> {
 }
 
 /// Time for another node to become the leader, also after a hand-over that took too long.
-const STEP_DOWN_WITHIN: Duration = Duration::from_secs(3);
+const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Hands over before the node stops: running calls of placed servers finish, other nodes take over its work and, if it is the leader,
 /// the leadership. Bounded; a node that is alone or disconnected just stops.
@@ -316,7 +316,7 @@ async fn hand_over_by(cluster: &ClusterHandle, membership: &Membership, deadline
         }
     }
     let Some(log) = cluster.log() else { return };
-    let deadline = Deadline::within(deadline.remaining().max(STEP_DOWN_WITHIN));
+    let deadline = Deadline::within(deadline.remaining().max(STEP_DOWN_TIMEOUT));
     if let Err(error) = log.step_down(deadline).await {
         tracing::warn!(%error, "no other node has become the leader yet");
     }

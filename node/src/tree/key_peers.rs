@@ -16,7 +16,7 @@ use troupe_secrets::vault::{KeyPeers, VaultKey};
 /// Question and answer are the texts of [`VaultKey::exchange`]. Only members have links, but a holder of the authority's key can
 /// pose as one: members renew their own certificates, so no node knows which one another has.
 const RPC: Rpc<VaultKeys, VaultKeys> = Rpc::new("vault_keys");
-const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Answers the other members, and returns the key that asks them.
 pub fn share(key: VaultKey, cluster: &ClusterHandle) -> VaultKey {
@@ -45,7 +45,7 @@ impl KeyPeers for MemberKeyPeers {
 
     fn exchange(&self, node: NodeId, offered: SecretString) -> BoxFuture<'_, Option<SecretString>> {
         Box::pin(async move {
-            let deadline = Deadline::within(self.0.with_stall(ANSWERED_WITHIN));
+            let deadline = Deadline::within(self.0.with_stall(RESPONSE_TIMEOUT));
             let keys = self.0.ask_node(node, RPC, &VaultKeys(offered), deadline).await;
             keys.ok().map(|keys| keys.0)
         })

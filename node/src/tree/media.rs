@@ -41,10 +41,10 @@ pub fn speech(config: &Config, store: &Store) -> Result<Speech, StartError> {
 }
 
 pub fn vision(config: &Config, store: &Store) -> Result<Vision, StartError> {
-    let eyes = Vision::new(model_folders(config, store.folder()));
+    let screen_reader = Vision::new(model_folders(config, store.folder()));
     let vision = &config.vision;
     let Some(base_url) = vision.url.get() else {
-        return Ok(eyes);
+        return Ok(screen_reader);
     };
     let endpoint = vision::endpoint::EndpointSettings {
         address: EndpointAddress {
@@ -60,7 +60,8 @@ pub fn vision(config: &Config, store: &Store) -> Result<Vision, StartError> {
         model: vision.model.clone(),
         reads: vision.reads,
     };
-    eyes.with_endpoint(endpoint)
+    screen_reader
+        .with_endpoint(endpoint)
         .map_err(|error| StartError::Tree(error.to_string()))
 }
 

@@ -193,8 +193,8 @@ impl Node {
         let drain_within = self.state.config.cluster.drain_timeout_ms.millis();
         cluster::hand_over(&self.state.cluster, drain_within).await;
         // While other nodes can still fetch files from this one.
-        let kept = self.state.guards.kept();
-        kept.wait_for_ends(Deadline::within(LONG_CALLS_WITHIN)).await;
+        let kept = self.state.guards.stored_results();
+        kept.wait_for_ends(Deadline::within(LONG_CALLS_TIMEOUT)).await;
         let deadline = Instant::now() + self.state.config.node.shutdown_timeout_ms.millis();
         self.state.stopping.cancel();
         // Forwarded requests of other nodes count as running requests.
@@ -211,7 +211,7 @@ impl Node {
             );
         }
         if !matches!(
-            tokio::time::timeout(LONG_CALLS_WITHIN, kept.give_up_running()).await,
+            tokio::time::timeout(LONG_CALLS_TIMEOUT, kept.give_up_running()).await,
             Ok(Ok(()))
         ) {
             tracing::warn!("cannot store yet that the running long calls have an unknown outcome");
@@ -221,7 +221,7 @@ impl Node {
 }
 
 /// Timeout for each step of a shutdown that concerns long calls.
-const LONG_CALLS_WITHIN: std::time::Duration = std::time::Duration::from_secs(2);
+const LONG_CALLS_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// The parts that start before the services and stop after them.
 struct BaseServices {

@@ -51,10 +51,10 @@ pub fn build(
             registry: sources.registry.clone(),
             upstreams: sources.upstreams.clone(),
             health: sources.health.clone(),
-            kept: ToolStore::new(store),
+            storage: ToolStore::new(store),
             capacity: config.capacity.limits(),
         }),
-        kept: Some(RouterStorage::new(
+        storage: Some(RouterStorage::new(
             store,
             embedder.kind(),
             share_of(sources.cluster.clone()),

@@ -39,7 +39,7 @@ pub fn intensity(config: &Config) -> RestartIntensity {
 pub fn kept(config: &Config) -> ResultsSettings {
     ResultsSettings {
         calls_per_caller_max: config.upstream.long_calls_per_caller_max.count(),
-        kept_for: config.upstream.long_call_result_age_ms_max.millis(),
+        retention: config.upstream.long_call_result_age_ms_max.millis(),
     }
 }
 

@@ -22,7 +22,7 @@ use troupe_runtime::blocking;
 use troupe_secrets::vault::VaultHandle;
 
 /// Timeout for reading a login from the vault.
-const LOGIN_READ_WITHIN: Duration = Duration::from_secs(10);
+const LOGIN_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub struct RegisteredServers(pub RegistryHandle);
 
@@ -81,7 +81,7 @@ impl ServerSource for RegisteredServers {
         let view = self.0.load();
         let entry = view.entry(name.as_str());
         entry.map_or_else(ConnectOptions::default, |entry| ConnectOptions {
-            kept_files: FilePersistence::All {
+            file_persistence: FilePersistence::All {
                 registered_at: entry.created_at,
             },
             ..ConnectOptions::of(&entry.operation)
@@ -180,7 +180,7 @@ impl SecretSource for StoredSecrets {
 
     fn has_accounts_for(&self, server: &ServerName, transport: &Transport) -> bool {
         self.registry
-            .set_aside()
+            .soft_deleted()
             .version_at_origin(server, Some(transport))
             .is_some()
     }
@@ -196,7 +196,7 @@ impl SecretSource for StoredSecrets {
         })
     }
 
-    fn keep_for_account<'a>(
+    fn store_for_account<'a>(
         &'a self,
         secret: &'a SecretName,
         value: SecretString,
@@ -222,13 +222,13 @@ impl SecretSource for StoredSecrets {
                 return Ok(None);
             }
             let template = SecretTemplate::of_secret(&name);
-            let deadline = Deadline::within(LOGIN_READ_WITHIN);
+            let deadline = Deadline::within(LOGIN_READ_TIMEOUT);
             let read = self.vault.resolve_for(&template, "servers", deadline).await;
             read.map(Some).map_err(|error| failure(&error))
         })
     }
 
-    fn keep_login<'a>(
+    fn store_login<'a>(
         &'a self,
         server: &'a ServerName,
         login: SecretString,

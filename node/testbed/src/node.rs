@@ -16,7 +16,7 @@ const NODE_FILE: &str = "node.json";
 /// In the data folder of the node that founded a cluster: the administrator's key.
 const ADMIN_KEY_FILE: &str = "admin.key";
 /// One request for readiness. A connection that the node accepts and never answers must not use up the whole time.
-const REQUEST_WITHIN: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Short compared with every limit that is measured.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -113,7 +113,7 @@ pub async fn wait_ready(
             return Err(StartError::Ended(status));
         }
         if ready_at.is_none() {
-            let answer = http.get(&url).timeout(REQUEST_WITHIN).send().await;
+            let answer = http.get(&url).timeout(REQUEST_TIMEOUT).send().await;
             ready_at = answer
                 .is_ok_and(|answer| answer.status().is_success())
                 .then(Instant::now);

@@ -60,7 +60,7 @@ pub struct AccessImpact {
 
 impl AccessImpact {
     /// The impact as lines of text.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let mut lines = Vec::new();
         if !self.closed.is_empty() {
             lines.push(format!(

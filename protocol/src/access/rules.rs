@@ -369,7 +369,7 @@ impl NewAccessRule {
     }
 
     /// The rule in one line, for the audit log.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         fn listed<T: ToString>(before: &str, items: &[T], after: &str) -> String {
             let items: Vec<String> = items.iter().map(ToString::to_string).collect();
             if items.is_empty() {

@@ -18,7 +18,7 @@ ulid_id!(
 );
 
 /// The most that the ID of a user whom an administrator created is younger than the user.
-const ID_MADE_WITHIN_MS: u64 = 60_000;
+const ID_TIME_TOLERANCE_MS: u64 = 60_000;
 
 /// Type of a user.
 #[derive(
@@ -84,7 +84,7 @@ impl User {
     /// Whether the ID is derived from an account. It is then a digest, whereas other IDs begin with the creation time.
     pub fn has_id_of_account(&self) -> bool {
         let created_ms = self.created_at.unix_ms().unsigned_abs();
-        self.id.as_ulid().timestamp_ms().abs_diff(created_ms) > ID_MADE_WITHIN_MS
+        self.id.as_ulid().timestamp_ms().abs_diff(created_ms) > ID_TIME_TOLERANCE_MS
     }
 
     /// The IDs of the user's own account and linked accounts.

@@ -112,13 +112,13 @@ impl Address {
             return self.owner_by(placement, None, |node| membership.is_alive(node));
         }
         let up: Vec<NodeId> = membership.eligible().map(|member| member.id).collect();
-        self.owner_in(&up, &membership.kept, membership.format())
+        self.owner_in(&up, &membership.pinned, membership.format())
     }
 
     /// The owner of an address without a placement, from the parts of a membership. A member that keeps a process stays its owner.
-    pub fn owner_in(&self, up: &[NodeId], kept: &PinnedProcesses, format: ClusterFormat) -> Option<NodeId> {
+    pub fn owner_in(&self, up: &[NodeId], pinned: &PinnedProcesses, format: ClusterFormat) -> Option<NodeId> {
         let keeps = |keys: &BTreeSet<String>| self.kind == EntityKind::Upstream && keys.contains(&self.key);
-        let keeper = kept.iter().find(|(_, keys)| keeps(keys)).map(|(node, _)| *node);
+        let keeper = pinned.iter().find(|(_, keys)| keeps(keys)).map(|(node, _)| *node);
         keeper.or_else(|| self.highest(self.key_in(format), up))
     }
 

@@ -168,7 +168,8 @@ pub struct Membership {
     pub drain_when_back: BTreeSet<NodeId>,
     /// Server processes that stay where they run, although another member may be responsible for them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub kept: PinnedProcesses,
+    #[serde(rename = "kept")]
+    pub pinned: PinnedProcesses,
     /// The labels of the members that have any. Stored in records of their own, as are the placements.
     #[serde(skip)]
     pub labels: BTreeMap<NodeId, NodeLabels>,

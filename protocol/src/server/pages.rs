@@ -10,7 +10,7 @@ use super::official::PAGE_SERVERS_MAX;
 use crate::retry::Backoff;
 
 /// Timeout for one page, and the longest pause that a registry can request.
-pub const PAGE_WITHIN: Duration = Duration::from_secs(60);
+pub const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
 const BACKOFF: Backoff = Backoff {
     first: Duration::from_millis(250),
     max: Duration::from_secs(10),
@@ -83,7 +83,7 @@ pub fn retry_pause(
         SILENT_RETRIES_MAX
     };
     let pause = BACKOFF.pause_at_least(requested, retries, chance);
-    (retries < retries_max && pause <= PAGE_WITHIN).then_some(pause)
+    (retries < retries_max && pause <= PAGE_TIMEOUT).then_some(pause)
 }
 
 #[cfg(test)]

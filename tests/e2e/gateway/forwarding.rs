@@ -210,7 +210,6 @@ fn case() -> impl Strategy<Value = Case> {
     parts.prop_map(|(id, method, arguments, params, result, extension)| {
         let named = format!(r#""name":"echo","arguments":{{"given":{arguments}}}"#);
         let params = format!("{named}{params}");
-        let extension = extension;
         Case {
             id,
             method,

@@ -46,7 +46,7 @@ impl LimitAccount {
 
     pub fn take(&self, now: u64, units: u64) -> SpendOutcome {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => purse.take(now, units),
+            HeldSlots::Units(local_quota) => local_quota.take(now, units),
             HeldSlots::Places(places) => places.take(now, units),
             HeldSlots::Debt(_) => SpendOutcome::Empty,
         }
@@ -55,13 +55,13 @@ impl LimitAccount {
     /// Whether so many units could be taken.
     pub fn look(&self, now: u64, units: u64) -> SpendOutcome {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => purse.look(now, units),
+            HeldSlots::Units(local_quota) => local_quota.look(now, units),
             HeldSlots::Places(places) => places.look(now, units),
             HeldSlots::Debt(_) => SpendOutcome::Empty,
         }
     }
 
-    /// Units were spent without a loan.
+    /// Units were spent without a quota lease.
     pub fn owe(&self, units: u64) {
         if let HeldSlots::Debt(debt) = &mut *self.held.lock() {
             debt.add(units);
@@ -78,7 +78,7 @@ impl LimitAccount {
     /// A call that took units did not begin.
     pub fn put_back(&self, taken_at: u64, units: u64) {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => purse.put_back(taken_at, units),
+            HeldSlots::Units(local_quota) => local_quota.put_back(taken_at, units),
             HeldSlots::Places(places) => places.release(units),
             HeldSlots::Debt(_) => {}
         }
@@ -87,7 +87,7 @@ impl LimitAccount {
     /// The request to the owner for this many units.
     pub fn question(&self, now: u64, units: u64) -> OwnerRequest {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => OwnerRequest::Borrow(purse.request(now, units)),
+            HeldSlots::Units(local_quota) => OwnerRequest::Borrow(local_quota.request(now, units)),
             HeldSlots::Places(places) => OwnerRequest::Hold(places.request(now, units)),
             HeldSlots::Debt(debt) => debt.question(),
         }
@@ -96,8 +96,8 @@ impl LimitAccount {
     pub fn answered(&self, asked_at: u64, question: &OwnerRequest, answer: OwnerResponse) {
         let now = now_ms();
         match (&mut *self.held.lock(), question) {
-            (HeldSlots::Units(purse), OwnerRequest::Borrow(request)) => {
-                purse.answered(now, asked_at, request, answer)
+            (HeldSlots::Units(local_quota), OwnerRequest::Borrow(request)) => {
+                local_quota.answered(now, asked_at, request, answer)
             }
             (HeldSlots::Places(places), OwnerRequest::Hold(hold)) => {
                 places.answered(now, asked_at, hold, answer)
@@ -110,7 +110,7 @@ impl LimitAccount {
     pub fn unanswered(&self, again_after_ms: u64) {
         let now = now_ms();
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => purse.unanswered(now, again_after_ms),
+            HeldSlots::Units(local_quota) => local_quota.unanswered(now, again_after_ms),
             HeldSlots::Places(places) => places.unanswered(now, again_after_ms),
             HeldSlots::Debt(_) => {}
         }
@@ -119,14 +119,14 @@ impl LimitAccount {
     /// Returns unused units, because another node needs them.
     pub fn give_back(&self) -> UsageResponse {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => {
+            HeldSlots::Units(local_quota) => {
                 let now = now_ms();
                 if self.asking.try_lock().is_ok() {
-                    purse.give_up(now); // no call waits for the answer
+                    local_quota.give_up(now); // no call waits for the answer
                 }
                 UsageResponse::Loans {
-                    closed: purse.give_back(now),
-                    borrower: purse.borrower(),
+                    closed: local_quota.give_back(now),
+                    borrower: local_quota.borrower(),
                 }
             }
             HeldSlots::Places(places) => UsageResponse::Places(places.give_back()),
@@ -137,7 +137,7 @@ impl LimitAccount {
     /// Makes the next call ask the owner: what is borrowed may be more than a changed limit allows.
     pub fn suspend(&self) {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => purse.suspend(now_ms()),
+            HeldSlots::Units(local_quota) => local_quota.suspend(now_ms()),
             HeldSlots::Places(places) => places.suspend(),
             HeldSlots::Debt(_) => {}
         }
@@ -146,7 +146,7 @@ impl LimitAccount {
     /// Whether the owner has yet to learn what was spent.
     pub fn has_reports(&self) -> bool {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => purse.has_reports(now_ms()),
+            HeldSlots::Units(local_quota) => local_quota.has_reports(now_ms()),
             HeldSlots::Places(_) => false,
             HeldSlots::Debt(debt) => !debt.is_paid(),
         }
@@ -160,7 +160,7 @@ impl LimitAccount {
     /// Whether the count can be removed from memory.
     pub fn is_idle(&self) -> bool {
         match &mut *self.held.lock() {
-            HeldSlots::Units(purse) => purse.is_idle(now_ms()),
+            HeldSlots::Units(local_quota) => local_quota.is_idle(now_ms()),
             HeldSlots::Places(places) => places.is_idle(now_ms()),
             HeldSlots::Debt(debt) => debt.is_paid(),
         }

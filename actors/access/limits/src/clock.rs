@@ -1,4 +1,4 @@
-//! The clock by which loans are counted: it never goes back, is never set, and runs on while the machine is suspended.
+//! The clock by which quota leases are counted: it never goes back, is never set, and runs on while the machine is suspended.
 
 #[cfg(target_os = "linux")]
 pub(super) fn now_ms() -> u64 {
@@ -10,7 +10,7 @@ pub(super) fn now_ms() -> u64 {
     u64::try_from(ms).unwrap_or(0)
 }
 
-/// Here the clock stands still in suspend: a machine that wakes up may spend the rest of its loans once more.
+/// Here the clock stands still in suspend: a machine that wakes up may spend the rest of its quota leases once more.
 #[cfg(not(target_os = "linux"))]
 pub(super) fn now_ms() -> u64 {
     static BASE: std::sync::LazyLock<std::time::Instant> = std::sync::LazyLock::new(std::time::Instant::now);

@@ -22,11 +22,11 @@ use crate::storage::{LimitTrees, RecordAge, RecordAges, wall_age_ms};
 use crate::wire::{OwnerResponse, UsageRequest, UsageResponse};
 
 /// How long the owner of a count may take to answer. Beyond this, the limit counts as unavailable.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Pause before an owner that did not respond is asked again.
 const ASK_AGAIN_AFTER_MS: u64 = 500;
 /// How long other nodes may take to answer the owner.
-const TOLD_WITHIN: Duration = Duration::from_millis(250);
+const NOTIFY_TIMEOUT: Duration = Duration::from_millis(250);
 /// By how much a record may be older by the wall clock than this node knows, before other nodes are asked.
 const AGE_DOUBT_MS: u64 = 5_000;
 /// The most reports that are under way at once.
@@ -82,7 +82,7 @@ impl LimitsContext {
         let asked_at = now_ms();
         let question = account.question(asked_at, units);
         let address = Address::new(EntityKind::Limit, account.key.as_str());
-        let deadline = Deadline::within(self.cluster.with_failover(ANSWERED_WITHIN));
+        let deadline = Deadline::within(self.cluster.with_failover(RESPONSE_TIMEOUT));
         match self.cluster.ask(&address, &question, deadline).await {
             Ok(answer) => {
                 account.answered(asked_at, &question, answer);
@@ -105,11 +105,11 @@ impl LimitsContext {
             RecordAge::AtLeast(ms) => Some(ms),
             RecordAge::Unknown => None,
         };
-        let inquiry = UsageRequest::Age {
+        let request = UsageRequest::Age {
             key: key.to_owned(),
             revision: record.revision,
         };
-        let (told, _) = self.inquire(self.others(), &inquiry, deadline).await;
+        let (told, _) = self.inquire(self.others(), &request, deadline).await;
         let ages = told.into_iter().filter_map(|told| match told {
             UsageResponse::Age { ms } => Some(ms),
             _ => None,
@@ -121,22 +121,22 @@ impl LimitsContext {
     pub async fn inquire(
         &self,
         nodes: Vec<NodeId>,
-        inquiry: &UsageRequest,
+        request: &UsageRequest,
         deadline: Deadline,
     ) -> (Vec<UsageResponse>, bool) {
-        let deadline = deadline.earlier(Deadline::within(self.cluster.with_stall(TOLD_WITHIN)));
+        let deadline = deadline.earlier(Deadline::within(self.cluster.with_stall(NOTIFY_TIMEOUT)));
         let asked = nodes.len();
         let told = nodes
             .into_iter()
-            .map(|node| self.cluster.ask_node(node, RPC, inquiry, deadline));
+            .map(|node| self.cluster.ask_node(node, RPC, request, deadline));
         let told: Vec<UsageResponse> = join_all(told).await.into_iter().filter_map(Result::ok).collect();
         let is_complete = told.len() == asked;
         (told, is_complete)
     }
 
     /// Answers the owner of a count.
-    pub fn tell(&self, inquiry: UsageRequest) -> UsageResponse {
-        match inquiry {
+    pub fn tell(&self, request: UsageRequest) -> UsageResponse {
+        match request {
             UsageRequest::GiveBack { key } => {
                 let account = self.rules.load().account(&key);
                 account.map_or(UsageResponse::Nothing, |account| account.give_back())

@@ -3,12 +3,12 @@
 //! # Why the limit is never exceeded
 //! The owner lends units; a node spends them in memory and reports later when it did. At any time
 //! `spent + lent <= limit`, where *spent* are the units reported as spent within the last period, and *lent* those of all
-//! loans that have not been reported. A loan without a report counts as spent at its end, so it is forgotten one period
-//! after that. Take any period of time, and the last loan from which something was spent within it: when it was granted,
+//! quota leases that have not been reported. A quota lease without a report counts as spent at its end, so it is forgotten one period
+//! after that. Take any period of time, and the last quota lease from which something was spent within it: when it was granted,
 //! everything else spent within the period was in one of the two sums.
 //!
 //! Clocks are never compared. A report says how long ago units were spent; delays on the way make them count longer, never
-//! shorter. A borrower counts the end of a loan from when it asked, the owner from when it answered.
+//! shorter. A borrower counts the end of a quota lease from when it asked, the owner from when it answered.
 
 use std::collections::BTreeMap;
 
@@ -20,20 +20,20 @@ use super::wire::{Borrower, ClosedLease, LeaseRequest, OwnerResponse, SpendReque
 
 /// Into how many parts a period is divided: units spent within one part expire together.
 pub(super) const TICKS: u64 = 100;
-/// A loan is what the borrower expects to spend soon, up to this part of what is free.
+/// A quota lease is what the borrower expects to spend soon, up to this part of what is free.
 const PORTION: u64 = 8;
-/// But it is not less than this part of the limit, so that few loans have to be written down.
+/// But it is not less than this part of the limit, so that few quota leases have to be written down.
 const PORTION_MIN: u64 = 64;
-/// Longest and shortest loan.
-const LOAN_MS_MAX: u64 = 60 * 60 * 1_000;
-const LOAN_MS_MIN: u64 = 250;
-/// By which part of its length a loan is counted longer, because clocks run at different speeds.
+/// Longest and shortest quota lease.
+const LEASE_MS_MAX: u64 = 60 * 60 * 1_000;
+const LEASE_MS_MIN: u64 = 250;
+/// By which part of its length a quota lease is counted longer, because clocks run at different speeds.
 const DRIFT: u64 = 128;
 
 /// Up to this limit, unused units are recalled for every call that needs one.
 const RECALLED_ALWAYS_MAX: u64 = 100;
 
-/// Loans for shorter periods are not written down.
+/// Quota leases for shorter periods are not written down.
 const RECORDED_FROM_MS: u64 = 60_000;
 /// Above every limit, and low enough that sums do not overflow.
 const COUNTED_UNITS_MAX: u64 = u64::MAX / 4;
@@ -77,7 +77,7 @@ impl QuotaTerms {
 
     /// The longest time for which units may count that an earlier owner has lent.
     pub fn forgotten_after_ms(self) -> u64 {
-        self.counted_ms(self.loan_ms(self.units_max))
+        self.counted_ms(self.lease_ms(self.units_max))
     }
 
     /// Whether a call is refused only if no node has an unused unit. For larger limits, that would cost too many messages.
@@ -85,19 +85,19 @@ impl QuotaTerms {
         self.units_max <= RECALLED_ALWAYS_MAX
     }
 
-    /// How long a loan lasts when this much is free.
-    fn loan_ms(self, free: u64) -> u64 {
+    /// How long a quota lease lasts when this much is free.
+    fn lease_ms(self, free: u64) -> u64 {
         let ms = if free > self.units_max / 2 {
             self.period_ms
         } else {
             self.period_ms / 4
         };
-        ms.clamp(LOAN_MS_MIN, LOAN_MS_MAX)
+        ms.clamp(LEASE_MS_MIN, LEASE_MS_MAX)
     }
 
-    /// How long a loan counts without a report.
-    fn counted_ms(self, loan_ms: u64) -> u64 {
-        loan_ms + loan_ms / DRIFT + 1 + self.period_ms
+    /// How long a quota lease counts without a report.
+    fn counted_ms(self, lease_ms: u64) -> u64 {
+        lease_ms + lease_ms / DRIFT + 1 + self.period_ms
     }
 }
 
@@ -107,14 +107,14 @@ pub(super) struct QuotaLedger {
     pub terms: QuotaTerms,
     /// Spent units by when they no longer count.
     spent: BTreeMap<u64, u64>,
-    loans: BTreeMap<(Borrower, u64), GrantedLease>,
+    leases: BTreeMap<(Borrower, u64), GrantedLease>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct GrantedLease {
     units: u64,
     lasts_ms: u64,
-    /// When the loan no longer counts without a report.
+    /// When the quota lease no longer counts without a report.
     forgotten_at: u64,
 }
 
@@ -123,11 +123,11 @@ impl QuotaLedger {
         Self {
             terms,
             spent: BTreeMap::new(),
-            loans: BTreeMap::new(),
+            leases: BTreeMap::new(),
         }
     }
 
-    /// A ledger whose earlier loans are unknown: nothing is free before the last unknown unit has expired.
+    /// A ledger whose earlier quota leases are unknown: nothing is free before the last unknown unit has expired.
     pub fn all_spent_until(terms: QuotaTerms, until: u64, now: u64) -> Self {
         let mut ledger = Self::new(terms);
         if until > now {
@@ -140,11 +140,11 @@ impl QuotaLedger {
     pub fn borrow(&mut self, now: u64, request: &LeaseRequest) -> OwnerResponse {
         self.close(now, request.borrower, &request.closed);
         let id = (request.borrower, request.number);
-        if let Some(loan) = self.loans.get(&id) {
+        if let Some(lease) = self.leases.get(&id) {
             // Asked twice: the borrower counts from when it asked first.
             return OwnerResponse::Lent {
-                units: loan.units,
-                lasts_ms: loan.lasts_ms,
+                units: lease.units,
+                lasts_ms: lease.lasts_ms,
             };
         }
         let free = self.free();
@@ -155,24 +155,24 @@ impl QuotaLedger {
         let portion = (free / PORTION).min(request.expected);
         let portion = portion.max(self.terms.units_max / PORTION_MIN);
         let units = portion.max(request.units).min(free);
-        let lasts_ms = self.terms.loan_ms(free);
-        let loan = GrantedLease {
+        let lasts_ms = self.terms.lease_ms(free);
+        let lease = GrantedLease {
             units,
             lasts_ms,
             forgotten_at: now + self.terms.counted_ms(lasts_ms),
         };
-        self.loans.insert(id, loan);
+        self.leases.insert(id, lease);
         OwnerResponse::Lent { units, lasts_ms }
     }
 
-    /// Replaces loans by what was spent of them.
+    /// Replaces quota leases by what was spent of them.
     pub fn close(&mut self, now: u64, borrower: Borrower, closed: &[ClosedLease]) {
         self.forget(now);
         for report in closed {
-            let Some(loan) = self.loans.remove(&(borrower, report.number)) else {
+            let Some(lease) = self.leases.remove(&(borrower, report.number)) else {
                 continue; // reported before
             };
-            let mut left = loan.units;
+            let mut left = lease.units;
             for spent in &report.spent {
                 let units = spent.units.min(left);
                 left -= units;
@@ -185,12 +185,12 @@ impl QuotaLedger {
         }
     }
 
-    /// Counts units that were spent without a loan, also beyond the limit. An empty loan keeps the number of the borrower's
+    /// Counts units that were spent without a quota lease, also beyond the limit. An empty quota lease keeps the number of the borrower's
     /// last report, so that a repeated report counts once.
     pub fn spend(&mut self, now: u64, spend: &SpendRequest) {
         self.forget(now);
         let SpendRequest { borrower, number, .. } = *spend;
-        let mut later = self.loans.range((borrower, number)..=(borrower, u64::MAX));
+        let mut later = self.leases.range((borrower, number)..=(borrower, u64::MAX));
         if later.next().is_some() {
             return;
         }
@@ -198,18 +198,18 @@ impl QuotaLedger {
         let until = (now + self.terms.period_ms + 1).next_multiple_of(tick_ms);
         let units = spend.units.min(COUNTED_UNITS_MAX.saturating_sub(self.counted()));
         *self.spent.entry(until).or_default() += units;
-        self.loans.retain(|(other, _), _| *other != borrower);
+        self.leases.retain(|(other, _), _| *other != borrower);
         let receipt = GrantedLease {
             units: 0,
             lasts_ms: 0,
             forgotten_at: until,
         };
-        self.loans.insert((borrower, number), receipt);
+        self.leases.insert((borrower, number), receipt);
     }
 
     fn forget(&mut self, now: u64) {
         self.spent = self.spent.split_off(&(now + 1));
-        self.loans.retain(|_, loan| loan.forgotten_at > now);
+        self.leases.retain(|_, lease| lease.forgotten_at > now);
     }
 
     /// The units that are spent or lent, and when more is free than now.
@@ -222,7 +222,7 @@ impl QuotaLedger {
     }
 
     fn counted(&self) -> u64 {
-        let lent: u64 = self.loans.values().map(|loan| loan.units).sum();
+        let lent: u64 = self.leases.values().map(|lease| lease.units).sum();
         self.spent.values().sum::<u64>() + lent
     }
 
@@ -235,12 +235,15 @@ impl QuotaLedger {
         if units > self.terms.units_max {
             return u64::MAX;
         }
-        let loans = self.loans.values().map(|loan| (loan.forgotten_at, loan.units));
+        let leases = self
+            .leases
+            .values()
+            .map(|lease| (lease.forgotten_at, lease.units));
         let mut ends: Vec<(u64, u64)> = self
             .spent
             .iter()
             .map(|(at, units)| (*at, *units))
-            .chain(loans)
+            .chain(leases)
             .collect();
         ends.sort_unstable();
         let counted: u64 = ends.iter().map(|(_, units)| units).sum();
@@ -257,7 +260,7 @@ impl QuotaLedger {
 
     /// The nodes that may have something left to give back, or to report.
     pub fn borrowers(&self) -> Vec<NodeId> {
-        let mut nodes: Vec<NodeId> = self.loans.keys().map(|(borrower, _)| borrower.node).collect();
+        let mut nodes: Vec<NodeId> = self.leases.keys().map(|(borrower, _)| borrower.node).collect();
         nodes.dedup(); // borrowers are ordered by node
         nodes
     }
@@ -272,12 +275,12 @@ impl QuotaLedger {
     /// The record for the next owner.
     pub fn record(&self, now: u64, revision: u64, at: Timestamp) -> LedgerRecord {
         let left = |until: u64| until.saturating_sub(now);
-        let loans = self.loans.iter().map(|((borrower, number), loan)| LeaseRecord {
+        let leases = self.leases.iter().map(|((borrower, number), lease)| LeaseRecord {
             borrower: *borrower,
             number: *number,
-            units: loan.units,
-            lasts_ms: loan.lasts_ms,
-            left_ms: left(loan.forgotten_at),
+            units: lease.units,
+            lasts_ms: lease.lasts_ms,
+            left_ms: left(lease.forgotten_at),
         });
         LedgerRecord {
             revision,
@@ -289,7 +292,7 @@ impl QuotaLedger {
                 .iter()
                 .map(|(until, units)| (left(*until), *units))
                 .collect(),
-            loans: loans.collect(),
+            leases: leases.collect(),
         }
     }
 
@@ -304,13 +307,13 @@ impl QuotaLedger {
                 *ledger.spent.entry(now + left_ms - age_ms).or_default() += units;
             }
         }
-        for loan in record.loans.iter().filter(|loan| loan.left_ms > age_ms) {
+        for lease in record.leases.iter().filter(|lease| lease.left_ms > age_ms) {
             let kept = GrantedLease {
-                units: loan.units,
-                lasts_ms: loan.lasts_ms,
-                forgotten_at: now + loan.left_ms - age_ms,
+                units: lease.units,
+                lasts_ms: lease.lasts_ms,
+                forgotten_at: now + lease.left_ms - age_ms,
             };
-            ledger.loans.insert((loan.borrower, loan.number), kept);
+            ledger.leases.insert((lease.borrower, lease.number), kept);
         }
         ledger
     }
@@ -318,7 +321,7 @@ impl QuotaLedger {
     /// Whether nothing counts any more.
     pub fn is_over(&self, now: u64) -> bool {
         self.spent.keys().all(|until| *until <= now)
-            && self.loans.values().all(|loan| loan.forgotten_at <= now)
+            && self.leases.values().all(|lease| lease.forgotten_at <= now)
     }
 }
 
@@ -335,7 +338,8 @@ pub struct LedgerRecord {
     pub unit: Option<QuotaUnit>,
     /// For how much longer how many spent units count.
     pub spent: Vec<(u64, u64)>,
-    pub loans: Vec<LeaseRecord>,
+    #[serde(rename = "loans")]
+    pub leases: Vec<LeaseRecord>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -351,7 +355,7 @@ impl LedgerRecord {
     /// Units that are still spent or lent, so long after the record was written.
     pub fn counted(&self, age_ms: u64) -> u64 {
         let spent = self.spent.iter().copied();
-        let lent = self.loans.iter().map(|loan| (loan.left_ms, loan.units));
+        let lent = self.leases.iter().map(|lease| (lease.left_ms, lease.units));
         let counted = spent.chain(lent).filter(|(left_ms, _)| *left_ms > age_ms);
         counted.map(|(_, units)| units).sum()
     }
@@ -360,7 +364,7 @@ impl LedgerRecord {
     pub fn counts_for_ms(&self) -> u64 {
         let spent = self.spent.iter().map(|(left_ms, _)| *left_ms);
         spent
-            .chain(self.loans.iter().map(|loan| loan.left_ms))
+            .chain(self.leases.iter().map(|lease| lease.left_ms))
             .max()
             .unwrap_or(0)
     }
@@ -403,12 +407,12 @@ mod tests {
     #[test]
     fn loans_become_smaller_and_never_exceed_the_limit() {
         let mut ledger = QuotaLedger::new(TERMS);
-        let loans: Vec<u64> = (0..100)
+        let leases: Vec<u64> = (0..100)
             .map(|number| lent(ledger.borrow(0, &borrow(1, number, 1, Vec::new()))))
             .collect();
-        assert_eq!(loans[0], 125);
-        assert!(loans.is_sorted_by(|one, next| one >= next), "{loans:?}");
-        assert_eq!(loans.iter().sum::<u64>(), 1_000);
+        assert_eq!(leases[0], 125);
+        assert!(leases.is_sorted_by(|one, next| one >= next), "{leases:?}");
+        assert_eq!(leases.iter().sum::<u64>(), 1_000);
     }
 
     #[test]

@@ -16,7 +16,7 @@
 //! - `usage`: how much of each limit is in use, for administrators and for each caller
 //! - `storage`: the records; `context`: what all of these have in common; `clock`
 //!
-//! State: limits and loans are replicated (trees `limits`, `limit_loans`). Loans for a second and places for running calls
+//! State: limits and quota leases are replicated (trees `limits`, `limit_leases`). Quota leases for a second and places for running calls
 //! are in memory at their owner.
 
 mod account;
@@ -75,15 +75,15 @@ pub const LIMITS_MAX: usize = 1_000;
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 /// Interval of reports to the owners about running calls.
 const TICK: Duration = Duration::from_secs(3);
-/// After how many ticks unused counts are forgotten, and loans that are over are reported.
+/// After how many ticks unused counts are forgotten, and quota leases that are over are reported.
 const TICKS_TO_FORGET: u32 = 20;
 /// The most expired records that are removed at once.
 const REMOVED_AT_ONCE_MAX: usize = 256;
-const REMOVED_WITHIN: Duration = Duration::from_secs(5);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most counts that are reported at such a tick.
 const REPORTED_PER_TICK_MAX: usize = 1_024;
 /// How long a node that stops may take to give back what it has borrowed.
-const GIVEN_BACK_WITHIN: Duration = Duration::from_secs(1);
+const RETURN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) {
@@ -169,7 +169,7 @@ impl Actor for LimitsActor {
         rules.suspend();
         let mut accounts = rules.unreported();
         accounts.extend(rules.places_in_use());
-        let _ = tokio::time::timeout(GIVEN_BACK_WITHIN, self.context.report(accounts)).await;
+        let _ = tokio::time::timeout(RETURN_TIMEOUT, self.context.report(accounts)).await;
     }
 
     fn snapshot(&self) -> serde_json::Value {
@@ -220,7 +220,7 @@ impl LimitsActor {
             unreported.truncate(REPORTED_PER_TICK_MAX);
             ctx.spawn("report and remove old loans", async move {
                 context.report(unreported).await;
-                if let Err(error) = remove_old_loans(&context).await {
+                if let Err(error) = remove_old_leases(&context).await {
                     tracing::debug!(%error, "cannot delete expired reservations yet");
                 }
             });
@@ -229,25 +229,25 @@ impl LimitsActor {
 }
 
 /// Removes expired records. The owner of a count removes its record.
-async fn remove_old_loans(context: &LimitsContext) -> Result<(), troupe_store::WriteError> {
+async fn remove_old_leases(context: &LimitsContext) -> Result<(), troupe_store::WriteError> {
     let is_own = |(key, _): &(String, u64)| {
         let address = Address::new(EntityKind::Limit, key.as_str());
         matches!(context.cluster.locate(&address), ActorLocation::Here(_))
     };
-    let loans = &context.trees.loans;
+    let leases = &context.trees.leases;
     let over = context.ages.over().into_iter().filter(is_own);
     for (key, revision) in over.take(REMOVED_AT_ONCE_MAX) {
-        let record = loans.get_versioned(&key)?;
+        let record = leases.get_versioned(&key)?;
         let Some(record) = record.filter(|record| record.value.revision == revision) else {
             continue; // changed meanwhile
         };
-        let deadline = Deadline::within(REMOVED_WITHIN);
+        let deadline = Deadline::within(REMOVAL_TIMEOUT);
         if context.age_ms(&key, &record.value, deadline).await < record.value.counts_for_ms() {
             continue; // over only by the wall clock of this node
         }
         let mut batch = RecordBatch::default();
-        loans.guard_into(&mut batch, &key, Some(record.version));
-        loans.remove_into(&mut batch, &key);
+        leases.guard_into(&mut batch, &key, Some(record.version));
+        leases.remove_into(&mut batch, &key);
         context.trees.store.write_records(batch, deadline).await?;
     }
     Ok(())

@@ -7,13 +7,13 @@ use super::identity::BorrowerIdentity;
 use super::ledger::TICKS;
 use super::wire::{Borrower, ClosedLease, LeaseRequest, OwnerResponse, SpentUnits};
 
-/// A new loan is asked for when less than this part of the last one is left.
+/// A new quota lease is asked for when less than this part of the last one is left.
 const REFILL_BELOW: u64 = 4;
-/// A loan should last for about this part of the period, in milliseconds within these bounds: what a failed node has
+/// A quota lease should last for about this part of the period, in milliseconds within these bounds: what a failed node has
 /// borrowed is lost for a while.
-const LOAN_PART: u64 = 30;
-const LOAN_MS_MIN: u64 = 100;
-const LOAN_MS_MAX: u64 = 2_000;
+const LEASE_PART: u64 = 30;
+const LEASE_MS_MIN: u64 = 100;
+const LEASE_MS_MAX: u64 = 2_000;
 /// For how long a refusal is believed at most, as part of the period, and in milliseconds: others may give something back.
 const REFUSED_PART: u64 = 60;
 const REFUSED_MS_MIN: u64 = 50;
@@ -38,14 +38,14 @@ pub(super) enum SpendOutcome {
 pub(super) struct LocalQuota {
     identity: BorrowerIdentity,
     period_ms: u64,
-    /// Open loans, oldest first.
-    loans: VecDeque<QuotaLease>,
-    /// Closed loans that the owner may not know to be closed.
+    /// Open quota leases, oldest first.
+    leases: VecDeque<QuotaLease>,
+    /// Closed quota leases that the owner may not know to be closed.
     closed: Vec<QuotaLease>,
-    /// The loan that was asked for and not answered.
+    /// The quota lease that was asked for and not answered.
     asked: Option<u64>,
     last_units: u64,
-    /// When a loan was last asked for, and what was spent since.
+    /// When a quota lease was last asked for, and what was spent since.
     asked_at: u64,
     spent: u64,
     /// Until when a refusal is believed, and when the owner expects free units.
@@ -68,7 +68,7 @@ impl LocalQuota {
         Self {
             identity,
             period_ms,
-            loans: VecDeque::new(),
+            leases: VecDeque::new(),
             closed: Vec::new(),
             asked: None,
             last_units: 0,
@@ -99,7 +99,7 @@ impl LocalQuota {
     }
 
     fn left(&self) -> u64 {
-        self.loans.iter().map(|loan| loan.left).sum()
+        self.leases.iter().map(|lease| lease.left).sum()
     }
 
     /// Spends units, all or none.
@@ -111,19 +111,19 @@ impl LocalQuota {
         self.spent += units;
         let tick_ms = (self.period_ms / TICKS).max(1);
         let mut missing = units;
-        for loan in &mut self.loans {
-            let taken = missing.min(loan.left);
+        for lease in &mut self.leases {
+            let taken = missing.min(lease.left);
             if taken == 0 {
                 continue;
             }
-            loan.left -= taken;
+            lease.left -= taken;
             missing -= taken;
-            match loan.spent.last_mut() {
+            match lease.spent.last_mut() {
                 Some((last, spent)) if now / tick_ms == *last / tick_ms => {
                     *last = now;
                     *spent += taken;
                 }
-                _ => loan.spent.push((now, taken)),
+                _ => lease.spent.push((now, taken)),
             }
         }
         let is_refused = self.refused.is_some_and(|(until, _)| now < until);
@@ -135,21 +135,21 @@ impl LocalQuota {
         }
     }
 
-    /// Puts back units that were taken at this time and not used. A loan that was closed meanwhile keeps them.
+    /// Puts back units that were taken at this time and not used. A quota lease that was closed meanwhile keeps them.
     pub fn put_back(&mut self, taken_at: u64, units: u64) {
         let mut missing = units;
-        for loan in self.loans.iter_mut().rev() {
-            let since = loan.spent.iter_mut().rev().take_while(|(at, _)| *at >= taken_at);
+        for lease in self.leases.iter_mut().rev() {
+            let since = lease.spent.iter_mut().rev().take_while(|(at, _)| *at >= taken_at);
             for (_, spent) in since {
                 let back = missing.min(*spent);
                 *spent -= back;
-                loan.left += back;
+                lease.left += back;
                 missing -= back;
             }
         }
     }
 
-    /// The request to the owner for at least this many units; with zero, only a report on loans.
+    /// The request to the owner for at least this many units; with zero, only a report on quota leases.
     pub fn request(&mut self, now: u64, units: u64) -> LeaseRequest {
         self.close_ended(now);
         if self.left() < units {
@@ -157,7 +157,7 @@ impl LocalQuota {
             self.close_all();
         }
         self.give_up(now);
-        let soon_ms = (self.period_ms / LOAN_PART).clamp(LOAN_MS_MIN, LOAN_MS_MAX);
+        let soon_ms = (self.period_ms / LEASE_PART).clamp(LEASE_MS_MIN, LEASE_MS_MAX);
         let passed_ms = now.saturating_sub(self.asked_at).max(1);
         let expected = self.spent.saturating_mul(soon_ms) / passed_ms;
         self.asked_at = now;
@@ -191,14 +191,14 @@ impl LocalQuota {
         self.asked = None;
         if answer != OwnerResponse::UnknownLimit {
             self.closed
-                .retain(|loan| !request.closed.iter().any(|known| known.number == loan.number));
+                .retain(|lease| !request.closed.iter().any(|known| known.number == lease.number));
         }
         match answer {
             _ if request.units == 0 => {}
             OwnerResponse::Lent { units, lasts_ms } => {
                 self.refused = None;
                 self.last_units = units;
-                self.loans.push_back(QuotaLease {
+                self.leases.push_back(QuotaLease {
                     number: request.number,
                     left: units,
                     until: asked_at + lasts_ms,
@@ -228,7 +228,7 @@ impl LocalQuota {
         self.refused = Some((until, now.saturating_add(retry_after_ms)));
     }
 
-    /// Closes all loans, because another node needs the unspent units.
+    /// Closes all quota leases, because another node needs the unspent units.
     pub fn give_back(&mut self, now: u64) -> Vec<ClosedLease> {
         self.close_all();
         self.reports(now)
@@ -241,7 +241,7 @@ impl LocalQuota {
         self.refused = None;
     }
 
-    /// Whether the owner counts loans from which nothing more will be spent.
+    /// Whether the owner counts quota leases from which nothing more will be spent.
     pub fn has_reports(&mut self, now: u64) -> bool {
         !self.reports(now).is_empty()
     }
@@ -250,33 +250,33 @@ impl LocalQuota {
     pub fn is_idle(&mut self, now: u64) -> bool {
         self.give_up(now);
         self.close_ended(now);
-        // What was never reported is counted as spent at the end of its loan.
-        let is_forgotten = |loan: &QuotaLease| loan.until + 2 * self.period_ms < now;
-        self.loans.is_empty() && self.closed.iter().all(is_forgotten)
+        // What was never reported is counted as spent at the end of its quota lease.
+        let is_forgotten = |lease: &QuotaLease| lease.until + 2 * self.period_ms < now;
+        self.leases.is_empty() && self.closed.iter().all(is_forgotten)
     }
 
     fn close_ended(&mut self, now: u64) {
-        while let Some(index) = self.loans.iter().position(|loan| loan.until <= now) {
-            self.closed.extend(self.loans.remove(index));
+        while let Some(index) = self.leases.iter().position(|lease| lease.until <= now) {
+            self.closed.extend(self.leases.remove(index));
         }
     }
 
     fn close_all(&mut self) {
-        self.closed.extend(self.loans.drain(..));
+        self.closed.extend(self.leases.drain(..));
     }
 
     fn reports(&mut self, now: u64) -> Vec<ClosedLease> {
         self.close_ended(now);
-        // A used-up loan is closed as well.
-        while let Some(index) = self.loans.iter().position(|loan| loan.left == 0) {
-            self.closed.extend(self.loans.remove(index));
+        // A used-up quota lease is closed as well.
+        while let Some(index) = self.leases.iter().position(|lease| lease.left == 0) {
+            self.closed.extend(self.leases.remove(index));
         }
         // After so long the owner has forgotten them.
         let period_ms = self.period_ms;
-        self.closed.retain(|loan| loan.until + 2 * period_ms >= now);
-        let report = |loan: &QuotaLease| ClosedLease {
-            number: loan.number,
-            spent: loan
+        self.closed.retain(|lease| lease.until + 2 * period_ms >= now);
+        let report = |lease: &QuotaLease| ClosedLease {
+            number: lease.number,
+            spent: lease
                 .spent
                 .iter()
                 .filter(|(_, units)| *units > 0)

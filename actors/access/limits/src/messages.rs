@@ -19,13 +19,13 @@ pub enum LimitsMessage {
     CatchUp,
     /// As `CatchUp`, with a reply when that is done.
     Refresh { reply: Reply<()> },
-    /// A loan of this node is nearly used up.
+    /// A quota lease of this node is nearly used up.
     Refill(BorrowedCount),
     /// Report the number of running calls to the owners, and remove unused counts.
     Tick(Tick),
 }
 
-/// A count that needs another loan.
+/// A count that needs another quota lease.
 pub struct BorrowedCount(pub(super) Arc<LimitAccount>);
 
 /// Reads and applies limits. Cheap to clone.
@@ -59,7 +59,7 @@ impl LimitsHandle {
         let _ = apply_here(&self.mailbox, |reply| LimitsMessage::Refresh { reply }).await;
     }
 
-    /// Requests another loan, without delaying calls.
+    /// Requests another quota lease, without delaying calls.
     pub(super) fn refill(&self, account: &Arc<LimitAccount>) {
         // If the actor has no time, the next call that needs more asks by itself.
         let _ = self

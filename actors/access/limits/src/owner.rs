@@ -33,7 +33,7 @@ const RECALL_MS_MAX: u64 = 5_000;
 /// A count as its owner has it.
 #[derive(Default)]
 pub(super) struct OwnedCount {
-    kept: CountState,
+    state: CountState,
     recalled_at: u64,
 }
 
@@ -53,7 +53,7 @@ enum CountState {
 
 impl OwnedCount {
     pub fn is_idle(&self, now: u64) -> bool {
-        match &self.kept {
+        match &self.state {
             CountState::Unknown => true,
             CountState::Recorded { ledger, .. } | CountState::InMemory(ledger) => ledger.is_over(now),
             CountState::Places(places) => places.is_empty(now),
@@ -116,7 +116,7 @@ impl CountOwner<'_> {
         let mut attempts = 1;
         loop {
             // `count.kept` changes only after the write, because the request may be cancelled at any moment.
-            let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
+            let (mut ledger, version) = self.recorded(&count.state, terms).await?;
             ledger.terms = terms; // the limit may have been raised
             let mut answer = ledger.borrow(now_ms(), request);
             if is_short(answer, request.units) && may_recall(&mut count.recalled_at, terms.period_ms) {
@@ -134,7 +134,7 @@ impl CountOwner<'_> {
                 match self.write(&ledger, version).await {
                     Ok(version) => Some(version),
                     Err(error) => {
-                        count.kept = CountState::Unknown;
+                        count.state = CountState::Unknown;
                         if matches!(error, WriteError::Conflict(_)) && attempts < ATTEMPTS_MAX {
                             attempts += 1;
                             continue;
@@ -143,7 +143,7 @@ impl CountOwner<'_> {
                     }
                 }
             };
-            count.kept = CountState::Recorded { ledger, version };
+            count.state = CountState::Recorded { ledger, version };
             return Ok(answer);
         }
     }
@@ -156,21 +156,21 @@ impl CountOwner<'_> {
         spend: &SpendRequest,
     ) -> Result<OwnerResponse, WriteError> {
         // The count is unknown until the write has ended, because the request may be cancelled at any moment.
-        let (mut ledger, version) = self.recorded(&std::mem::take(&mut count.kept), terms).await?;
+        let (mut ledger, version) = self.recorded(&std::mem::take(&mut count.state), terms).await?;
         ledger.terms = terms;
         ledger.spend(now_ms(), spend);
         let version = Some(self.write(&ledger, version).await?);
         let answer = ledger.renewal(now_ms());
-        count.kept = CountState::Recorded { ledger, version };
+        count.state = CountState::Recorded { ledger, version };
         Ok(answer)
     }
 
     async fn lend(&self, count: &mut OwnedCount, terms: QuotaTerms, request: &LeaseRequest) -> OwnerResponse {
-        if !matches!(&count.kept, CountState::InMemory(ledger) if ledger.terms.continues(terms)) {
-            count.kept = CountState::InMemory(self.unknown(terms));
+        if !matches!(&count.state, CountState::InMemory(ledger) if ledger.terms.continues(terms)) {
+            count.state = CountState::InMemory(self.unknown(terms));
         }
-        let OwnedCount { kept, recalled_at } = count;
-        let CountState::InMemory(ledger) = kept else {
+        let OwnedCount { state, recalled_at } = count;
+        let CountState::InMemory(ledger) = state else {
             return OwnerResponse::UnknownLimit;
         };
         ledger.terms = terms;
@@ -195,14 +195,14 @@ impl CountOwner<'_> {
     async fn in_use(&self, count: &mut OwnedCount, quantity: Quantity) -> Result<OwnerResponse, WriteError> {
         Ok(match quantity {
             Quantity::Within(terms) if terms.is_recorded() => {
-                let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
+                let (mut ledger, version) = self.recorded(&count.state, terms).await?;
                 if !terms.is_paid_afterwards() {
                     let borrowers = ledger.borrowers();
                     self.recall_units(&mut ledger, borrowers).await;
                 }
                 ledger.terms = terms;
                 let answer = ledger.renewal(now_ms());
-                count.kept = CountState::Recorded { ledger, version };
+                count.state = CountState::Recorded { ledger, version };
                 answer
             }
             // The period is over before the answer arrives.
@@ -216,7 +216,7 @@ impl CountOwner<'_> {
                         continue;
                     };
                     running += hold.places;
-                    if let CountState::Places(places) = &mut count.kept {
+                    if let CountState::Places(places) = &mut count.state {
                         places.note(now_ms(), &hold);
                     }
                 }
@@ -228,10 +228,10 @@ impl CountOwner<'_> {
     /// The ledger in memory, or else the recorded one.
     async fn recorded(
         &self,
-        kept: &CountState,
+        state: &CountState,
         terms: QuotaTerms,
     ) -> Result<(QuotaLedger, Option<RecordVersion>), WriteError> {
-        match kept {
+        match state {
             CountState::Recorded { ledger, version } if ledger.terms.continues(terms) => {
                 Ok((ledger.clone(), *version))
             }
@@ -241,7 +241,7 @@ impl CountOwner<'_> {
 
     /// The record of the former owner.
     async fn read(&self, terms: QuotaTerms) -> Result<(QuotaLedger, Option<RecordVersion>), WriteError> {
-        let Some(found) = self.limits.trees.loans.get_versioned(self.key)? else {
+        let Some(found) = self.limits.trees.leases.get_versioned(self.key)? else {
             return Ok((QuotaLedger::new(terms), None));
         };
         let record = found.value;
@@ -266,24 +266,24 @@ impl CountOwner<'_> {
         ledger: &QuotaLedger,
         version: Option<RecordVersion>,
     ) -> Result<RecordVersion, WriteError> {
-        let loans = &self.limits.trees.loans;
+        let leases = &self.limits.trees.leases;
         let at = clock::now();
         let record = ledger.record(now_ms(), fastrand::u64(..), at);
         let mut batch = RecordBatch::default();
-        loans.guard_into(&mut batch, self.key, version);
-        loans.put_into(&mut batch, self.key, &record)?;
+        leases.guard_into(&mut batch, self.key, version);
+        leases.put_into(&mut batch, self.key, &record)?;
         let store = &self.limits.trees.store;
         store.write_records(batch, self.deadline).await?;
-        let written = loans.version_of(self.key, &record);
+        let written = leases.version_of(self.key, &record);
         written.ok_or(WriteError::OutcomeUnknown)
     }
 
     async fn give_places(&self, count: &mut OwnedCount, max: u64, hold: &SlotRequest) -> OwnerResponse {
-        if !matches!(count.kept, CountState::Places(_)) {
-            count.kept = CountState::Places(self.find_places(max, hold).await);
+        if !matches!(count.state, CountState::Places(_)) {
+            count.state = CountState::Places(self.find_places(max, hold).await);
         }
-        let OwnedCount { kept, recalled_at } = count;
-        let CountState::Places(places) = kept else {
+        let OwnedCount { state, recalled_at } = count;
+        let CountState::Places(places) = state else {
             return OwnerResponse::UnknownLimit;
         };
         places.max = max;
@@ -319,10 +319,10 @@ impl CountOwner<'_> {
 
     /// Asks nodes to give back what they do not use; and whether all have answered.
     async fn recall(&self, nodes: Vec<NodeId>) -> (Vec<UsageResponse>, bool) {
-        let inquiry = UsageRequest::GiveBack {
+        let request = UsageRequest::GiveBack {
             key: self.key.to_owned(),
         };
-        self.limits.inquire(nodes, &inquiry, self.deadline).await
+        self.limits.inquire(nodes, &request, self.deadline).await
     }
 }
 

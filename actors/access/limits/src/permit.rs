@@ -17,7 +17,7 @@ use super::rules::{Charge, LimitRule, LimitedCall};
 use crate::local_quota::SpendOutcome;
 
 /// How long a call waits for the owners of its limits.
-pub(super) const ADMITTED_WITHIN: Duration = Duration::from_secs(3);
+pub(super) const ADMISSION_TIMEOUT: Duration = Duration::from_secs(3);
 /// When a call may succeed that was refused because this node has too many counts.
 const TOO_MANY_COUNTS_MS: u64 = 60_000;
 
@@ -81,7 +81,7 @@ pub struct LimitReached {
 impl fmt::Display for LimitRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let definition = &self.limit.definition;
-        write!(f, "limit \"{}\" ({}", self.limit.name, definition.in_words())?;
+        write!(f, "limit \"{}\" ({}", self.limit.name, definition.describe())?;
         match definition.each {
             LimitShare::Together => f.write_str(")"),
             LimitShare::User => f.write_str(" for each user)"),
@@ -192,7 +192,7 @@ impl LimitsHandle {
 
     /// Borrows missing units, then admits the call.
     async fn borrow(self, charges: Charges) -> Result<CallAllowance, LimitReached> {
-        let until = Instant::now() + ADMITTED_WITHIN;
+        let until = Instant::now() + ADMISSION_TIMEOUT;
         loop {
             self.borrow_missing(&charges).await?;
             if let Some(allowance) = self.pay(&charges)? {

@@ -133,7 +133,7 @@ pub(super) struct LimitRules {
     general: Vec<Arc<LimitRule>>,
     /// Limits on requests to language models, for which no call counts.
     pub of_models: Vec<Arc<LimitRule>>,
-    /// Removed limits with loans or running calls, which count again if the limit is set again.
+    /// Removed limits with quota leases or running calls, which count again if the limit is set again.
     removed: BTreeMap<String, Arc<LimitRule>>,
 }
 
@@ -245,13 +245,13 @@ impl LimitRules {
             .collect()
     }
 
-    /// Counts with loans that are over, of which their owners do not know.
+    /// Counts with quota leases that are over, of which their owners do not know.
     pub fn unreported(&self) -> Vec<Arc<LimitAccount>> {
         let unreported = |rule: &Arc<LimitRule>| rule.accounts.matching(LimitAccount::has_reports);
         self.all().flat_map(unreported).collect()
     }
 
-    /// Ends all loans of this node.
+    /// Ends all quota leases of this node.
     pub fn suspend(&self) {
         self.all().for_each(|rule| rule.accounts.suspend());
     }

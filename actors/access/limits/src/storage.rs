@@ -1,4 +1,4 @@
-//! The replicated records of limits and loans, and the ages of the records of loans.
+//! The replicated records of limits and quota leases, and the ages of the records of quota leases.
 
 use std::collections::HashMap;
 
@@ -14,8 +14,8 @@ use crate::ledger::LedgerRecord;
 
 const LIMITS_TREE: &str = "limits";
 /// What the owners of counts have lent, by the keys of their addresses.
-const LOANS_TREE: &str = "limit_loans";
-pub(super) const TREES: &[&str] = &[LIMITS_TREE, LOANS_TREE];
+const LEASES_TREE: &str = "limit_loans";
+pub(super) const TREES: &[&str] = &[LIMITS_TREE, LEASES_TREE];
 const SCHEMA_VERSION: u16 = 1;
 
 const LIMITS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
@@ -28,13 +28,13 @@ const LIMITS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
     }]),
 );
 /// A restore must not forget the latest calls.
-const LOANS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
+const LEASES_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
 
 #[derive(Clone)]
 pub(super) struct LimitTrees {
     pub store: Store,
     pub limits: ReplicatedTree<Limit>,
-    pub loans: ReplicatedTree<LedgerRecord>,
+    pub leases: ReplicatedTree<LedgerRecord>,
 }
 
 impl LimitTrees {
@@ -42,7 +42,7 @@ impl LimitTrees {
         Self {
             store: store.clone(),
             limits: store.replicated(LIMITS_TREE, SCHEMA_VERSION, LIMITS_LIFE_CYCLE),
-            loans: store.replicated(LOANS_TREE, SCHEMA_VERSION, LOANS_LIFE_CYCLE),
+            leases: store.replicated(LEASES_TREE, SCHEMA_VERSION, LEASES_LIFE_CYCLE),
         }
     }
 
@@ -56,7 +56,7 @@ impl LimitTrees {
     }
 }
 
-/// When this node applied each record of loans: clocks of different nodes are not compared, so a new owner goes by this.
+/// When this node applied each record of quota leases: clocks of different nodes are not compared, so a new owner goes by this.
 #[derive(Debug, Default)]
 pub(super) struct RecordAges(Mutex<HashMap<String, AppliedVersion>>);
 
@@ -83,7 +83,7 @@ impl RecordAges {
         let now = now_ms();
         let mut ages = self.0.lock();
         let mut read = HashMap::new();
-        for record in trees.loans.scan_prefix("") {
+        for record in trees.leases.scan_prefix("") {
             let (key, record) = record?;
             let known = ages.get(&key).filter(|known| known.revision == record.revision);
             let since_written = wall_age_ms(record.at);
@@ -103,8 +103,8 @@ impl RecordAges {
         let TreeChange::Keys(keys) = changed else {
             return self.read_all(trees);
         };
-        for changed in keys.iter().filter(|changed| changed.tree == LOANS_TREE) {
-            let record = trees.loans.get(&changed.key)?;
+        for changed in keys.iter().filter(|changed| changed.tree == LEASES_TREE) {
+            let record = trees.leases.get(&changed.key)?;
             let now = now_ms();
             let mut ages = self.0.lock();
             match record {
@@ -147,7 +147,7 @@ impl RecordAges {
     }
 }
 
-/// Whether limits may have changed, and not only loans.
+/// Whether limits may have changed, and not only quota leases.
 pub(super) fn concerns_limits(changed: &TreeChange) -> bool {
     match changed {
         TreeChange::Everything => true,

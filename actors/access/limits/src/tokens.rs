@@ -19,7 +19,7 @@ use crate::account::LimitAccount;
 use crate::definition::nanos;
 use crate::gate::user_of;
 use crate::messages::LimitsHandle;
-use crate::permit::{ADMITTED_WITHIN, LimitReached};
+use crate::permit::{ADMISSION_TIMEOUT, LimitReached};
 use crate::rules::LimitRule;
 use crate::wire::OwnerResponse;
 
@@ -72,7 +72,7 @@ impl LimitsHandle {
     /// The limit that refuses requests for the longest time.
     pub async fn admit_request(&self, counts: ModelCounts, deadline: Deadline) -> Result<(), Problem> {
         let deadline = deadline.earlier(Deadline::within(
-            self.context.cluster.with_failover(ADMITTED_WITHIN),
+            self.context.cluster.with_failover(ADMISSION_TIMEOUT),
         ));
         let refusals = counts.0.iter().map(|(rule, account)| async move {
             match self.settle(account.as_deref(), deadline).await {
@@ -95,7 +95,7 @@ impl LimitsHandle {
     /// Counts an answered request. What an owner does not confirm is reported again, at the latest before the next request.
     pub async fn count_request(&self, counts: ModelCounts, usage: &ModelUsage) {
         counts.owe(usage);
-        let deadline = Deadline::within(ADMITTED_WITHIN);
+        let deadline = Deadline::within(ADMISSION_TIMEOUT);
         join_all(
             counts
                 .0

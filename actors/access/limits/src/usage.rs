@@ -21,7 +21,7 @@ use crate::storage::{RecordAge, wall_age_ms};
 use crate::wire::{OwnerRequest, OwnerResponse};
 
 /// How long the owner of a count may take to answer.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Most counts of one limit that are compared to find the highest.
 const COUNTS_MAX: usize = 10_000;
 
@@ -128,7 +128,7 @@ impl LimitsHandle {
         }
         let cluster = &self.context.cluster;
         let address = Address::new(EntityKind::Limit, key);
-        let deadline = Deadline::within(cluster.with_stall(ANSWERED_WITHIN));
+        let deadline = Deadline::within(cluster.with_stall(RESPONSE_TIMEOUT));
         let answer = cluster.ask(&address, &OwnerRequest::Renewal, deadline).await;
         let (units, renewed_in_ms) = match answer.ok()? {
             OwnerResponse::Renewal { units, renewed_in_ms } => (units, (units > 0).then_some(renewed_in_ms)),
@@ -142,7 +142,7 @@ impl LimitsHandle {
 
     /// The key of the highest count in the records of a limit.
     fn highest_count(&self, limit: &str) -> Option<String> {
-        let records = self.context.trees.loans.scan_prefix(&key_of(limit, ""));
+        let records = self.context.trees.leases.scan_prefix(&key_of(limit, ""));
         let counts = records.take(COUNTS_MAX).filter_map(|record| {
             let (key, record) = record.ok()?;
             let age_ms = match self.context.ages.of(&key, record.revision) {

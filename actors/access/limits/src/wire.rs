@@ -30,7 +30,7 @@ impl EntityRequest for OwnerRequest {
     type Partial = ();
 }
 
-/// Reports units that were spent without a loan. Reporting them again does no harm.
+/// Reports units that were spent without a quota lease. Reporting them again does no harm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpendRequest {
     pub borrower: Borrower,
@@ -39,11 +39,11 @@ pub struct SpendRequest {
     pub units: u64,
 }
 
-/// Asks for a loan, and reports on earlier ones.
+/// Asks for a quota lease, and reports on earlier ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaseRequest {
     pub borrower: Borrower,
-    /// The number of the new loan, given by the borrower and never used again.
+    /// The number of the new quota lease, given by the borrower and never used again.
     pub number: u64,
     /// The fewest units that are of use; with zero this is only a report.
     pub units: u64,
@@ -59,7 +59,7 @@ impl LeaseRequest {
     }
 }
 
-/// A loan from which nothing more is spent. Reporting it again does no harm.
+/// A quota lease from which nothing more is spent. Reporting it again does no harm.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClosedLease {
     pub number: u64,
@@ -87,7 +87,7 @@ pub struct SlotRequest {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OwnerResponse {
-    /// Units of the loan, or further places. They may be used for so long after the question was sent.
+    /// Units of the quota lease, or further places. They may be used for so long after the question was sent.
     Lent { units: u64, lasts_ms: u64 },
     /// All are in use; when the next ones may be free.
     Refused { retry_after_ms: u64 },
@@ -103,7 +103,7 @@ pub enum OwnerResponse {
 /// A question to a node about its part in a count.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UsageRequest {
-    /// Close the loans and give back unused places.
+    /// Close the quota leases and give back unused places.
     GiveBack { key: String },
     /// How long ago this revision of the count's record was applied there.
     Age { key: String, revision: u64 },

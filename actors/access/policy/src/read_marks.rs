@@ -14,7 +14,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 /// Each write looks at so many other marks, and removes those that have expired.
@@ -82,7 +82,7 @@ impl ReadMarks {
         self.marks.put_into(&mut batch, &key, &mark)?;
         match self
             .store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
         {
             Err(WriteError::Conflict(_)) => self.marks.put(&key, &mark).await,
@@ -95,7 +95,7 @@ impl ReadMarks {
         principal: &Principal,
         now: Timestamp,
     ) -> Result<Vec<EarlierRead>, WriteError> {
-        self.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        self.store.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         let mut reads = Vec::new();
         for record in self.marks.scan_prefix(&prefix_of(principal)) {
             let (_, mut mark) = record?;

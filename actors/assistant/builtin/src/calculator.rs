@@ -29,7 +29,7 @@ const WORK_SECONDS_MAX: u64 = 2;
 const MEMORY_BYTES_MAX: u64 = 128 * 1024 * 1024;
 const STACK_BYTES: usize = 32 * 1024 * 1024;
 /// Timeout for the process, where its processor time cannot be limited.
-const ENDED_WITHIN: Duration = Duration::from_secs(20);
+const END_TIMEOUT: Duration = Duration::from_secs(20);
 /// Calculations that run at the same time; others wait.
 const PROCESSES_MAX: usize = 4;
 const RESULT_CHARS_MAX: usize = 10_000;
@@ -69,7 +69,7 @@ impl Calculator {
     /// A `CallToolResult` with the value of an expression.
     pub async fn calculate(&self, expression: &str) -> Value {
         let _permit = self.processes.acquire().await;
-        let ended = match tokio::time::timeout(ENDED_WITHIN, self.run(expression)).await {
+        let ended = match tokio::time::timeout(END_TIMEOUT, self.run(expression)).await {
             Ok(Err(error)) => {
                 return refused(Code::Internal, format!("cannot start the calculator: {error}"));
             }

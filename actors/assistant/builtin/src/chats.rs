@@ -24,13 +24,13 @@ pub async fn search(services: &BuiltinServices, arguments: SearchChats, principa
     let limit = arguments.limit.unwrap_or(TURNS_DEFAULT);
     let search = move || conversations.search_turns(&arguments.query, limit, &principal);
     match blocking(search).await {
-        Ok(Ok(turns)) => structured(Value::String(in_words(&turns)), json!({ "turns": turns })),
+        Ok(Ok(turns)) => structured(Value::String(describe(&turns)), json!({ "turns": turns })),
         Ok(Err(error)) => failure(&error),
         Err(panic) => refused(Code::Internal, panic),
     }
 }
 
-fn in_words(turns: &[FoundTurn]) -> String {
+fn describe(turns: &[FoundTurn]) -> String {
     if turns.is_empty() {
         return "No earlier chat has these words. Try other keywords, in the language of that chat."
             .to_owned();

@@ -97,7 +97,7 @@ pub async fn search(
     Ok(match found.await {
         Ok(Ok((passages, answer, confidence))) => {
             let mut result = structured(
-                Value::String(in_words(&passages)),
+                Value::String(describe(&passages)),
                 json!({ "passages": passages }),
             );
             // In hundredths: 0.81 rather than 0.8100000023841858
@@ -156,7 +156,7 @@ async fn figure(
 }
 
 /// The passages with their sources. A computed figure is left out: a language model would trust it more than its own query.
-fn in_words(passages: &[FoundPassage]) -> String {
+fn describe(passages: &[FoundPassage]) -> String {
     if passages.is_empty() {
         return quoting::NOTHING_FOUND.to_owned();
     }
@@ -221,14 +221,14 @@ pub async fn similar(
     };
     Ok(match found.await {
         Ok(pictures) => structured(
-            Value::String(similar_in_words(&pictures)),
+            Value::String(describe_similar(&pictures)),
             json!({ "pictures": pictures }),
         ),
         Err(error) => failure(&error),
     })
 }
 
-fn similar_in_words(pictures: &[SimilarPicture]) -> String {
+fn describe_similar(pictures: &[SimilarPicture]) -> String {
     if pictures.is_empty() {
         return "No similar image found.".to_owned();
     }

@@ -155,7 +155,7 @@ pub async fn document(
         documents.read(id, start, length, principal, deadline).await
     };
     match read.await {
-        Ok(read) => structured(Value::String(read.in_words()), json!(read.excerpt)),
+        Ok(read) => structured(Value::String(read.describe()), json!(read.excerpt)),
         Err(error) => failure(&error),
     }
 }
@@ -194,13 +194,13 @@ pub async fn result(
     if let (Ok(id), Some(upstreams)) = (arguments.result.trim().parse(), (services.upstreams)()) {
         notice = upstreams.outdated_notice(id, principal).await;
     }
-    let kept = match results::kept(services, &arguments.result, principal, deadline).await {
-        Ok(kept) => kept,
+    let stored = match results::stored(services, &arguments.result, principal, deadline).await {
+        Ok(stored) => stored,
         Err(failed) => return failed,
     };
     let length = arguments.length.unwrap_or(READ_CHARS_DEFAULT);
     let read = move || {
-        let excerpt = Excerpt::of(&kept.into_text(), arguments.offset, length);
+        let excerpt = Excerpt::of(&stored.into_text(), arguments.offset, length);
         let text = format!("[{}]\n{}", excerpt.position("read_result"), excerpt.text);
         // Guards leave a result with structured content as it is; another link would lead nowhere.
         let result = structured(Value::String(text), json!(excerpt));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_policy::guards::is_kept;
+use troupe_policy::guards::is_result_uri;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
@@ -27,12 +27,12 @@ pub(super) async fn whole(
     principal: &Principal,
     deadline: Deadline,
 ) -> Result<Value, Value> {
-    let kept = kept(services, name, principal, deadline).await?;
-    kept.whole(name).map_err(|error| failure(&error))
+    let stored = stored(services, name, principal, deadline).await?;
+    stored.whole(name).map_err(|error| failure(&error))
 }
 
 /// As [`whole`], but a part of the result will do.
-pub(super) async fn kept(
+pub(super) async fn stored(
     services: &BuiltinServices,
     name: &str,
     principal: &Principal,
@@ -42,23 +42,23 @@ pub(super) async fn kept(
         .zip((services.conversations)())
         .ok_or_else(stopping)?;
     let mut link = name.trim().to_owned();
-    let mut kept = conversations.kept_result(&link, principal).await;
-    if matches!(kept, Err(ResultError::NotFound(_)))
+    let mut stored = conversations.stored_result(&link, principal).await;
+    if matches!(stored, Err(ResultError::NotFound(_)))
         && let Ok(id) = link.parse()
         && let Some(result) = of_long_call(&upstreams, id, principal).await?
     {
-        kept = Ok(ConversationResult::Whole(result));
+        stored = Ok(ConversationResult::Whole(result));
     }
-    if let Ok(ConversationResult::Whole(result)) = &kept {
+    if let Ok(ConversationResult::Whole(result)) = &stored {
         link = link_of_guard(result).unwrap_or_default();
     }
-    let linked = upstreams.kept_result(&link, principal, deadline).await;
+    let linked = upstreams.stored_result(&link, principal, deadline).await;
     if let Some(result) = linked.and_then(|text| serde_json::from_str(&text).ok()) {
         return Ok(ConversationResult::Whole(result));
     }
-    match kept.map_err(|error| failure(&error))? {
-        expired if is_kept(&link) => Ok(ConversationResult::Part(expired.into_text())),
-        kept => Ok(kept),
+    match stored.map_err(|error| failure(&error))? {
+        expired if is_result_uri(&link) => Ok(ConversationResult::Part(expired.into_text())),
+        stored => Ok(stored),
     }
 }
 

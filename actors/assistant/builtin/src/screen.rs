@@ -15,7 +15,7 @@ use troupe_runtime::Deadline;
 pub const SCREEN: &str = "troupe/screen";
 /// Age up to which a capture counts as current.
 const AGE_MAX: Duration = Duration::from_secs(1);
-const LOOK_WITHIN: Duration = Duration::from_secs(10);
+const CAPTURE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub async fn look(services: &BuiltinServices, principal: &Principal, deadline: Deadline) -> Value {
     // An open node offers its tools without a key, but no screen.
@@ -25,7 +25,7 @@ pub async fn look(services: &BuiltinServices, principal: &Principal, deadline: D
     let Some(screens) = (services.screens)() else {
         return stopping();
     };
-    let within = || deadline.earlier(Deadline::within(LOOK_WITHIN));
+    let within = || deadline.earlier(Deadline::within(CAPTURE_TIMEOUT));
     let with_frame = WantedParts {
         frame: true,
         ..WantedParts::WORDS

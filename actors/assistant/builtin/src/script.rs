@@ -43,9 +43,9 @@ pub const COMMAND: &str = "run-script";
 /// Scripts that run at the same time, on a node and for one caller. Others wait for a while.
 const SCRIPTS_MAX: usize = 16;
 const SCRIPTS_OF_CALLER_MAX: usize = 4;
-const STARTED_WITHIN: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 /// A script ends this long before the deadline of its call, so that its report arrives.
-const REPORTED_WITHIN: Duration = Duration::from_secs(2);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Arguments of `run_script`.
 #[derive(Deserialize)]
@@ -109,7 +109,7 @@ pub(super) async fn run(
     };
     let scripts = &services.scripts;
     let deadline = call.deadline;
-    let wait_max = STARTED_WITHIN.min(deadline.remaining() / 2);
+    let wait_max = START_TIMEOUT.min(deadline.remaining() / 2);
     let Ok(Some(_place)) = timeout(wait_max, scripts.place(principal)).await else {
         let reason = format!(
             "a node runs {SCRIPTS_MAX} scripts at once, and {SCRIPTS_OF_CALLER_MAX} for one caller; retry when one has ended"
@@ -129,7 +129,7 @@ pub(super) async fn run(
         report: ScriptReport::default(),
     };
     let left = deadline.remaining();
-    let time_max = left - REPORTED_WITHIN.min(left / 5);
+    let time_max = left - REPORT_TIMEOUT.min(left / 5);
     let ended = timeout(time_max, run.drive(process, code)).await;
     match ended.unwrap_or(Err(ScriptError::Deadline)) {
         // The call record must not show a pause as a failure.

@@ -18,7 +18,7 @@ use troupe_runtime::Deadline;
 /// Example questions for a new conversation.
 const EXAMPLES_MAX: usize = 4;
 /// How long finding example questions, or those that may come next, may take.
-const EXAMPLES_WITHIN: Duration = Duration::from_secs(5);
+const EXAMPLES_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ConversationsHandle {
     /// Asks a question without documents and waits for the answer.
@@ -115,7 +115,7 @@ impl ConversationsHandle {
     ) -> Vec<String> {
         let tools = self
             .shared
-            .tools(scope, principal, Deadline::within(EXAMPLES_WITHIN))
+            .tools(scope, principal, Deadline::within(EXAMPLES_TIMEOUT))
             .await;
         self.shared
             .services

@@ -20,7 +20,7 @@ use super::calling::scope;
 use super::calling::toolbox::TurnTools;
 use super::defaults;
 use super::eviction::{AwakeActor, AwakeActors};
-use super::handle::{ANSWER_WITHIN, ConversationServices};
+use super::handle::{ANSWER_TIMEOUT, ConversationServices};
 use super::messages::ConversationMessage;
 use super::storage::ConversationTrees;
 use super::storage::record::ConversationRecord;
@@ -57,7 +57,7 @@ pub(super) struct ConversationContext {
     awake_count: AtomicUsize,
     /// Held while a conversation is saved, so that requests of one owner at this node do not conflict with each other.
     pub saving: [tokio::sync::Mutex<()>; SAVING_LOCKS],
-    pub keeper: Mailbox<ReconcilerMessage>,
+    pub reconciler: Mailbox<ReconcilerMessage>,
     /// Which records have changed.
     pub feed: Mutex<TreeFeed>,
     /// The conversations whose events are requested from other nodes.
@@ -143,7 +143,7 @@ impl ConversationContext {
         system: &System,
         services: ConversationServices,
         supervisor: SupervisorHandle,
-        keeper: Mailbox<ReconcilerMessage>,
+        reconciler: Mailbox<ReconcilerMessage>,
     ) -> Result<Self, StoreError> {
         let trees = ConversationTrees::open(&services.store)?;
         let feed = trees.follow();
@@ -157,7 +157,7 @@ impl ConversationContext {
             awake: tokio::sync::Mutex::default(),
             awake_count: AtomicUsize::new(0),
             saving: std::array::from_fn(|_| tokio::sync::Mutex::default()),
-            keeper,
+            reconciler,
             followed: Mutex::default(),
             feed: Mutex::new(feed),
         })
@@ -240,7 +240,7 @@ impl ConversationContext {
         let is_alone = self.services.cluster.membership().members.len() <= 1;
         if !is_alone
             && self.followed.lock().insert(id)
-            && self.keeper.tell(ReconcilerMessage::Follow(id)).is_err()
+            && self.reconciler.tell(ReconcilerMessage::Follow(id)).is_err()
         {
             self.followed.lock().remove(&id);
         }
@@ -288,7 +288,7 @@ impl ConversationContext {
     }
 
     pub async fn stop(&self, mailbox: &Mailbox<ConversationMessage>) {
-        let deadline = Deadline::within(ANSWER_WITHIN);
+        let deadline = Deadline::within(ANSWER_TIMEOUT);
         if let Err(error) = self.supervisor.stop_child(mailbox.path(), deadline).await {
             tracing::warn!(%error, "a conversation's actor did not stop in time");
         }

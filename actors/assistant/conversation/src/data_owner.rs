@@ -11,12 +11,12 @@ use troupe_runtime::clock;
 use crate::record::ConversationKind;
 use crate::{ConversationError, ConversationsHandle};
 
-const SWEPT_WITHIN: Duration = Duration::from_secs(180);
+const SWEEP_TIMEOUT: Duration = Duration::from_secs(180);
 
 impl DataOwner for ConversationsHandle {
     fn sweep(&self) -> MaintenanceStep<'_> {
         Box::pin(async {
-            let deadline = Deadline::within(SWEPT_WITHIN);
+            let deadline = Deadline::within(SWEEP_TIMEOUT);
             for kind in ConversationKind::ALL {
                 while self.sweep(kind, clock::now()).await && !deadline.is_over() {}
             }

@@ -255,7 +255,7 @@ impl ConversationsHandle {
 
     /// Deletes the expired conversations of this kind that this node owns. Returns whether more remain.
     pub async fn sweep(&self, kind: ConversationKind, now: Timestamp) -> bool {
-        if self.kept_for(kind).is_none() {
+        if self.retention(kind).is_none() {
             return false;
         }
         let conversations = self.clone();
@@ -288,7 +288,7 @@ impl ConversationsHandle {
     }
 
     /// How long conversations of a kind stay after their last turn; nothing for ever.
-    fn kept_for(&self, kind: ConversationKind) -> Option<Duration> {
+    fn retention(&self, kind: ConversationKind) -> Option<Duration> {
         let of_kind = expiry(kind).map(|expiry| expiry.after);
         of_kind
             .into_iter()
@@ -298,8 +298,8 @@ impl ConversationsHandle {
 
     fn is_past(&self, record: &ConversationRecord, now: Timestamp) -> bool {
         let age_ms = now.unix_ms().saturating_sub(record.summary.updated_at.unix_ms());
-        self.kept_for(record.kind())
-            .is_some_and(|kept_for| age_ms > kept_for.as_millis() as i64)
+        self.retention(record.kind())
+            .is_some_and(|retention| age_ms > retention.as_millis() as i64)
     }
 }
 
@@ -410,7 +410,7 @@ impl Drop for TurnStream {
             let _ = self
                 .conversations
                 .shared
-                .keeper
+                .reconciler
                 .tell(ReconcilerMessage::Abandon(self.id));
         }
     }

@@ -35,11 +35,11 @@ use troupe_router::responder::Responder;
 use troupe_tool_calls::ToolCaller;
 
 /// How long an actor may take to answer, its start included.
-pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for the record of a conversation that another node has just opened …
-const KNOWN_WITHIN: Duration = Duration::from_millis(500);
+const KNOWN_TIMEOUT: Duration = Duration::from_millis(500);
 /// … and how often it is read.
-const KNOWN_LOOK: Duration = Duration::from_millis(10);
+const KNOWN_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Longest text of a message, in bytes.
 pub const TEXT_BYTES_MAX: usize = 32 * 1024;
 /// Longest instructions for a language model, in bytes; the rest is left out.
@@ -54,7 +54,7 @@ pub struct ConversationServices {
     pub router: RouterHandle,
     pub caller: Arc<dyn ToolCaller>,
     /// Reads the caller's screen.
-    pub eyes: Arc<dyn ScreenReader>,
+    pub screen_reader: Arc<dyn ScreenReader>,
     /// The operator's settings.
     pub settings: ConversationSettings,
     /// Selections of tools to which a turn may be limited.
@@ -93,15 +93,17 @@ impl ConversationsHandle {
         path: ActorPath,
         services: ConversationServices,
     ) -> Result<(Self, ChildSpec), ConversationError> {
-        let keeper = Mailbox::new(system, path.child(".keeper"), MAILBOX_MESSAGES_MAX);
+        let reconciler = Mailbox::new(system, path.child(".keeper"), MAILBOX_MESSAGES_MAX);
         // A conversation that fails repeatedly, for example at an unreadable step, must not end the others.
         let supervisor = SupervisorSpec::new(system, path).intensity(RestartIntensity::UNLIMITED);
-        let shared = ConversationContext::new(system, services, supervisor.handle(), keeper.clone())?;
+        let shared = ConversationContext::new(system, services, supervisor.handle(), reconciler.clone())?;
         let shared = Arc::new(shared);
         ConversationsHost::register(&shared);
         let handle = Self { shared };
-        let of_keeper = handle.clone();
-        let child = ChildSpec::actor(keeper, move || ConversationReconciler::new(of_keeper.clone()));
+        let of_reconciler = handle.clone();
+        let child = ChildSpec::actor(reconciler, move || {
+            ConversationReconciler::new(of_reconciler.clone())
+        });
         Ok((handle, ChildSpec::supervisor(supervisor.child(child))))
     }
 
@@ -368,7 +370,7 @@ impl ConversationsHandle {
     ) -> Result<(), ConversationError> {
         let owners = ConversationOwner::all_of(principal);
         let is_alone = self.shared.services.cluster.membership().members.len() <= 1;
-        let until = tokio::time::Instant::now() + KNOWN_WITHIN;
+        let until = tokio::time::Instant::now() + KNOWN_TIMEOUT;
         loop {
             let known = self
                 .shared
@@ -377,7 +379,7 @@ impl ConversationsHandle {
             match known {
                 Some(true) => return Ok(()),
                 None if !is_alone && tokio::time::Instant::now() < until => {
-                    tokio::time::sleep(KNOWN_LOOK).await;
+                    tokio::time::sleep(KNOWN_POLL_INTERVAL).await;
                 }
                 Some(false) | None => return Err(ConversationError::NotFound(id)),
             }

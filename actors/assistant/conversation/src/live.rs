@@ -14,7 +14,7 @@ use troupe_store::replicated::nudge;
 use super::actor::ConversationActor;
 use super::error::ConversationError;
 use super::eviction::{ActorActivity, AwakeActor, RequestInFlight, idle_time};
-use super::handle::{ANSWER_WITHIN, ConversationsHandle};
+use super::handle::{ANSWER_TIMEOUT, ConversationsHandle};
 use super::messages::ConversationMessage;
 use super::storage::record::ConversationKind;
 use crate::reconciler::ReconcilerMessage;
@@ -22,7 +22,7 @@ use crate::reconciler::ReconcilerMessage;
 /// Messages that wait for one conversation.
 pub(super) const MAILBOX_MESSAGES_MAX: u32 = 64;
 /// How often idle actors are looked for.
-const IDLE_LOOK_EVERY: Duration = Duration::from_secs(1);
+const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl ConversationsHandle {
     /// The conversations of this node with an unfinished turn. Idle actors do not count, because they make room. Reads the disk.
@@ -31,10 +31,10 @@ impl ConversationsHandle {
         unfinished.iter().filter(|(id, _)| self.is_here(*id)).count()
     }
 
-    /// Wakes the keeper when conversations have changed, until it ends.
-    pub(super) async fn nudge_keeper(&self) {
+    /// Wakes the reconciler when conversations have changed, until it ends.
+    pub(super) async fn nudge_reconciler(&self) {
         let feed = self.shared.trees.follow();
-        nudge(feed, self.shared.keeper.clone(), || {
+        nudge(feed, self.shared.reconciler.clone(), || {
             ReconcilerMessage::RecordsChanged
         })
         .await;
@@ -43,7 +43,7 @@ impl ConversationsHandle {
     /// Conversations may have come to this node: those that were interrupted go on here.
     pub(super) fn take_over(&self) {
         // A refused message becomes a dead letter; the next request to a conversation resumes it, too.
-        let _ = self.shared.keeper.tell(ReconcilerMessage::TakeOver);
+        let _ = self.shared.reconciler.tell(ReconcilerMessage::TakeOver);
     }
 
     /// Starts the actors of this node's interrupted conversations, which then continue by themselves.
@@ -72,10 +72,10 @@ impl ConversationsHandle {
         Ok(())
     }
 
-    /// Stops idle actors, as long as the keeper lives.
+    /// Stops idle actors, as long as the reconciler lives.
     pub(super) async fn stop_idle_actors(&self) {
         loop {
-            tokio::time::sleep(IDLE_LOOK_EVERY).await;
+            tokio::time::sleep(IDLE_POLL_INTERVAL).await;
             let mut awake = self.shared.awake.lock().await;
             for actor in awake.take_idle(tokio::time::Instant::now()) {
                 put_to_sleep(&actor);
@@ -92,7 +92,7 @@ impl ConversationsHandle {
         if let Some(actor) = actor {
             self.shared
                 .supervisor
-                .stop_child(actor.mailbox.path(), Deadline::within(ANSWER_WITHIN))
+                .stop_child(actor.mailbox.path(), Deadline::within(ANSWER_TIMEOUT))
                 .await?;
         }
         let unfinished = self.shared.unfinished_state(id);
@@ -115,7 +115,7 @@ impl ConversationsHandle {
         id: ConversationId,
         question: impl FnOnce(Reply<T>) -> ConversationMessage,
     ) -> Result<T, ConversationError> {
-        let deadline = Deadline::within(ANSWER_WITHIN);
+        let deadline = Deadline::within(ANSWER_TIMEOUT);
         let (reply, answer) = Reply::channel();
         let (mailbox, _in_flight) = self.actor(id, StartReason::Request).await?;
         let message = question(reply);
@@ -135,7 +135,7 @@ impl ConversationsHandle {
     /// Starts an actor, after stopping a former one that was idle and is about to end.
     async fn start(&self, spec: ChildSpec) -> Result<(), ConversationError> {
         let supervisor = &self.shared.supervisor;
-        let deadline = Deadline::within(ANSWER_WITHIN);
+        let deadline = Deadline::within(ANSWER_TIMEOUT);
         let path = match supervisor.start_child(spec.clone(), deadline).await {
             Err(StartChildError::AlreadyRunning(path)) => path,
             started => return Ok(started?),

@@ -31,7 +31,7 @@ use troupe_cluster::{
 use troupe_runtime::{Deadline, boxed_future};
 
 /// Longest pause before the owner is located again.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a running turn may continue when its conversation moves to another node.
 const DRAIN_TIME_MAX: Duration = Duration::from_secs(4);
 /// The largest conversation or event that is passed on between nodes, in bytes.
@@ -146,7 +146,7 @@ impl ConversationsHandle {
         question: ConversationRequest,
     ) -> Result<ConversationResponse, ConversationError> {
         let cluster = &self.shared.services.cluster;
-        let within = cluster.with_failover(super::handle::ANSWER_WITHIN);
+        let within = cluster.with_failover(super::handle::ANSWER_TIMEOUT);
         let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(within));
         loop {
             let error = match cluster.locate(&address_of(id)) {
@@ -184,7 +184,7 @@ impl ConversationsHandle {
         question: &ConversationRequest,
     ) -> Result<Result<ConversationResponse, (Code, String)>, ClusterError> {
         let cluster = &self.shared.services.cluster;
-        let deadline = Deadline::within(cluster.with_failover(super::handle::ANSWER_WITHIN));
+        let deadline = Deadline::within(cluster.with_failover(super::handle::ANSWER_TIMEOUT));
         let mut stream = cluster.stream(&address_of(id), question, deadline)?;
         let mut text = String::new();
         loop {
@@ -313,7 +313,7 @@ impl ConversationsHandle {
         let mut epochs = cluster.epochs();
         while !matches!(cluster.locate(&address_of(id)), ActorLocation::Here(_)) {
             // The loop checks the owner after either end of the wait.
-            let _ = tokio::time::timeout(LOOK_AGAIN_AFTER, epochs.changed()).await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, epochs.changed()).await;
         }
     }
 

@@ -18,7 +18,7 @@ use troupe_runtime::{Actor, ActorError, Context};
 use troupe_tool_calls::long;
 
 /// How often expired conversations are deleted.
-const SWEEP_EVERY: Duration = Duration::from_secs(60);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// After how many of these sweeps the saved conversations are looked at again, which are far more.
 const SAVED_SWEEP_AFTER: u32 = 60;
 
@@ -33,7 +33,7 @@ impl ConversationReconciler {
     }
 }
 
-/// Messages of the keeper.
+/// Messages of the reconciler.
 #[derive(strum::IntoStaticStr)]
 pub(super) enum ReconcilerMessage {
     /// Conversations may have come to this node.
@@ -57,7 +57,7 @@ impl Actor for ConversationReconciler {
         ctx.spawn_untraced("delete expired conversations", sweep(self.conversations.clone()));
         let conversations = self.conversations.clone();
         ctx.spawn("follow the replicated conversations", async move {
-            conversations.nudge_keeper().await
+            conversations.nudge_reconciler().await
         });
         let conversations = self.conversations.clone();
         ctx.spawn("stop idle conversations", async move {
@@ -121,7 +121,7 @@ impl ConversationReconciler {
 async fn sweep(conversations: ConversationsHandle) {
     let mut until_saved = 0;
     let mut missing = HashSet::new();
-    let mut ticker = Ticker::new(SWEEP_EVERY);
+    let mut ticker = Ticker::new(SWEEP_INTERVAL);
     loop {
         ticker.tick().await;
         missing = sweep_files(&conversations, &missing).await;

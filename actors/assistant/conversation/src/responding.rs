@@ -29,7 +29,7 @@ use troupe_tools::form::FormSubmission;
 /// How much of a turn's remaining time a language model may take. Then there is time to answer without it.
 const MODEL_SHARE: f64 = 0.9;
 /// How long a resumed question waits for the servers to be found again.
-const INDEX_WITHIN: Duration = Duration::from_secs(10);
+const INDEX_TIMEOUT: Duration = Duration::from_secs(10);
 /// The last turns, in which a memo is looked for. Forms and denied calls leave none.
 const MEMO_TURNS: usize = 4;
 
@@ -277,7 +277,7 @@ pub(super) async fn check(
 
 /// After a restart the servers come back one by one; a question that is routed at once would find none.
 pub(super) async fn wait_for_servers(router: &RouterHandle) {
-    let until = tokio::time::Instant::now() + INDEX_WITHIN;
+    let until = tokio::time::Instant::now() + INDEX_TIMEOUT;
     while router.status().progress.servers <= 1 && tokio::time::Instant::now() < until {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }

@@ -23,7 +23,7 @@ use troupe_runtime::Deadline;
 /// How long one stream lasts; another follows.
 const STREAM_TIME_MAX: Duration = Duration::from_secs(600);
 /// How often the number of watchers is checked.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The pause before a stream that has ended is opened again.
 const OPEN_AGAIN_AFTER: Duration = Duration::from_millis(100);
 
@@ -42,7 +42,7 @@ pub(super) async fn follow(conversations: ConversationsHandle, id: ConversationI
                 {
                     tell(&conversations, id, standing(&conversation));
                 }
-                let _ = timeout(LOOK_EVERY, epochs.changed()).await;
+                let _ = timeout(POLL_INTERVAL, epochs.changed()).await;
             }
             ActorLocation::At(..) => {
                 was_elsewhere = true;
@@ -63,7 +63,7 @@ async fn listen(conversations: &ConversationsHandle, id: ConversationId) -> Resu
     let mut stream = cluster.stream(&address_of(id), &ConversationRequest::Watch, deadline)?;
     let mut arriving = String::new();
     while conversations.shared.has_watchers(id) {
-        match timeout(LOOK_EVERY, stream.next()).await {
+        match timeout(POLL_INTERVAL, stream.next()).await {
             Err(_) => {}
             Ok(Ok(StreamItem::Part(part))) => tell(conversations, id, put_together(&mut arriving, part)?),
             Ok(Ok(StreamItem::End(_))) => return Ok(()),

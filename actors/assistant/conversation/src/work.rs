@@ -31,7 +31,7 @@ use troupe_tools::Arguments;
 use troupe_tools::general::{WAIT_SECONDS_MAX, is_script, is_wait};
 
 /// Longest wait for the content of the screen. Then the turn continues without it.
-const LOOK_WITHIN: Duration = Duration::from_secs(10);
+const CAPTURE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How the wait for a call begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,8 +79,8 @@ impl ConversationActor {
         };
         let turn_id = current.turn_id;
         let principal = current.principal.clone();
-        let eyes = Arc::clone(&self.shared.services.eyes);
-        let deadline = current.deadline.earlier(Deadline::within(LOOK_WITHIN));
+        let screen_reader = Arc::clone(&self.shared.services.screen_reader);
+        let deadline = current.deadline.earlier(Deadline::within(CAPTURE_TIMEOUT));
         // The look passes no gate, so a restricted key needs the right to the tool that does the same.
         let access = self.shared.approval_within(&current.scope).access;
         let reads = ToolAnnotations::of_hints([Some(true), None, None, None]);
@@ -88,7 +88,9 @@ impl ConversationActor {
             || access.shows_tool(&principal, troupe_tools::SERVER_NAME, "look_at_screen", reads);
         let work = async move {
             let seen = if may_look {
-                eyes.look(&principal, glance.want, glance.age_max, deadline).await
+                screen_reader
+                    .look(&principal, glance.want, glance.age_max, deadline)
+                    .await
             } else {
                 Err(Problem::new(
                     Code::AccessDenied,
@@ -200,9 +202,9 @@ impl CallWork {
             }
             Ok(FinishedCall::Result(mut result)) => {
                 let mut files = Vec::new();
-                if let Some(keeper) = self.shared.services.files.as_deref() {
+                if let Some(reconciler) = self.shared.services.files.as_deref() {
                     files = keep_files(
-                        keeper,
+                        reconciler,
                         &mut result,
                         &self.call,
                         self.conversation,

@@ -9,7 +9,7 @@ use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
 use troupe_runtime::Deadline;
 
 use super::error::DocumentError;
-use super::handle::{DocumentsHandle, SHOWN_WITHIN};
+use super::handle::{DocumentsHandle, PROPAGATION_TIMEOUT};
 use super::record::{CollectionRecord, DocumentRecord, Uploader};
 use super::view::DocumentsView;
 
@@ -202,7 +202,7 @@ impl DocumentsHandle {
             .shared
             .tools
             .trees
-            .linearize(Deadline::within(SHOWN_WITHIN))
+            .linearize(Deadline::within(PROPAGATION_TIMEOUT))
             .await;
     }
 

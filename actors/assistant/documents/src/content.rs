@@ -23,7 +23,7 @@ use crate::attachments::{AttachmentContent, AttachmentReader};
 use troupe_providers::Picture;
 
 /// Longest wait for the text of a picture, which is of use without.
-const RECOGNISED_WITHIN: Duration = Duration::from_secs(20);
+const RECOGNITION_TIMEOUT: Duration = Duration::from_secs(20);
 /// What a language model reads beside a doubt about a table on a page.
 pub const CHECK_THE_PAGE: &str =
     "Check an uncertain table of a PDF with look_at_picture and its `page`, or tell the user of the doubt.";
@@ -56,7 +56,7 @@ pub struct DocumentExcerpt {
 
 impl DocumentExcerpt {
     /// The text below a line that says what it is.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let pages = match self.pages {
             Some((first, last)) if first < last => format!(", pages {first} to {last}"),
             Some((page, _)) => format!(", page {page}"),
@@ -113,14 +113,14 @@ impl DocumentsHandle {
         }
         let file = self.shared.tools.files.get(&entry.record.file, deadline).await?;
         let picture = Picture::of(file).await;
-        let deadline = deadline.earlier(Deadline::within(RECOGNISED_WITHIN));
+        let deadline = deadline.earlier(Deadline::within(RECOGNITION_TIMEOUT));
         let length = ExcerptLength::Bytes(text_bytes_max);
         let text = match self
             .read(id, ExcerptStart::Offset(0), length, principal, deadline)
             .await
         {
             Ok(read) if read.excerpt.next_offset.is_some() => {
-                format!("Troupe recognised this in the image:\n{}", read.in_words())
+                format!("Troupe recognised this in the image:\n{}", read.describe())
             }
             Ok(read) if !read.excerpt.text.trim().is_empty() => {
                 format!(
@@ -229,7 +229,7 @@ impl DocumentsHandle {
                 );
                 let read = read.await?;
                 if read.excerpt.next_offset.is_some() || !read.notes.is_empty() {
-                    read.in_words()
+                    read.describe()
                 } else {
                     read.excerpt.text
                 }
@@ -301,7 +301,7 @@ fn excerpt(
     let mut notes = entry.record.notes().to_vec();
     // A range may begin far below the sentence that states a doubt.
     for (unsure, at) in UnsureRows::of(text).within(begin..last + 1) {
-        let doubt = unsure.in_words(entry.page_at(at));
+        let doubt = unsure.describe(entry.page_at(at));
         if !notes.contains(&doubt) {
             notes.push(doubt);
         }

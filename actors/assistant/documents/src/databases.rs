@@ -20,14 +20,14 @@ const JOBS_MAX: usize = 4;
 
 pub struct TableDatabases {
     /// The latest used last.
-    kept: Mutex<Vec<(BlobId, Arc<Database>)>>,
+    cached: Mutex<Vec<(BlobId, Arc<Database>)>>,
     jobs: Arc<Semaphore>,
 }
 
 impl Default for TableDatabases {
     fn default() -> Self {
         Self {
-            kept: Mutex::default(),
+            cached: Mutex::default(),
             jobs: Arc::new(Semaphore::new(JOBS_MAX)),
         }
     }
@@ -35,19 +35,20 @@ impl Default for TableDatabases {
 
 impl TableDatabases {
     pub fn get(&self, text: &BlobId) -> Option<Arc<Database>> {
-        let mut kept = self.kept.lock();
-        let at = kept.iter().position(|(id, _)| id == text)?;
-        kept[at..].rotate_left(1);
-        kept.last().map(|(_, database)| Arc::clone(database))
+        let mut cached = self.cached.lock();
+        let at = cached.iter().position(|(id, _)| id == text)?;
+        cached[at..].rotate_left(1);
+        cached.last().map(|(_, database)| Arc::clone(database))
     }
 
     pub fn put(&self, text: BlobId, database: Arc<Database>) {
-        let mut kept = self.kept.lock();
-        kept.retain(|(id, _)| *id != text);
-        kept.push((text, database));
-        let bytes = |kept: &[(BlobId, Arc<Database>)]| kept.iter().map(|(_, one)| one.bytes).sum::<usize>();
-        while kept.len() > DATABASES_MAX || (kept.len() > 1 && bytes(&kept) > BYTES_MAX) {
-            kept.remove(0);
+        let mut cached = self.cached.lock();
+        cached.retain(|(id, _)| *id != text);
+        cached.push((text, database));
+        let bytes =
+            |cached: &[(BlobId, Arc<Database>)]| cached.iter().map(|(_, one)| one.bytes).sum::<usize>();
+        while cached.len() > DATABASES_MAX || (cached.len() > 1 && bytes(&cached) > BYTES_MAX) {
+            cached.remove(0);
         }
     }
 
@@ -64,7 +65,7 @@ impl TableDatabases {
 
     /// Forgets the tables of documents that were removed.
     pub fn keep_only(&self, needed: &HashSet<BlobId>) {
-        self.kept.lock().retain(|(id, _)| needed.contains(id));
+        self.cached.lock().retain(|(id, _)| needed.contains(id));
     }
 
     /// Runs a job on a thread that may block.

@@ -26,7 +26,7 @@ const SCHEMA_VERSION: u16 = 1;
 /// Entries that are removed at the same time, and so synced together.
 const REMOVED_TOGETHER: usize = 64;
 /// How long the others may take to fetch a blob.
-const COPY_WITHIN: Duration = Duration::from_secs(60);
+const COPY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// See the module. Cheap to clone.
 #[derive(Clone)]
@@ -74,7 +74,7 @@ impl DocumentFiles {
     /// # Errors
     /// When that node has not stored it in time.
     pub async fn copy_to(&self, node: NodeId, id: &BlobId) -> Result<(), ClusterError> {
-        let deadline = Deadline::within(COPY_WITHIN);
+        let deadline = Deadline::within(COPY_TIMEOUT);
         self.blobs.copy_document_to(node, id, deadline).await
     }
 

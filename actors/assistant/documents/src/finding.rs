@@ -12,7 +12,7 @@ use troupe_protocol::document::{
 use troupe_runtime::blocking;
 
 use super::error::DocumentError;
-use super::handle::{DocumentsHandle, FETCH_WITHIN};
+use super::handle::{DocumentsHandle, FETCH_TIMEOUT};
 use super::index::{IndexSegment, SearchQuery, named, whole};
 use super::meaning::SearchedSegment;
 use super::quoting::{self, QuoteCandidate, SURE_MIN};
@@ -26,9 +26,9 @@ use troupe_words::thesaurus;
 /// Longest question, in bytes.
 const QUESTION_BYTES_MAX: usize = 32 * 1024;
 /// Timeout for the question's vector; then the search uses words only.
-const VECTOR_WITHIN: Duration = Duration::from_millis(500);
+const VECTOR_TIMEOUT: Duration = Duration::from_millis(500);
 /// Timeout for reranking; then the passages keep their order.
-const READ_WITHIN: Duration = Duration::from_secs(8);
+const READ_TIMEOUT: Duration = Duration::from_secs(8);
 /// The last letter of the Latin alphabet and its variants. The reranking model reads no other script.
 const LATIN_LETTER_MAX: char = '\u{24f}';
 /// Search terms for what an abbreviation may mean.
@@ -198,7 +198,7 @@ impl DocumentsHandle {
             return None;
         }
         let texts = candidates.iter().map(|one| one.statement.to_judge()).collect();
-        let judged = self.shared.reranker.judge(question, texts, READ_WITHIN).await;
+        let judged = self.shared.reranker.judge(question, texts, READ_TIMEOUT).await;
         if let Err(error) = &judged {
             tracing::warn!(%error, "reranking failed; passages keep their order");
         }
@@ -301,7 +301,7 @@ impl DocumentsHandle {
 
     async fn question(&self, text: &str) -> SearchQuery {
         let embedder = &self.shared.tools.embedder;
-        let vectors = embedder.embed_question(&[text.to_owned()], VECTOR_WITHIN).await;
+        let vectors = embedder.embed_question(&[text.to_owned()], VECTOR_TIMEOUT).await;
         let vector = vectors.ok().and_then(|vectors| vectors.into_iter().next());
         let in_english_letters = letters::in_english_letters(text);
         let terms = analysis::terms(text);
@@ -340,7 +340,7 @@ impl DocumentsHandle {
         {
             Some(text) => text,
             None => {
-                let deadline = Deadline::within(FETCH_WITHIN);
+                let deadline = Deadline::within(FETCH_TIMEOUT);
                 let whole = files.get(&derived.text, deadline).await?;
                 let range = place.start as usize..(place.end as usize).min(whole.len());
                 if range.start > range.end {

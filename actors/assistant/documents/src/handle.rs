@@ -34,9 +34,9 @@ use super::work::{ProcessingDependencies, ReadPicture};
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
 /// How long a request waits until the view shows its own write.
-pub(super) const SHOWN_WITHIN: Duration = Duration::from_secs(2);
+pub(super) const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for fetching a file from another node.
-pub(super) const FETCH_WITHIN: Duration = Duration::from_secs(60);
+pub(super) const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
 pub struct DocumentServices {
@@ -281,7 +281,7 @@ impl DocumentsHandle {
     }
 
     async fn file_of(&self, entry: &DocumentEntry) -> Result<(Document, Bytes), DocumentError> {
-        let deadline = Deadline::within(FETCH_WITHIN);
+        let deadline = Deadline::within(FETCH_TIMEOUT);
         let file = self.shared.tools.files.get(&entry.record.file, deadline).await?;
         Ok((entry.shown(), file))
     }
@@ -426,7 +426,7 @@ impl DocumentsHandle {
         if entry.record.is_present() {
             return Ok(entry.segment.clone());
         }
-        let deadline = Deadline::within(FETCH_WITHIN);
+        let deadline = Deadline::within(FETCH_TIMEOUT);
         let bytes = self.shared.tools.files.get(&derived.segment, deadline).await?;
         let read = blocking(move || IndexSegment::from_bytes(&bytes)).await;
         Ok(read.ok().flatten().map(Arc::new))
@@ -447,7 +447,7 @@ impl DocumentsHandle {
             return Ok(entry);
         }
         if self.shared.cluster.membership().members.len() > 1 {
-            let deadline = Deadline::within(SHOWN_WITHIN);
+            let deadline = Deadline::within(PROPAGATION_TIMEOUT);
             // Without a majority, only the local view is available.
             if self.shared.tools.trees.linearize(deadline).await.is_ok() && self.shared.tools.trees.has(id)? {
                 self.shown(|view| view.documents.contains_key(&id)).await;
@@ -468,6 +468,6 @@ impl DocumentsHandle {
             }
         };
         // A busy actor publishes the change later.
-        let _ = tokio::time::timeout(SHOWN_WITHIN, shown).await;
+        let _ = tokio::time::timeout(PROPAGATION_TIMEOUT, shown).await;
     }
 }

@@ -104,9 +104,9 @@ const WORKERS_MAX: usize = 2;
 /// The pause before a retry.
 const AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// How often expired documents are removed.
-const REMOVE_PASSED_EVERY: Duration = Duration::from_hours(1);
+const REMOVE_PASSED_INTERVAL: Duration = Duration::from_hours(1);
 /// Timeout for fetching a blob from another node.
-const FETCH_WITHIN: Duration = Duration::from_secs(60);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Messages of the actor to itself.
 #[derive(Debug, strum::IntoStaticStr)]
@@ -300,7 +300,7 @@ async fn settle(
     let mut settled = ReconcileResult::default();
     let mut has_failed = false;
     for (id, is_comparable) in to_load {
-        match files.get(&id, Deadline::within(FETCH_WITHIN)).await {
+        match files.get(&id, Deadline::within(FETCH_TIMEOUT)).await {
             Ok(bytes) => {
                 let passages = Arc::clone(&shared.passages);
                 let read = move || {
@@ -326,7 +326,7 @@ async fn settle(
     }
     for id in needed {
         if !files.blobs.has(id) {
-            let is_missing = files.fetch(id, Deadline::within(FETCH_WITHIN)).await.is_err();
+            let is_missing = files.fetch(id, Deadline::within(FETCH_TIMEOUT)).await.is_err();
             has_failed |= is_missing && !given_up.contains(id);
         }
     }
@@ -403,7 +403,7 @@ impl Actor for DocumentsActor {
                 vector_reconciler::keep(server, Arc::clone(&self.shared)),
             );
         }
-        ctx.every(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
+        ctx.every(REMOVE_PASSED_INTERVAL, DocumentsMessage::RemovePassed);
         self.read()?;
         let shared = Arc::clone(&self.shared);
         ctx.spawn("load reranker", async move { shared.load_reranker().await });

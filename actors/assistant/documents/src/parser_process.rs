@@ -22,7 +22,7 @@ use troupe_runtime::Deadline;
 /// The command of the program that reads a file; hidden from people.
 pub const COMMAND: &str = "read-document";
 /// Timeout for the next part of a document. The first page of a long PDF takes longest, because all pages are scanned first.
-const PART_WITHIN: Duration = Duration::from_secs(120);
+const PART_TIMEOUT: Duration = Duration::from_secs(120);
 /// Memory limit of the process, in bytes.
 const MEMORY_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 /// Makes the allocator reserve memory in small portions (in KiB): reserved memory counts towards the limit.
@@ -34,7 +34,7 @@ const STACK_BYTES: usize = 64 * 1024 * 1024;
 /// Parts that wait to be taken.
 const PARTS_WAITING_MAX: usize = 2;
 /// Timeout for the picture of a page, with the wait for its turn.
-const RENDERED_WITHIN: Duration = Duration::from_secs(30);
+const RENDER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pages that are drawn at the same time, each within [`MEMORY_BYTES_MAX`].
 const RENDERINGS_MAX: usize = 2;
 /// What the command has in place of a kind for [`ParserJob::Render`].
@@ -108,7 +108,7 @@ impl DocumentParser {
             }
             Ok::<_, ReadError>(parts)
         };
-        let deadline = deadline.earlier(Deadline::within(RENDERED_WITHIN));
+        let deadline = deadline.earlier(Deadline::within(RENDER_TIMEOUT));
         match tokio::time::timeout_at(deadline.instant(), rendered).await {
             Ok(parts) => parts,
             Err(_) => Err(ReadError::TooMuch(format!(
@@ -174,7 +174,7 @@ impl RunningParse {
                 ParserChild::Thread(parts) => parts.recv().await,
             }
         };
-        match tokio::time::timeout(PART_WITHIN, next).await {
+        match tokio::time::timeout(PART_TIMEOUT, next).await {
             Ok(Some(Frame::Part(part))) => Ok(Some(part)),
             Ok(Some(Frame::End(ended))) => ended.map(|()| None),
             Ok(None) => Err(ReadError::TooMuch(format!(
@@ -183,7 +183,7 @@ impl RunningParse {
             ))),
             Err(_) => Err(ReadError::TooMuch(format!(
                 "Troupe could not read a page or part of the file within {} s. Split the file",
-                PART_WITHIN.as_secs()
+                PART_TIMEOUT.as_secs()
             ))),
         }
     }

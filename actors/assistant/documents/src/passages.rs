@@ -216,8 +216,8 @@ fn rows_of(text: &str, rows: &Range<usize>, chars_max: usize) -> Vec<Range<usize
             begin = at;
             chars = 0;
         }
-        at = at + row.len();
-        chars = chars + of_row;
+        at += row.len();
+        chars += of_row;
         // A line that is too long is no row.
         while chars > ROW_CHARS_MAX {
             let end = text[begin..]
@@ -226,7 +226,7 @@ fn rows_of(text: &str, rows: &Range<usize>, chars_max: usize) -> Vec<Range<usize
                 .map_or(at, |(end, _)| begin + end);
             found.push(begin..end);
             begin = end;
-            chars = chars - ROW_CHARS_MAX;
+            chars -= ROW_CHARS_MAX;
         }
     }
     found.push(begin..at);

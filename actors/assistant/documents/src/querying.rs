@@ -22,7 +22,7 @@ use troupe_reading::sql::database::Database;
 use troupe_reading::sql::names;
 use troupe_reading::sql::names::quoted;
 use troupe_reading::sql::query::{self, QueryError, Rows};
-use troupe_reading::sql::query::{Bound, QUERY_WITHIN};
+use troupe_reading::sql::query::{Bound, QUERY_TIMEOUT};
 use troupe_runtime::Deadline;
 
 /// Documents that one statement may name.
@@ -165,7 +165,7 @@ impl DocumentsHandle {
         let (used, sources): (Vec<Bound>, Vec<TableSource>) = loaded.iter().filter(is_used).cloned().unzip();
         let statement = sql.to_owned();
         let tables = used.clone();
-        let job = move || query::run(&statement, &tables, QUERY_WITHIN);
+        let job = move || query::run(&statement, &tables, QUERY_TIMEOUT);
         let reason = match self.shared.databases.run(job).await {
             Ok(rows) => return Ok((rows, sources)),
             Err(QueryError::Invalid(reason)) => reason,
@@ -354,10 +354,10 @@ impl DocumentsHandle {
 
 /// A table with its columns and, if they fit into so many bytes, its first rows. Blocks.
 pub(super) fn described(bound: Bound, source: &TableSource, bytes_max: usize) -> Result<String, QueryError> {
-    let text = format!("{source}\n{}\n", bound.table().in_words());
+    let text = format!("{source}\n{}\n", bound.table().describe());
     let sql = format!("SELECT * FROM {} LIMIT {ROWS_SHOWN}", quoted(&bound.name));
     // A table with a very long cell is listed, too.
-    let mut first = query::run(&sql, &[bound], QUERY_WITHIN).unwrap_or_default();
+    let mut first = query::run(&sql, &[bound], QUERY_TIMEOUT).unwrap_or_default();
     for value in first.rows.iter_mut().flatten() {
         if let Value::String(cell) = value {
             *cell = shortened(cell, CELL_CHARS_MAX);

@@ -6,7 +6,7 @@ use serde_json::Value;
 use troupe_protocol::conversation::ResultRows;
 use troupe_reading::sql::columns::ColumnType;
 use troupe_reading::sql::names::quoted;
-use troupe_reading::sql::query::{self, Bound, QUERY_WITHIN, QueryError};
+use troupe_reading::sql::query::{self, Bound, QUERY_TIMEOUT, QueryError};
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
@@ -112,7 +112,7 @@ impl DocumentsHandle {
                 });
             }
             let sql = format!("SELECT {} FROM {}", selected.join(", "), quoted(&bound.name));
-            let first = query::run(&sql, std::slice::from_ref(bound), QUERY_WITHIN)?;
+            let first = query::run(&sql, std::slice::from_ref(bound), QUERY_TIMEOUT)?;
             Ok(ResultRows {
                 columns,
                 rows: first.rows,

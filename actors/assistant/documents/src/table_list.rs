@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use troupe_reading::sql::columns::ColumnType;
 use troupe_reading::sql::database::{Database, Layout, Table};
 use troupe_reading::sql::names;
-use troupe_reading::sql::query::{self, Bound, QUERY_WITHIN, QueryError};
+use troupe_reading::sql::query::{self, Bound, QUERY_TIMEOUT, QueryError};
 use troupe_reading::{Kind, as_markdown};
 
 use super::error::DocumentError;
@@ -79,7 +79,7 @@ impl DocumentsHandle {
         if !table.unsure.is_empty() {
             let unsure = table.unsure.iter();
             described["unsure"] = unsure
-                .map(|(doubt, at)| doubt.in_words(entry.page_at(*at)))
+                .map(|(doubt, at)| doubt.describe(entry.page_at(*at)))
                 .collect();
         }
         if let Some(segment) = entry.segment.as_ref()
@@ -113,7 +113,7 @@ impl DocumentsHandle {
                     |bound: &Bound| described(bound.table(), json!({ "table": bound.name, "name": name }));
                 return Ok(json!({ "tables": tables.iter().map(listed).collect::<Value>() }));
             };
-            let result = query::run(&sql, &tables, QUERY_WITHIN)?;
+            let result = query::run(&sql, &tables, QUERY_TIMEOUT)?;
             Ok(json!({ "columns": result.columns, "rows": result.rows, "truncated": result.is_cut }))
         };
         Ok(self.shared.databases.run(job).await?)

@@ -12,7 +12,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::BlobId;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use ulid::Ulid;
 use unicode_normalization::UnicodeNormalization;
 
@@ -125,7 +125,7 @@ impl DocumentsHandle {
         let path = checked_path(path)?;
         let trees = &self.shared.tools.trees;
         // A node that lags would take a replaced version for the present one.
-        trees.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        trees.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         let key_in = |place: &str| BlobId::of(format!("{place}\n{path}").as_bytes()).to_string();
         let mut keys = Vec::new();
         if !collection.is_personal() {

@@ -15,22 +15,22 @@ use troupe_runtime::blocking;
 use troupe_store::BlobId;
 
 use super::DocumentError;
-use super::handle::{DocumentsContext, FETCH_WITHIN};
+use super::handle::{DocumentsContext, FETCH_TIMEOUT};
 use super::index::IndexSegment;
-use super::meaning::qdrant::{BACKOFF, CollectionError, QdrantIndex, SegmentKey, in_words, requested_pause};
+use super::meaning::qdrant::{BACKOFF, CollectionError, QdrantIndex, SegmentKey, describe, requested_pause};
 use super::record::DocumentRecord;
 
 /// How often the server's content is checked while no document changes.
-const LOOK_EVERY: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
 /// How long the node waits for further changes before it updates the server.
-const HEAR_WITHIN: Duration = Duration::from_secs(10);
+const HEAR_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The segments whose passages have a meaning.
 type NeededSegments = BTreeMap<SegmentKey, BlobId>;
 
 #[derive(Debug, thiserror::Error)]
 enum VectorStoreError {
-    #[error("{}", in_words(.0))]
+    #[error("{}", describe(.0))]
     Server(#[from] QdrantError),
     #[error(transparent)]
     Collection(#[from] CollectionError),
@@ -59,7 +59,7 @@ pub(super) async fn keep(index: Arc<QdrantIndex>, documents: Arc<DocumentsContex
         let needed = needed(view.documents.values().map(|entry| &entry.record), kind);
         let is_in_line = kept
             .as_ref()
-            .is_some_and(|(before, looked)| *before == needed && looked.elapsed() < LOOK_EVERY);
+            .is_some_and(|(before, looked)| *before == needed && looked.elapsed() < POLL_INTERVAL);
         if !is_in_line
             && is_here(&documents)
             && let Some(cluster) = documents.cluster.fingerprint()
@@ -76,7 +76,7 @@ pub(super) async fn keep(index: Arc<QdrantIndex>, documents: Arc<DocumentsContex
             kept = Some((needed, Instant::now()));
             retries = 0;
         }
-        let _ = tokio::time::timeout(LOOK_EVERY, changes.changed()).await;
+        let _ = tokio::time::timeout(POLL_INTERVAL, changes.changed()).await;
     }
 }
 
@@ -109,7 +109,7 @@ async fn bring_in_line(
         let bytes = documents
             .tools
             .files
-            .get(id, Deadline::within(FETCH_WITHIN))
+            .get(id, Deadline::within(FETCH_TIMEOUT))
             .await?;
         let read = blocking(move || IndexSegment::from_bytes(&bytes)).await;
         // A damaged segment is reported where it is loaded.
@@ -122,7 +122,7 @@ async fn bring_in_line(
     if !extra.is_empty() {
         // The server may have segments whose records have not reached this node yet.
         let trees = &documents.tools.trees;
-        let heard = trees.linearize(Deadline::within(HEAR_WITHIN)).await;
+        let heard = trees.linearize(Deadline::within(HEAR_TIMEOUT)).await;
         heard.map_err(DocumentError::from)?;
         let (records, _) = trees.read().map_err(DocumentError::from)?;
         let needed = self::needed(records.iter(), documents.tools.embedder.kind());

@@ -25,9 +25,9 @@ use troupe_router::index::dense::whole;
 use troupe_runtime::Deadline;
 
 /// Timeout for fetching a file from another node.
-const FETCH_WITHIN: Duration = Duration::from_secs(120);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(120);
 /// The shortest interval between two progress updates, each of which is a write to the replicated log.
-const PROGRESS_EVERY: Duration = Duration::from_millis(1_000);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(1_000);
 /// Passages that are embedded together between two progress updates.
 const EMBEDDED_TOGETHER: usize = 16;
 
@@ -178,7 +178,7 @@ impl ProcessingJob<'_> {
     }
 
     async fn known(&self, derived: &DerivedFiles) -> Result<SplitText, ProcessingError> {
-        let deadline = Deadline::within(FETCH_WITHIN);
+        let deadline = Deadline::within(FETCH_TIMEOUT);
         let files = &self.tools.files;
         let text = files.get(&derived.text, deadline).await?;
         let segment = files.get(&derived.segment, deadline).await?;
@@ -207,7 +207,7 @@ impl ProcessingJob<'_> {
     async fn read(&mut self) -> Result<SplitText, ProcessingError> {
         let record = self.record;
         let kind = record.kind();
-        let deadline = Deadline::within(FETCH_WITHIN);
+        let deadline = Deadline::within(FETCH_TIMEOUT);
         let file = self.tools.files.path(&record.file, deadline).await?;
         let mut reading = self
             .tools
@@ -233,7 +233,7 @@ impl ProcessingJob<'_> {
                 Part::Text(said) => text.text.push_str(&said),
                 Part::Picture(picture) => match (self.tools.read_picture)(picture.into()).await {
                     Ok(seen) => {
-                        let said = seen.in_words();
+                        let said = seen.describe();
                         if said.is_empty() && unseen.is_empty() {
                             unseen = ", and nothing was recognised in its images".to_owned();
                         }
@@ -270,7 +270,7 @@ impl ProcessingJob<'_> {
             let earlier = self
                 .tools
                 .files
-                .get(&derived.text, Deadline::within(FETCH_WITHIN))
+                .get(&derived.text, Deadline::within(FETCH_TIMEOUT))
                 .await?;
             if lacks_line_of(&text.text, &String::from_utf8_lossy(&earlier)) {
                 let lost = format!("its images could not be read ({reason})");
@@ -360,7 +360,7 @@ impl ProcessingJob<'_> {
         let bytes = self
             .tools
             .files
-            .get(&derived.segment, Deadline::within(FETCH_WITHIN))
+            .get(&derived.segment, Deadline::within(FETCH_TIMEOUT))
             .await;
         IndexSegment::from_bytes(&bytes.ok()?)
     }
@@ -378,7 +378,11 @@ impl ProcessingJob<'_> {
 
     /// Writes the progress, at most once per interval.
     async fn report(&mut self, stage: ProcessingStage) -> Result<(), ProcessingError> {
-        if !self.record.is_awaited() || self.reported_at.is_some_and(|at| at.elapsed() < PROGRESS_EVERY) {
+        if !self.record.is_awaited()
+            || self
+                .reported_at
+                .is_some_and(|at| at.elapsed() < PROGRESS_INTERVAL)
+        {
             return Ok(());
         }
         let advanced = self.tools.trees.advance(self.record, stage).await;

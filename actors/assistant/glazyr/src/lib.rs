@@ -70,7 +70,7 @@ pub fn open_trees(store: &Store) -> Result<(), StoreError> {
 
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 /// How often pictures that are too old are looked for.
-const SWEEP_EVERY: Duration = Duration::from_secs(30);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The interface of the connector for reading a screen.
 pub trait ScreenReader: Send + Sync + 'static {
@@ -190,7 +190,7 @@ impl Actor for GlazyrConnector {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         // Pictures from before the restart have no context any more.
         self.shared.frames.keep_only(messages::is_sent).await?;
-        ctx.send_after(SWEEP_EVERY, GlazyrMessage::SweepDue);
+        ctx.send_after(SWEEP_INTERVAL, GlazyrMessage::SweepDue);
         Ok(())
     }
 
@@ -242,7 +242,7 @@ impl Actor for GlazyrConnector {
                     if let Err(error) = shared.sweep(&forgotten).await {
                         tracing::warn!(%error, "cannot delete old screenshots yet");
                     }
-                    tokio::time::sleep(SWEEP_EVERY).await;
+                    tokio::time::sleep(SWEEP_INTERVAL).await;
                     GlazyrMessage::SweepDue
                 });
             }

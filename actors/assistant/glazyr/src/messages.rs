@@ -21,7 +21,7 @@ use troupe_runtime::{Deadline, Mailbox, Reply};
 /// Extra time for the answer after the deadline of the look.
 const GRACE: Duration = Duration::from_millis(500);
 /// Timeout for reading the connector's state.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Keys of pictures that people sent begin with this.
 pub(super) const SENT: &str = "sent/";
 /// … and those of pictures that were taken with this.
@@ -221,7 +221,7 @@ impl GlazyrHandle {
         self.shared.check_switch()?;
         let identity = principal.identity();
         let ask = |reply| GlazyrMessage::Newest { identity, reply };
-        let taken = self.mailbox.ask(ask, Deadline::within(ANSWER_WITHIN)).await?;
+        let taken = self.mailbox.ask(ask, Deadline::within(ANSWER_TIMEOUT)).await?;
         let taken = taken
             .filter(|context| context.source != shared::NAME)
             .map(|context| *context);
@@ -285,7 +285,7 @@ impl GlazyrHandle {
         }
         self.shared.frames.blobs.sweep_now().await;
         let ask = |reply| GlazyrMessage::Forget { identity, reply };
-        Ok(self.mailbox.ask(ask, Deadline::within(ANSWER_WITHIN)).await?)
+        Ok(self.mailbox.ask(ask, Deadline::within(ANSWER_TIMEOUT)).await?)
     }
 
     /// Whether screen reading is on.

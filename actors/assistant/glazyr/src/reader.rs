@@ -9,7 +9,7 @@ use reqwest::header::{HeaderName, HeaderValue};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 use troupe_multimodal::vision::{Priority, Vision};
-use troupe_outbound::http_client::{self, in_words};
+use troupe_outbound::http_client::{self, describe};
 use troupe_protocol::screen::ScreenRect;
 use url::Url;
 
@@ -146,7 +146,7 @@ impl GlazyrRuntime {
             request = request.header(KEY, key);
         }
         let failed = |error: reqwest::Error| {
-            format!("the request to the Glazyr runtime failed ({})", in_words(&error))
+            format!("the request to the Glazyr runtime failed ({})", describe(&error))
         };
         let mut answer = request.send().await.map_err(failed)?;
         let status = answer.status();

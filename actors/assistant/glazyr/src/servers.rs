@@ -22,7 +22,7 @@ use troupe_tools::document::ToolDocument;
 /// The name of this source.
 pub const NAME: &str = "servers";
 /// Longest that a tool may take.
-const CALL_WITHIN: Duration = Duration::from_secs(8);
+const CALL_TIMEOUT: Duration = Duration::from_secs(8);
 /// Words in the descriptions of tools that describe a screen.
 const TELLS: [&str; 9] = [
     "accessibility snapshot",
@@ -114,7 +114,7 @@ impl VisionServers {
         tool: &ToolDocument,
         look: &CaptureRequest,
     ) -> Result<payload::ToolObservation, SourceError> {
-        let deadline = Deadline::within(CALL_WITHIN);
+        let deadline = Deadline::within(CALL_TIMEOUT);
         let called = self.caller.call(
             &tool.server,
             &tool.name,

@@ -18,7 +18,7 @@ use super::onnx::{ModelError, guarded, load};
 use super::worker::{IsWanted, ModelWorker, Priority, WorkError};
 
 /// Timeout for loading the model. Questions wait for the model that long.
-const LOADED_WITHIN: Duration = Duration::from_secs(20);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(20);
 /// Tokens of a question and a text that are read.
 const TOKENS_MAX: usize = 256;
 /// Bytes of a question and a text that are read, about: a token has four.
@@ -65,7 +65,7 @@ impl Reranker {
     /// When the model cannot be loaded in time.
     pub async fn loaded(&self) -> Result<(), WorkError> {
         if self.is_there() {
-            self.worker.loaded(LOADED_WITHIN).await
+            self.worker.loaded(LOAD_TIMEOUT).await
         } else {
             Ok(())
         }

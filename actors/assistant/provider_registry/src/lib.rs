@@ -48,7 +48,7 @@ use troupe_providers::{ChatClient, EndpointSettings, ProviderService};
 use troupe_runtime::{ActorPath, AskError, ChildSpec, Deadline, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 pub use error::LanguageModelError;
 pub use record::open_trees;
@@ -333,7 +333,7 @@ impl LanguageModelHandle {
         if let Some(trial) = &mut self.seen.lock().trial {
             trial.model = Some(record.model.clone());
         }
-        let client = client_within(&record, api_key.clone(), sign_in, trial::WITHIN)?;
+        let client = client_within(&record, api_key.clone(), sign_in, trial::TIMEOUT)?;
         let tried = trial::run(&client).await?;
         // Some servers report it only while the model is loaded.
         let context = context::read(&client).await;
@@ -392,7 +392,7 @@ impl LanguageModelHandle {
     /// This node uses the stored list when the call returns, and the others do unless they are late.
     async fn use_everywhere(&self, tried: Option<Box<UsedModel>>) {
         let refresh = |reply| LanguageModelMessage::Refresh { tried, reply };
-        if let Err(error) = self.mailbox.ask(refresh, Deadline::within(WRITE_WITHIN)).await {
+        if let Err(error) = self.mailbox.ask(refresh, Deadline::within(WRITE_TIMEOUT)).await {
             tracing::warn!(%error, "the language models were changed, but this node does not use the change yet");
         }
         tree(&self.parts.store).show_everywhere().await;
@@ -405,7 +405,7 @@ impl LanguageModelHandle {
         record: &LanguageModelRecord,
         api_key: Option<SecretString>,
     ) -> Result<Arc<ChatClient>, LanguageModelError> {
-        let load = Duration::from_millis(record.load_ms).min(trial::WITHIN);
+        let load = Duration::from_millis(record.load_ms).min(trial::TIMEOUT);
         client_within(
             record,
             api_key,

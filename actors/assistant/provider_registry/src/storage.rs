@@ -4,7 +4,7 @@ use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_providers::sign_in::SECRET_USER;
 use troupe_runtime::Deadline;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, StoreError, WriteError};
 
 use crate::list::ModelList;
@@ -59,7 +59,7 @@ impl LanguageModelHandle {
                 let name = SecretName::new(secret_of(&key))?;
                 batch.append(self.parts.vault.seal(name, api_key).await?);
             }
-            match store.write_records(batch, Deadline::within(WRITE_WITHIN)).await {
+            match store.write_records(batch, Deadline::within(WRITE_TIMEOUT)).await {
                 Ok(_) => return Ok(()),
                 Err(WriteError::Conflict(_)) if attempts < ATTEMPTS_MAX => attempts += 1,
                 Err(error) => return Err(error.into()),
@@ -107,7 +107,7 @@ impl LanguageModelHandle {
         record: &LanguageModelRecord,
     ) -> Result<SecretString, LanguageModelError> {
         let template = SecretTemplate::new(format!("${{secret:{}}}", record.secret(key)))?;
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         let api_key = self
             .parts
             .vault

@@ -13,9 +13,9 @@ use troupe_runtime::Deadline;
 use crate::{LanguageModelError, servers};
 
 /// Large models take minutes to load from a slow disk.
-pub const WITHIN: Duration = Duration::from_secs(5 * 60);
+pub const TIMEOUT: Duration = Duration::from_secs(5 * 60);
 /// After a first answer that took longer, a second one shows how fast the loaded model is.
-const LOADED_WITHIN: Duration = Duration::from_secs(10);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a model took.
 #[derive(Debug, Clone, Copy)]
@@ -28,11 +28,11 @@ pub struct TrialTimes {
 
 /// Has the model call a tool, and sends the result. Some providers refuse only the second request.
 pub async fn run(client: &ChatClient) -> Result<TrialTimes, LanguageModelError> {
-    let deadline = Deadline::within(WITHIN);
+    let deadline = Deadline::within(TIMEOUT);
     let mut request = question();
     let (load, mut called) = call_tool(client, &request, deadline).await?;
     let mut reply = load;
-    if load > LOADED_WITHIN {
+    if load > LOAD_TIMEOUT {
         (reply, called) = call_tool(client, &request, deadline).await?;
     }
     let ChatReply {
@@ -113,7 +113,7 @@ async fn explained(error: EndpointError, settings: &EndpointSettings) -> Languag
     let (status, detail) = match error {
         EndpointError::Unreachable(detail) => return LanguageModelError::Unreachable { url, detail },
         EndpointError::Late => {
-            let minutes = WITHIN.as_secs() / 60;
+            let minutes = TIMEOUT.as_secs() / 60;
             return LanguageModelError::TooSlow { model, minutes };
         }
         EndpointError::Status { status, detail, .. } => (status, detail),

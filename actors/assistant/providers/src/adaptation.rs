@@ -35,7 +35,7 @@ impl ProviderQuirks {
 /// How one request is written next.
 #[derive(Debug, Default)]
 pub(super) struct RequestAttempt {
-    pub lessons: LearntQuirks,
+    pub learnt_quirks: LearntQuirks,
     /// The places of the functions that are sent.
     pub offered: Vec<usize>,
     /// Messages before this place are sent without their reasoning.
@@ -46,7 +46,7 @@ pub(super) struct RequestAttempt {
 }
 
 impl RequestAttempt {
-    /// Follows the lessons in the earlier replies of the model that `origin` identifies.
+    /// Follows the learnt quirks in the earlier replies of the model that `origin` identifies.
     pub fn first(request: &ChatRequest, origin: &str, takes_json_schema: bool) -> Self {
         let mut attempt = Self {
             takes_json_schema,
@@ -54,27 +54,28 @@ impl RequestAttempt {
         };
         for (place, message) in request.messages.iter().enumerate() {
             let native = message.native().filter(|native| native.origin == origin);
-            let Some(Ok(lessons)) = native.map(|native| LearntQuirks::deserialize(&native.parts["lessons"]))
+            let Some(Ok(learnt_quirks)) =
+                native.map(|native| LearntQuirks::deserialize(&native.parts["lessons"]))
             else {
                 continue;
             };
-            if lessons.drops_reasoning {
+            if learnt_quirks.drops_reasoning {
                 attempt.reasoning_from = place;
             }
-            if lessons.drops_pictures {
+            if learnt_quirks.drops_pictures {
                 attempt.pictures_from = place;
             }
-            attempt.lessons.habits = lessons.habits;
-            attempt.lessons.refused = lessons.refused;
+            attempt.learnt_quirks.quirks = learnt_quirks.quirks;
+            attempt.learnt_quirks.refused = learnt_quirks.refused;
         }
         attempt.offer_accepted(request);
         attempt
     }
 
-    pub fn habits(&self) -> ProviderQuirks {
-        let mut habits = self.lessons.habits;
-        habits.simple_schemas |= !self.takes_json_schema;
-        habits
+    pub fn quirks(&self) -> ProviderQuirks {
+        let mut quirks = self.learnt_quirks.quirks;
+        quirks.simple_schemas |= !self.takes_json_schema;
+        quirks
     }
 
     /// What the model does not get of the tools. For the person and for the model.
@@ -89,7 +90,7 @@ impl RequestAttempt {
                 missing.join(", ")
             ));
         }
-        if self.lessons.habits.short_descriptions {
+        if self.learnt_quirks.quirks.short_descriptions {
             notes.push(format!("the provider accepts only the first {SHORT_DESCRIPTION_CHARS_MAX} characters of a tool's description"));
         }
         notes
@@ -98,7 +99,7 @@ impl RequestAttempt {
     /// What the model does not get of the request. For the person.
     pub fn notes(&self, request: &ChatRequest) -> Vec<String> {
         let mut notes = self.notes_on_tools(request);
-        if self.lessons.drops_pictures {
+        if self.learnt_quirks.drops_pictures {
             notes.push(
                 "the provider refused the request with pictures, so the language model answered without them"
                     .to_owned(),
@@ -119,17 +120,17 @@ impl RequestAttempt {
 
     /// Makes the change that a refusal asks for by its words. Says whether there was one.
     fn follow(&mut self, error: &EndpointError, request: &ChatRequest, api: ModelApi) -> bool {
-        let habits = &mut self.lessons.habits;
+        let quirks = &mut self.learnt_quirks.quirks;
         let mut is_changed = false;
-        for ((_, word), is_left_out) in DISPENSABLE.iter().zip(&mut habits.without) {
+        for ((_, word), is_left_out) in DISPENSABLE.iter().zip(&mut quirks.without) {
             is_changed |= error.mentions(&[*word]) && turn_on(is_left_out);
         }
         let is_long = |tool: &FunctionTool| tool.description.chars().count() > SHORT_DESCRIPTION_CHARS_MAX;
         let may_be_long = error.mentions(&["description"]) && request.tools.iter().any(is_long);
         is_changed
-            || (may_be_long && turn_on(&mut habits.short_descriptions))
-            || (error.mentions(&["thought_signature"]) && turn_on(&mut habits.wants_signatures))
-            || (api == ModelApi::ChatCompletions && habits.follow_in_completions(error))
+            || (may_be_long && turn_on(&mut quirks.short_descriptions))
+            || (error.mentions(&["thought_signature"]) && turn_on(&mut quirks.wants_signatures))
+            || (api == ModelApi::ChatCompletions && quirks.follow_in_completions(error))
             || (error.mentions(&["signature", "encrypted", "thinking", "reasoning"])
                 && self.drop_reasoning(request))
             || (error.mentions(&["image", "multimodal"]) && self.drop_pictures(request))
@@ -142,7 +143,7 @@ impl RequestAttempt {
             return false;
         }
         self.reasoning_from = request.messages.len();
-        self.lessons.drops_reasoning = true;
+        self.learnt_quirks.drops_reasoning = true;
         true
     }
 
@@ -152,17 +153,19 @@ impl RequestAttempt {
             return false;
         }
         self.pictures_from = request.messages.len();
-        self.lessons.drops_pictures = true;
+        self.learnt_quirks.drops_pictures = true;
         true
     }
 
     fn simplify_schemas(&mut self) -> bool {
-        self.takes_json_schema && !self.offered.is_empty() && turn_on(&mut self.lessons.habits.simple_schemas)
+        self.takes_json_schema
+            && !self.offered.is_empty()
+            && turn_on(&mut self.learnt_quirks.quirks.simple_schemas)
     }
 
     fn offer_accepted(&mut self, request: &ChatRequest) {
         let tools = request.tools.iter().enumerate();
-        let accepted = tools.filter(|(_, tool)| !self.lessons.refused.contains(&tool.name));
+        let accepted = tools.filter(|(_, tool)| !self.learnt_quirks.refused.contains(&tool.name));
         self.offered = accepted.map(|(place, _)| place).collect();
     }
 
@@ -170,8 +173,8 @@ impl RequestAttempt {
         if self.offered.is_empty() {
             return false;
         }
-        if self.lessons.habits.free_objects == FreeObjects::Described {
-            self.lessons.habits.free_objects = FreeObjects::AsText;
+        if self.learnt_quirks.quirks.free_objects == FreeObjects::Described {
+            self.learnt_quirks.quirks.free_objects = FreeObjects::AsText;
             return true;
         }
         let tools: Vec<&FunctionTool> = self
@@ -190,7 +193,7 @@ impl RequestAttempt {
         }
         for tool in refused.iter().filter_map(|place| tools.get(*place)) {
             tracing::warn!(tool = tool.name, %error, "the language model endpoint rejects this tool, so Troupe leaves it out of the conversation");
-            self.lessons.refused.push(tool.name.clone());
+            self.learnt_quirks.refused.push(tool.name.clone());
         }
         self.offer_accepted(request);
         !self.offered.is_empty()
@@ -283,6 +286,6 @@ mod tests {
                 "{body}"
             );
         }
-        assert!(attempt.lessons.is_empty());
+        assert!(attempt.learnt_quirks.is_empty());
     }
 }

@@ -49,22 +49,22 @@ pub(super) async fn ask(
 }
 
 fn body(settings: &EndpointSettings, asked: &PreparedRequest<'_>) -> Map<String, Value> {
-    let PreparedRequest { dialogue, habits, .. } = asked;
+    let PreparedRequest { dialogue, quirks, .. } = asked;
     let mut body = Map::new();
     let mut add = |name: &str, value: Value| {
-        if habits.sends(name) {
+        if quirks.sends(name) {
             body.insert(name.to_owned(), value);
         }
     };
     add("model", json!(settings.model));
-    add("messages", Value::Array(messages(dialogue, *habits)));
+    add("messages", Value::Array(messages(dialogue, *quirks)));
     if !dialogue.tools.is_empty() {
         add(
             "tools",
             dialogue.tools.iter().map(FunctionDeclaration::to_json).collect(),
         );
         add("tool_choice", tool_choice(&asked.request.tool_choice));
-        if habits.reasoning_off {
+        if quirks.reasoning_off {
             add("reasoning_effort", json!("none"));
         }
     }
@@ -86,20 +86,20 @@ fn tool_choice(choice: &ToolChoice) -> Value {
     }
 }
 
-fn messages(dialogue: &Dialogue<'_>, habits: ProviderQuirks) -> Vec<Value> {
+fn messages(dialogue: &Dialogue<'_>, quirks: ProviderQuirks) -> Vec<Value> {
     let mut messages = Vec::new();
     if !dialogue.system.is_empty() {
         messages.push(json!({"role": "system", "content": dialogue.system}));
     }
     for step in &dialogue.steps {
         match step {
-            DialogueStep::User(content) => add_user(&mut messages, content, habits),
+            DialogueStep::User(content) => add_user(&mut messages, content, quirks),
             DialogueStep::Assistant(reply) => {
-                messages.push(assistant(reply, habits));
+                messages.push(assistant(reply, quirks));
                 let result = |call: &DialogueCall<'_>| json!({"role": "tool", "tool_call_id": call.id, "content": call.result.text});
                 messages.extend(reply.calls.iter().map(result));
                 if let Some(pictures) = reply.pictures_of_results() {
-                    add_user(&mut messages, &pictures, habits);
+                    add_user(&mut messages, &pictures, quirks);
                 }
             }
         }
@@ -107,11 +107,11 @@ fn messages(dialogue: &Dialogue<'_>, habits: ProviderQuirks) -> Vec<Value> {
     messages
 }
 
-fn add_user(messages: &mut Vec<Value>, content: &DialogueContent<'_>, habits: ProviderQuirks) {
+fn add_user(messages: &mut Vec<Value>, content: &DialogueContent<'_>, quirks: ProviderQuirks) {
     let role_before = messages.last().and_then(|before| before["role"].as_str());
-    if habits.alternates && matches!(role_before, Some("user" | "tool")) {
+    if quirks.alternates && matches!(role_before, Some("user" | "tool")) {
         let mut filler = json!({"role": "assistant", "content": NOTHING});
-        add_required_reasoning(&mut filler, habits);
+        add_required_reasoning(&mut filler, quirks);
         messages.push(filler);
     }
     let pictures = content.pictures.iter().map(|picture| {
@@ -128,22 +128,22 @@ fn add_user(messages: &mut Vec<Value>, content: &DialogueContent<'_>, habits: Pr
     messages.push(json!({"role": "user", "content": content}));
 }
 
-fn assistant(reply: &DialogueReply<'_>, habits: ProviderQuirks) -> Value {
+fn assistant(reply: &DialogueReply<'_>, quirks: ProviderQuirks) -> Value {
     let mut message = json!({"role": "assistant", "content": reply.text});
-    if habits.reasoning != ReasoningReplay::Never {
+    if quirks.reasoning != ReasoningReplay::Never {
         for (name, value) in &reply.members {
             message[name] = value.clone();
         }
     }
-    add_required_reasoning(&mut message, habits);
+    add_required_reasoning(&mut message, quirks);
     if !reply.calls.is_empty() {
         message["tool_calls"] = reply.calls.iter().map(tool_call).collect();
     }
     message
 }
 
-fn add_required_reasoning(message: &mut Value, habits: ProviderQuirks) {
-    if habits.reasoning == ReasoningReplay::Always && message.get("reasoning_content").is_none() {
+fn add_required_reasoning(message: &mut Value, quirks: ProviderQuirks) {
+    if quirks.reasoning == ReasoningReplay::Always && message.get("reasoning_content").is_none() {
         // Some endpoints take an empty text for a missing one.
         message["reasoning_content"] = json!(" ");
     }

@@ -75,7 +75,7 @@ impl<'a> Dialogue<'a> {
         let mut dialogue = Self {
             system: String::new(),
             steps: Vec::new(),
-            tools: tools.map(|tool| tool.declared(attempt.habits())).collect(),
+            tools: tools.map(|tool| tool.declared(attempt.quirks())).collect(),
         };
         let mut ids = HashSet::new();
         let mut end = 0;
@@ -95,7 +95,7 @@ impl<'a> Dialogue<'a> {
                 ChatMessage::System(text) => content(text),
                 ChatMessage::Assistant { text, calls, native } => {
                     let parts = parts_of(native.as_ref(), origin, place >= attempt.reasoning_from);
-                    let wants_signatures = attempt.habits().wants_signatures;
+                    let wants_signatures = attempt.quirks().wants_signatures;
                     dialogue.add_reply(DialogueReply::new(text, calls, parts, &mut ids, wants_signatures));
                     if pictures.is_empty() {
                         continue;

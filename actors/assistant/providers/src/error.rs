@@ -16,7 +16,7 @@ const BACKOFF: Backoff = Backoff {
     max: Duration::from_secs(1),
 };
 /// No repetition begins later than this after the first attempt, so that another model gets its turn.
-const RETRIES_WITHIN: Duration = Duration::from_secs(30);
+const RETRIES_TIMEOUT: Duration = Duration::from_secs(30);
 /// Shorter keys are placeholders, such as `none`, and may be words of an error.
 const KEY_BYTES_MIN: usize = 12;
 /// Characters of a refusal that are repeated to people.
@@ -326,7 +326,7 @@ impl EndpointError {
             _ => return None,
         };
         let pause = BACKOFF.pause_at_least(requested, retries, chance);
-        (spent.saturating_add(pause) <= RETRIES_WITHIN).then_some(pause)
+        (spent.saturating_add(pause) <= RETRIES_TIMEOUT).then_some(pause)
     }
 }
 
@@ -373,8 +373,8 @@ mod tests {
         assert_eq!(pause(&refused(429, None), RETRIES_MAX), None);
         let wanted = Duration::from_secs(3);
         assert_eq!(pause(&refused(429, Some(wanted)), 0), Some(wanted));
-        assert_eq!(pause(&refused(429, Some(RETRIES_WITHIN * 2)), 0), None);
-        let late = refused(429, Some(wanted)).pause_before_retry(1, RETRIES_WITHIN - wanted / 2, 1.0);
+        assert_eq!(pause(&refused(429, Some(RETRIES_TIMEOUT * 2)), 0), None);
+        let late = refused(429, Some(wanted)).pause_before_retry(1, RETRIES_TIMEOUT - wanted / 2, 1.0);
         assert_eq!(late, None);
         let of_gemini =
             EndpointError::refused(429, br#"{"error":{"details":[{},{"retryDelay":"3s"}]}}"#, None);

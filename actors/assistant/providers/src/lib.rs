@@ -73,7 +73,7 @@ use troupe_multimodal::endpoint::usage::{EndpointTotals, Prices, TokenUsage, Usa
 use troupe_runtime::Deadline;
 
 /// Longest wait for a connection.
-const CONNECT_WITHIN: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often one request changes because the endpoint refuses a part of it.
 const CHANGES_MAX: u32 = 12;
 /// After a failure, optional requests avoid the endpoint for this time.
@@ -158,7 +158,7 @@ impl EndpointSettings {
 struct PreparedRequest<'a> {
     request: &'a ChatRequest,
     dialogue: Dialogue<'a>,
-    habits: ProviderQuirks,
+    quirks: ProviderQuirks,
     /// Whether the model is to choose its most likely words.
     is_exact: bool,
 }
@@ -186,7 +186,7 @@ impl ChatClient {
     pub fn new(settings: EndpointSettings) -> Result<Arc<Self>, EndpointError> {
         let client = http_client::builder_for(&settings.base_url)
             .no_gzip()
-            .connect_timeout(CONNECT_WITHIN)
+            .connect_timeout(CONNECT_TIMEOUT)
             .read_timeout(settings.timeout)
             .redirect(reqwest::redirect::Policy::none())
             .build()
@@ -333,7 +333,7 @@ impl ChatClient {
             let asked = PreparedRequest {
                 request,
                 dialogue: Dialogue::of(request, &self.origin, &attempt),
-                habits: attempt.habits(),
+                quirks: attempt.quirks(),
                 is_exact,
             };
             let mut tell = |text: &str| {
@@ -342,7 +342,7 @@ impl ChatClient {
             };
             let spoken = ThoughtFilter::after(self.began_with_thoughts.load(Ordering::Relaxed));
             let mut listener = TextListener::new(spoken, &mut tell);
-            listener.assembly.parts.lessons = attempt.lessons.clone();
+            listener.assembly.parts.learnt_quirks = attempt.learnt_quirks.clone();
             let heard = timeout_at(deadline.instant(), self.ask(&settings, &asked, &mut listener)).await;
             let answer = heard
                 .unwrap_or(Err(EndpointError::Late))

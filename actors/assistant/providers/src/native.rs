@@ -48,7 +48,8 @@ pub(super) struct NativeParts {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub signatures: BTreeMap<String, Value>,
     #[serde(skip_serializing_if = "LearntQuirks::is_empty")]
-    pub lessons: LearntQuirks,
+    #[serde(rename = "lessons")]
+    pub learnt_quirks: LearntQuirks,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -63,20 +64,20 @@ pub(super) enum Thought {
 }
 
 impl NativeParts {
-    /// The IDs, the texts and the lessons alone.
+    /// The IDs, the texts and the learnt quirks alone.
     pub fn without_reasoning(mut self) -> Self {
         self.items.retain(|item| item.is_null() || is_text(item));
         Self {
             ids: self.ids,
             items: self.items,
-            lessons: self.lessons,
+            learnt_quirks: self.learnt_quirks,
             ..Self::default()
         }
     }
 
-    pub fn only_lessons(self) -> Self {
+    pub fn only_learnt_quirks(self) -> Self {
         Self {
-            lessons: self.lessons,
+            learnt_quirks: self.learnt_quirks,
             ..Self::default()
         }
     }

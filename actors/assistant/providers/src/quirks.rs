@@ -55,7 +55,8 @@ impl ProviderQuirks {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct LearntQuirks {
-    pub habits: ProviderQuirks,
+    #[serde(rename = "habits")]
+    pub quirks: ProviderQuirks,
     /// The functions that the endpoint refuses in any form.
     pub(super) refused: Vec<String>,
     /// Whether the endpoint refuses the reasoning before this reply.

@@ -162,15 +162,15 @@ impl FunctionDeclaration {
 }
 
 impl FunctionTool {
-    pub(super) fn declared(&self, habits: ProviderQuirks) -> FunctionDeclaration {
+    pub(super) fn declared(&self, quirks: ProviderQuirks) -> FunctionDeclaration {
         let name = accepted_name(&self.name);
         let description = match self.description.trim() {
             "" => name.clone(),
-            text if habits.short_descriptions => text.chars().take(SHORT_DESCRIPTION_CHARS_MAX).collect(),
+            text if quirks.short_descriptions => text.chars().take(SHORT_DESCRIPTION_CHARS_MAX).collect(),
             text => text.to_owned(),
         };
-        let parameters = if habits.simple_schemas || !parameters::is_plain_object(&self.parameters) {
-            parameters::accepted_everywhere(&self.parameters, habits.free_objects)
+        let parameters = if quirks.simple_schemas || !parameters::is_plain_object(&self.parameters) {
+            parameters::accepted_everywhere(&self.parameters, quirks.free_objects)
         } else {
             Some(self.parameters.clone())
         };

@@ -69,7 +69,7 @@ fn tiff_pages(file: &[u8]) -> Vec<[u8; 4]> {
             break;
         };
         let begin = long(page) as usize;
-        if begin <= 0 {
+        if begin == 0 {
             break;
         }
         let Some(entries) = short_at(begin) else {

@@ -20,9 +20,9 @@ use troupe_runtime::Deadline;
 use troupe_tools::document::{ContentHash, ServerDocument};
 
 /// Timeout for the lists of a person's accounts, including the start of their processes.
-const LISTED_WITHIN: Duration = Duration::from_secs(5);
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for computing vectors. Keyword search finds the remaining tools, until a later request has computed theirs.
-const EMBEDDED_WITHIN: Duration = Duration::from_secs(2);
+const EMBEDDING_TIMEOUT: Duration = Duration::from_secs(2);
 const TEXTS_TOGETHER_MAX: usize = 16;
 
 /// The indexes by the identity of their owner, the most recently used last.
@@ -63,7 +63,7 @@ impl RouterHandle {
     /// The same router with the tools of the principal's own accounts. Use it for this principal only.
     pub async fn with_accounts_of(&self, principal: &Principal) -> Self {
         let shared = &self.shared;
-        let deadline = Deadline::within(LISTED_WITHIN);
+        let deadline = Deadline::within(LIST_TIMEOUT);
         let lists = shared.servers.account_tools(principal, deadline).await;
         if lists.is_empty() {
             return self.clone();
@@ -113,7 +113,7 @@ impl PersonalIndex {
         known: Option<&Self>,
     ) -> Option<Arc<Self>> {
         let shared = Arc::downgrade(&context.index.load_full());
-        let deadline = Deadline::within(EMBEDDED_WITHIN);
+        let deadline = Deadline::within(EMBEDDING_TIMEOUT);
         let sources = context.mailbox.ask(RouterMessage::Sources, deadline).await;
         let (mut catalog, shared_vectors) = sources.ok()?;
         let mut vectors = TextVectors::new();

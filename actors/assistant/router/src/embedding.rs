@@ -28,7 +28,7 @@ pub(super) type EmbeddedTexts = Vec<(ContentHash, QuantizedVector)>;
 /// Computes vectors and hands them over, some at a time.
 pub(super) struct EmbeddingTask<HandOver> {
     pub embedder: Embedder,
-    pub kept: Option<RouterStorage>,
+    pub storage: Option<RouterStorage>,
     pub hand_over: HandOver,
 }
 
@@ -36,8 +36,11 @@ impl<HandOver: FnMut(EmbeddedTexts) -> BoxFuture<'static, ()>> EmbeddingTask<Han
     /// Sees to it that every text of the catalog has a vector. Stops when the model fails: the texts without a vector are
     /// found by their words.
     pub async fn run(mut self, catalog: ToolCatalog, vectors: Arc<TextVectors>) {
-        let share = self.kept.as_ref().map_or(WorkShare::WHOLE, |kept| (kept.share)());
-        let of_lookup = self.kept.clone();
+        let share = self
+            .storage
+            .as_ref()
+            .map_or(WorkShare::WHOLE, |storage| (storage.share)());
+        let of_lookup = self.storage.clone();
         let vectors_max = catalog.vectors_max();
         // Thousands of records and texts: not on the threads that everything else runs on.
         let looked_up = blocking(move || look_up(&catalog, &vectors, of_lookup.as_ref()));
@@ -62,8 +65,8 @@ impl<HandOver: FnMut(EmbeddedTexts) -> BoxFuture<'static, ()>> EmbeddingTask<Han
         if let Err(error) = outcome {
             tracing::warn!(%error, "cannot compute the vectors of tools");
         }
-        if let Some(kept) = &self.kept
-            && let Err(error) = kept.vectors.forget_others(wanted, vectors_max).await
+        if let Some(storage) = &self.storage
+            && let Err(error) = storage.vectors.forget_others(wanted, vectors_max).await
         {
             tracing::info!(%error, "cannot delete unneeded vectors");
         }
@@ -77,13 +80,13 @@ impl<HandOver: FnMut(EmbeddedTexts) -> BoxFuture<'static, ()>> EmbeddingTask<Han
 
     /// Takes over what the other nodes compute; gives back what they do not.
     async fn await_others(&mut self, mut texts: Vec<EmbeddingText>) -> Vec<EmbeddingText> {
-        let Some(kept) = self.kept.clone() else {
+        let Some(storage) = self.storage.clone() else {
             return texts;
         };
-        let mut news = kept.vectors.follow();
+        let mut news = storage.vectors.follow();
         while !texts.is_empty() {
             let mut found = Vec::new();
-            texts.retain(|(hash, _)| match kept.vectors.get(hash) {
+            texts.retain(|(hash, _)| match storage.vectors.get(hash) {
                 Some(vector) => {
                     found.push((*hash, vector));
                     false
@@ -109,8 +112,8 @@ impl<HandOver: FnMut(EmbeddedTexts) -> BoxFuture<'static, ()>> EmbeddingTask<Han
         texts.sort_by_key(|(_, text)| text.len());
         for together in texts.chunks(TOGETHER_MAX) {
             let vectors = self.embed_together(together).await?;
-            if let Some(kept) = &self.kept
-                && let Err(error) = kept.vectors.put(&vectors).await
+            if let Some(storage) = &self.storage
+                && let Err(error) = storage.vectors.put(&vectors).await
             {
                 tracing::info!(%error, "cannot store vectors; they are computed again after the next start");
             }
@@ -137,10 +140,10 @@ struct LookedUp {
     wanted: HashSet<ContentHash>,
 }
 
-fn look_up(catalog: &ToolCatalog, vectors: &TextVectors, kept: Option<&RouterStorage>) -> LookedUp {
+fn look_up(catalog: &ToolCatalog, vectors: &TextVectors, storage: Option<&RouterStorage>) -> LookedUp {
     let wanted: HashSet<ContentHash> = catalog.hashes().copied().collect();
     let lacking = wanted.iter().filter(|hash| !vectors.contains_key(*hash));
-    let kept_of = |hash: &ContentHash| Some((*hash, kept?.vectors.get(hash)?));
+    let kept_of = |hash: &ContentHash| Some((*hash, storage?.vectors.get(hash)?));
     let found: EmbeddedTexts = lacking.filter_map(kept_of).collect();
     let mut known = vectors.clone();
     known.extend(found.iter().cloned());
@@ -173,7 +176,7 @@ mod tests {
         let given = Arc::clone(given);
         let embedder = Embedder::start(OwnModel::English, Vec::new());
         EmbeddingTask {
-            kept: Some(RouterStorage::new(
+            storage: Some(RouterStorage::new(
                 store,
                 embedder.kind(),
                 Arc::new(|| WorkShare { place: 1, of: 2 }),
@@ -192,13 +195,14 @@ mod tests {
         let store = Store::open(folder.path()).unwrap();
         let given = Arc::default();
         let mut embedding = embedding(&store, &given);
-        let kept = embedding.kept.clone().unwrap().vectors;
+        let storage = embedding.storage.clone().unwrap().vectors;
         let texts = vec![text("a"), text("b")];
         let a = texts[0].0;
         let b = texts[1].0;
         let other_node = async {
             for hash in [a, b] {
-                kept.put(&[(hash, QuantizedVector::of(&[0.6, 0.8]))])
+                storage
+                    .put(&[(hash, QuantizedVector::of(&[0.6, 0.8]))])
                     .await
                     .unwrap();
             }

@@ -72,7 +72,7 @@ pub fn open_trees(store: &Store) {
 /// Messages that wait for the router.
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 /// How long reading one server's tools may take, its start included.
-const READ_TOOLS_WITHIN: Duration = Duration::from_secs(30);
+const READ_TOOLS_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pauses after failures to read them.
 const READ_BACKOFF: Backoff = Backoff {
     first: Duration::from_secs(2),
@@ -96,7 +96,7 @@ pub struct RouterServices {
     pub servers: Arc<dyn ToolSource>,
     pub embedder: Embedder,
     /// What all nodes remember; without it tools are read and vectors computed again after each start.
-    pub kept: Option<RouterStorage>,
+    pub storage: Option<RouterStorage>,
     pub language_models: Arc<ConnectedModels>,
     /// Who may use what.
     pub policy: ToolPolicy,
@@ -241,7 +241,7 @@ impl RouterActor {
                             tokio::time::sleep(READ_BACKOFF.pause(retries, fastrand::f64())).await;
                         }
                         let _turn = reads.acquire_owned().await; // never closed
-                        let outcome = servers.tools(&server, Deadline::within(READ_TOOLS_WITHIN)).await;
+                        let outcome = servers.tools(&server, Deadline::within(READ_TOOLS_TIMEOUT)).await;
                         move || RouterMessage::ToolsRead(server.clone(), outcome.clone())
                     });
                 }
@@ -267,7 +267,7 @@ impl RouterActor {
         let mailbox = ctx.mailbox().clone();
         let embedding = EmbeddingTask {
             embedder: self.services.embedder.clone(),
-            kept: self.services.kept.clone(),
+            storage: self.services.storage.clone(),
             hand_over: move |vectors: EmbeddedTexts| {
                 let mailbox = mailbox.clone();
                 async move { tell(&mailbox, || RouterMessage::Embedded(vectors.clone())).await }.boxed()
@@ -319,7 +319,7 @@ impl Actor for RouterActor {
                 tell(&mailbox, || RouterMessage::ModelReady).await;
             }
         });
-        self.follow_kept(ctx);
+        self.follow_stored_tools(ctx);
         let effects = self.changed(vec![ToolChange::Servers], ctx);
         self.perform(effects, ctx);
         Ok(())
@@ -330,8 +330,10 @@ impl Actor for RouterActor {
             RouterMessage::Changed(changes) => self.changed(changes, ctx),
             RouterMessage::KeptChanged => {
                 let change = self.feed.as_mut().and_then(TreeFeed::drain);
-                match (&self.services.kept, change) {
-                    (Some(kept), Some(change)) => self.state.kept_changed(kept.tools.servers_of(change)),
+                match (&self.services.storage, change) {
+                    (Some(storage), Some(change)) => {
+                        self.state.stored_tools_changed(storage.tools.servers_of(change))
+                    }
                     _ => Vec::new(),
                 }
             }

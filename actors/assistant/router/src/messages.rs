@@ -24,7 +24,7 @@ use troupe_tools::document::{ContentHash, ToolDocument};
 use troupe_tools::general;
 
 /// How long a question waits for its vectors before it is routed by words alone.
-const QUESTION_VECTOR_WITHIN: Duration = Duration::from_millis(500);
+const QUESTION_VECTOR_TIMEOUT: Duration = Duration::from_millis(500);
 /// Tools that are ranked for a question.
 const RANKED_MAX: usize = 20;
 /// Most tools that one search returns.
@@ -322,7 +322,7 @@ impl RouterHandle {
     }
 
     async fn query(&self, question: &str, deadline: Deadline) -> ToolQuery {
-        let within = deadline.remaining().min(QUESTION_VECTOR_WITHIN);
+        let within = deadline.remaining().min(QUESTION_VECTOR_TIMEOUT);
         let texts = QuestionTexts::of(question);
         // Without vectors the words decide; the status says why there are none.
         let of_texts = self

@@ -23,7 +23,7 @@ use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource};
 use super::storage::ToolStore;
 
 /// A node without a majority still reads the tools.
-const KEEP_WITHIN: Duration = Duration::from_secs(1);
+const STORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The node's own registry and connections.
 #[derive(Clone)]
@@ -35,7 +35,7 @@ pub struct NodeServers {
     /// Which of them are down though this node has not tried.
     pub health: HealthHandle,
     /// Where their instructions are kept.
-    pub kept: ToolStore,
+    pub storage: ToolStore,
     pub capacity: Capacity,
 }
 
@@ -82,8 +82,8 @@ impl ToolSource for NodeServers {
                 ServerInstructions::of(server.as_str(), upstream.info().instructions.as_deref());
             let text = instructions.map(|instructions| instructions.text);
             if let Err(error) = self
-                .kept
-                .keep_instructions(server, text, Deadline::within(KEEP_WITHIN))
+                .storage
+                .keep_instructions(server, text, Deadline::within(STORE_TIMEOUT))
                 .await
             {
                 tracing::debug!(%server, %error, "cannot store the server's instructions");

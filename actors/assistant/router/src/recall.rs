@@ -24,20 +24,25 @@ const KEEP_AGAIN_AFTER: Duration = Duration::from_secs(30);
 
 impl RouterActor {
     /// Begins with what is kept, and follows it.
-    pub(super) fn follow_kept(&mut self, ctx: &Context<Self>) {
-        let Some(kept) = self.services.kept.as_ref().map(|kept| kept.tools.clone()) else {
+    pub(super) fn follow_stored_tools(&mut self, ctx: &Context<Self>) {
+        let Some(storage) = self
+            .services
+            .storage
+            .as_ref()
+            .map(|storage| storage.tools.clone())
+        else {
             return;
         };
-        self.feed = Some(kept.follow());
+        self.feed = Some(storage.follow());
         let mailbox = ctx.mailbox().clone();
         ctx.spawn(
             "follow kept tools",
-            nudge(kept.follow(), mailbox, || RouterMessage::KeptChanged),
+            nudge(storage.follow(), mailbox, || RouterMessage::KeptChanged),
         );
         let mailbox = ctx.mailbox().clone();
         let servers = Arc::clone(&self.services.servers);
         ctx.spawn("forget what is gone", async move {
-            let all = blocking(move || kept.servers()).await;
+            let all = blocking(move || storage.servers()).await;
             let all = all.unwrap_or_default().into_iter();
             let gone: Vec<ToolChange> = all
                 .filter(|server| !servers.is_registered(server))
@@ -51,7 +56,12 @@ impl RouterActor {
 
     /// Looks up kept tools and indexes their words elsewhere: those of thousands of servers take a second.
     pub(super) fn recall(&mut self, ctx: &Context<Self>) {
-        let Some(kept) = self.services.kept.as_ref().map(|kept| kept.tools.clone()) else {
+        let Some(storage) = self
+            .services
+            .storage
+            .as_ref()
+            .map(|storage| storage.tools.clone())
+        else {
             return self.to_recall.clear();
         };
         // Release 0.2 stored tools that were listed to a person's account.
@@ -65,7 +75,7 @@ impl RouterActor {
         let mut servers = std::mem::take(&mut self.to_recall);
         let catalog = self.state.begin_recall(&mut servers);
         work(ctx, "look up tools", async move {
-            let recalled = blocking(move || recalled(catalog, servers, &kept)).await;
+            let recalled = blocking(move || recalled(catalog, servers, &storage)).await;
             let recalled = recalled.ok().flatten();
             move || RouterMessage::Recalled(recalled.clone())
         });
@@ -73,7 +83,12 @@ impl RouterActor {
 
     /// Keeps what was read: one write after the other, each with all that has come meanwhile.
     pub(super) fn keep(&mut self, ctx: &Context<Self>) {
-        let Some(kept) = self.services.kept.as_ref().map(|kept| kept.tools.clone()) else {
+        let Some(storage) = self
+            .services
+            .storage
+            .as_ref()
+            .map(|storage| storage.tools.clone())
+        else {
             return self.to_keep.clear();
         };
         if self.is_keeping || self.to_keep.is_empty() {
@@ -83,7 +98,7 @@ impl RouterActor {
         let servers: Vec<_> = std::mem::take(&mut self.to_keep).into_iter().collect();
         work(ctx, "keep tools", async move {
             let mut left = Vec::new();
-            if let Err(error) = kept.keep(servers.clone()).await {
+            if let Err(error) = storage.keep(servers.clone()).await {
                 tracing::info!(%error, servers = servers.len(), "cannot store the lists of tools; trying again later");
                 tokio::time::sleep(KEEP_AGAIN_AFTER).await;
                 left = servers;
@@ -93,11 +108,16 @@ impl RouterActor {
     }
 
     pub(super) fn forget(&self, server: ServerName, ctx: &Context<Self>) {
-        let Some(kept) = self.services.kept.as_ref().map(|kept| kept.tools.clone()) else {
+        let Some(storage) = self
+            .services
+            .storage
+            .as_ref()
+            .map(|storage| storage.tools.clone())
+        else {
             return;
         };
         ctx.spawn("forget tools", async move {
-            if let Err(error) = kept.forget(&server).await {
+            if let Err(error) = storage.forget(&server).await {
                 // These tools are not found, and forgotten after the next start.
                 tracing::info!(%error, %server, "cannot delete the tools of a removed server");
             }
@@ -106,10 +126,16 @@ impl RouterActor {
 }
 
 /// The catalog with what is kept of these servers' tools; nothing when it would be as it was. Reads the disk.
-fn recalled(mut catalog: ToolCatalog, servers: StoredToolsRequest, kept: &ToolStore) -> Option<ToolCatalog> {
+fn recalled(
+    mut catalog: ToolCatalog,
+    servers: StoredToolsRequest,
+    storage: &ToolStore,
+) -> Option<ToolCatalog> {
     let mut has_changed = false;
     for (server, description) in servers {
-        let Some(tools) = kept.of(&server) else { continue };
+        let Some(tools) = storage.of(&server) else {
+            continue;
+        };
         let upserted = catalog.upsert(ServerDocument {
             name: server.as_str().into(),
             description,

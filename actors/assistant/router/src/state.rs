@@ -202,13 +202,13 @@ impl RouterState {
     }
 
     /// Other tools are kept of these servers: another node has read them.
-    pub fn kept_changed(&self, servers: impl IntoIterator<Item = ServerName>) -> Vec<RouterEffect> {
+    pub fn stored_tools_changed(&self, servers: impl IntoIterator<Item = ServerName>) -> Vec<RouterEffect> {
         let described = |name: ServerName| {
             let description = self.servers.get(&name)?.description.clone();
             Some((name, description))
         };
         let mut recall: StoredToolsRequest = servers.into_iter().filter_map(described).collect();
-        recall.retain(|name, _| self.needs_kept(name));
+        recall.retain(|name, _| self.needs_stored_tools(name));
         let effect = (!recall.is_empty()).then_some(RouterEffect::Recall(recall));
         effect.into_iter().collect()
     }
@@ -216,12 +216,12 @@ impl RouterState {
     /// The kept tools of these servers are about to be put into a copy of the catalog, elsewhere. Leaves out those of which
     /// more is known by now.
     pub fn begin_recall(&mut self, recall: &mut StoredToolsRequest) -> ToolCatalog {
-        recall.retain(|name, _| self.needs_kept(name));
+        recall.retain(|name, _| self.needs_stored_tools(name));
         self.changed_since_recall.clear();
         self.catalog.clone()
     }
 
-    fn needs_kept(&self, server: &ServerName) -> bool {
+    fn needs_stored_tools(&self, server: &ServerName) -> bool {
         let known = self.servers.get(server);
         known.is_some_and(|known| !(known.is_connected && known.was_read))
     }

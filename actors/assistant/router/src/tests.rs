@@ -94,7 +94,7 @@ async fn the_index_follows_the_servers() {
     let services = RouterServices {
         servers: Arc::clone(&servers) as Arc<dyn ToolSource>,
         embedder: Embedder::start(OwnModel::English, Vec::new()),
-        kept: None,
+        storage: None,
         language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
         tool_prior: Arc::new(|_| 0.0),
@@ -152,7 +152,7 @@ async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let embedder = Embedder::start(OwnModel::English, Vec::new());
-    let kept = RouterStorage::new(
+    let storage = RouterStorage::new(
         &store,
         embedder.kind(),
         Arc::new(|| WorkShare { place: 0, of: 1 }),
@@ -165,12 +165,12 @@ async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
         servers.set(name, &[("search", "Signed in as Ada")]);
         let name: ServerName = name.parse().unwrap();
         let tools = state::document(&name, "", &servers.tools.lock()[&name]).tools;
-        kept.tools.keep(vec![(name, tools)]).await.unwrap();
+        storage.tools.keep(vec![(name, tools)]).await.unwrap();
     }
     let services = RouterServices {
         servers,
         embedder,
-        kept: Some(kept),
+        storage: Some(storage),
         language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
         tool_prior: Arc::new(|_| 0.0),

@@ -21,7 +21,7 @@ use super::{CallFailure, ProgressReport, failure, result_of};
 
 /// A long call ends by its own timeout, or when its approval expires. This only bounds the wait for it.
 pub(super) const WAIT_TIME_MAX: Duration = Duration::from_hours(30 * 24);
-const PROGRESS_EVERY: Duration = Duration::from_secs(1);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// Attempts to read or cancel a call. They outlast a failover.
 const TRIES_MAX: u32 = 30;
 const TRY_AGAIN_AFTER: Duration = Duration::from_millis(500);
@@ -63,7 +63,7 @@ pub async fn rejoin(
             return Ok(None);
         }
         let read = upstreams
-            .long_call(id, principal, Deadline::within(PROGRESS_EVERY))
+            .long_call(id, principal, Deadline::within(PROGRESS_INTERVAL))
             .await;
         let (call, outcome) = match read {
             Ok(read) => read,
@@ -96,7 +96,7 @@ pub async fn rejoin(
 }
 
 async fn needs_request(upstreams: &UpstreamsHandle, id: LongCallId) -> bool {
-    let Some(kept) = upstreams.gate().kept() else {
+    let Some(kept) = upstreams.gate().stored_results() else {
         return false;
     };
     let call = kept.get(id, None).await;
@@ -106,7 +106,7 @@ async fn needs_request(upstreams: &UpstreamsHandle, id: LongCallId) -> bool {
 /// Cancels a call. It takes several tries if the call's record is just being written, or the cluster has no leader.
 pub async fn cancel(upstreams: &UpstreamsHandle, first: LongCallId) {
     for _ in 0..TRIES_MAX {
-        if let Some((id, kept)) = last_round(upstreams, first).zip(upstreams.gate().kept()) {
+        if let Some((id, kept)) = last_round(upstreams, first).zip(upstreams.gate().stored_results()) {
             match upstreams.cancel_long_call(id, None).await {
                 Ok(call) => {
                     // An equal call of the same person must not get this outcome.

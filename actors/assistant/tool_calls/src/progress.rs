@@ -17,7 +17,7 @@ pub type ProgressReport = Arc<dyn Fn(CallProgress) + Send + Sync>;
 /// Notifications that wait to be read; what does not fit is dropped.
 pub(crate) const NOTIFICATIONS_MAX: usize = 16;
 /// The shortest pause between two reports. Of several notifications in that time, the last is reported.
-const REPORT_EVERY: Duration = Duration::from_millis(250);
+const REPORT_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Waits for a request, and reports the progress that comes meanwhile.
 pub(crate) async fn reporting<T>(
@@ -34,7 +34,7 @@ pub(crate) async fn reporting<T>(
             Some(notification) = notifications.recv() => latest = read(&notification).or(latest),
             () = sleep_until(next_report), if latest.is_some() => {
                 latest.take().into_iter().for_each(|progress| report(progress));
-                next_report = Instant::now() + REPORT_EVERY;
+                next_report = Instant::now() + REPORT_INTERVAL;
             }
         }
     }
@@ -85,7 +85,7 @@ mod tests {
                 sender.try_send(RawMessage::new(text).unwrap()).unwrap();
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
-            tokio::time::sleep(REPORT_EVERY).await;
+            tokio::time::sleep(REPORT_INTERVAL).await;
             "done"
         };
         let told = Arc::clone(&reported);

@@ -126,7 +126,7 @@ impl Gateway {
             endpoint,
             client,
             method,
-            params,
+            mut params,
             notifications,
             session,
             param_headers,
@@ -140,11 +140,9 @@ impl Gateway {
         if method.starts_with("tasks/") {
             boxed(|| self.learn_of_task(server, &client, params.as_deref())).await;
         }
-        let params = if upstream.is_of_account() {
-            account_link::without_response(params.map(Params::into_text)).map(Params::from)
-        } else {
-            params
-        };
+        if upstream.is_of_account() {
+            params = account_link::without_response(params.map(Params::into_text)).map(Params::from);
+        }
         let info = upstream.info();
         let hides_tasks =
             (is_long || !matches!(endpoint, McpEndpoint::Server(_))) && !tasks::exposed::server_has(&info);

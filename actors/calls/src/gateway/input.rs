@@ -222,7 +222,7 @@ mod tests {
         ServerName::new("forms").unwrap()
     }
 
-    const WISH: &str = r#"{"resultType":"input_required","requestState":"s1","inputRequests":{
+    const INPUT_REQUEST: &str = r#"{"resultType":"input_required","requestState":"s1","inputRequests":{
         "name":{"method":"elicitation/create","params":{"message":"who?"}},"dirs":{"method":"roots/list"}}}"#;
 
     /// Answers every request with its method as the result.
@@ -242,7 +242,7 @@ mod tests {
         let answering = client(Arc::clone(&session), requests);
         let params = raw(r#"{"name":"greet","n":1e400}"#);
         let asking = async {
-            let next = gather(&forms, &session, &to_client, Some(&params), &raw(WISH))
+            let next = gather(&forms, &session, &to_client, Some(&params), &raw(INPUT_REQUEST))
                 .await
                 .unwrap();
             drop(to_client);
@@ -265,11 +265,14 @@ mod tests {
             let id = request.message().unwrap().id.unwrap().get().to_owned();
             session.deliver(&id, RawReply::Error(raw(r#"{"code":-1,"message":"no"}"#)));
         };
-        let wish = raw(WISH);
-        let (refused, ()) = tokio::join!(gather(&forms, &session, &to_client, None, &wish), refusing);
+        let input_request = raw(INPUT_REQUEST);
+        let (refused, ()) = tokio::join!(
+            gather(&forms, &session, &to_client, None, &input_request),
+            refusing
+        );
         let refused = refused.unwrap_err().to_string();
         assert!(refused.contains("the client returned an error for"), "{refused}");
-        let silent = gather(&forms, &session, &to_client, None, &wish)
+        let silent = gather(&forms, &session, &to_client, None, &input_request)
             .await
             .unwrap_err();
         assert!(silent.to_string().contains("300 s"), "{silent}");
@@ -279,7 +282,7 @@ mod tests {
     async fn nothing_is_asked_that_the_client_has_not_declared() {
         let session = session_of(r#"{"elicitation":{}}"#);
         let (to_client, _requests) = mpsc::channel(4);
-        let refused = gather(&server(), &session, &to_client, None, &raw(WISH)).await;
+        let refused = gather(&server(), &session, &to_client, None, &raw(INPUT_REQUEST)).await;
         let refused = refused.unwrap_err().to_string();
         assert!(refused.contains("roots/list"), "{refused}");
     }

@@ -66,7 +66,7 @@ impl Gateway {
         let seal = self.link_seal(server, principal);
         let sealed = |uri: &str| {
             let offered = server.find_resource(uri);
-            let is_kept = names::split_uri(uri).is_some_and(|(_, own)| guards::is_kept(&own));
+            let is_kept = names::split_uri(uri).is_some_and(|(_, own)| guards::is_result_uri(&own));
             if is_kept || offered.is_some_and(|item| item.server == *behind) {
                 return None;
             }

@@ -339,7 +339,7 @@ fn asks_for_part(params: Option<&RawValue>) -> bool {
 /// The answer to a model whose call is still running. `reader` is the name of `read_result`, if the client can call it.
 ///
 /// It is a tool error: no program takes it for the tool's result, and SDKs do not check it against an `outputSchema`.
-pub(super) fn in_words(call: &StillRunning, reader: Option<&str>, client: Era) -> GatewayResponse {
+pub(super) fn describe(call: &StillRunning, reader: Option<&str>, client: Era) -> GatewayResponse {
     let mut text = match call.approval {
         Some(approval) => format!(
             "The call waits for approval {approval} and has NOT finished. It runs when it is approved."
@@ -402,7 +402,7 @@ pub(super) mod tests {
 
     #[test]
     fn a_model_reads_how_to_get_the_result() {
-        let result = result_of(in_words(&running(), Some("fetch"), Era::Modern));
+        let result = result_of(describe(&running(), Some("fetch"), Era::Modern));
         let text = result["content"][0]["text"].as_str().unwrap();
         for part in [
             "NOT finished",
@@ -423,7 +423,7 @@ pub(super) mod tests {
             approval: Some(ID.parse().unwrap()),
             ..running()
         };
-        let result = result_of(in_words(&waiting, None, Era::Legacy));
+        let result = result_of(describe(&waiting, None, Era::Legacy));
         let text = result["content"][0]["text"].as_str().unwrap();
         assert!(text.contains(&format!("waits for approval {ID}")), "{text}");
         assert!(text.contains("To get the result, repeat the call"), "{text}");

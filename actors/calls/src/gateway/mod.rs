@@ -242,7 +242,7 @@ impl Gateway {
                 tasks::of_long_call::created(&call, era)
             }
             Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) => {
-                long_calls::in_words(&call, self.reader_at(&endpoint, &principal).as_deref(), era)
+                long_calls::describe(&call, self.reader_at(&endpoint, &principal).as_deref(), era)
             }
             Ok(answer) if matches!(endpoint, McpEndpoint::Server(_)) => answer,
             Ok(answer) => answer.without_status(),

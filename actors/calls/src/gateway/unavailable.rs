@@ -81,7 +81,7 @@ impl Gateway {
         client: Era,
     ) -> GatewayResponse {
         let mut lines = self
-            .unavailable_in_words(&[ListKind::Tools], servers, whose)
+            .describe_unavailable(&[ListKind::Tools], servers, whose)
             .await;
         let which = if lines.is_empty() { "all" } else { "all other" };
         lines.push(format!(
@@ -103,7 +103,7 @@ impl Gateway {
         client: Era,
     ) -> GatewayResponse {
         let kinds = [ListKind::Resources, ListKind::ResourceTemplates];
-        let mut lines = self.unavailable_in_words(&kinds, servers, whose).await;
+        let mut lines = self.describe_unavailable(&kinds, servers, whose).await;
         let which = if lines.is_empty() { "all" } else { "all other" };
         lines.push(format!("The resources of {which} servers are listed now."));
         let contents = json!([{ "uri": RESOURCE, "mimeType": "text/plain", "text": lines.join("\n") }]);
@@ -115,7 +115,7 @@ impl Gateway {
     }
 
     /// Waits for these lists of these servers. Returns a line for each server whose list is still missing.
-    async fn unavailable_in_words(
+    async fn describe_unavailable(
         &self,
         kinds: &[ListKind],
         mut servers: Vec<ServerName>,

@@ -344,7 +344,7 @@ impl Gateway {
     ) -> Option<ServerName> {
         let (behind, own) = names::split_uri(uri).filter(|(behind, _)| server.has_part(behind))?;
         let behind = ServerName::new(behind).ok()?;
-        if guards::is_kept(&own) {
+        if guards::is_result_uri(&own) {
             return Some(behind);
         }
         let (lists, _) = self
@@ -475,7 +475,7 @@ pub(super) fn address_at(server: &VirtualServer, behind: &ServerName, uri: &str)
         items.find(|item| item.kind() == VirtualKind::Resource && item.server == *behind && item.name == uri);
     match chosen {
         Some(item) => item.exposed_as.clone(),
-        None if guards::is_kept(uri) => Some(names::exposed_uri(behind.as_str(), uri)),
+        None if guards::is_result_uri(uri) => Some(names::exposed_uri(behind.as_str(), uri)),
         None if !uri.starts_with(names::INTERFACE_SCHEME) => None,
         None if server
             .find_resource(uri)

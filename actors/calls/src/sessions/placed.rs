@@ -23,7 +23,7 @@ const MOVE_WAIT_MAX: Duration = Duration::from_secs(5);
 /// How long a request waits for its node to follow a majority again: a little longer than another leader takes.
 const LEASE_WAIT_MAX: Duration = Duration::from_secs(3);
 /// Pause after this node could not catch up with the leader.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long writing a session's record may hold a request up.
 const KEEP_TIME_MAX: Duration = Duration::from_secs(2);
 /// How soon it is tried again when it could not be written, in milliseconds.
@@ -81,7 +81,7 @@ impl SessionsHandle {
                     if Instant::now() >= until {
                         return SessionPlace::Nowhere(NoOwnerReason::Moving);
                     }
-                    let _ = timeout(LOOK_AGAIN_AFTER, epochs.changed()).await;
+                    let _ = timeout(POLL_INTERVAL, epochs.changed()).await;
                 }
                 ActorLocation::At(node, _) => return SessionPlace::At(node),
                 ActorLocation::Nowhere(reason) => {
@@ -171,22 +171,23 @@ impl SessionsHandle {
         if session.is_bound() {
             return;
         }
-        if session.is_kept() || now_ms < session.keep_again_from_ms() || !self.shared.cluster.holds_lease() {
+        if session.is_stored() || now_ms < session.keep_again_from_ms() || !self.shared.cluster.holds_lease()
+        {
             return;
         }
         let _one_after_the_other = session.keeping.lock().await;
         let revision = session.revision();
-        if session.is_kept() {
+        if session.is_stored() {
             return;
         }
         let record = SessionRecord::of(session, self.shared.cluster.membership().format());
-        session.will_be_kept();
+        session.will_be_stored();
         let written = timeout(
             KEEP_TIME_MAX,
             self.shared.records.put(session.id.as_str(), &record),
         );
         let error = match written.await {
-            Ok(Ok(())) => return session.was_kept(revision),
+            Ok(Ok(())) => return session.was_stored(revision),
             Ok(Err(error)) => error.to_string(),
             Err(elapsed) => elapsed.to_string(),
         };

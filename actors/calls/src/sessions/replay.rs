@@ -109,7 +109,7 @@ pub(super) struct ReplayBuffer {
     incarnation: u32,
     streams: BTreeMap<StreamNumber, ReplayStream>,
     /// Oldest first.
-    kept: VecDeque<StoredEvent>,
+    buffer: VecDeque<StoredEvent>,
     kept_bytes: usize,
     next_stream: StreamNumber,
     budget: Arc<ReplayBudget>,
@@ -121,7 +121,7 @@ struct ReplayStream {
     /// The latest event that is not kept.
     lost: u64,
     is_over: bool,
-    kept: usize,
+    buffer: usize,
 }
 
 #[derive(Debug)]
@@ -137,7 +137,7 @@ impl ReplayBuffer {
         Self {
             incarnation,
             streams: BTreeMap::new(),
-            kept: VecDeque::new(),
+            buffer: VecDeque::new(),
             kept_bytes: 0,
             next_stream: NOTICES + 1,
             budget,
@@ -178,8 +178,9 @@ impl ReplayBuffer {
     pub fn keep(&mut self, id: EventId, frame: Bytes, now: Instant) {
         self.forget_old(now);
         let bytes = frame.len();
-        let has_room = |kept: &Self| kept.kept.len() < EVENTS_MAX && kept.kept_bytes + bytes <= BYTES_MAX;
-        while !has_room(self) && !self.kept.is_empty() {
+        let has_room =
+            |buffer: &Self| buffer.buffer.len() < EVENTS_MAX && buffer.kept_bytes + bytes <= BYTES_MAX;
+        while !has_room(self) && !self.buffer.is_empty() {
             self.forget_oldest();
         }
         if bytes > EVENT_BYTES_MAX || !self.budget.take(bytes) {
@@ -189,10 +190,10 @@ impl ReplayBuffer {
             return;
         }
         if let Some(stream) = self.streams.get_mut(&id.stream) {
-            stream.kept += 1;
+            stream.buffer += 1;
         }
         self.kept_bytes += bytes;
-        self.kept.push_back(StoredEvent {
+        self.buffer.push_back(StoredEvent {
             stream: id.stream,
             event: id.event,
             at: now,
@@ -222,11 +223,11 @@ impl ReplayBuffer {
             return Err(NotReplayable);
         }
         let after = self
-            .kept
+            .buffer
             .iter()
-            .filter(|kept| kept.stream == id.stream && kept.event > id.event);
+            .filter(|buffer| buffer.stream == id.stream && buffer.event > id.event);
         Ok(ReplayedEvents {
-            frames: after.map(|kept| kept.frame.clone()).collect(),
+            frames: after.map(|buffer| buffer.frame.clone()).collect(),
             last: self.last(id.stream),
             is_over: stream.is_over,
         })
@@ -235,7 +236,7 @@ impl ReplayBuffer {
     /// Forgets what has been kept for too long.
     pub fn forget_old(&mut self, now: Instant) {
         while self
-            .kept
+            .buffer
             .front()
             .is_some_and(|oldest| now.duration_since(oldest.at) > AGE_MAX)
         {
@@ -244,20 +245,20 @@ impl ReplayBuffer {
     }
 
     fn forget_oldest(&mut self) {
-        let Some(oldest) = self.kept.pop_front() else {
+        let Some(oldest) = self.buffer.pop_front() else {
             return;
         };
         self.kept_bytes -= oldest.frame.len();
         self.budget.give_back(oldest.frame.len());
         if let Some(stream) = self.streams.get_mut(&oldest.stream) {
-            stream.kept -= 1;
+            stream.buffer -= 1;
             stream.lost = stream.lost.max(oldest.event);
         }
         self.forget_stream_if_over(oldest.stream);
     }
 
     fn forget_stream_if_over(&mut self, stream: StreamNumber) {
-        let is_over = |stream: &ReplayStream| stream.is_over && stream.kept == 0;
+        let is_over = |stream: &ReplayStream| stream.is_over && stream.buffer == 0;
         if self.streams.get(&stream).is_some_and(is_over) {
             self.streams.remove(&stream);
         }

@@ -80,14 +80,14 @@ pub struct Session {
     /// What its streams carried.
     replay: Mutex<ReplayBuffer>,
     /// Notifies readers of a resumed stream of further events.
-    kept_more: Notify,
+    more_events: Notify,
     /// The notices for its stream, held by the stream's writer.
     feed: Mutex<Option<Arc<tokio::sync::Mutex<Option<Notices>>>>>,
     ended: CancellationToken,
     /// Counts what other nodes should know of.
     revision: AtomicU64,
     /// The revision that they know of.
-    kept: AtomicU64,
+    stored_revision: AtomicU64,
     /// Whether they may know of any.
     has_record: AtomicBool,
     keep_again_from_ms: AtomicU64,
@@ -128,11 +128,11 @@ impl Session {
             asking_node: fastrand::u32(..),
             log_level: Mutex::default(),
             replay: Mutex::new(ReplayBuffer::new(fastrand::u32(..), Arc::default())),
-            kept_more: Notify::new(),
+            more_events: Notify::new(),
             feed: Mutex::default(),
             ended: CancellationToken::new(),
             revision: 1.into(),
-            kept: 0.into(),
+            stored_revision: 0.into(),
             has_record: false.into(),
             keep_again_from_ms: 0.into(),
             keeping: tokio::sync::Mutex::default(),
@@ -156,8 +156,8 @@ impl Session {
         session.is_notice_declared = is_notice_declared;
         *session.subscriptions.lock() = subscriptions.into_iter().map(|uri| (uri, None)).collect();
         session.touch(now_ms);
-        session.will_be_kept();
-        session.was_kept(1);
+        session.will_be_stored();
+        session.was_stored(1);
         session
     }
 
@@ -185,8 +185,8 @@ impl Session {
     }
 
     /// Whether all nodes know the session as it is.
-    pub(crate) fn is_kept(&self) -> bool {
-        self.kept.load(Ordering::Acquire) >= self.revision()
+    pub(crate) fn is_stored(&self) -> bool {
+        self.stored_revision.load(Ordering::Acquire) >= self.revision()
     }
 
     /// Whether other nodes may know of the session, if not as it is.
@@ -195,12 +195,12 @@ impl Session {
     }
 
     /// The record is about to be written. The write may succeed even if its reply is lost.
-    pub(super) fn will_be_kept(&self) {
+    pub(super) fn will_be_stored(&self) {
         self.has_record.store(true, Ordering::Release);
     }
 
-    pub(super) fn was_kept(&self, revision: u64) {
-        self.kept.fetch_max(revision, Ordering::AcqRel);
+    pub(super) fn was_stored(&self, revision: u64) {
+        self.stored_revision.fetch_max(revision, Ordering::AcqRel);
     }
 
     pub(super) fn keep_again_from_ms(&self) -> u64 {
@@ -399,14 +399,14 @@ impl Session {
         let frame = write(&id);
         replay.keep(id, frame.clone(), Instant::now());
         drop(replay);
-        self.kept_more.notify_waiters();
+        self.more_events.notify_waiters();
         frame
     }
 
     /// Nothing more comes on the stream.
     pub fn end_stream(&self, stream: StreamNumber) {
         self.replay.lock().end(stream);
-        self.kept_more.notify_waiters();
+        self.more_events.notify_waiters();
     }
 
     /// What came after this event.
@@ -418,8 +418,8 @@ impl Session {
     }
 
     /// Resolves when there is more to be replayed than when this was called.
-    pub fn kept_more(&self) -> Notified<'_> {
-        self.kept_more.notified()
+    pub fn more_events(&self) -> Notified<'_> {
+        self.more_events.notified()
     }
 
     pub(super) fn forget_old_events(&self) {

@@ -12,7 +12,7 @@ use troupe_protocol::jsonrpc::{Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{LogLevel, Profile, meta, method};
 use troupe_runtime::Reply;
 
-use super::questions::{ASKED_TOGETHER_WITHIN, OpenQuestions};
+use super::questions::{OpenQuestions, QUESTION_BATCH_WINDOW};
 
 /// Maximum number of questions in a whole call.
 const QUESTIONS_OF_CALL_MAX: u32 = 64;
@@ -106,7 +106,7 @@ impl ParkedCall {
                     self.ask(question);
                     self.open.refuse_beyond(listener.profile);
                     if !self.open.is_empty() {
-                        together_until.get_or_insert_with(|| Instant::now() + ASKED_TOGETHER_WITHIN);
+                        together_until.get_or_insert_with(|| Instant::now() + QUESTION_BATCH_WINDOW);
                     }
                 }
                 () = sleep_until(asking_is_over), if together_until.is_some() => return RoundEnd::Asked,

@@ -34,7 +34,7 @@ pub(super) use messages::StateOwner;
 pub use messages::{ParkingError, ParkingHandle};
 
 use messages::{ParkingMessage, ResumeRequest};
-pub(super) use questions::{ASKED_TOGETHER_WITHIN, OpenQuestions};
+pub(super) use questions::{OpenQuestions, QUESTION_BATCH_WINDOW};
 pub use seal::StateKey;
 pub use state::ParkingLimits;
 
@@ -43,7 +43,7 @@ use state::SuspendedCalls;
 /// Capacity of the mailbox.
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 /// Interval at which expired calls are removed.
-const SWEEP_EVERY: Duration = Duration::from_secs(5);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Resumes a call. If dropped unused, it ends the call.
 type ResumeToken = oneshot::Sender<Reply<Option<Box<ParkedCall>>>>;
@@ -76,7 +76,7 @@ impl Actor for ParkingActor {
     const KIND: &'static str = "parking";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        ctx.every(SWEEP_EVERY, ParkingMessage::Sweep);
+        ctx.every(SWEEP_INTERVAL, ParkingMessage::Sweep);
         Ok(())
     }
 

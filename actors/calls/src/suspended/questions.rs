@@ -10,7 +10,7 @@ use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::mcp::{Profile, method};
 
 /// Time to wait for further requests after the first one: a server sends several requests one after the other.
-pub(crate) const ASKED_TOGETHER_WITHIN: Duration = Duration::from_millis(20);
+pub(crate) const QUESTION_BATCH_WINDOW: Duration = Duration::from_millis(20);
 /// Maximum number of open questions of one call or task.
 const QUESTIONS_MAX: usize = 16;
 

@@ -103,7 +103,7 @@ async fn a_session_continues_on_another_node_after_a_failure() {
     assert!(is_there(&nodes[0], &session.id, "ann").await);
     session.subscribe("file://a", None);
     nodes[0].keep(&session).await;
-    assert!(session.is_kept());
+    assert!(session.is_stored());
 
     net.kill(0);
     net.up(&[1]).await;

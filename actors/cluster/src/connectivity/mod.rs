@@ -34,8 +34,8 @@ use state::{Debouncer, gives_way_to};
 
 /// Answered with whether the node belongs to a majority that has declared the asking node down, a `bool`.
 const RPC: Rpc<(), bool> = Rpc::new("left_out");
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longer than two nodes that reach each other take to reconnect.
 const PATIENCE_MIN: Duration = Duration::from_secs(5);
 
@@ -55,7 +55,7 @@ pub(super) fn child(
     let mailbox = Mailbox::<NoMessage>::new(system, path, 1);
     ChildSpec::actor(mailbox, move || ConnectivityActor {
         cluster: cluster.clone(),
-        patience: PATIENCE_MIN.max(noticed_within + LOOK_EVERY * 2),
+        patience: PATIENCE_MIN.max(noticed_within + POLL_INTERVAL * 2),
     })
 }
 
@@ -67,7 +67,7 @@ impl Actor for ConnectivityActor {
         let cluster = self.cluster.clone();
         let mut patience = Debouncer::new(self.patience);
         ctx.spawn_untraced("watch the links", async move {
-            let mut ticker = Ticker::new(LOOK_EVERY);
+            let mut ticker = Ticker::new(POLL_INTERVAL);
             loop {
                 let finding = look(&cluster).await;
                 let cut = patience.confirm(finding, Instant::now());
@@ -100,7 +100,7 @@ async fn look(cluster: &ClusterHandle) -> Option<CutLink> {
         let peer = gives_way_to(own, leader, &membership, &unlinked)?;
         return Some(CutLink { peer });
     }
-    let deadline = Deadline::within(cluster.with_stall(ANSWER_WITHIN));
+    let deadline = Deadline::within(cluster.with_stall(ANSWER_TIMEOUT));
     let mut questions = Vec::new();
     for node in linked {
         questions.push(cluster.ask_node(node, RPC, &(), deadline));

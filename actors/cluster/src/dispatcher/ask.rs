@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// As above, while this node owns it and holds no lease.
 const PATIENCE_WITHOUT_LEASE: Duration = Duration::from_millis(1_500);
 /// How often to look for a change that sends no notification, such as a restored link.
-const LOOK_AGAIN: Duration = Duration::from_millis(25);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// How many nodes may send a question on.
 const HOPS_MAX: u8 = 3;
 
@@ -50,14 +50,14 @@ impl ClusterContext {
         deadline: Deadline,
         parts: Option<mpsc::Sender<Bytes>>,
     ) -> Result<Bytes, ClusterError> {
-        let mut quest = RoutedRequest {
+        let mut routed = RoutedRequest {
             shared: self,
             address,
             deadline,
             patience: deadline.earlier(Deadline::within(self.with_failover(PATIENCE))),
             epochs: self.epochs.subscribe(),
         };
-        quest.run(question, parts).await
+        routed.run(question, parts).await
     }
 }
 
@@ -128,7 +128,7 @@ impl RoutedRequest<'_> {
         if self.patience.is_over() {
             return false;
         }
-        let again = self.patience.earlier(Deadline::within(LOOK_AGAIN));
+        let again = self.patience.earlier(Deadline::within(POLL_INTERVAL));
         let _ = tokio::time::timeout_at(again.instant(), self.epochs.changed()).await;
         true
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// Addresses that are asked in one round.
 const ADDRESSES_MAX: usize = 256;
-const RESOLVE_WITHIN: Duration = Duration::from_secs(5);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Where other nodes may listen.
 #[derive(Debug, Default)]
@@ -19,7 +19,7 @@ pub(super) struct DiscoveredPeers {
 /// Resolves each `host:port` to all its addresses. A node that listens on IPv4 is reached, and reaches others, by IPv4 only.
 pub(super) async fn resolve(places: &[String], own: SocketAddr) -> DiscoveredPeers {
     let lookups = places.iter().map(|place| async move {
-        let lookup = tokio::time::timeout(RESOLVE_WITHIN, tokio::net::lookup_host(place.as_str()));
+        let lookup = tokio::time::timeout(RESOLVE_TIMEOUT, tokio::net::lookup_host(place.as_str()));
         let found = match lookup.await {
             Ok(Ok(addresses)) => Ok(addresses.collect::<Vec<SocketAddr>>()),
             Ok(Err(error)) => Err(error.to_string()),

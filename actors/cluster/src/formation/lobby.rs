@@ -19,7 +19,7 @@ use crate::link::NodePort;
 
 /// Connections at the same time; further ones wait.
 const CONNECTIONS_MAX: usize = 256;
-const HANDSHAKE_WITHIN: Duration = Duration::from_secs(2);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause after the system refused to accept a connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
@@ -80,7 +80,7 @@ async fn answer(
     secrets: &JoinSecretSource,
 ) -> Result<(), MeetingError> {
     let failed = MeetingError::Failed;
-    let accepted = tokio::time::timeout(HANDSHAKE_WITHIN, acceptor.accept(tcp)).await;
+    let accepted = tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(tcp)).await;
     let accepted = accepted.map_err(|_| failed("timeout".to_owned()))?;
     let stream = accepted.map_err(|error| failed(error.to_string()))?;
     let secrets = secrets.read().map_err(failed)?;

@@ -57,7 +57,7 @@ const ROUND_PAUSE: Duration = Duration::from_millis(400);
 /// Addresses that are asked at the same time.
 const ASKED_TOGETHER: usize = 64;
 /// How often the log repeats why the node waits.
-const REPORT_EVERY: Duration = Duration::from_secs(30);
+const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 
 /// What a node without a cluster brings along.
 pub struct FormationDependencies {
@@ -116,7 +116,7 @@ async fn search(
             }
             RoundOutcome::Waiting(reason) => reason,
         };
-        let is_known = |(known, at): &(String, Instant)| *known == reason && at.elapsed() < REPORT_EVERY;
+        let is_known = |(known, at): &(String, Instant)| *known == reason && at.elapsed() < REPORT_INTERVAL;
         if !reported.as_ref().is_some_and(is_known) {
             tracing::info!("waiting for a cluster: {reason}");
             reported = Some((reason, Instant::now()));
@@ -150,7 +150,7 @@ async fn round(
                 )
             })
         }
-        FormationStep::Wait(waiting) => Ok(RoundOutcome::Waiting(in_words(&waiting, parts, &heard))),
+        FormationStep::Wait(waiting) => Ok(RoundOutcome::Waiting(describe(&waiting, parts, &heard))),
     }
 }
 
@@ -220,7 +220,7 @@ async fn request_invitation(
     RoundOutcome::Waiting(reason)
 }
 
-fn in_words(waiting: &WaitReason, parts: &FormationDependencies, heard: &[PeerResponse]) -> String {
+fn describe(waiting: &WaitReason, parts: &FormationDependencies, heard: &[PeerResponse]) -> String {
     match waiting {
         WaitReason::SameName => format!(
             "another new node also has the name `{}`. Set a different node.name on each node",

@@ -28,7 +28,7 @@ use super::meeting::NewNode;
 use super::{ClusterIdentity, ClusterKey, EnrolError, IdentityError, tls};
 
 /// The longest exchange, on both sides.
-pub const ENROL_WITHIN: Duration = Duration::from_secs(10);
+pub const ENROL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest message of the exchange.
 const MESSAGE_BYTES_MAX: u32 = 64 * 1024;
 
@@ -161,10 +161,10 @@ pub(super) async fn apply(
     join.check_time(clock::precise())?;
     let mut failures = Vec::new();
     for address in join.addresses() {
-        match tokio::time::timeout(ENROL_WITHIN, apply_at(address, applicant, join, key_pem)).await {
+        match tokio::time::timeout(ENROL_TIMEOUT, apply_at(address, applicant, join, key_pem)).await {
             Err(_) => failures.push(format!(
                 "{address} (no response within {} s)",
-                ENROL_WITHIN.as_secs()
+                ENROL_TIMEOUT.as_secs()
             )),
             Ok(Err(EnrolError::Unreachable(reason))) => failures.push(reason),
             Ok(Err(EnrolError::Protocol(_, reason))) => failures.push(format!("{address} ({reason})")),
@@ -276,7 +276,7 @@ pub async fn answer_applicant<S: AsyncRead + AsyncWrite + Unpin>(
         outcome
     };
     let timed_out = || EnrolError::Protocol("the new node".to_owned(), "no response in time".to_owned());
-    tokio::time::timeout(ENROL_WITHIN, exchange)
+    tokio::time::timeout(ENROL_TIMEOUT, exchange)
         .await
         .unwrap_or_else(|_| Err(timed_out()))
 }

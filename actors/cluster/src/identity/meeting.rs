@@ -29,9 +29,9 @@ use super::join_secret::{self, ConnectionSide, JoinSecrets};
 use super::tls::{self, PortProtocol};
 
 /// The longest exchange, on both sides. A member may have to remove the former node of the same name.
-const MEET_WITHIN: Duration = Duration::from_secs(15);
+const MEET_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a connection may take to open.
-const CONNECT_WITHIN: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const NO_RESPONSE: &str = "no response in time";
 
 /// A node that belongs to no cluster yet. Ordered by name: the first one creates the cluster.
@@ -161,7 +161,7 @@ pub async fn meet(
     secrets: &JoinSecrets,
 ) -> Result<MeetingReply, MeetingError> {
     let exchange = async {
-        let connecting = tokio::time::timeout(CONNECT_WITHIN, TcpStream::connect(address));
+        let connecting = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address));
         let tcp = connecting
             .await
             .map_err(|_| failed(NO_RESPONSE))?
@@ -195,7 +195,7 @@ pub async fn meet(
             })),
         }
     };
-    tokio::time::timeout(MEET_WITHIN, exchange)
+    tokio::time::timeout(MEET_TIMEOUT, exchange)
         .await
         .unwrap_or_else(|_| Err(failed(NO_RESPONSE)))
 }
@@ -231,7 +231,7 @@ pub async fn answer_meeting<Replying: Future<Output = MeetingReply>>(
             MeetingResponse::OtherSecret => Err(MeetingError::OtherSecret),
         }
     };
-    tokio::time::timeout(MEET_WITHIN, exchange)
+    tokio::time::timeout(MEET_TIMEOUT, exchange)
         .await
         .unwrap_or_else(|_| Err(failed(NO_RESPONSE)))
 }

@@ -46,7 +46,7 @@ use zeroize::Zeroizing;
 use troupe_store::files;
 
 pub use enrol::{
-    ENROL_WITHIN, EnrolDesk, EnrolGrant, JoinRefusal, JoiningNode, KeyFingerprint, answer_applicant,
+    ENROL_TIMEOUT, EnrolDesk, EnrolGrant, JoinRefusal, JoiningNode, KeyFingerprint, answer_applicant,
 };
 pub use error::{EnrolError, IdentityError};
 pub use join::{INVITATION_VALID_FOR, JoinString, JoinStringError, TokenHash};

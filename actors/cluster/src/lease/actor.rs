@@ -30,7 +30,7 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Reply, Tim
 const TICK_MAX: Duration = Duration::from_millis(50);
 const TICK_CLEARING: Duration = Duration::from_millis(10);
 /// How long the leader may take to have its leadership confirmed, or to apply committed entries.
-const CONFIRM_WITHIN: Duration = Duration::from_secs(2);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// Requests that may wait until this node can grant leases.
 const EARLY_MAX: usize = 256;
 /// How long the hosts may take to stop everything when the node stops.

@@ -15,7 +15,7 @@ use crate::rpc::Rpc;
 
 /// Asked with the term of the leader that asks, a `u64`. Answered with the silence of all other leaders, an `Option<Duration>`.
 const RPC: Rpc<u64, Option<Duration>> = Rpc::new("silence_of_leaders");
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Answers new leaders.
 pub(crate) fn serve(cluster: &ClusterHandle, log: &LogHandle) {
@@ -54,7 +54,7 @@ pub(super) async fn ask_voters(cluster: ClusterHandle, log: LogHandle, term: Ter
 
 async fn ask(cluster: &ClusterHandle, witness: NodeId, term: Term) -> Option<(NodeId, Instant)> {
     let question = term.0;
-    let deadline = Deadline::within(ANSWER_WITHIN);
+    let deadline = Deadline::within(ANSWER_TIMEOUT);
     let answer = cluster.ask_node(witness, RPC, &question, deadline).await;
     let silence: Option<Duration> = answer.ok()?;
     // Counted back from the arrival, so that delays only make the silence shorter.

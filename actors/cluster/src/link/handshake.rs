@@ -18,7 +18,7 @@ use super::error::ServiceError;
 use super::messages::{HttpStream, NodeStream, Peer};
 use super::port::MembershipProof;
 use super::session::{self, SessionStart};
-use super::settings::HANDSHAKE_WITHIN;
+use super::settings::HANDSHAKE_TIMEOUT;
 use super::shared::{LinkManagerState, SessionParent};
 use super::state::{check_version, compare_timing, negotiate};
 use crate::identity::{
@@ -31,7 +31,7 @@ use troupe_runtime::Deadline;
 pub(super) enum HandshakeError {
     #[error(transparent)]
     Io(#[from] std::io::Error),
-    #[error("the connection was not ready within {} s", HANDSHAKE_WITHIN.as_secs())]
+    #[error("the connection was not ready within {} s", HANDSHAKE_TIMEOUT.as_secs())]
     TimedOut,
     #[error("the two nodes have no protocol version in common; upgrade the older node")]
     Protocol,
@@ -54,7 +54,7 @@ pub(super) async fn accept(
     proof: MembershipProof,
 ) -> Result<(), HandshakeError> {
     let from = tcp.peer_addr()?.ip();
-    let (protocol, stream) = within(HANDSHAKE_WITHIN, accept_tls(&shared, tcp)).await?;
+    let (protocol, stream) = within(HANDSHAKE_TIMEOUT, accept_tls(&shared, tcp)).await?;
     match protocol {
         PortProtocol::Enrol => {
             let desk = shared.desk.read().clone().ok_or(HandshakeError::NotReady)?;
@@ -81,7 +81,7 @@ pub(super) async fn accept(
             shared.let_in(from).map_err(HandshakeError::Refused)?;
             proof.give();
             let handed_over = shared.http.send(HttpStream { from, stream });
-            match tokio::time::timeout(HANDSHAKE_WITHIN, handed_over).await {
+            match tokio::time::timeout(HANDSHAKE_TIMEOUT, handed_over).await {
                 Ok(Ok(())) => Ok(()),
                 Ok(Err(_)) => Err(HandshakeError::NotReady),
                 // The peer sees the stream closed and tries again.
@@ -90,7 +90,7 @@ pub(super) async fn accept(
         }
         PortProtocol::Link => {
             proof.give();
-            let connection = within(HANDSHAKE_WITHIN, welcome(&shared, stream)).await?;
+            let connection = within(HANDSHAKE_TIMEOUT, welcome(&shared, stream)).await?;
             announce(&shared, connection)
         }
     }
@@ -153,7 +153,7 @@ pub(super) async fn dial_tls(
 
 /// Dials a peer for a link.
 pub(super) async fn dial(shared: &Arc<LinkManagerState>, peer: &Peer) -> Result<(), HandshakeError> {
-    let connection = within(HANDSHAKE_WITHIN, introduce(shared, peer)).await?;
+    let connection = within(HANDSHAKE_TIMEOUT, introduce(shared, peer)).await?;
     announce(shared, connection)
 }
 
@@ -217,7 +217,7 @@ async fn welcome(
 
 async fn admit(shared: &LinkManagerState, hello: &Hello) -> Result<(), HandshakeError> {
     let hello = Box::new(hello.clone());
-    let deadline = Deadline::within(HANDSHAKE_WITHIN);
+    let deadline = Deadline::within(HANDSHAKE_TIMEOUT);
     let asked = shared
         .mailbox
         .ask(|reply| LinksMessage::Admit { hello, reply }, deadline)

@@ -11,14 +11,14 @@ use super::connection::PeerConnection;
 use super::settings::{BULK_BYTES_PER_US, BULK_FLIGHT_BYTES_MIN, LinkSettings};
 
 /// Looks at a peer of which something is expected, before its silence counts as a stall.
-const LOOKS: u32 = 10;
+const POLLS: u32 = 10;
 /// From this silent look on it is asked for a sign of life, at every other look: most answers need no asking for, and a
 /// lease may wait for the next word of the log's leader to its followers.
-const ASK_FROM_LOOK: u32 = 4;
+const PING_FROM_POLL: u32 = 4;
 /// A look that comes so much later than planned says more about this node than about the peer.
-const LATE_LOOKS: u32 = 2;
+const LATE_POLLS: u32 = 2;
 /// How often a round trip is measured at least.
-const MEASURE_EVERY: Duration = Duration::from_secs(5);
+const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
 /// Without a measurement.
 const UNKNOWN: u64 = u64::MAX;
 
@@ -113,9 +113,9 @@ impl FailureDetector {
             self.silent_looks += 1;
         }
         match self.silent_looks {
-            looks if looks >= LOOKS + self.stall_looks => Liveness::Dead,
-            LOOKS.. => Liveness::Wait,
-            looks if looks >= ASK_FROM_LOOK && (looks - ASK_FROM_LOOK).is_multiple_of(2) => Liveness::Ask,
+            looks if looks >= POLLS + self.stall_looks => Liveness::Dead,
+            POLLS.. => Liveness::Wait,
+            looks if looks >= PING_FROM_POLL && (looks - PING_FROM_POLL).is_multiple_of(2) => Liveness::Ask,
             _ => Liveness::Wait,
         }
     }
@@ -126,7 +126,7 @@ impl FailureDetector {
 /// While something is expected of the peer it is looked at often; else it is asked for a sign of life now and then, so
 /// that an idle cluster sends next to nothing. What it says by itself, its own questions included, is such a sign.
 pub(super) async fn watch(connection: Arc<PeerConnection>, settings: LinkSettings) {
-    let look_every = Duration::from_millis(settings.silence_ms_max.max(50)) / LOOKS;
+    let look_every = Duration::from_millis(settings.silence_ms_max.max(50)) / POLLS;
     let stall = Duration::from_millis(settings.stall_tolerance_ms);
     let stall_looks = stall.div_duration_f64(look_every).ceil() as u32;
     let ask_every = Duration::from_millis(settings.idle_ping_interval_ms);
@@ -148,15 +148,15 @@ pub(super) async fn watch(connection: Arc<PeerConnection>, settings: LinkSetting
             }
         }
         connection.watched(true);
-        if !keep_vigil(&connection, look_every, stall_looks).await {
+        if !detect_failure(&connection, look_every, stall_looks).await {
             return;
         }
     }
 }
 
 /// Looks until nothing is expected any more and the peer has been heard. False when the connection has ended.
-async fn keep_vigil(connection: &PeerConnection, look_every: Duration, stall_looks: u32) -> bool {
-    let mut vigil = FailureDetector {
+async fn detect_failure(connection: &PeerConnection, look_every: Duration, stall_looks: u32) -> bool {
+    let mut detector = FailureDetector {
         bytes_heard: connection.traffic().bytes_in(),
         silent_looks: 0,
         stall_looks,
@@ -169,14 +169,14 @@ async fn keep_vigil(connection: &PeerConnection, look_every: Duration, stall_loo
             () = connection.ended().cancelled() => return false,
             _ = ticks.tick() => {}
         }
-        let was_late = last_look.elapsed() > look_every * LATE_LOOKS;
+        let was_late = last_look.elapsed() > look_every * LATE_POLLS;
         last_look = Instant::now();
-        match vigil.look(connection.traffic().bytes_in(), was_late) {
+        match detector.look(connection.traffic().bytes_in(), was_late) {
             Liveness::Alive if !connection.expects_something() => return true,
             Liveness::Alive | Liveness::Wait => {}
             Liveness::Ask => connection.ping(),
             Liveness::Dead => {
-                let silence_ms = (look_every * vigil.silent_looks).as_millis();
+                let silence_ms = (look_every * detector.silent_looks).as_millis();
                 connection.end(&format!("the other node sent no data for {silence_ms} ms"));
                 return false;
             }
@@ -186,7 +186,7 @@ async fn keep_vigil(connection: &PeerConnection, look_every: Duration, stall_loo
 
 /// Measures the round trip and the peer's clock every now and then, however busy or idle the link is, until it ends.
 pub(super) async fn measure(connection: &PeerConnection) {
-    let mut ticks = Ticker::immediate(MEASURE_EVERY);
+    let mut ticks = Ticker::immediate(MEASURE_INTERVAL);
     loop {
         tokio::select! {
             () = connection.ended().cancelled() => return,
@@ -201,32 +201,32 @@ mod tests {
 
     #[test]
     fn a_silent_peer_is_dead_after_several_punctual_checks() {
-        let mut vigil = FailureDetector::default();
-        assert_eq!(vigil.look(10, false), Liveness::Alive);
-        let verdicts: Vec<Liveness> = (1..LOOKS).map(|_| vigil.look(10, false)).collect();
+        let mut detector = FailureDetector::default();
+        assert_eq!(detector.look(10, false), Liveness::Alive);
+        let verdicts: Vec<Liveness> = (1..POLLS).map(|_| detector.look(10, false)).collect();
         use Liveness::{Ask, Wait};
         assert_eq!(verdicts, [Wait, Wait, Wait, Ask, Wait, Ask, Wait, Ask, Wait]);
-        assert_eq!(vigil.look(10, false), Liveness::Dead);
+        assert_eq!(detector.look(10, false), Liveness::Dead);
     }
 
     #[test]
     fn a_tolerated_stall_delays_the_verdict_and_causes_no_further_pings() {
-        let mut vigil = FailureDetector {
-            silent_looks: LOOKS - 1,
+        let mut detector = FailureDetector {
+            silent_looks: POLLS - 1,
             stall_looks: 80,
             ..FailureDetector::default()
         };
-        assert!((0..80).all(|_| vigil.look(0, false) == Liveness::Wait));
-        assert_eq!(vigil.look(0, false), Liveness::Dead);
+        assert!((0..80).all(|_| detector.look(0, false) == Liveness::Wait));
+        assert_eq!(detector.look(0, false), Liveness::Dead);
     }
 
     #[test]
     fn a_paused_node_declares_no_peer_dead() {
-        let mut vigil = FailureDetector::default();
+        let mut detector = FailureDetector::default();
         for _ in 0..20 {
-            assert_ne!(vigil.look(0, true), Liveness::Dead);
+            assert_ne!(detector.look(0, true), Liveness::Dead);
         }
-        assert_eq!(vigil.look(1, true), Liveness::Alive);
+        assert_eq!(detector.look(1, true), Liveness::Alive);
     }
 
     #[tokio::test(start_paused = true)]

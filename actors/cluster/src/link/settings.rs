@@ -41,7 +41,7 @@ impl Default for LinkSettings {
 }
 
 /// From TCP connection to open link, and each step of it.
-pub(super) const HANDSHAKE_WITHIN: Duration = Duration::from_secs(5);
+pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Handshakes under way at the same time; one more ends the oldest.
 pub(super) const HANDSHAKES_MAX: usize = 128;
 /// Streams for HTTP that may wait to be served.

@@ -56,7 +56,7 @@ impl LeaderContact {
 pub(super) fn follow(core: &LogCore, leader: NodeId, term: Term) -> Result<Bytes, LogError> {
     let known = core.leader_now();
     let may_follow = known == Some((leader, term)) && !core.alive.is_stuck();
-    if !may_follow || !core.network.voice.follow((term, leader)) {
+    if !may_follow || !core.network.votes.follow((term, leader)) {
         let leader = known.map(|(known, _)| known).filter(|known| *known != leader);
         return Err(LogError::NotLeader { leader });
     }
@@ -136,7 +136,7 @@ async fn ask(core: &LogCore, voter: NodeId, term: Term) -> (NodeId, Instant) {
         if answer.is_ok() {
             // Unless this node has voted for another meanwhile.
             let note = || core.network.quorum.answered(voter, term, sent_at);
-            core.network.voice.unless_voted((term, core.own), note);
+            core.network.votes.unless_voted((term, core.own), note);
         }
     }
     (voter, sent_at)

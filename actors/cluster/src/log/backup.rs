@@ -42,7 +42,7 @@ const BATCHES_READY_MAX: usize = 4;
 /// Restores that wait for their turn.
 const RESTORES_WAITING_MAX: usize = 4;
 /// How long one write of a restore may take, and for how long it is repeated while there is no leader.
-const WRITE_WITHIN: Duration = Duration::from_secs(30);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause before that.
 const WRITE_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
@@ -238,7 +238,7 @@ async fn restore(
 
 /// What a restore writes may be written twice: so it is, while another node comes to lead.
 async fn write_for_sure(core: &LogCore, batch: RecordBatch, deadline: Deadline) -> Result<(), LogError> {
-    let deadline = deadline.earlier(Deadline::within(WRITE_WITHIN));
+    let deadline = deadline.earlier(Deadline::within(WRITE_TIMEOUT));
     loop {
         let written = forward::write(core, LogCommand::Records(batch.clone()), deadline).await;
         let may_pass = matches!(

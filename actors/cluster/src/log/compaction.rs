@@ -16,14 +16,14 @@ use super::image::for_each_chunk;
 use super::machine::number;
 use super::raft::Metrics;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Entries of this size are worth a snapshot, however few they are.
 const WORTH_BYTES: u64 = 64 * 1024 * 1024;
 /// A smaller snapshot costs next to nothing.
 const SMALL_SNAPSHOT_BYTES: u64 = 1024 * 1024;
 /// What an entry counts for at least: the size of entries from before the start is not known.
 const ENTRY_BYTES_MIN: u64 = 256;
-const PROGRESS_LOOK_EVERY: Duration = Duration::from_millis(100);
+const PROGRESS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a leader keeps entries for a member that is up and lacks them. Afterwards that member gets the snapshot.
 const LAGGARDS_AWAITED: Duration = Duration::from_secs(10);
 
@@ -73,7 +73,7 @@ pub(super) async fn run(core: &LogCore) {
         };
         tokio::select! {
             true = has_enough, if growth.entries < entries_min => {}
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
     }
 }
@@ -100,7 +100,7 @@ pub(super) async fn compact(core: &LogCore, deadline: Deadline) -> Result<(), Lo
                 .await
                 .map_err(|error| core.fatal(error))?;
         }
-        tokio::time::sleep(PROGRESS_LOOK_EVERY).await;
+        tokio::time::sleep(PROGRESS_POLL_INTERVAL).await;
     }
     Err(LogError::NotCompacted)
 }
@@ -115,7 +115,7 @@ fn has_laggards(core: &LogCore, metrics: &Metrics, entries: u64) -> bool {
 pub(super) async fn state_bytes(core: &LogCore) -> Result<u64, LogError> {
     let machine = core.machine.clone();
     let counted = blocking(move || -> Result<u64, StoreError> {
-        let mut state = machine.behold().1?;
+        let mut state = machine.begin_snapshot().1?;
         for_each_chunk(|| state.next_chunk(), |_| Ok(()))
     });
     Ok(counted.await.map_err(|error| core.fatal(error))??)

@@ -115,7 +115,7 @@ impl LogCore {
             transport,
             quorum: Arc::new(QuorumClock::new(settings.silence_before_election())),
             voters: Arc::new(ArcSwap::default()),
-            voice: Arc::new(VoteTracker::new(settings.silence_before_election(), voted)),
+            votes: Arc::new(VoteTracker::new(settings.silence_before_election(), voted)),
         };
         let raft = start(own, &settings, &network, &entries, &machine).await?;
         Ok(Self {

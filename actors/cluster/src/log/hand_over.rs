@@ -17,7 +17,7 @@ use troupe_runtime::Deadline;
 /// What clocks and messages may take beyond the time after which voters are free.
 const MARGIN: Duration = Duration::from_millis(50);
 /// After this time without another leader, it continues to lead.
-const ELECTED_WITHIN: Duration = Duration::from_secs(2);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Has another node lead. Returns once some other node does.
 pub(super) async fn run(core: &LogCore, to: NodeId, deadline: Deadline) -> Result<(), LogError> {
@@ -26,7 +26,7 @@ pub(super) async fn run(core: &LogCore, to: NodeId, deadline: Deadline) -> Resul
     tokio::time::sleep(free_after).await;
     let question = encoding::encode(&LogRequest::StandForElection);
     let question = question.map_err(|error| core.fatal(error))?;
-    let within = deadline.earlier(Deadline::within(ELECTED_WITHIN));
+    let within = deadline.earlier(Deadline::within(ELECTION_TIMEOUT));
     let asked = core.network.transport.ask(to, question.into(), within).await;
     asked.map_err(|error| LogError::NoQuorum {
         reason: format!("cannot transfer leadership to node {to}: {error}"),

@@ -263,7 +263,7 @@ impl StateMachine {
     pub(super) async fn copy(&self) -> Result<(SnapshotMeta, SnapshotFile), MachineError> {
         let machine = self.clone();
         let copied = blocking(move || {
-            let (meta, state) = machine.behold();
+            let (meta, state) = machine.begin_snapshot();
             let file = machine.snapshots.copy(&meta, state?)?;
             Ok((meta, file))
         });
@@ -293,7 +293,7 @@ impl StateMachine {
     }
 
     /// The state at this moment, and its metadata; [`StoreError::Overtaken`] while another state is being installed.
-    pub(super) fn behold(&self) -> (SnapshotMeta, Result<ReplicatedSnapshot, StoreError>) {
+    pub(super) fn begin_snapshot(&self) -> (SnapshotMeta, Result<ReplicatedSnapshot, StoreError>) {
         let inner = self.inner.lock();
         let meta = SnapshotMeta {
             last_log_id: inner.applied,

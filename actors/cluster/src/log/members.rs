@@ -60,7 +60,7 @@ pub(super) fn after(
             member.edge_address.clone_from(edge_address);
             member.version.clone_from(version);
             next.drain_when_back.remove(id);
-            next.kept.remove(id);
+            next.pinned.remove(id);
         }
         MemberCommand::Remove { id } => remove(&mut next, *id)?,
         MemberCommand::Keep { id, keys } => keep(&mut next, *id, keys),
@@ -71,7 +71,7 @@ pub(super) fn after(
         MemberCommand::Place(changes) => place(&mut next, &changes.0),
     }
     let up: Vec<NodeId> = next.eligible().map(|member| member.id).collect();
-    next.kept.retain(|id, keys| up.contains(id) && !keys.is_empty());
+    next.pinned.retain(|id, keys| up.contains(id) && !keys.is_empty());
     if next == *membership {
         return Ok(None);
     }
@@ -104,15 +104,15 @@ fn place(membership: &mut Membership, changes: &[PlacementChange]) {
 /// Keeping moves nothing: a member keeps only what it owns, and only as much as the record holds.
 fn keep(membership: &mut Membership, id: NodeId, keys: &BTreeSet<String>) {
     let bytes = |key: &String| key.len() + r#""","#.len();
-    let of_others = membership.kept.iter().filter(|(other, _)| **other != id);
+    let of_others = membership.pinned.iter().filter(|(other, _)| **other != id);
     let mut kept_bytes: usize = of_others.flat_map(|(_, keys)| keys).map(bytes).sum();
     let owns = |key: &&String| Address::new(EntityKind::Upstream, *key).owner(membership) == Some(id);
     let fitting = keys.iter().filter(owns).take_while(|key| {
         kept_bytes += bytes(key);
         kept_bytes <= KEPT_BYTES_MAX
     });
-    let kept = fitting.cloned().collect();
-    membership.kept.insert(id, kept);
+    let pinned = fitting.cloned().collect();
+    membership.pinned.insert(id, pinned);
 }
 
 /// Removed nodes stay in the membership, so that nodes that joined later refuse their connections, too.
@@ -299,7 +299,7 @@ mod tests {
         apply(&mut membership, keep);
         apply(&mut membership, set(Down, Up));
         assert!(owned_by_second(&membership) > share + 400);
-        assert!(serde_json::to_string(&membership.kept).unwrap().len() < KEPT_BYTES_MAX + 100);
+        assert!(serde_json::to_string(&membership.pinned).unwrap().len() < KEPT_BYTES_MAX + 100);
         let from = Up;
         let state = Down;
         apply(
@@ -310,7 +310,7 @@ mod tests {
                 state,
             },
         );
-        assert!(membership.kept.is_empty());
+        assert!(membership.pinned.is_empty());
     }
 
     #[test]

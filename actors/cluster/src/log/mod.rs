@@ -89,9 +89,9 @@ pub fn open_trees(store: &Store) {
 }
 
 /// How often the actor looks whether the log still runs.
-const CHECK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a stopping leader waits for the next one.
-const STEP_DOWN_WITHIN: Duration = Duration::from_secs(3);
+const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 
 /// The message that the log's actor sends to itself.
@@ -123,7 +123,7 @@ impl Actor for LogActor {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         let log = self.log.clone();
         ctx.spawn("log", async move { log.run().await });
-        ctx.every(CHECK_EVERY, Check);
+        ctx.every(CHECK_INTERVAL, Check);
         Ok(())
     }
 
@@ -140,7 +140,7 @@ impl Actor for LogActor {
             return;
         }
         // So that others need not find out that this leader is gone.
-        if let Err(error) = self.log.step_down(Deadline::within(STEP_DOWN_WITHIN)).await {
+        if let Err(error) = self.log.step_down(Deadline::within(STEP_DOWN_TIMEOUT)).await {
             tracing::info!(%error, "cannot hand over leadership before stopping");
         }
     }

@@ -38,11 +38,11 @@ const LEARNER_HEARTBEAT: Duration = Duration::from_secs(5);
 /// How soon a node that could not be reached is tried again.
 const RETRY_UNREACHABLE: Duration = Duration::from_millis(200);
 /// The longest that entries are waited for, which a slow disk writes, before they are sent again.
-const ENTRIES_WITHIN: Duration = Duration::from_secs(2);
+const ENTRIES_TIMEOUT: Duration = Duration::from_secs(2);
 const SNAPSHOT_PART_BYTES: usize = 128 * 1024;
-const SNAPSHOT_PART_WITHIN: Duration = Duration::from_secs(5);
+const SNAPSHOT_PART_TIMEOUT: Duration = Duration::from_secs(5);
 /// Installing replaces the whole state: this time, and as much as a slow node takes for its size.
-const SNAPSHOT_INSTALL_WITHIN: Duration = Duration::from_secs(60);
+const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(60);
 const INSTALLED_BYTES_PER_S_MIN: u64 = 500_000;
 
 /// The state that all connections of this node share. Cheap to clone.
@@ -53,7 +53,7 @@ pub(super) struct Network {
     pub(super) quorum: Arc<QuorumClock>,
     /// The voters, as of the latest configuration that this node knows.
     pub(super) voters: Arc<ArcSwap<BTreeSet<NodeId>>>,
-    pub(super) voice: Arc<VoteTracker>,
+    pub(super) votes: Arc<VoteTracker>,
 }
 
 /// The way to one node.
@@ -191,7 +191,7 @@ impl Connection {
     fn send(&self, append: AppendRequest, stretch: EntryRange) -> Result<UnderWay, AskError> {
         let request = wire::encode(&LogRequest::Append(append)).map_err(AskError::Request)?;
         let sent_at = Instant::now();
-        let within = Deadline::within(ENTRIES_WITHIN);
+        let within = Deadline::within(ENTRIES_TIMEOUT);
         let answer = self.network.transport.ask(self.to, request.into(), within);
         Ok(UnderWay {
             stretch,
@@ -204,7 +204,7 @@ impl Connection {
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             // As with signs of life: not if this node has voted for another meanwhile.
             let note = || self.network.quorum.answered(self.to, term, sent_at);
-            self.network.voice.unless_voted((term, self.network.own), note);
+            self.network.votes.unless_voted((term, self.network.own), note);
         }
     }
 
@@ -238,7 +238,7 @@ impl Connection {
                 offset,
                 bytes,
             };
-            let within = Deadline::within(SNAPSHOT_PART_WITHIN);
+            let within = Deadline::within(SNAPSHOT_PART_TIMEOUT);
             let answer = self.ask(&LogRequest::SnapshotPart(part), within).await?;
             let theirs = taken(answer)?;
             if theirs > vote {
@@ -251,7 +251,7 @@ impl Connection {
             vote,
             meta: snapshot.meta,
         };
-        let within = SNAPSHOT_INSTALL_WITHIN + Duration::from_secs(offset / INSTALLED_BYTES_PER_S_MIN);
+        let within = SNAPSHOT_INSTALL_TIMEOUT + Duration::from_secs(offset / INSTALLED_BYTES_PER_S_MIN);
         let answer = self.ask(&end, Deadline::within(within)).await?;
         taken(answer)
     }
@@ -318,7 +318,7 @@ impl RaftNetwork<Types> for Connection {
         let deadline = Deadline::within(option.hard_ttl());
         // openraft has a leader that was deposed, or is back, stand sooner than that.
         tokio::time::sleep_until(self.network.quorum.free_at()).await;
-        self.network.voice.stand(candidate_of(&rpc.vote)).await;
+        self.network.votes.stand(candidate_of(&rpc.vote)).await;
         let answer = self.ask(&LogRequest::Vote(rpc), deadline).await;
         let VoteAnswer(answer) = answer.map_err(rpc_error)?;
         Ok(answer)

@@ -16,9 +16,9 @@ use super::{forward, hand_over};
 use troupe_runtime::Deadline;
 
 /// How often it is looked whether anything is to be done, when nothing suggests it.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest a step may take; it is tried again then.
-const STEP_WITHIN: Duration = Duration::from_secs(10);
+const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long openraft may take to report a change.
 const SETTLE: Duration = Duration::from_millis(50);
 /// A removed node gets no more entries. This is its time to receive the entry of its removal, also with a slow disk.
@@ -49,7 +49,7 @@ pub(super) async fn run(core: &LogCore) {
         tokio::select! {
             changed = membership.changed() => if changed.is_err() { return },
             changed = leader.changed() => if changed.is_err() { return },
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
     }
 }
@@ -106,11 +106,13 @@ fn situation(core: &LogCore, down: &DownSince<Instant>) -> LeaderView {
 async fn carry_out(core: &LogCore, step: MembershipStep) -> Result<(), LogError> {
     let change = match step {
         MembershipStep::Write(command) => {
-            let deadline = Deadline::within(STEP_WITHIN);
+            let deadline = Deadline::within(STEP_TIMEOUT);
             forward::write(core, LogCommand::Member(command), deadline).await?;
             return Ok(());
         }
-        MembershipStep::HandOver(to) => return hand_over::run(core, to, Deadline::within(STEP_WITHIN)).await,
+        MembershipStep::HandOver(to) => {
+            return hand_over::run(core, to, Deadline::within(STEP_TIMEOUT)).await;
+        }
         MembershipStep::AddLearners(nodes) => {
             let nodes = raft_nodes(nodes).into_iter();
             ChangeMembers::AddNodes(nodes.map(|node| (node, EmptyNode {})).collect())
@@ -124,7 +126,7 @@ async fn carry_out(core: &LogCore, step: MembershipStep) -> Result<(), LogError>
     // Former voters go on getting entries, until they are dropped.
     let raft = core.raft();
     let changed = raft.change_membership(change, true);
-    match tokio::time::timeout(STEP_WITHIN, changed).await {
+    match tokio::time::timeout(STEP_TIMEOUT, changed).await {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => Err(LogError::NoQuorum {
             reason: error.to_string(),

@@ -37,16 +37,16 @@ use super::wire::LogRequest;
 use troupe_runtime::Deadline;
 
 /// How often a follower that has applied something has its digest compared.
-const COMPARE_EVERY: Duration = Duration::from_secs(1);
-const COMPARED_WITHIN: Duration = Duration::from_secs(2);
-/// How long a leader that sees a difference may take to confirm that it still leads; less than [`COMPARED_WITHIN`].
-const CONFIRMED_WITHIN: Duration = Duration::from_millis(1_500);
+const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
+const COMPARE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a leader that sees a difference may take to confirm that it still leads; less than [`COMPARE_TIMEOUT`].
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The pause before the leader is asked again for its state.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(300);
 /// The longest that the leader may take to send its state.
-const SENT_WITHIN: Duration = Duration::from_secs(600);
+const SEND_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long the leader waits until it has applied what its state must hold.
-const APPLIED_WITHIN: Duration = Duration::from_secs(10);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// For how long the status tells that the state was replaced.
 const TOLD_FOR: Duration = Duration::from_secs(3_600);
 
@@ -210,7 +210,7 @@ fn other_leader(core: &LogCore) -> Option<NodeId> {
 
 async fn compare(core: &LogCore) {
     let mut compared = None;
-    let mut ticker = Ticker::new(COMPARE_EVERY);
+    let mut ticker = Ticker::new(COMPARE_INTERVAL);
     loop {
         ticker.tick().await;
         let digest = core.machine.digest();
@@ -225,7 +225,7 @@ async fn compare(core: &LogCore) {
             continue;
         };
         let question = LogRequest::Compare(own);
-        match ask::<DigestComparison>(core, leader, &question, Deadline::within(COMPARED_WITHIN)).await {
+        match ask::<DigestComparison>(core, leader, &question, Deadline::within(COMPARE_TIMEOUT)).await {
             Ok(DigestComparison::Same) => compared = digest,
             Ok(DigestComparison::Different) => core.repair.differs(core, own.entry),
             Ok(DigestComparison::Unknown) => {}
@@ -251,7 +251,7 @@ pub(super) async fn compare_for(
     };
     if compared == DigestComparison::Different {
         // A deposed leader that does not know it yet lacks the entries of its successor.
-        serve::confirm_leadership(core, Deadline::within(CONFIRMED_WITHIN)).await?;
+        serve::confirm_leadership(core, Deadline::within(CONFIRMATION_TIMEOUT)).await?;
         tracing::error!(%follower, entry = theirs.entry, "the replicated state of a follower differs from this leader's");
     }
     Ok(compared)
@@ -310,7 +310,7 @@ async fn fetch(core: &LogCore, leader: NodeId, term: Term) -> Result<(), LogErro
     *core.repair.expected.lock() = ExpectedState::Entries(entries);
     let question = LogRequest::SendState { entries };
     let sent = tokio::select! {
-        sent = ask::<()>(core, leader, &question, Deadline::within(SENT_WITHIN)) => sent,
+        sent = ask::<()>(core, leader, &question, Deadline::within(SEND_TIMEOUT)) => sent,
         () = another_leads(core, leader) => Err(transfer("another node has become the leader")),
     };
     let received = std::mem::take(&mut *core.repair.expected.lock());
@@ -366,7 +366,7 @@ pub(super) async fn send_state(core: &LogCore, to: NodeId, entries: u64) -> Resu
         .max(number(committed.as_ref()));
     let mut applied = core.views.applied.clone();
     let has_applied = applied.wait_for(|applied| *applied >= needed);
-    if !matches!(tokio::time::timeout(APPLIED_WITHIN, has_applied).await, Ok(Ok(_))) {
+    if !matches!(tokio::time::timeout(APPLY_TIMEOUT, has_applied).await, Ok(Ok(_))) {
         return Err(transfer("the leader has not applied all entries yet"));
     }
     let copied = core.machine.copy().await;

@@ -23,7 +23,7 @@ use super::{repair, stand};
 use troupe_runtime::Deadline;
 
 /// The longest that another node may have this one wait.
-const WITHIN_MAX: Duration = Duration::from_secs(60);
+const TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// Between two attempts to confirm the last committed entry.
 const CONFIRM_AGAIN: Duration = Duration::from_millis(20);
 
@@ -77,7 +77,7 @@ pub(super) async fn answer(core: &LogCore, from: NodeId, question: &[u8]) -> Res
 }
 
 async fn vote(core: &LogCore, request: VoteRequest<RaftNode>) -> Result<VoteResponse<RaftNode>, LogError> {
-    let mut ballot = core.network.voice.ballot().await;
+    let mut ballot = core.network.votes.ballot().await;
     if !ballot.is_free() || !core.may_vote() {
         return Ok(core.refusal());
     }
@@ -91,7 +91,7 @@ async fn vote(core: &LogCore, request: VoteRequest<RaftNode>) -> Result<VoteResp
 }
 
 fn within(within_ms: u64) -> Deadline {
-    Deadline::within(Duration::from_millis(within_ms).min(WITHIN_MAX))
+    Deadline::within(Duration::from_millis(within_ms).min(TIMEOUT_MAX))
 }
 
 fn encoded<T: Serialize>(answer: &T) -> Result<Bytes, LogError> {

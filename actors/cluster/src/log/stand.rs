@@ -87,7 +87,7 @@ async fn after_silence(core: &LogCore) {
 
 /// From when this voter may stand unless it hears of a leader, and the leader for which it waits over an open link.
 async fn due(core: &LogCore) -> (Option<Instant>, Option<NodeId>) {
-    let free_at = core.network.voice.free_at().await;
+    let free_at = core.network.votes.free_at().await;
     let Some((leader, _)) = core.leader_now().filter(|(leader, _)| *leader != core.own) else {
         return (free_at, None);
     };

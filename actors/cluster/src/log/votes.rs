@@ -153,64 +153,64 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_follower_grants_no_vote_and_does_not_stand_for_a_while() {
-        let voice = VoteTracker::new(SILENCE, Some(first(3)));
-        assert!(voice.ballot().await.is_free());
-        assert!(voice.follow(first(3)));
-        assert!(!voice.ballot().await.is_free());
+        let votes = VoteTracker::new(SILENCE, Some(first(3)));
+        assert!(votes.ballot().await.is_free());
+        assert!(votes.follow(first(3)));
+        assert!(!votes.ballot().await.is_free());
         tokio::time::advance(SILENCE / 2).await;
-        assert!(voice.follow(first(3)), "again");
+        assert!(votes.follow(first(3)), "again");
         let began = Instant::now();
-        voice.stand(first(4)).await;
+        votes.stand(first(4)).await;
         assert!(began.elapsed() >= SILENCE, "{:?}", began.elapsed());
-        assert!(!voice.follow(first(3)), "it stands in a later term");
-        assert!(voice.follow(first(4)));
+        assert!(!votes.follow(first(3)), "it stands in a later term");
+        assert!(votes.follow(first(4)));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_node_that_may_have_voted_follows_no_leader_of_an_earlier_term() {
-        let voice = VoteTracker::new(SILENCE, Some(first(3)));
-        assert!(!voice.follow(first(2)), "it voted before it was restarted");
-        let mut ballot = voice.ballot().await;
-        assert!(!voice.follow(first(3)), "while it is decided");
+        let votes = VoteTracker::new(SILENCE, Some(first(3)));
+        assert!(!votes.follow(first(2)), "it voted before it was restarted");
+        let mut ballot = votes.ballot().await;
+        assert!(!votes.follow(first(3)), "while it is decided");
         ballot.give(first(5));
         ballot.take_back();
-        assert!(voice.follow(first(3)), "it was not granted");
+        assert!(votes.follow(first(3)), "it was not granted");
         tokio::time::advance(SILENCE).await;
-        let mut ballot = voice.ballot().await;
+        let mut ballot = votes.ballot().await;
         assert!(ballot.is_free());
         ballot.give(first(5));
         drop(ballot); // the request was cancelled
-        assert!(!voice.follow(first(4)));
-        let mut ballot = voice.ballot().await;
+        assert!(!votes.follow(first(4)));
+        let mut ballot = votes.ballot().await;
         ballot.give(first(5));
         ballot.take_back();
-        assert!(!voice.follow(first(4)), "the one before may have been granted");
-        assert!(voice.follow(first(5)));
+        assert!(!votes.follow(first(4)), "the one before may have been granted");
+        assert!(votes.follow(first(5)));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_node_that_may_have_voted_follows_no_earlier_candidate_of_the_same_term() {
-        let voice = VoteTracker::new(SILENCE, None);
-        assert!(voice.follow(first(5)));
+        let votes = VoteTracker::new(SILENCE, None);
+        assert!(votes.follow(first(5)));
         tokio::time::advance(SILENCE).await;
-        voice.ballot().await.give(second(5)); // later, though of the same term
-        assert!(!voice.follow(first(5)));
-        assert!(voice.follow(second(5)));
+        votes.ballot().await.give(second(5)); // later, though of the same term
+        assert!(!votes.follow(first(5)));
+        assert!(votes.follow(second(5)));
         let mut noted = false;
-        voice.unless_voted(first(5), || noted = true);
+        votes.unless_voted(first(5), || noted = true);
         assert!(!noted, "it leads no more");
     }
 
     #[tokio::test]
     async fn a_leader_that_may_have_voted_notes_no_answers() {
-        let voice = VoteTracker::new(SILENCE, Some(first(3)));
+        let votes = VoteTracker::new(SILENCE, Some(first(3)));
         let noted = || {
             let mut noted = false;
-            voice.unless_voted(first(3), || noted = true);
+            votes.unless_voted(first(3), || noted = true);
             noted
         };
         assert!(noted());
-        voice.ballot().await.give(first(4));
+        votes.ballot().await.give(first(4));
         assert!(!noted());
     }
 }

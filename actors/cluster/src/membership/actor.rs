@@ -20,7 +20,7 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, TimerHandl
 /// How often the leader checks for silent members.
 const TICK: Duration = Duration::from_millis(100);
 /// How long a judgement may take to be written.
-const WRITE_WITHIN: Duration = Duration::from_secs(2);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Cached state: a new leader begins by listening.
 pub(crate) struct MembershipActor {
@@ -193,7 +193,7 @@ impl MembershipActor {
         ctx.spawn_to_self("write judgement", async move {
             let id = node;
             let command = MemberCommand::SetState { id, from, state };
-            let written = log.change(command, Deadline::within(WRITE_WITHIN)).await;
+            let written = log.change(command, Deadline::within(WRITE_TIMEOUT)).await;
             if let Err(error) = &written {
                 tracing::warn!(%node, %state, %error, "cannot store the state of a member");
             }

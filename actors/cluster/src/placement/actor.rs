@@ -34,9 +34,9 @@ pub(crate) struct HostsReconciled {
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
 /// How long the lease's actor may take to say that the lease is over.
-const SAID_WITHIN: Duration = Duration::from_millis(20);
+const SPEECH_TIMEOUT: Duration = Duration::from_millis(20);
 /// How often it is looked whether there is a lease again, to watch its end.
-const LEASE_LOOK: Duration = Duration::from_millis(50);
+const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Cached state: everything is in the view.
 pub(crate) struct PlacementActor {
@@ -147,13 +147,13 @@ async fn end_of_lease(lease: &LeaseClock, was_held: &mut bool) {
             *was_held = true;
             tokio::time::sleep_until(ends_at).await;
         } else if *was_held {
-            tokio::time::sleep(SAID_WITHIN).await;
+            tokio::time::sleep(SPEECH_TIMEOUT).await;
             *was_held = lease.is_held();
             if !*was_held {
                 return;
             }
         } else {
-            tokio::time::sleep(LEASE_LOOK).await;
+            tokio::time::sleep(LEASE_POLL_INTERVAL).await;
         }
     }
 }

@@ -346,15 +346,18 @@ async fn a_removed_node_is_refused_by_a_restarted_member() {
     bed.restart(kept).await;
     assert!(bed.node(kept).cluster.ready(soon()).await);
     bed.restart(removed).await;
-    let kept_id = bed.node(kept).id();
+    let result_id = bed.node(kept).id();
     let refused = || {
         // The restarted member has another address, which the removed node does not know.
         let membership = bed.node(kept).cluster.membership();
-        let address = membership.members[&kept_id].cluster_address.clone();
-        let peer = Peer { id: kept_id, address };
+        let address = membership.members[&result_id].cluster_address.clone();
+        let peer = Peer {
+            id: result_id,
+            address,
+        };
         bed.node(removed).cluster.links().unwrap().connect_to(vec![peer]);
         let links = bed.node(removed).cluster.links().unwrap().status();
-        let link = links.into_iter().find(|link| link.node == kept_id);
+        let link = links.into_iter().find(|link| link.node == result_id);
         link.and_then(|link| link.last_error)
             .is_some_and(|error| error.contains("was removed from the cluster"))
     };

@@ -96,10 +96,10 @@ pub fn actor(
         mailbox: mailbox.clone(),
         last: Arc::clone(&last),
     };
-    let shelf = schedule.map(|settings| BackupDirectory::new(settings, node.to_owned()));
+    let directory = schedule.map(|settings| BackupDirectory::new(settings, node.to_owned()));
     let factory = move || BackupsActor {
         backups: backups.clone(),
-        shelf: shelf.clone(),
+        directory: directory.clone(),
         last: Arc::clone(&last),
     };
     (handle, ChildSpec::actor(mailbox, factory))
@@ -107,13 +107,13 @@ pub fn actor(
 
 struct BackupsActor {
     backups: Backups,
-    shelf: Option<BackupDirectory>,
+    directory: Option<BackupDirectory>,
     last: Arc<ArcSwap<LastBackup>>,
 }
 
 /// Sends a message when the next backup is due.
-fn wait_for_next(shelf: &BackupDirectory, last: &Arc<ArcSwap<LastBackup>>, ctx: &Context<BackupsActor>) {
-    let shelf = shelf.clone();
+fn wait_for_next(directory: &BackupDirectory, last: &Arc<ArcSwap<LastBackup>>, ctx: &Context<BackupsActor>) {
+    let directory = directory.clone();
     let last = Arc::clone(last);
     ctx.spawn_to_self("wait for the next backup", async move {
         // The folder may be on a network drive that hangs.
@@ -121,11 +121,11 @@ fn wait_for_next(shelf: &BackupDirectory, last: &Arc<ArcSwap<LastBackup>>, ctx: 
             let now = clock::precise();
             if last.load().written_at.is_none() {
                 last.store(Arc::new(LastBackup {
-                    written_at: shelf.latest(now).map(Timestamp::from),
+                    written_at: directory.latest(now).map(Timestamp::from),
                     ..LastBackup::default()
                 }));
             }
-            Ok::<_, BackupError>(shelf.due_in(now))
+            Ok::<_, BackupError>(directory.due_in(now))
         });
         tokio::time::sleep(due_in.await.unwrap_or(AGAIN_AFTER)).await;
         BackupsMessage::Due
@@ -137,47 +137,47 @@ impl Actor for BackupsActor {
     const KIND: &'static str = "backups";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        if let Some(shelf) = &self.shelf {
-            wait_for_next(shelf, &self.last, ctx);
+        if let Some(directory) = &self.directory {
+            wait_for_next(directory, &self.last, ctx);
         }
         Ok(())
     }
 
     async fn handle(&mut self, message: BackupsMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
-        match (message, &self.shelf) {
+        match (message, &self.directory) {
             (BackupsMessage::Restore { request, reply }, _) => {
                 let backups = self.backups.clone();
                 ctx.spawn("restore a backup", async move {
                     reply.send(backups.restore(*request).await);
                 });
             }
-            (BackupsMessage::Due, Some(shelf)) => {
-                let shelf = shelf.clone();
+            (BackupsMessage::Due, Some(directory)) => {
+                let directory = directory.clone();
                 let backups = self.backups.clone();
                 ctx.spawn_to_self("write a scheduled backup", async move {
-                    let writing = AssertUnwindSafe(shelf.write(&backups, clock::precise()));
+                    let writing = AssertUnwindSafe(directory.write(&backups, clock::precise()));
                     // Without this message, no further backup would follow.
                     let written = writing.catch_unwind().await;
                     BackupsMessage::Written(written.unwrap_or(Err(BackupError::Internal)))
                 });
             }
-            (BackupsMessage::Written(Ok(file)), Some(shelf)) => {
+            (BackupsMessage::Written(Ok(file)), Some(directory)) => {
                 tracing::info!(file = %file.display(), "scheduled backup written and verified");
                 self.last.store(Arc::new(LastBackup {
                     written_at: Some(clock::now()),
                     file: Some(file),
                     failure: None,
                 }));
-                wait_for_next(shelf, &self.last, ctx);
+                wait_for_next(directory, &self.last, ctx);
             }
-            (BackupsMessage::Written(Err(error)), Some(shelf)) => {
+            (BackupsMessage::Written(Err(error)), Some(directory)) => {
                 tracing::warn!(%error, "scheduled backup failed");
                 let last = LastBackup::clone(&self.last.load());
                 self.last.store(Arc::new(LastBackup {
                     failure: Some(error.to_string()),
                     ..last
                 }));
-                ctx.send_after(shelf.interval().min(AGAIN_AFTER), BackupsMessage::Due);
+                ctx.send_after(directory.interval().min(AGAIN_AFTER), BackupsMessage::Due);
             }
             (BackupsMessage::Due | BackupsMessage::Written(_), None) => {}
         }
@@ -187,7 +187,7 @@ impl Actor for BackupsActor {
     fn snapshot(&self) -> serde_json::Value {
         let last = self.last.load();
         json!({
-            "scheduled": self.shelf.is_some(),
+            "scheduled": self.directory.is_some(),
             "last_written_at": last.written_at,
             "last_file": last.file,
             "failure": last.failure,

@@ -83,7 +83,7 @@ pub struct VerifiedBackup {
     pub header: FileHeader,
     /// What is in it.
     pub contents: ContentCounts,
-    pub(super) census: RecordCounts,
+    pub(super) counts: RecordCounts,
     /// The files in it that are whole.
     pub(super) files: HashSet<BlobId>,
 }
@@ -91,7 +91,7 @@ pub struct VerifiedBackup {
 impl VerifiedBackup {
     /// The servers whose home folder is missing, or is there only as an earlier copy.
     pub fn incomplete_homes(&self) -> Vec<String> {
-        self.census.incomplete_homes(|id| self.files.contains(id))
+        self.counts.incomplete_homes(|id| self.files.contains(id))
     }
 }
 
@@ -111,17 +111,17 @@ pub(super) fn examine_with(
     backup.rewind()?;
     let mut reader = BackupReader::begin(&mut *backup)?;
     let header = reader.header().clone();
-    let mut census = RecordCounts::default();
+    let mut counts = RecordCounts::default();
     let mut files = FileCheck::default();
     while let Some(part) = reader.next()? {
         match part {
             BackupPart::Records(chunk) => {
                 for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
                     check(&header, &change)?;
-                    census.take(&change);
+                    counts.take(&change);
                 }
             }
-            BackupPart::Home(home) => census.homes.push(*home),
+            BackupPart::Home(home) => counts.homes.push(*home),
             BackupPart::File(id) => files.begin(Some(id)),
             BackupPart::Data(bytes) => files.take(&bytes),
         }
@@ -129,9 +129,9 @@ pub(super) fn examine_with(
     files.begin(None);
     backup.rewind()?;
     Ok(VerifiedBackup {
-        contents: census.contents(|id| files.whole.contains(id), files.whole_bytes),
+        contents: counts.contents(|id| files.whole.contains(id), files.whole_bytes),
         header,
-        census,
+        counts,
         files: files.whole,
     })
 }

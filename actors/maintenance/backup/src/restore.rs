@@ -32,7 +32,7 @@ use crate::file::{BackupPart, BackupReader, FileHeader};
 use crate::rewriting::RecordSource;
 
 /// Longest search for files that are in no backup, on other nodes.
-const SEARCH_WITHIN: Duration = Duration::from_secs(120);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(120);
 /// Files that are copied to other nodes at the same time.
 const FILES_AT_ONCE: usize = 4;
 /// How often a restore begins its writes, when keys or users change meanwhile.
@@ -121,13 +121,13 @@ impl Backups {
 
         // Until the restored records need them.
         let mut restored_files: Vec<BlobId> = examined.files.iter().cloned().collect();
-        restored_files.extend(examined.census.files_needed());
+        restored_files.extend(examined.counts.files_needed());
         let _pinned = self.blobs.pin(&restored_files);
         let backup = self.restore_files(&examined, backup).await?;
         let source = RecordSource {
             backup,
             origin: examined.header.origin.clone(),
-            audit_head: examined.census.audit_head.clone(),
+            audit_head: examined.counts.audit_head.clone(),
             secrets,
             available_files: self.files_available(&examined).await,
         };
@@ -148,7 +148,7 @@ impl Backups {
         let (mut records, filter) = self
             .write_records(attempt, &request.by, request.undoes_withdrawals, deadline)
             .await?;
-        let joined = examined.census.audit_head.clone();
+        let joined = examined.counts.audit_head.clone();
         let replaced = audited.replaced_in(&self.audited_records().await?);
         let made_at = examined.header.origin.made_at;
         let recorded = self
@@ -156,7 +156,7 @@ impl Backups {
             .record_restore(&request.by, made_at, joined, &replaced, deadline)
             .await;
         let restored: HashSet<&str> = if with_secrets {
-            examined.census.secrets.iter().map(SecretName::as_str).collect()
+            examined.counts.secrets.iter().map(SecretName::as_str).collect()
         } else {
             HashSet::new()
         };
@@ -176,7 +176,7 @@ impl Backups {
         let secrets_to_set = if with_secrets {
             Vec::new()
         } else {
-            examined.census.secrets
+            examined.counts.secrets
         };
         Ok(RestoreSummary {
             made_at,
@@ -274,16 +274,16 @@ impl Backups {
         let lacks_key = self.vault.lacks_key();
         if is_own
             && !lacks_key
-            && let Some(secrets) = self.vault.own_secrets(examined.census.vault.as_ref())?
+            && let Some(secrets) = self.vault.own_secrets(examined.counts.vault.as_ref())?
         {
             return Ok((examined, secrets));
         }
-        if examined.census.vault.is_none() {
+        if examined.counts.vault.is_none() {
             return Ok((examined, SecretsRestore::LeftOut));
         }
         let opened = try_blocking(move || {
             let wrapped = examined.header.vault_key.as_ref();
-            let key = match &examined.census.vault {
+            let key = match &examined.counts.vault {
                 Some(vault) => vault.open(wrapped, &keys)?,
                 None => None,
             };
@@ -311,7 +311,7 @@ impl Backups {
         mut records: HashSet<(String, String)>,
         guards: Vec<RecordGuard>,
     ) -> SparedRecords {
-        records.extend(self.access.kept_by_a_restore(by));
+        records.extend(self.access.spared_by_restore(by));
         records.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
         SparedRecords {
             trees: trees_that(&self.store, Restore::Keep),
@@ -334,7 +334,7 @@ impl Backups {
         let blobs = self.store.blobs().clone();
         let wanted = examined.files.clone();
         let writing = try_blocking(move || write_files(backup, &blobs, &wanted, &written));
-        let of_documents = examined.census.files_needed();
+        let of_documents = examined.counts.files_needed();
         let copying = ReceiverStream::new(to_copy)
             .filter(|id| std::future::ready(of_documents.contains(id)))
             .map(|id: BlobId| async move { self.documents.replicate_file(&id).await })
@@ -350,7 +350,7 @@ impl Backups {
     async fn restore_homes(&self, examined: &VerifiedBackup) -> Result<Vec<String>, BackupError> {
         let mut servers = Vec::new();
         let blobs = self.store.blobs();
-        for home in &examined.census.homes {
+        for home in &examined.counts.homes {
             let archive = home.archive().filter(|id| examined.files.contains(id));
             let archive = archive.map(|id| blobs.path(id));
             self.placement.restore_home(home, archive.as_deref()).await?;
@@ -364,8 +364,8 @@ impl Backups {
     /// The files that documents of the backup will find: those of the backup, and those that nodes have anyway.
     async fn files_available(&self, examined: &VerifiedBackup) -> HashSet<BlobId> {
         let mut available = examined.files.clone();
-        let deadline = Deadline::within(SEARCH_WITHIN);
-        for id in examined.census.files_needed() {
+        let deadline = Deadline::within(SEARCH_TIMEOUT);
+        for id in examined.counts.files_needed() {
             // After the deadline, documents stay as they are, and the nodes continue to look for the files.
             let is_over = deadline.instant() <= tokio::time::Instant::now();
             if !available.contains(&id)

@@ -87,19 +87,19 @@ impl BackupDirectory {
             passphrase: self.settings.passphrase.clone(),
         });
         let prepared = prepared.await?;
-        let shelf = self.clone();
+        let directory = self.clone();
         try_blocking(move || {
-            let path = shelf.path_at(now);
-            let unfinished = shelf.unfinished();
+            let path = directory.path_at(now);
+            let unfinished = directory.unfinished();
             let written = (|| {
                 remove_if_there(&unfinished)?;
                 let file = files::begin_new(&unfinished)?;
                 prepared.write(&file)?;
                 file.sync_all()?;
-                let key = shelf.settings.passphrase.clone().map(BackupKey::Passphrase);
+                let key = directory.settings.passphrase.clone().map(BackupKey::Passphrase);
                 examine(&mut open(file, key.as_slice())?)?;
                 fs::rename(&unfinished, &path)?;
-                files::sync_folder(&shelf.settings.folder)?;
+                files::sync_folder(&directory.settings.folder)?;
                 Ok(())
             })();
             if let Err(error) = written {
@@ -107,7 +107,7 @@ impl BackupDirectory {
                 return Err(error);
             }
             // The backup is written. Another attempt would only add a file.
-            if let Err(error) = shelf.prune() {
+            if let Err(error) = directory.prune() {
                 tracing::warn!(%error, "cannot remove old backups");
             }
             Ok(path)

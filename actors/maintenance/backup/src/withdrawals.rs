@@ -13,7 +13,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 use troupe_removal::ErasureSubject;
 use troupe_runtime::{Deadline, acting};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use crate::{BackupError, Backups};
 
@@ -25,7 +25,7 @@ impl Backups {
         by: &Principal,
         undoes_withdrawals: bool,
     ) -> Result<RestoreFilter, BackupError> {
-        self.log.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        self.log.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         let mut withdrawals = self
             .audit_log
             .withdrawals_since(origin.made_at, audit_head)

@@ -24,9 +24,9 @@ use crate::error::BackupError;
 use crate::file::{BackupWriter, ContentCounts, FileHeader};
 
 /// Longest wait for what was acknowledged at other nodes; without a majority, the backup has what this node has.
-const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
+const LINEARIZE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest wait for a document's file that only other nodes have.
-const FETCH_WITHIN: Duration = Duration::from_secs(60);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What a backup is to hold.
 #[derive(Default, Clone)]
@@ -52,7 +52,7 @@ impl Backups {
     /// # Errors
     /// When the records cannot be read, the disk is full, or the passphrase is too short.
     pub async fn prepare(&self, options: BackupOptions) -> Result<PreparedBackup, BackupError> {
-        if let Err(error) = self.log.linearize(Deadline::within(LINEARIZE_WITHIN)).await {
+        if let Err(error) = self.log.linearize(Deadline::within(LINEARIZE_TIMEOUT)).await {
             tracing::warn!(%error, "the majority of the nodes is unreachable, so the backup contains only the data \
                 of this node; other nodes may have newer data");
         }
@@ -61,7 +61,7 @@ impl Backups {
         let copy = records.try_clone()?;
         let now = clock::now();
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
-        let (records, mut census) = try_blocking(move || count(records)).await?;
+        let (records, mut counts) = try_blocking(move || count(records)).await?;
         let vault = self.vault.clone();
         let passphrase = options.passphrase;
         let encryption = try_blocking(move || {
@@ -73,28 +73,28 @@ impl Backups {
         let mut files = if options.without_documents {
             Vec::new()
         } else {
-            self.files(&census).await
+            self.files(&counts).await
         };
         let homes = self.placement.save_homes().await?;
-        census.homes.clone_from(&homes.homes);
+        counts.homes.clone_from(&homes.homes);
         files.extend(homes.archives());
         files.sort_unstable();
         files.dedup_by(|(one, _), (other, _)| one == other);
         Ok(PreparedBackup {
             homes,
-            header: header(origin, &census, &files, vault_key),
+            header: header(origin, &counts, &files, vault_key),
             records,
             files,
             encryption,
         })
     }
 
-    async fn files(&self, census: &RecordCounts) -> Vec<(BlobId, PathBuf)> {
+    async fn files(&self, counts: &RecordCounts) -> Vec<(BlobId, PathBuf)> {
         let mut found = Vec::new();
-        for id in census.files_needed() {
+        for id in counts.files_needed() {
             match self
                 .documents
-                .file_path(&id, Deadline::within(FETCH_WITHIN))
+                .file_path(&id, Deadline::within(FETCH_TIMEOUT))
                 .await
             {
                 Some(path) => found.push((id, path)),
@@ -109,7 +109,7 @@ impl Backups {
 
 fn header(
     origin: BackupHeader,
-    census: &RecordCounts,
+    counts: &RecordCounts,
     files: &[(BlobId, PathBuf)],
     vault_key: Option<troupe_secrets::vault::WrappedKey>,
 ) -> FileHeader {
@@ -118,21 +118,21 @@ fn header(
     let bytes = sizes.map(|file| file.len()).sum();
     FileHeader {
         origin,
-        contents: Some(census.contents(|id| ids.contains(id), bytes)),
+        contents: Some(counts.contents(|id| ids.contains(id), bytes)),
         vault_key,
     }
 }
 
 fn count(mut records: File) -> Result<(File, RecordCounts), BackupError> {
     records.rewind()?;
-    let mut census = RecordCounts::default();
+    let mut counts = RecordCounts::default();
     let mut image = ImageReader::begin(BufReader::new(&records))?;
     while let Some(chunk) = image.next_chunk()? {
         for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
-            census.take(&change);
+            counts.take(&change);
         }
     }
-    Ok((records, census))
+    Ok((records, counts))
 }
 
 impl PreparedBackup {

@@ -17,8 +17,8 @@ use troupe_runtime::clock;
 use crate::work::Compactor;
 
 const RPC: Rpc<CompactionRequest, Vec<NodeCompaction>> = Rpc::new("compaction");
-const TURN_WITHIN: Duration = Duration::from_hours(1);
-const ROUND_WITHIN: Duration = Duration::from_hours(12);
+const TURN_TIMEOUT: Duration = Duration::from_hours(1);
+const ROUND_TIMEOUT: Duration = Duration::from_hours(12);
 
 /// The answer has the nodes that have compacted.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -81,7 +81,7 @@ pub async fn ask_leader(compactor: &Compactor) -> CompactionResult {
     let leader = compactor.log.status().leader;
     let leader =
         leader.ok_or_else(|| ServiceError::new(Code::NoQuorum, "the cluster has no leader; retry later"))?;
-    ask(compactor, leader, CompactionRequest::CompactAll, ROUND_WITHIN).await
+    ask(compactor, leader, CompactionRequest::CompactAll, ROUND_TIMEOUT).await
 }
 
 /// Never returns.
@@ -94,7 +94,7 @@ pub async fn give_turns(compactor: Arc<Compactor>) {
         for &node in membership.members.keys() {
             // Each node warns of its own failure.
             if compactor.cluster.leads()
-                && let Err(error) = ask(&compactor, node, CompactionRequest::CompactIfDue, TURN_WITHIN).await
+                && let Err(error) = ask(&compactor, node, CompactionRequest::CompactIfDue, TURN_TIMEOUT).await
             {
                 tracing::debug!(%node, %error, "a node has not taken its turn to compact");
             }
@@ -107,14 +107,14 @@ async fn compact_all(compactor: Arc<Compactor>) -> CompactionResult {
     // One node deletes expired records for all, so it must do so before any compacts. A failure shows again in the node's turn.
     let mut sweeps = Vec::new();
     for &node in membership.members.keys() {
-        sweeps.push(ask(&compactor, node, CompactionRequest::Sweep, TURN_WITHIN));
+        sweeps.push(ask(&compactor, node, CompactionRequest::Sweep, TURN_TIMEOUT));
     }
     join_all(sweeps).await;
     let mut compacted = Vec::new();
     let mut failures = Vec::new();
     let mut code = None;
     for member in membership.members.values() {
-        match ask(&compactor, member.id, CompactionRequest::Compact, TURN_WITHIN).await {
+        match ask(&compactor, member.id, CompactionRequest::Compact, TURN_TIMEOUT).await {
             Ok(answer) => compacted.extend(answer),
             Err(error) => {
                 failures.push(format!("node {} has not compacted ({error})", member.name));

@@ -7,7 +7,7 @@ use troupe_protocol::time::Timestamp;
 
 /// The pause after a failure is one in this many parts of the stated time: an hour of a day.
 const RETRY_SHARE: u32 = 24;
-const LOOK_EVERY_MAX: Duration = Duration::from_secs(60);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
 pub struct CompactionSchedule {
     erase_within: Duration,
@@ -34,7 +34,7 @@ impl CompactionSchedule {
 
     /// How often the leader offers turns.
     pub fn look_every(&self) -> Duration {
-        self.retry_after().min(LOOK_EVERY_MAX)
+        self.retry_after().min(POLL_INTERVAL_MAX)
     }
 
     /// Half of the time is left for the sweeps, the turns of other nodes, and retries.

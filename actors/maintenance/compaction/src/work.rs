@@ -22,11 +22,11 @@ use crate::state::CompactionSchedule;
 
 /// The file with [`CompactionSchedule::compacted_at`].
 const FILE: &str = "compacted";
-const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longer than a new blob waits for its record.
-const SWEPT_WITHIN: Duration = Duration::from_secs(180);
-const SWEPT_LOOK_EVERY: Duration = Duration::from_millis(500);
-const LOG_WITHIN: Duration = Duration::from_secs(20 * 60);
+const SWEEP_TIMEOUT: Duration = Duration::from_secs(180);
+const SWEPT_POLL_INTERVAL: Duration = Duration::from_millis(500);
+const LOG_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
 /// The owners of everything in a data folder that can hold deleted data.
 pub struct CompactionDependencies {
@@ -74,7 +74,7 @@ impl Compactor {
 
     /// Waits until this node knows of all deletions so far.
     pub async fn catch_up(&self) -> Result<(), ServiceError> {
-        let caught_up = self.log.linearize(Deadline::within(CAUGHT_UP_WITHIN)).await;
+        let caught_up = self.log.linearize(Deadline::within(CATCH_UP_TIMEOUT)).await;
         caught_up.map(drop).map_err(failed)
     }
 
@@ -120,7 +120,7 @@ impl Compactor {
         // The log first, because its entries are in the database.
         self.check_space().await?;
         self.log
-            .compact(Deadline::within(LOG_WITHIN))
+            .compact(Deadline::within(LOG_TIMEOUT))
             .await
             .map_err(failed)?;
         let compacted = self.store.compact().await.map_err(failed)?;
@@ -149,13 +149,13 @@ impl Compactor {
 
     /// Each node erases a user's local data by itself.
     async fn await_erasures(&self) -> Result<(), ServiceError> {
-        let deadline = Deadline::within(SWEPT_WITHIN);
+        let deadline = Deadline::within(SWEEP_TIMEOUT);
         while erasure::waits_for(&self.store, self.cluster.node_id()).map_err(failed)? {
             if deadline.is_over() {
                 let detail = "the erasure of a user is not finished; see `troupe log`".to_owned();
                 return Err(ServiceError::new(Code::StoreUnavailable, detail));
             }
-            tokio::time::sleep(SWEPT_LOOK_EVERY).await;
+            tokio::time::sleep(SWEPT_POLL_INTERVAL).await;
         }
         Ok(())
     }
@@ -195,7 +195,7 @@ async fn await_removal<F>(unneeded_files: impl Fn() -> F) -> Result<(), ServiceE
 where
     F: Future<Output = Result<BTreeSet<PathBuf>, ServiceError>>,
 {
-    let deadline = Deadline::within(SWEPT_WITHIN);
+    let deadline = Deadline::within(SWEEP_TIMEOUT);
     let mut awaited = unneeded_files().await?;
     while let Some(file) = awaited.first() {
         if deadline.is_over() {
@@ -205,7 +205,7 @@ where
             );
             return Err(ServiceError::new(Code::StoreUnavailable, detail));
         }
-        tokio::time::sleep(SWEPT_LOOK_EVERY).await;
+        tokio::time::sleep(SWEPT_POLL_INTERVAL).await;
         let unneeded = unneeded_files().await?;
         awaited.retain(|file| unneeded.contains(file));
     }

@@ -1,4 +1,4 @@
-//! Copying the history of a drained node to two nodes that stay: its audit log, call records and kept results.
+//! Copying the history of a drained node to two nodes that stay: its audit log, call records and stored results.
 //!
 //! Several nodes may leave at once. A copy counts only if its node is still not draining when the copy is complete: a node that is
 //! drained later hands over that copy with its own history.
@@ -21,7 +21,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 const ATTEMPTS_MAX: usize = 5;
 const ATTEMPT_PAUSE: Duration = Duration::from_millis(500);
 /// Nodes that get a copy.
-const KEEPERS: usize = 2;
+const REPLICAS: usize = 2;
 
 /// The requests to other nodes. They use the API, which nodes of every release understand.
 pub trait HandoverPeers: Sync {
@@ -44,12 +44,12 @@ impl Removals {
     ) -> Result<(), ServiceError> {
         let copying = async {
             for _ in 1..ATTEMPTS_MAX {
-                if self.copy_to_keepers(peers, leaving).await.is_ok() {
+                if self.copy_to_replicas(peers, leaving).await.is_ok() {
                     return Ok(());
                 }
                 tokio::time::sleep(ATTEMPT_PAUSE).await;
             }
-            self.copy_to_keepers(peers, leaving).await
+            self.copy_to_replicas(peers, leaving).await
         };
         let reason = match tokio::time::timeout(COPY_TIMEOUT, copying).await {
             Ok(Ok(())) => return Ok(()),
@@ -65,7 +65,11 @@ impl Removals {
         Err(ServiceError::new(Code::NodeUnreachable, detail))
     }
 
-    async fn copy_to_keepers(&self, peers: &dyn HandoverPeers, leaving: &Member) -> Result<(), ServiceError> {
+    async fn copy_to_replicas(
+        &self,
+        peers: &dyn HandoverPeers,
+        leaving: &Member,
+    ) -> Result<(), ServiceError> {
         let mut staying = self.cluster.staying().await.map_err(failed)?;
         staying.remove(&leaving.id);
         let membership = self.cluster.membership();
@@ -77,14 +81,14 @@ impl Removals {
             return Err(ServiceError::new(Code::NodeUnreachable, "no other node is up"));
         }
         // The next nodes by ID, which have most copies of call records already. One after the other: the second sees what the first has.
-        let keepers = staying.range(leaving.id..).chain(staying.range(..leaving.id));
-        let keepers: Vec<NodeId> = keepers.copied().take(KEEPERS).collect();
-        for keeper in keepers {
-            if keeper == self.cluster.node_id() {
+        let replicas = staying.range(leaving.id..).chain(staying.range(..leaving.id));
+        let replicas: Vec<NodeId> = replicas.copied().take(REPLICAS).collect();
+        for replica in replicas {
+            if replica == self.cluster.node_id() {
                 self.copy_here(peers, leaving.id).await?;
             } else {
                 peers
-                    .copy_at(keeper, leaving, Deadline::within(COPY_TIMEOUT))
+                    .copy_at(replica, leaving, Deadline::within(COPY_TIMEOUT))
                     .await?;
             }
         }

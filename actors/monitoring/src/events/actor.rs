@@ -27,7 +27,7 @@ use crate::history::HistoryHandle;
 
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 /// A write without a majority must not delay the end of the node.
-const CHECK_WITHIN: Duration = Duration::from_secs(2);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 const REASON_CHARS_MAX: usize = 300;
 
 /// What events are about.
@@ -249,7 +249,7 @@ impl EventsActor {
     async fn check_calls(&self) -> Result<(), WriteError> {
         let history = &self.sources.history;
         let registry = self.sources.registry.view();
-        if let Err(error) = history.store_troubles().await {
+        if let Err(error) = history.store_alerts().await {
             tracing::debug!(%error, "cannot store the warnings about calls yet");
         }
         let Ok(mut warnings) = history.warnings().await else {
@@ -367,7 +367,7 @@ impl Actor for EventsActor {
             }
         };
         // The next check finds the same difference.
-        if let Ok(Err(error)) = tokio::time::timeout(CHECK_WITHIN, checking).await {
+        if let Ok(Err(error)) = tokio::time::timeout(CHECK_TIMEOUT, checking).await {
             tracing::debug!(%error, "cannot write events yet");
         }
         due.schedule(ctx);

@@ -16,7 +16,7 @@ use troupe_store::files;
 use super::{EventsHandle, NODE};
 
 const RPC: Rpc<(), bool> = Rpc::new("has_crashed");
-const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl EventsHandle {
     fn marker(&self) -> PathBuf {
@@ -58,7 +58,7 @@ impl EventsHandle {
             if has_restarted
                 && self
                     .cluster
-                    .ask_node(member.id, RPC, &(), Deadline::within(ANSWERED_WITHIN))
+                    .ask_node(member.id, RPC, &(), Deadline::within(RESPONSE_TIMEOUT))
                     .await
                     .ok()?
             {

@@ -18,7 +18,7 @@ const POSITION: &str = "delivered/";
 const BATCH_RECORDS_MAX: usize = 20;
 const WARNING_AFTER_MS: i64 = 300_000;
 /// A leader without the setting of a receiver keeps its position this long, because nodes get new settings one after the other.
-const UNSET_KEPT_MS: i64 = 86_400_000;
+const UNSET_RETENTION_MS: i64 = 86_400_000;
 
 /// Where the entries of the audit chain go.
 #[derive(strum::IntoStaticStr)]
@@ -97,7 +97,7 @@ impl EventsHandle {
         for record in self.states.scan_prefix(POSITION) {
             let (key, _) = record?;
             let is_set = self.deliveries.iter().any(|delivery| delivery.key == key);
-            if !is_set && self.behind_since(&key, UNSET_KEPT_MS).is_some() {
+            if !is_set && self.behind_since(&key, UNSET_RETENTION_MS).is_some() {
                 self.states.remove_into(&mut batch, &key);
             }
         }

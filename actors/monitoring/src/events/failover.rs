@@ -26,7 +26,7 @@ use super::{EventSources, EventsHandle, OPEN, sentences};
 
 const RPC: Rpc<(NodeId, Duration), InterruptedCalls> = Rpc::new("interrupted_calls");
 const SERVERS_MAX: usize = 500;
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Nodes notice a failure at slightly different times.
 const MARGIN: Duration = Duration::from_secs(1);
 /// Then the report is final, whatever still runs.
@@ -158,7 +158,7 @@ impl EventsHandle {
                 }
             }
             if !open.is_empty() {
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             } else if changes.next().await.is_none() {
                 return;
             }
@@ -262,7 +262,7 @@ async fn note_unknown_calls(failover: &mut Failover, sources: &EventSources) {
 
 /// Counts the long calls that came through the failed node, and that another node was running.
 fn note_continued_calls(failover: &mut Failover, failed_at: Timestamp, upstreams: &UpstreamsHandle) {
-    let Some(kept) = upstreams.gate().kept() else {
+    let Some(kept) = upstreams.gate().stored_results() else {
         return;
     };
     let Ok(calls) = kept.list(None) else {

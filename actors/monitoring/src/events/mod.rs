@@ -32,7 +32,7 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
@@ -199,7 +199,7 @@ impl EventsHandle {
             Ok(())
         } else {
             self.store
-                .write_records(batch, Deadline::within(WRITE_WITHIN))
+                .write_records(batch, Deadline::within(WRITE_TIMEOUT))
                 .await
         }
     }

@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
-use troupe_outbound::http_client::in_words;
+use troupe_outbound::http_client::describe;
 use troupe_policy::guards::webhook_request;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::api::{Remedy, Warning, WarningScope};
@@ -20,7 +20,7 @@ pub(super) const BACKOFF: Backoff = Backoff {
     first: Duration::from_secs(1),
     max: Duration::from_secs(60),
 };
-const SENT_WITHIN: Duration = Duration::from_secs(10);
+const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 /// An older event gets one more attempt, so that it does not hold back the others for ever.
 const REPEATED_FOR_MS: i64 = 3_600_000;
 
@@ -116,10 +116,10 @@ pub(super) async fn post(
 ) -> Result<(), DeliveryFailure> {
     let url = webhook.url.clone();
     let secret = webhook.secret.as_ref();
-    let deadline = Deadline::within(SENT_WITHIN);
+    let deadline = Deadline::within(SEND_TIMEOUT);
     let request = webhook_request(url, secret, vault, id, body.to_string(), deadline).await;
     let sent = request.map_err(|reason| (reason, None))?.send().await;
-    let response = sent.map_err(|error| (in_words(&error), None))?;
+    let response = sent.map_err(|error| (describe(&error), None))?;
     match response.status() {
         status if status.is_success() => Ok(()),
         status => Err((

@@ -1,6 +1,6 @@
 //! The one measure of health. Pure.
 //!
-//! The judge compares the stored troubles with the trails and with the steps of the last minutes, and returns the troubles as they should
+//! The health evaluator compares the stored alerts with the lists of recent calls and with the steps of the last minutes, and returns the alerts as they should
 //! be stored. Every node shows that result; only the leader writes it. Whatever silence must not change is therefore in a [`Alert`].
 //!
 //! # Layout
@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::counting::{HOUR_S, KEPT_S};
+use super::counting::{HOUR_S, RETENTION_S};
 use super::offer::{ActiveServer, ActiveServers};
 use super::recent_calls::{AlertSubject, CallSample, CallsBySubject, SECOND_US, SubjectKind};
 use super::report::ReportPeriod;
@@ -31,13 +31,13 @@ const RECENT_MINUTES: i64 = 5;
 const MINUTE_US: i64 = 60 * SECOND_US;
 const RECENT_US: i64 = RECENT_MINUTES * MINUTE_US;
 const DAY_US: i64 = 24 * HOUR_S * SECOND_US;
-const KEPT_US: i64 = KEPT_S * SECOND_US;
+const RETENTION_US: i64 = RETENTION_S * SECOND_US;
 
 /// Fewer failures or refusals are never a warning.
 const BAD_CALLS_MIN: u64 = 5;
 /// Stored evidence may be so much out of date: less than [`RECENT_US`], after which the steps no longer tell it.
 const REWRITTEN_AFTER_US: i64 = 4 * MINUTE_US;
-/// For the open troubles of each kind, and again for the others.
+/// For the open alerts of each kind, and again for the others.
 const STORED_MAX: usize = 1_000;
 
 /// What is remembered of a subject.
@@ -118,7 +118,7 @@ impl Alert {
 pub struct HealthEvaluator<'a> {
     pub now_us: i64,
     pub stored: &'a Alerts,
-    pub trails: &'a CallsBySubject,
+    pub recent_by_subject: &'a CallsBySubject,
     /// Those of [`HealthEvaluator::period`].
     pub steps: &'a CallsBySubject,
     pub offers: &'a ActiveServers,
@@ -133,8 +133,8 @@ impl HealthEvaluator<'_> {
         ReportPeriod::between(now_s - 2 * RECENT_MINUTES * 60, now_s + 1, now_s)
     }
 
-    pub fn troubles(&self) -> Alerts {
-        let mut troubles = Alerts::new();
+    pub fn alerts(&self) -> Alerts {
+        let mut alerts = Alerts::new();
         for subject in self.subjects() {
             let mut before = self.stored.get(&subject).cloned().unwrap_or_default();
             let offer = self.offers.get(&subject.scope);
@@ -145,28 +145,28 @@ impl HealthEvaluator<'_> {
             {
                 before = Alert::ended(offer.since_us);
             }
-            let trouble = match (subject.kind, offer) {
+            let alert = match (subject.kind, offer) {
                 (SubjectKind::Refused, _) => self.of_client(&subject, &before),
                 (_, None) if before.is_open() => Alert::ended(self.now_us),
                 (_, None) => Alert::ended(before.ended_us),
                 (SubjectKind::Tool, Some(offer)) => self.of_tool(&subject, &before, offer),
-                (SubjectKind::Server, Some(offer)) => self.of_server(&subject, &before, offer, &troubles),
+                (SubjectKind::Server, Some(offer)) => self.of_server(&subject, &before, offer, &alerts),
                 (SubjectKind::Slow, Some(offer)) => self.of_durations(&subject, &before, offer),
             };
             // An end is remembered for as long as the history has the calls before it.
-            if trouble.state != AlertState::Calm || self.now_us - trouble.ended_us < KEPT_US {
-                troubles.insert(subject, trouble);
+            if alert.state != AlertState::Calm || self.now_us - alert.ended_us < RETENTION_US {
+                alerts.insert(subject, alert);
             }
         }
-        troubles
+        alerts
     }
 
-    /// Only those that have a trouble, or a call that could begin one.
+    /// Only those that have an alert, or a call that could begin one.
     fn subjects(&self) -> BTreeSet<AlertSubject> {
         let mut subjects: BTreeSet<AlertSubject> = self.stored.keys().cloned().collect();
-        for (owner, trail) in &self.trails.0 {
+        for (owner, recent_calls) in &self.recent_by_subject.0 {
             if owner.kind == SubjectKind::Refused {
-                for code in trail.iter().filter_map(|call| call.series.code()) {
+                for code in recent_calls.iter().filter_map(|call| call.series.code()) {
                     subjects.insert(AlertSubject::new(
                         SubjectKind::Refused,
                         &code.to_string(),
@@ -175,13 +175,16 @@ impl HealthEvaluator<'_> {
                 }
                 continue;
             }
-            if trail.iter().any(CallSample::is_bad) {
+            if recent_calls.iter().any(CallSample::is_bad) {
                 subjects.extend([
                     owner.clone(),
                     AlertSubject::new(SubjectKind::Server, &owner.scope, ""),
                 ]);
             }
-            if trail.iter().any(|call| call.duration_ms >= slow::SLOW_MS_MIN) {
+            if recent_calls
+                .iter()
+                .any(|call| call.duration_ms >= slow::SLOW_MS_MIN)
+            {
                 subjects.insert(AlertSubject::new(SubjectKind::Slow, &owner.scope, &owner.name));
             }
         }
@@ -189,34 +192,34 @@ impl HealthEvaluator<'_> {
     }
 }
 
-/// What the leader writes: each beginning and end at once, and new evidence now and then. `None` removes a trouble.
+/// What the leader writes: each beginning and end at once, and new evidence now and then. `None` removes an alert.
 pub fn changes<'a>(
     stored: &'a Alerts,
-    troubles: &'a Alerts,
+    alerts: &'a Alerts,
     now_us: i64,
 ) -> Vec<(&'a AlertSubject, Option<&'a Alert>)> {
     let mut changes = Vec::new();
     let mut counts = BTreeMap::<(SubjectKind, bool), usize>::new();
     for (subject, before) in stored {
         *counts.entry((subject.kind, before.is_open())).or_default() += 1;
-        if !troubles.contains_key(subject) {
+        if !alerts.contains_key(subject) {
             changes.push((subject, None));
         }
     }
-    for (subject, trouble) in troubles {
+    for (subject, alert) in alerts {
         let is_due = match stored.get(subject) {
-            Some(before) if before.outline() != trouble.outline() => true,
+            Some(before) if before.outline() != alert.outline() => true,
             Some(before) => {
-                before.evidence() != trouble.evidence() && now_us - before.last_us() >= REWRITTEN_AFTER_US
+                before.evidence() != alert.evidence() && now_us - before.last_us() >= REWRITTEN_AFTER_US
             }
             None => {
-                let count = counts.entry((subject.kind, trouble.is_open())).or_default();
+                let count = counts.entry((subject.kind, alert.is_open())).or_default();
                 *count += 1;
                 *count <= STORED_MAX
             }
         };
         if is_due {
-            changes.push((subject, Some(trouble)));
+            changes.push((subject, Some(alert)));
         }
     }
     changes

@@ -16,13 +16,13 @@ use troupe_runtime::clock;
 use super::cause::{self, RowCause};
 
 pub const HOUR_S: i64 = 3_600;
-pub const KEPT_S: i64 = 7 * 24 * HOUR_S;
+pub const RETENTION_S: i64 = 7 * 24 * HOUR_S;
 /// The lengths of steps, and how long such steps are kept.
-pub const STEPS_S: [(i64, i64); 3] = [(10, HOUR_S), (300, 24 * HOUR_S), (HOUR_S, KEPT_S)];
+pub const STEPS_S: [(i64, i64); 3] = [(10, HOUR_S), (300, 24 * HOUR_S), (HOUR_S, RETENTION_S)];
 /// After so many rows of answered calls, or of others, the next rows of a step have one name less.
 pub const ROWS_PER_DETAIL: usize = 250;
 /// So many of the last calls of a tool or client are known one by one.
-pub const TRAIL_CALLS_MAX: usize = 20;
+pub const RECENT_CALLS_MAX: usize = 20;
 const NAME_BYTES_MAX: usize = 128;
 const BUCKETS_PER_DOUBLING: f64 = 8.0;
 
@@ -177,7 +177,7 @@ impl Counts {
         };
         let count = self.entry(series);
         count.durations.count(duration);
-        if count.latest.len() == TRAIL_CALLS_MAX {
+        if count.latest.len() == RECENT_CALLS_MAX {
             count.latest.pop_front();
         }
         // The start of a call is only known to the millisecond, which would mix up quick calls.

@@ -10,8 +10,8 @@ use troupe_protocol::wire;
 use troupe_store::files;
 
 use super::HistoryError;
-use super::counting::{HistoryRow, KEPT_S, STEPS_S, Series};
-use super::recent_calls::{TRAIL_ROW_S, TRAIL_STEP_S};
+use super::counting::{HistoryRow, RETENTION_S, STEPS_S, Series};
+use super::recent_calls::{RECENT_CALLS_ROW_S, RECENT_CALLS_STEP_S};
 use super::report::ReportPeriod;
 
 /// At most 1 GiB. A commit does not wait for the disk: a power cut may cost the last rows, but no consistency.
@@ -23,7 +23,7 @@ const SCHEMA: &str = "
     CREATE INDEX IF NOT EXISTS calls_by_version ON calls (origin, version)";
 /// Rows in one message to another node.
 const PAGE_BYTES_MAX: usize = 128 * 1024;
-const PRUNE_EVERY_S: u64 = 600;
+const PRUNE_INTERVAL_S: u64 = 600;
 
 /// The highest version of each origin.
 pub type OriginVersions = BTreeMap<i64, i64>;
@@ -188,12 +188,15 @@ impl HistoryDatabase {
 
     /// Removes old steps, now and then.
     pub fn prune(&mut self, now_s: i64) -> Result<(), HistoryError> {
-        if self.pruned_at_s.abs_diff(now_s) < PRUNE_EVERY_S {
+        if self.pruned_at_s.abs_diff(now_s) < PRUNE_INTERVAL_S {
             return Ok(());
         }
         self.pruned_at_s = now_s;
         self.with(|connection, versions| {
-            for (step_s, kept_s) in STEPS_S.into_iter().chain([(TRAIL_STEP_S, KEPT_S + TRAIL_ROW_S)]) {
+            for (step_s, kept_s) in STEPS_S
+                .into_iter()
+                .chain([(RECENT_CALLS_STEP_S, RETENTION_S + RECENT_CALLS_ROW_S)])
+            {
                 connection.execute(
                     "DELETE FROM calls WHERE step_s = ? AND at_s < ?",
                     [step_s, now_s - kept_s - step_s],

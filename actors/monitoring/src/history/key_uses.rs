@@ -15,12 +15,12 @@ use troupe_protocol::access::KeyId;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Ticker;
 
-use super::EVERY;
+use super::INTERVAL;
 
 const RPC: StatusRpc = StatusRpc::new("key_uses");
 /// Revoked keys, and keys that this node does not know yet.
 const UNKNOWN_KEYS_MAX: usize = 16_384;
-const FORMER_SECRETS_EVERY: Duration = Duration::from_secs(5);
+const FORMER_SECRETS_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 struct PublishedKeyUses {
@@ -52,7 +52,7 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
     let published = Arc::new(PublishedKeyUses::default());
     own.serve(&cluster, RPC);
     let merging = async {
-        let mut ticker = Ticker::new(EVERY);
+        let mut ticker = Ticker::new(INTERVAL);
         loop {
             ticker.tick().await;
             if cluster.membership().members.len() < 2 {
@@ -79,7 +79,7 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
 async fn share_former_secrets(access: &AccessHandle, own: &SharedStatus, published: &PublishedKeyUses) {
     // Each is published once, so that nodes do not bring back to each other what they have pruned.
     let mut told = HashSet::new();
-    let mut ticker = Ticker::new(FORMER_SECRETS_EVERY);
+    let mut ticker = Ticker::new(FORMER_SECRETS_INTERVAL);
     loop {
         ticker.tick().await;
         if told.len() > UNKNOWN_KEYS_MAX {

@@ -11,10 +11,10 @@
 //! - here: the actor and its handle
 //! - `counting`: calls into rows; `report`: rows into totals; `recent_calls`: the last calls of each tool and client, in order
 //! - `cause`: why calls failed, and whom that accuses; `offer`: what else is known of a server
-//! - `alerts`: the judge of health; `wording`, `remedy`: its warnings; `warnings`: the part of the handle that runs them
+//! - `alerts`: the health evaluator of health; `wording`, `remedy`: its warnings; `warnings`: the part of the handle that runs them
 //! - `database`: the rows on disk; `key_uses`: when each API key was last used, and its former secrets
 //!
-//! State: local, and copied to all nodes (`history/` in the data folder); expected durations and troubles are replicated. The rows change
+//! State: local, and copied to all nodes (`history/` in the data folder); expected durations and alerts are replicated. The rows change
 //! too often for the replicated log, and for sled's synchronous file.
 
 mod alerts;
@@ -65,12 +65,12 @@ use troupe_runtime::{
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, WriteError};
 
-use self::counting::{Counts, HistoryRow, KEPT_S, OwnSteps};
+use self::counting::{Counts, HistoryRow, OwnSteps, RETENTION_S};
 use self::database::{HistoryDatabase, OriginVersions};
 use self::report::{Report, ReportPeriod};
 use self::warnings::HealthVerdict;
 use crate::history::alerts::{Alert, UsualDurations};
-use crate::history::recent_calls::{CallsBySubject, OwnRecentCalls, TRAIL_STEP_S};
+use crate::history::recent_calls::{CallsBySubject, OwnRecentCalls, RECENT_CALLS_STEP_S};
 
 pub use self::offer::{ActiveServer, ActiveServers, ServerKind};
 pub use self::remedy::review_tool_changes;
@@ -79,14 +79,13 @@ pub use self::wording::outage_warning;
 const RPC: Rpc<OriginVersions, (Vec<HistoryRow>, bool)> = Rpc::new("history");
 const CHANGES_RPC: StatusRpc = StatusRpc::new("history_changes");
 const MAILBOX_MESSAGES_MAX: u32 = 16;
-const EVERY: Duration = Duration::from_secs(1);
-const FETCHED_WITHIN: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(1);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(2);
 
 const EXPECTED_DURATIONS_LIFE_CYCLE: LifeCycle =
     LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 /// They follow this cluster's history of calls, which no backup has.
-const CALL_TROUBLES_LIFE_CYCLE: LifeCycle =
-    LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
+const CALL_ALERTS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
 
 /// Who sees the error messages of servers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,7 +110,7 @@ impl ErrorMessages {
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum HistoryError {
-    #[error("`period_s` is {0}; allowed: 1 to {KEPT_S} (seven days)")]
+    #[error("`period_s` is {0}; allowed: 1 to {RETENTION_S} (seven days)")]
     Period(u32),
     #[error("cannot use the history of calls in the data folder ({0}); check the disk")]
     Storage(String),
@@ -139,7 +138,7 @@ type ExpectedDurations = ReplicatedTree<BTreeMap<String, u32>>;
 pub fn open_trees(store: &Store) -> (ExpectedDurations, ReplicatedTree<Alert>) {
     (
         store.replicated("expected_durations", 1, EXPECTED_DURATIONS_LIFE_CYCLE),
-        store.replicated("call_troubles", 1, CALL_TROUBLES_LIFE_CYCLE),
+        store.replicated("call_troubles", 1, CALL_ALERTS_LIFE_CYCLE),
     )
 }
 
@@ -154,7 +153,7 @@ struct HistoryContext {
     records: Option<CallRecordsHandle>,
     error_messages: ErrorMessages,
     expected: ExpectedDurations,
-    troubles: ReplicatedTree<Alert>,
+    alerts: ReplicatedTree<Alert>,
     offers: OnceLock<Box<dyn Fn() -> ActiveServers + Send + Sync>>,
     unwritten: Mutex<Counts>,
     stored: Mutex<HistoryStorage>,
@@ -165,9 +164,9 @@ struct HistoryContext {
 struct HistoryStorage {
     database: HistoryDatabase,
     own: OwnSteps,
-    own_trails: OwnRecentCalls,
+    own_recent_by_subject: OwnRecentCalls,
     /// Those of all nodes, from the first verdict on.
-    trails: Option<CallsBySubject>,
+    recent_by_subject: Option<CallsBySubject>,
     usual: UsualDurations,
 }
 
@@ -219,21 +218,21 @@ impl HistoryHandle {
         records: Option<CallRecordsHandle>,
         error_messages: ErrorMessages,
     ) -> Self {
-        let (expected, troubles) = open_trees(store);
+        let (expected, alerts) = open_trees(store);
         let shared = Arc::new(HistoryContext {
             store: store.clone(),
             stored: Mutex::new(HistoryStorage {
                 database: HistoryDatabase::new(store.folder()),
                 own: OwnSteps::new(cluster.node_id()),
-                own_trails: OwnRecentCalls::new(cluster.node_id()),
-                trails: None,
+                own_recent_by_subject: OwnRecentCalls::new(cluster.node_id()),
+                recent_by_subject: None,
                 usual: UsualDurations::default(),
             }),
             cluster,
             records,
             error_messages,
             expected,
-            troubles,
+            alerts,
             offers: OnceLock::new(),
             unwritten: Mutex::default(),
             changes: Arc::default(),
@@ -353,7 +352,7 @@ impl HistoryHandle {
                 tools.is_some_and(|tools| !tools.is_empty() && !tools.contains(tool))
             });
             let mut rows = stored.own.add(&calls, now_s);
-            rows.extend(stored.own_trails.add(calls.latest(), now_s));
+            rows.extend(stored.own_recent_by_subject.add(calls.latest(), now_s));
             stored.database.prune(now_s).map(|()| rows)
         });
         self.put(rows.await?).await
@@ -362,9 +361,9 @@ impl HistoryHandle {
     async fn put(&self, rows: Vec<HistoryRow>) -> Result<(), HistoryError> {
         if !rows.is_empty() {
             let written = self.with(move |stored| {
-                if let Some(trails) = &mut stored.trails {
-                    for row in rows.iter().filter(|row| row.step_s == TRAIL_STEP_S) {
-                        trails.add_trail(row);
+                if let Some(recent_by_subject) = &mut stored.recent_by_subject {
+                    for row in rows.iter().filter(|row| row.step_s == RECENT_CALLS_STEP_S) {
+                        recent_by_subject.add_recent_calls(row);
                     }
                 }
                 stored.database.put(&rows)
@@ -377,7 +376,7 @@ impl HistoryHandle {
 
     /// Asks one node after the other, so that no row arrives twice. Never ends.
     async fn fetch_from_all(self, changed: Arc<ChangedNodes>) {
-        let mut ticker = Ticker::new(EVERY);
+        let mut ticker = Ticker::new(INTERVAL);
         loop {
             ticker.tick().await;
             let nodes = changed.0.lock().clone();
@@ -402,7 +401,7 @@ impl HistoryHandle {
         let asked = self
             .0
             .cluster
-            .ask_node(node, RPC, &known, Deadline::within(FETCHED_WITHIN));
+            .ask_node(node, RPC, &known, Deadline::within(FETCH_TIMEOUT));
         let (rows, has_more): (Vec<HistoryRow>, bool) = asked.await.ok()?;
         self.put(rows).await.ok()?;
         Some(has_more)
@@ -457,7 +456,7 @@ impl Actor for HistoryActor {
             "share uses of keys",
             key_uses::share(cluster.clone(), self.access.clone()),
         );
-        ctx.every(EVERY, WriteDue);
+        ctx.every(INTERVAL, WriteDue);
         Ok(())
     }
 

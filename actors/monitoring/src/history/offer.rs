@@ -1,4 +1,4 @@
-//! What the judge knows of a server, apart from its calls.
+//! What the health evaluator knows of a server, apart from its calls.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The trail of a tool or client: its last calls through all nodes, in order. Steps of time cannot tell that order. Pure.
+//! The list of recent calls of a tool or client: its last calls through all nodes, in order. Steps of time cannot tell that order. Pure.
 //!
 //! Trails travel and are stored as rows with the step length 0, one for each series, node and day. In place of a histogram, such a row
 //! has the end and the duration of each call.
@@ -14,15 +14,15 @@ use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::id::NodeId;
 
 use super::cause::{CallClass, without_message};
-use super::counting::{DurationHistogram, EndTime, HOUR_S, HistoryRow, Series, TRAIL_CALLS_MAX};
+use super::counting::{DurationHistogram, EndTime, HOUR_S, HistoryRow, RECENT_CALLS_MAX, Series};
 
-pub const TRAIL_STEP_S: i64 = 0;
+pub const RECENT_CALLS_STEP_S: i64 = 0;
 pub const SECOND_US: i64 = 1_000_000;
-pub const TRAIL_ROW_S: i64 = 24 * HOUR_S;
+pub const RECENT_CALLS_ROW_S: i64 = 24 * HOUR_S;
 /// After so many new rows of failures in an hour, further ones lose their client and message.
 const DETAILED_ROWS_MAX: usize = 1_000;
 const ROWS_PER_DAY_MAX: usize = 64_000;
-const TRAILS_MAX: usize = 32_000;
+const RECENT_BY_SUBJECT_MAX: usize = 32_000;
 
 /// Tools come first, because a server is judged by what their warnings leave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString)]
@@ -67,7 +67,7 @@ impl AlertSubject {
     }
 }
 
-/// One call of a trail, or the calls of a row at the start of its step.
+/// One call of a list of recent calls, or the calls of a row at the start of its step.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CallSample {
     pub at_us: i64,
@@ -131,7 +131,7 @@ pub fn in_order(calls: &mut Vec<CallSample>) {
 }
 
 pub fn keep_latest<T>(calls: &mut Vec<T>) {
-    calls.drain(..calls.len().saturating_sub(TRAIL_CALLS_MAX));
+    calls.drain(..calls.len().saturating_sub(RECENT_CALLS_MAX));
 }
 
 /// What a series says about its client (this part has no server), and about its tool.
@@ -166,7 +166,7 @@ fn owner_of(part: &Series) -> AlertSubject {
     }
 }
 
-/// The calls of each tool and client: either their trails, or the rows of some steps.
+/// The calls of each tool and client: either their lists of recent calls, or the rows of some steps.
 #[derive(Default)]
 pub struct CallsBySubject(pub BTreeMap<AlertSubject, Vec<CallSample>>);
 
@@ -184,26 +184,31 @@ impl CallsBySubject {
     }
 
     /// The result depends neither on the order of rows nor on their earlier versions.
-    pub fn add_trail(&mut self, row: &HistoryRow) {
+    pub fn add_recent_calls(&mut self, row: &HistoryRow) {
         let series = Arc::new(row.series.clone());
         let numbers: Vec<u64> = row.durations.0.values().copied().collect();
-        let trail = self.0.entry(owner_of(&series)).or_default();
+        let recent_calls = self.0.entry(owner_of(&series)).or_default();
         for [at_us, duration_ms] in numbers.as_chunks::<2>().0 {
-            trail.push(CallSample {
+            recent_calls.push(CallSample {
                 at_us: *at_us as i64,
                 count: 1,
                 duration_ms: *duration_ms,
                 series: Arc::clone(&series),
             });
         }
-        in_order(trail);
-        keep_latest(trail);
-        trail.shrink_to_fit();
-        if self.0.len() > TRAILS_MAX {
-            let last_us = |trail: &[CallSample]| trail.last().map(|call| call.at_us);
-            let mut times: Vec<_> = self.0.values().map(|trail| last_us(trail)).collect();
+        in_order(recent_calls);
+        keep_latest(recent_calls);
+        recent_calls.shrink_to_fit();
+        if self.0.len() > RECENT_BY_SUBJECT_MAX {
+            let last_us = |recent_calls: &[CallSample]| recent_calls.last().map(|call| call.at_us);
+            let mut times: Vec<_> = self
+                .0
+                .values()
+                .map(|recent_calls| last_us(recent_calls))
+                .collect();
             times.sort_unstable();
-            self.0.retain(|_, trail| last_us(trail) > times[TRAILS_MAX / 4]);
+            self.0
+                .retain(|_, recent_calls| last_us(recent_calls) > times[RECENT_BY_SUBJECT_MAX / 4]);
         }
     }
 
@@ -227,7 +232,7 @@ impl CallsBySubject {
     }
 }
 
-/// The trails of the current day, with the calls of this run of this node.
+/// The lists of recent calls of the current day, with the calls of this run of this node.
 pub struct OwnRecentCalls {
     node: NodeId,
     origin: i64,
@@ -236,7 +241,7 @@ pub struct OwnRecentCalls {
     /// The new rows of failures in this hour.
     detailed_rows: usize,
     /// With the ID of the row.
-    trails: HashMap<Series, (i64, Vec<EndTime>)>,
+    recent_by_subject: HashMap<Series, (i64, Vec<EndTime>)>,
 }
 
 impl OwnRecentCalls {
@@ -247,7 +252,7 @@ impl OwnRecentCalls {
             version: 0,
             hour_s: 0,
             detailed_rows: 0,
-            trails: HashMap::new(),
+            recent_by_subject: HashMap::new(),
         }
     }
 
@@ -257,10 +262,10 @@ impl OwnRecentCalls {
         calls: impl Iterator<Item = (&'a Series, &'a VecDeque<EndTime>)>,
         now_s: i64,
     ) -> Vec<HistoryRow> {
-        let day_s = now_s - now_s % TRAIL_ROW_S;
+        let day_s = now_s - now_s % RECENT_CALLS_ROW_S;
         let hour_s = now_s - now_s % HOUR_S;
-        if self.hour_s - self.hour_s % TRAIL_ROW_S != day_s {
-            self.trails.clear();
+        if self.hour_s - self.hour_s % RECENT_CALLS_ROW_S != day_s {
+            self.recent_by_subject.clear();
         }
         if self.hour_s != hour_s {
             self.hour_s = hour_s;
@@ -270,7 +275,7 @@ impl OwnRecentCalls {
         for (series, endings) in calls {
             for mut part in parts(series) {
                 let is_failure = !part.server.is_empty() && part.outcome != CallRecordOutcome::Answered;
-                if is_failure && !self.trails.contains_key(&part) {
+                if is_failure && !self.recent_by_subject.contains_key(&part) {
                     self.detailed_rows += 1;
                     if self.detailed_rows > DETAILED_ROWS_MAX {
                         part.client = OTHER.to_owned();
@@ -282,22 +287,24 @@ impl OwnRecentCalls {
         }
         let mut rows = Vec::new();
         for (series, endings) in new {
-            if self.trails.len() >= ROWS_PER_DAY_MAX && !self.trails.contains_key(&series) {
+            if self.recent_by_subject.len() >= ROWS_PER_DAY_MAX
+                && !self.recent_by_subject.contains_key(&series)
+            {
                 continue;
             }
             self.version += 1;
-            let (id, trail) = self
-                .trails
+            let (id, recent_calls) = self
+                .recent_by_subject
                 .entry(series.clone())
                 .or_insert((self.version, Vec::new()));
-            trail.extend(endings);
-            trail.sort_unstable();
-            keep_latest(trail);
-            let numbers = trail
+            recent_calls.extend(endings);
+            recent_calls.sort_unstable();
+            keep_latest(recent_calls);
+            let numbers = recent_calls
                 .iter()
                 .flat_map(|(at_us, duration_ms)| [*at_us as u64, *duration_ms]);
             rows.push(HistoryRow {
-                step_s: TRAIL_STEP_S,
+                step_s: RECENT_CALLS_STEP_S,
                 at_s: day_s,
                 origin: self.origin,
                 id: *id,

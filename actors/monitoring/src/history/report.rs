@@ -8,7 +8,7 @@ use troupe_protocol::console::{CallGroup, CallHistory, CallHistoryQuery, CallSte
 use troupe_protocol::time::Timestamp;
 
 use super::HistoryError;
-use super::counting::{DurationHistogram, HOUR_S, HistoryRow, KEPT_S, STEPS_S};
+use super::counting::{DurationHistogram, HOUR_S, HistoryRow, RETENTION_S, STEPS_S};
 
 const PERIOD_S_DEFAULT: u32 = 900;
 const GROUPS_MAX: usize = 50;
@@ -26,7 +26,7 @@ pub struct ReportPeriod {
 impl ReportPeriod {
     pub fn of(query: &CallHistoryQuery, now_s: i64) -> Result<Self, HistoryError> {
         let period_s = query.period_s.unwrap_or(PERIOD_S_DEFAULT);
-        if !(1..=KEPT_S).contains(&period_s.into()) {
+        if !(1..=RETENTION_S).contains(&period_s.into()) {
             return Err(HistoryError::Period(period_s));
         }
         let until_s = query
@@ -111,7 +111,7 @@ impl Report {
             until_s,
         } = self.period;
         let series = &row.series;
-        // Served requests that are no calls are only for the judge.
+        // Served requests that are no calls are only for the health evaluator.
         if series.server.is_empty() && series.outcome == CallRecordOutcome::Answered {
             return;
         }

@@ -112,7 +112,7 @@ fn all_nodes_count_each_call_once_in_any_order_of_restarts_and_exchanges() {
     std::fs::write(nodes[0].folder.path().join("history/calls.sqlite"), [7; 9_000]).unwrap();
     assert!(nodes[0].database.versions().is_err());
     fetch(&mut nodes, 0, 1);
-    for period_s in [900, 2 * HOUR_S, KEPT_S] {
+    for period_s in [900, 2 * HOUR_S, RETENTION_S] {
         let [first, second, third] = nodes.each_mut().map(|node| node.report(period_s, true));
         assert_eq!(first.total.calls, made);
         assert!(first == second && first == third);
@@ -125,11 +125,14 @@ fn a_node_that_has_all_steps_still_gets_the_trails() {
     let mut counts = Counts::default();
     let steps = node.count(NOW_S, [call("order", "bot", 5, None)]);
     counts.count(&call("order", "bot", 5, None));
-    let trails = OwnRecentCalls::new(steps[0].node).add(counts.latest(), NOW_S);
-    node.database.put(&trails).unwrap();
+    let recent_by_subject = OwnRecentCalls::new(steps[0].node).add(counts.latest(), NOW_S);
+    node.database.put(&recent_by_subject).unwrap();
 
     let known = OriginVersions::from([(steps[0].origin, i64::MAX)]);
-    assert_eq!(node.database.later_than(&known).unwrap(), (trails, false));
+    assert_eq!(
+        node.database.later_than(&known).unwrap(),
+        (recent_by_subject, false)
+    );
 }
 
 #[test]
@@ -142,7 +145,7 @@ fn old_calls_stay_in_longer_steps_for_seven_days() {
     for (period_s, expected) in [
         (HOUR_S, (10, 1)),
         (24 * HOUR_S, (300, 2)),
-        (2 * KEPT_S, (3_600, 3)),
+        (2 * RETENTION_S, (3_600, 3)),
     ] {
         let report = node.report(period_s, true);
         assert_eq!((report.step_s, report.total.calls), expected);
@@ -186,8 +189,14 @@ fn trails_reach_other_nodes_and_add_nothing_to_the_totals() {
         nodes[1].database.later_than(&OriginVersions::new()).unwrap().0,
         rows
     );
-    assert_eq!((rows.len(), nodes[1].report(KEPT_S, true).total.calls), (2, 0));
-    nodes[1].database.prune(NOW_S + KEPT_S + 24 * HOUR_S).unwrap();
+    assert_eq!(
+        (rows.len(), nodes[1].report(RETENTION_S, true).total.calls),
+        (2, 0)
+    );
+    nodes[1]
+        .database
+        .prune(NOW_S + RETENTION_S + 24 * HOUR_S)
+        .unwrap();
     assert!(nodes[1].database.versions().unwrap().is_empty());
 }
 

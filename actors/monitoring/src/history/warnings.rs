@@ -1,4 +1,4 @@
-//! Gives the judge what it needs, and stores what it finds.
+//! Gives the health evaluator what it needs, and stores what it finds.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,11 +11,11 @@ use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::console::{Attention, CallHistoryQuery};
 use troupe_protocol::error::Coded;
 use troupe_runtime::Deadline;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{Change, RECORD_BYTES_MAX, RecordBatch, WriteError};
 
 use super::alerts::{Alert, Alerts, HealthEvaluator, changes};
-use super::recent_calls::{AlertSubject, CallsBySubject, SECOND_US, TRAIL_STEP_S};
+use super::recent_calls::{AlertSubject, CallsBySubject, RECENT_CALLS_STEP_S, SECOND_US};
 use super::report::ReportPeriod;
 use super::wording::{self, GroupWarning};
 use super::{ActiveServers, HistoryError, HistoryHandle, HistoryStorage, now_us};
@@ -25,8 +25,8 @@ const FRESH_FACTOR: u32 = 5;
 const FRESH_FOR_MIN: Duration = Duration::from_secs(2);
 const FRESH_FOR_MAX: Duration = Duration::from_secs(10);
 const WRITTEN_AT_ONCE_MAX: usize = 200;
-const ALL_TRAILS: ReportPeriod = ReportPeriod {
-    step_s: TRAIL_STEP_S,
+const ALL_RECENT_BY_SUBJECT: ReportPeriod = ReportPeriod {
+    step_s: RECENT_CALLS_STEP_S,
     since_s: 0,
     until_s: i64::MAX,
 };
@@ -36,7 +36,7 @@ pub(super) struct HealthVerdict {
     /// A second write would meet the first one's records.
     is_written: AtomicBool,
     stored: Alerts,
-    troubles: Alerts,
+    alerts: Alerts,
     found: Vec<GroupWarning>,
 }
 
@@ -98,29 +98,29 @@ impl HistoryHandle {
         let found = verdict.find(id)?;
         let end = |subject: &AlertSubject| {
             // The clock of another node may be ahead.
-            let last_us = verdict.troubles.get(subject).map_or(0, Alert::last_us);
+            let last_us = verdict.alerts.get(subject).map_or(0, Alert::last_us);
             Change::Put(subject.key(), Alert::ended(last_us.max(now_us())))
         };
         for subjects in found.subjects.chunks(WRITTEN_AT_ONCE_MAX) {
             let ends: Vec<_> = subjects.iter().map(end).collect();
-            let written = self.0.troubles.batch(ends).await;
+            let written = self.0.alerts.batch(ends).await;
             written.map_err(|error| HistoryError::NotWritten(error.code(), error.to_string()))?;
         }
         *self.0.verdict.lock().await = None;
         Ok(())
     }
 
-    /// Stores the troubles that have changed, unless a person has ended one meanwhile. For the leader.
-    pub(crate) async fn store_troubles(&self) -> Result<(), WriteError> {
+    /// Stores the alerts that have changed, unless a person has ended one meanwhile. For the leader.
+    pub(crate) async fn store_alerts(&self) -> Result<(), WriteError> {
         let Ok(verdict) = self.verdict().await else {
             return Ok(());
         };
         if verdict.is_written.swap(true, Ordering::Relaxed) {
             return Ok(());
         }
-        let tree = &self.0.troubles;
+        let tree = &self.0.alerts;
         let mut batch = RecordBatch::default();
-        for (subject, trouble) in changes(&verdict.stored, &verdict.troubles, now_us())
+        for (subject, alert) in changes(&verdict.stored, &verdict.alerts, now_us())
             .into_iter()
             .take(WRITTEN_AT_ONCE_MAX)
         {
@@ -134,8 +134,8 @@ impl HistoryHandle {
                 &key,
                 before.and_then(|before| tree.version_of(&key, before)),
             );
-            match trouble {
-                Some(trouble) => tree.put_into(&mut batch, &key, trouble)?,
+            match alert {
+                Some(alert) => tree.put_into(&mut batch, &key, alert)?,
                 None => tree.remove_into(&mut batch, &key),
             }
         }
@@ -144,7 +144,7 @@ impl HistoryHandle {
         } else {
             self.0
                 .store
-                .write_records(batch, Deadline::within(WRITE_WITHIN))
+                .write_records(batch, Deadline::within(WRITE_TIMEOUT))
                 .await
         }
     }
@@ -173,7 +173,7 @@ impl HistoryHandle {
         HistoryStorage {
             database,
             usual,
-            trails,
+            recent_by_subject,
             ..
         }: &mut HistoryStorage,
     ) -> Result<HealthVerdict, HistoryError> {
@@ -181,12 +181,12 @@ impl HistoryHandle {
         let now_us = now_us();
         let all = CallHistoryQuery::default();
         let mut steps = CallsBySubject::default();
-        let trails = match trails {
-            Some(trails) => trails,
+        let recent_by_subject = match recent_by_subject {
+            Some(recent_by_subject) => recent_by_subject,
             None => {
                 let mut read = CallsBySubject::default();
-                database.scan(ALL_TRAILS, &all, |row| read.add_trail(&row))?;
-                trails.insert(read)
+                database.scan(ALL_RECENT_BY_SUBJECT, &all, |row| read.add_recent_calls(&row))?;
+                recent_by_subject.insert(read)
             }
         };
         database.scan(HealthEvaluator::period(now_us / SECOND_US), &all, |row| {
@@ -199,32 +199,32 @@ impl HistoryHandle {
             *usual = later;
         }
         let mut stored = Alerts::new();
-        for record in self.0.troubles.scan_prefix("") {
-            let (key, trouble) = record.map_err(|error| HistoryError::Storage(error.to_string()))?;
-            stored.extend(AlertSubject::of_key(&key).map(|subject| (subject, trouble)));
+        for record in self.0.alerts.scan_prefix("") {
+            let (key, alert) = record.map_err(|error| HistoryError::Storage(error.to_string()))?;
+            stored.extend(AlertSubject::of_key(&key).map(|subject| (subject, alert)));
         }
         let expected_ms = |server: &str, tool: &str| self.0.expected.get(server).ok()??.get(tool).copied();
         let judge = HealthEvaluator {
             now_us,
             stored: &stored,
-            trails,
+            recent_by_subject,
             steps: &steps,
             offers: &self.0.offers.get().map(|offers| offers()).unwrap_or_default(),
             usual,
             expected_ms: &expected_ms,
         };
-        let troubles = judge.troubles();
+        let alerts = judge.alerts();
         Ok(HealthVerdict {
             fresh_until: Instant::now()
                 + (began.elapsed() * FRESH_FACTOR).clamp(FRESH_FOR_MIN, FRESH_FOR_MAX),
             is_written: AtomicBool::new(false),
             found: wording::warnings(
-                &troubles,
+                &alerts,
                 judge.offers,
                 self.0.error_messages.are_shown_to(Role::Operator),
             ),
             stored,
-            troubles,
+            alerts,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Turns open troubles into warnings: one for each cause, with its title, reason and remedy. Pure.
+//! Turns open alerts into warnings: one for each cause, with its title, reason and remedy. Pure.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ const NAMES_MAX: usize = 5;
 const REASON_CHARS_MAX: usize = 300;
 const HEALTH_CHECK: &str = "the next health check";
 
-/// The open troubles that one warning covers.
+/// The open alerts that one warning covers.
 type AlertGroup<'a, T> = [(&'a AlertSubject, &'a T)];
 
 /// A warning, and the subjects whose calls no longer count when a person ends it.
@@ -33,13 +33,13 @@ pub struct GroupWarning {
     pub subjects: Vec<AlertSubject>,
 }
 
-pub fn warnings(troubles: &Alerts, offers: &ActiveServers, shows_messages: bool) -> Vec<GroupWarning> {
+pub fn warnings(alerts: &Alerts, offers: &ActiveServers, shows_messages: bool) -> Vec<GroupWarning> {
     let mut failures: BTreeMap<_, Vec<(&AlertSubject, &FailureAlert)>> = BTreeMap::new();
     let mut refusals: BTreeMap<_, Vec<(&AlertSubject, &RefusalAlert)>> = BTreeMap::new();
     let mut warnings = Vec::new();
-    for (subject, trouble) in troubles {
+    for (subject, alert) in alerts {
         let scope = subject.scope.as_str();
-        match &trouble.state {
+        match &alert.state {
             AlertState::Calm | AlertState::Suspect(_) => {}
             AlertState::Failing(failing) => {
                 let key = (scope, cause_key(failing.main_cause()));
@@ -142,9 +142,9 @@ fn of_failing(
         [(subject, _)] if subject.kind == SubjectKind::Tool => Some(subject.name.clone()),
         _ => None,
     };
-    let names = listed(tools.iter().map(|(tool, _)| tool_in_words(tool)).collect());
-    let (count, client) = count_in_words(group, &failures);
-    let reason = format!("{}. {count}", failure_in_words(cause, &failures, shows_messages));
+    let names = listed(tools.iter().map(|(tool, _)| describe_tool(tool)).collect());
+    let (count, client) = describe_count(group, &failures);
+    let reason = format!("{}. {count}", describe_failure(cause, &failures, shows_messages));
     let is_changed = group.iter().all(|(_, failing)| failing.precedes_change(offer));
     let mut warning = if is_changed && offer.checked_us >= offer.changed_us {
         let title = format!("{server} passed its health check after a change");
@@ -199,7 +199,7 @@ fn of_failing(
     GroupWarning { attention, subjects }
 }
 
-fn tool_in_words(tool: &str) -> String {
+fn describe_tool(tool: &str) -> String {
     match tool {
         "" => "resources or prompts".to_owned(),
         OTHER => "other tools".to_owned(),
@@ -208,7 +208,7 @@ fn tool_in_words(tool: &str) -> String {
 }
 
 /// How many calls failed, and the client that made most of them.
-fn count_in_words(group: &AlertGroup<'_, FailureAlert>, failures: &[CallSample]) -> (String, Option<String>) {
+fn describe_count(group: &AlertGroup<'_, FailureAlert>, failures: &[CallSample]) -> (String, Option<String>) {
     let failed = total(failures);
     let all: u64 = group.iter().map(|(_, failing)| total(&failing.calls)).sum();
     let count = if failed == all {
@@ -228,7 +228,7 @@ fn count_in_words(group: &AlertGroup<'_, FailureAlert>, failures: &[CallSample])
     }
 }
 
-fn failure_in_words(cause: RowCause<'_>, failures: &[CallSample], shows_messages: bool) -> String {
+fn describe_failure(cause: RowCause<'_>, failures: &[CallSample], shows_messages: bool) -> String {
     let waited_s = median_ms(failures) as f64 / 1e3;
     let what = match (cause.http_status(), cause.code()) {
         // The message of an OpenAPI service begins with its status.
@@ -237,7 +237,7 @@ fn failure_in_words(cause: RowCause<'_>, failures: &[CallSample], shows_messages
         }
         (Some(status), _) => format!("the server returned HTTP {status}"),
         (_, Some(Code::UpstreamTimeout)) => "the server did not respond within its timeout".to_owned(),
-        (_, Some(code)) => cause_in_words(code).to_owned(),
+        (_, Some(code)) => describe_cause(code).to_owned(),
         _ if cause.class() == CallClass::Cancelled => format!("the callers gave up after {waited_s:.1} s"),
         _ => "the server returned an error".to_owned(),
     };
@@ -305,7 +305,7 @@ fn of_refused(group: &AlertGroup<'_, RefusalAlert>) -> GroupWarning {
     let names = listed(names.collect());
     let reason = format!(
         "{} ({} of {} requests)",
-        code.map_or("unknown cause", cause_in_words),
+        code.map_or("unknown cause", describe_cause),
         refusals().map(|refused| refused.refused).sum::<u64>(),
         refusals().map(|refused| refused.requests).sum::<u64>(),
     );
@@ -349,7 +349,7 @@ fn subjects_of<T>(group: &AlertGroup<'_, T>) -> Vec<AlertSubject> {
 }
 
 /// For an administrator, where the title of the error says too little.
-fn cause_in_words(code: Code) -> &'static str {
+fn describe_cause(code: Code) -> &'static str {
     match code {
         Code::Unauthenticated => "the key is revoked, expired or wrong",
         Code::Forbidden => "the role or the restrictions of the key do not permit the requests",

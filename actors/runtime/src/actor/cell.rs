@@ -235,8 +235,8 @@ impl<A: Actor> Incarnation<A> {
 
     /// Turns what went wrong in a handler into the end of this life.
     fn account_for(&self, message: &'static str, handled: Result<(), HandlerFailure>) -> HandlerResult {
-        let Err(mishap) = handled else { return Ok(()) };
-        let reason = mishap.into_exit();
+        let Err(failure) = handled else { return Ok(()) };
+        let reason = failure.into_exit();
         let record = &self.ctx.mailbox().channel().record;
         record.failed(message, reason.to_string());
         Err(self.fail(reason))

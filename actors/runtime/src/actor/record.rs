@@ -73,7 +73,7 @@ impl MessageRate {
         if elapsed >= RATE_OVER {
             let per_second = count.saturating_sub(self.count) as f64 / elapsed.as_secs_f64();
             self.per_second = (per_second * 100.0).round() / 100.0;
-            self.at = self.at + elapsed;
+            self.at += elapsed;
             self.count = count;
         }
         self.per_second

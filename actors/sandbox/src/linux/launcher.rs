@@ -27,7 +27,7 @@ use super::{
 };
 use crate::{COMMAND, HostRule, LaunchRequest, OnRefusal, WriteAccess};
 
-const RESTRICTED_WITHIN: Duration = Duration::from_secs(30);
+const RESTRICT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of different refusals that are reported for one process.
 const REFUSALS_MAX: usize = 256;
 /// Version 1 of Landlock refuses every move of a file to another folder.
@@ -362,7 +362,7 @@ impl Launch {
                 }
             })
         };
-        let answer = tokio::time::timeout(RESTRICTED_WITHIN, exchange).await;
+        let answer = tokio::time::timeout(RESTRICT_TIMEOUT, exchange).await;
         answer.doing("start the sandbox")?.doing("start the sandbox")
     }
 }

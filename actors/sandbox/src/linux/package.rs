@@ -16,7 +16,7 @@ use crate::LaunchRequest;
 use crate::layer::{self, entries, is_copy, is_written, mark};
 
 /// Time for a replaced process to answer its last calls.
-const FREE_WITHIN: Duration = Duration::from_secs(20);
+const FREE_TIMEOUT: Duration = Duration::from_secs(20);
 const LOCK_AGAIN_AFTER: Duration = Duration::from_millis(50);
 /// Maximum size of a script in which the package's path is replaced.
 const SCRIPT_BYTES_MAX: u64 = 64 * 1024;
@@ -62,7 +62,7 @@ impl PackageLayer {
             is_alone: false,
             warning: None,
         };
-        let locked = tokio::time::timeout(FREE_WITHIN, async {
+        let locked = tokio::time::timeout(FREE_TIMEOUT, async {
             loop {
                 layer.is_alone = layer.lock.try_lock().is_ok();
                 if layer.is_alone || (layer.can_be_shared(request) && layer.lock.try_lock_shared().is_ok()) {

@@ -201,7 +201,7 @@ impl SandboxPaths {
 
     /// Makes a program or script readable, with its package and its interpreter.
     fn imply_program(&mut self, program: &Path, search_path: &str, depth: usize) {
-        if depth <= 0 {
+        if depth == 0 {
             return;
         }
         let Some(real) = self.resolve(program) else {

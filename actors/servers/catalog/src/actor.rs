@@ -18,18 +18,18 @@ use crate::{CatalogRecord, Catalogs};
 use troupe_runtime::NoMessage;
 
 /// The official registry expects about one reading an hour.
-const REFRESH_EVERY: Duration = Duration::from_secs(3_600);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The whole list of a large registry is read less often than its changes.
-const WHOLE_EVERY: Duration = Duration::from_secs(24 * 3_600);
+const WHOLE_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 const SMALL_ENTRIES_MAX: u32 = 1_000;
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// The pauses between the steps of a first reading, and after a step that failed.
 const STEP_PAUSE: Duration = Duration::from_secs(2);
 const FAILED_STEP_PAUSE: Duration = Duration::from_secs(30);
 /// The pauses while no other node gives a copy.
 const BACKOFF: Backoff = Backoff {
     first: Duration::from_millis(500),
-    max: LOOK_EVERY,
+    max: POLL_INTERVAL,
 };
 
 /// The last refresh of a catalogue that this node began in the background.
@@ -99,7 +99,7 @@ impl Catalogs {
             let has_steps = self.all().any(|(_, record)| record.unread.is_some());
             tokio::select! {
                 changed = changes.next() => if changed.is_some() { continue } else { return },
-                () = tokio::time::sleep(if has_steps { STEP_PAUSE } else { LOOK_EVERY }) => {}
+                () = tokio::time::sleep(if has_steps { STEP_PAUSE } else { POLL_INTERVAL }) => {}
             }
             while tasks.try_join_next().is_some() {}
             let records: HashMap<_, _> = self.all().collect();
@@ -138,7 +138,7 @@ impl Catalogs {
         let pause = match &record.unread {
             Some(_) if record.error.is_none() => STEP_PAUSE,
             Some(position) if position.cursor.is_some() => FAILED_STEP_PAUSE,
-            _ => REFRESH_EVERY,
+            _ => REFRESH_INTERVAL,
         };
         if record.source.is_none()
             || last.is_some_and(|last| !last.task.is_finished() || last.began.elapsed() < pause)
@@ -148,12 +148,12 @@ impl Catalogs {
         let is_older =
             |at: Timestamp, age: Duration| clock::now().unix_ms() - at.unix_ms() >= age.as_millis() as i64;
         let is_complete = record.unread.is_none() && self.loaded(&record.copy).is_some();
-        if is_complete && !is_older(record.refreshed_at, REFRESH_EVERY) {
+        if is_complete && !is_older(record.refreshed_at, REFRESH_INTERVAL) {
             return None;
         }
         // After a failure the changes come first, so that a list that keeps failing does not hold them up.
         let is_whole_due =
-            record.error.is_none() && record.read_whole_at.is_none_or(|at| is_older(at, WHOLE_EVERY));
+            record.error.is_none() && record.read_whole_at.is_none_or(|at| is_older(at, WHOLE_INTERVAL));
         if is_whole_due || record.entries <= SMALL_ENTRIES_MAX {
             Some(CatalogRefresh::Whole)
         } else {

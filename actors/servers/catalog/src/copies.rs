@@ -21,7 +21,7 @@ use crate::{CatalogRecord, Catalogs, builtin};
 /// Releases up to 0.4 kept the copies in this folder.
 const FORMER_FOLDER: &str = "catalogs";
 /// Timeout for asking all other nodes.
-const FETCH_WITHIN: Duration = Duration::from_secs(180);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// A copy from a file.
 #[derive(Clone)]
@@ -131,7 +131,7 @@ impl Catalogs {
     /// Opens the copy in the data folder, or that of another node.
     async fn obtain(&self, id: &BlobId) -> Option<Arc<CatalogCopy>> {
         let blobs = &self.parts.blobs;
-        let deadline = Deadline::within(FETCH_WITHIN);
+        let deadline = Deadline::within(FETCH_TIMEOUT);
         if let Err(error) = blobs.fetch(id, &blobs.other_nodes(), deadline).await {
             tracing::debug!(%error, "this node has no copy of a catalogue yet");
             return None;

@@ -192,7 +192,7 @@ impl Catalogs {
             )));
         };
         let options = ConnectOptions {
-            kept_files: FilePersistence::Packages,
+            file_persistence: FilePersistence::Packages,
             test_files,
             ..ConnectOptions::of(operation)
         };

@@ -56,7 +56,7 @@ use troupe_placement::PlacementHandle;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
 use troupe_secrets::vault::VaultHandle;
-use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
+use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError};
 
 /// Beside the built-in catalogue.
@@ -243,7 +243,7 @@ impl Catalogs {
         self.records.put_into(&mut batch, name.as_str(), record)?;
         self.parts
             .store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await?;
         self.records.show_everywhere().await;
         Ok(())

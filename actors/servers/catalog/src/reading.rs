@@ -20,7 +20,7 @@ use crate::{CatalogError, CatalogRecord, Catalogs, builtin_record};
 /// The time of a step for which a person waits, and of one in the background. Each step makes all nodes fetch the copy.
 const STEP_BY_HAND: Duration = Duration::from_secs(30);
 const STEP: Duration = Duration::from_secs(60);
-const BY_HAND_WITHIN: Duration = Duration::from_secs(30 * 60);
+const MANUAL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum CatalogRefresh {
@@ -175,12 +175,12 @@ impl Catalogs {
         let reading = source.read(&self.parts.vault, draft, start.clone(), pause_at);
         let (draft, stop) = match how {
             CatalogRefresh::ByHand => {
-                tokio::time::timeout(BY_HAND_WITHIN, reading)
+                tokio::time::timeout(MANUAL_TIMEOUT, reading)
                     .await
                     .map_err(|_| {
                         format!(
                             "the registry did not send all pages within {} s",
-                            BY_HAND_WITHIN.as_secs()
+                            MANUAL_TIMEOUT.as_secs()
                         )
                     })??
             }

@@ -5,12 +5,12 @@ use std::time::SystemTime;
 
 use http::HeaderMap;
 use serde::{Deserialize, Serialize};
-use troupe_outbound::http_client::{self, NotFetched, in_words};
+use troupe_outbound::http_client::{self, NotFetched, describe};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::retry::retry_after;
 use troupe_protocol::server::ClearText;
 use troupe_protocol::server::official::LATEST;
-use troupe_protocol::server::pages::{self, ListPage, PAGE_WITHIN, page_url};
+use troupe_protocol::server::pages::{self, ListPage, PAGE_TIMEOUT, page_url};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
@@ -92,7 +92,7 @@ impl RegistryReader {
         let mut values = BTreeMap::new();
         for (name, template) in &self.headers {
             let value = vault
-                .resolve_for(template, "catalogs", Deadline::within(PAGE_WITHIN))
+                .resolve_for(template, "catalogs", Deadline::within(PAGE_TIMEOUT))
                 .await;
             values.insert(name.clone(), value.map_err(|error| error.to_string())?);
         }
@@ -308,7 +308,7 @@ async fn get(
         let sent = client
             .get(url.clone())
             .headers(headers.clone())
-            .timeout(PAGE_WITHIN)
+            .timeout(PAGE_TIMEOUT)
             .send()
             .await;
         let has_answered = has_answered || sent.is_ok();
@@ -323,7 +323,7 @@ async fn get(
                 response.status(),
                 retry_after(response.headers(), SystemTime::now()),
             ),
-            Err(error) => NotFetched::Unreachable(in_words(&error)),
+            Err(error) => NotFetched::Unreachable(describe(&error)),
         };
         let (is_temporary, requested) = match failure {
             NotFetched::Status(status, requested) => (pages::is_temporary(status), requested),

@@ -22,10 +22,10 @@ use crate::installer::{InstallClaim, not_installable, reason_of};
 use crate::{CatalogError, Catalogs};
 
 /// How long new calls wait for those of the former version.
-const CALLS_END_WITHIN: Duration = Duration::from_secs(15);
-const SECRET_WITHIN: Duration = Duration::from_secs(10);
+const CALLS_END_TIMEOUT: Duration = Duration::from_secs(15);
+const SECRET_TIMEOUT: Duration = Duration::from_secs(10);
 /// Only ends a hang: a start has its own timeout.
-const START_WITHIN: Duration = Duration::from_secs(720);
+const START_TIMEOUT: Duration = Duration::from_secs(720);
 
 pub(super) struct VersionSwitch {
     pub catalogs: Arc<Catalogs>,
@@ -79,7 +79,7 @@ impl VersionSwitch {
         self.save(installation).await?;
         let mut notes = Vec::new();
         if let Some(homes) = &homes {
-            let is_quiet = tokio::time::timeout(CALLS_END_WITHIN, processes.ended())
+            let is_quiet = tokio::time::timeout(CALLS_END_TIMEOUT, processes.ended())
                 .await
                 .is_ok();
             match self.prepare_homes(homes, at, is_quiet).await {
@@ -146,7 +146,7 @@ impl VersionSwitch {
             if vault.contains(&name) {
                 let template = SecretTemplate::of_secret(&name);
                 let value = vault
-                    .resolve_for(&template, "servers", Deadline::within(SECRET_WITHIN))
+                    .resolve_for(&template, "servers", Deadline::within(SECRET_TIMEOUT))
                     .await;
                 let value = value.map_err(|error| not_installable(error.to_string()))?;
                 way_back.secrets.push((name, value.expose_secret().into()));
@@ -199,7 +199,7 @@ impl VersionSwitch {
         }
         let upstreams = &self.catalogs.parts.upstreams;
         upstreams
-            .check_start_here(&self.former.name, Deadline::within(START_WITHIN))
+            .check_start_here(&self.former.name, Deadline::within(START_TIMEOUT))
             .await
     }
 }

@@ -26,7 +26,7 @@ use crate::installer::{TestVerdict, not_installable};
 use crate::switch::VersionSwitch;
 use crate::{CatalogError, Catalogs};
 
-const LIST_WITHIN: Duration = Duration::from_secs(30);
+const LIST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The end of today, in any time zone, is no mistake.
 const DATE_AHEAD_MAX: Duration = Duration::from_hours(48);
 
@@ -360,7 +360,7 @@ impl Upgrader<'_> {
     }
 
     async fn present_tools(&self) -> Option<Arc<Vec<ToolDescriptor>>> {
-        let deadline = Deadline::within(LIST_WITHIN);
+        let deadline = Deadline::within(LIST_TIMEOUT);
         let upstream = self
             .catalogs
             .parts

@@ -27,9 +27,9 @@ use super::schedule::{LoginId, RenewalHistory, TURNS_MAX};
 use troupe_server_log::LogRing;
 
 /// Timeout of a renewal.
-const RENEW_WITHIN: Duration = Duration::from_secs(45);
+const RENEW_TIMEOUT: Duration = Duration::from_secs(45);
 /// How long a rejected request waits to learn whether the token can be renewed.
-const OUTCOME_WITHIN: Duration = Duration::from_secs(10);
+const OUTCOME_TIMEOUT: Duration = Duration::from_secs(10);
 /// Delay before a failed write of a login is repeated.
 const KEEP_AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// Maximum time for these attempts when the token is no longer in use.
@@ -37,7 +37,7 @@ const KEEP_ALONE_MAX: Duration = Duration::from_secs(600);
 /// Time to wait for each node with a higher priority when a token is needed immediately.
 const TURN: Duration = Duration::from_secs(2);
 /// Interval at which the vault is checked for a new token in this time.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum number of scopes that are requested automatically for one login.
 const REFUSED_MAX: usize = 64;
 /// Minimum pause of the task between two checks.
@@ -69,12 +69,12 @@ struct StoredLogin {
     /// The current login in its stored form.
     sealed: SecretString,
     /// The stored login at the last check.
-    kept: SecretString,
+    stored: SecretString,
 }
 
 impl StoredLogin {
-    fn is_kept(&self) -> bool {
-        is_same(&self.sealed, &self.kept)
+    fn is_stored(&self) -> bool {
+        is_same(&self.sealed, &self.stored)
     }
 }
 
@@ -107,7 +107,7 @@ impl BearerToken {
             held: Mutex::new(StoredLogin {
                 login: login.clone(),
                 sealed: sealed.clone(),
-                kept: sealed.clone(),
+                stored: sealed.clone(),
             }),
             history,
             header: ArcSwapOption::empty(),
@@ -155,7 +155,7 @@ impl BearerToken {
         let mut served = self.served.subscribe();
         let question = self.ask();
         let answered = served.wait_for(|served| *served >= question);
-        let is_late = timeout(OUTCOME_WITHIN, answered).await.is_err();
+        let is_late = timeout(OUTCOME_TIMEOUT, answered).await.is_err();
         if is_late || self.history.lock().waits_for_outage() {
             return Err(RenewalUnavailable);
         }
@@ -236,11 +236,11 @@ impl BearerToken {
         self.history.lock().pause(validity, turn, Instant::now())
     }
 
-    fn is_kept(&self) -> bool {
-        self.held.lock().is_kept()
+    fn is_stored(&self) -> bool {
+        self.held.lock().is_stored()
     }
 
-    fn take(&self, login: OAuthLogin, sealed: &SecretString, kept: &SecretString) {
+    fn take(&self, login: OAuthLogin, sealed: &SecretString, stored: &SecretString) {
         let token = login.access_token();
         let header = token.as_ref().and_then(|token| {
             let mut header = HeaderValue::from_str(&format!("Bearer {}", token.expose_secret())).ok()?;
@@ -257,7 +257,7 @@ impl BearerToken {
         *self.held.lock() = StoredLogin {
             login,
             sealed: sealed.clone(),
-            kept: kept.clone(),
+            stored: stored.clone(),
         };
         self.header.store(header);
         let mut history = self.history.lock();
@@ -273,7 +273,7 @@ impl BearerToken {
             VaultLookup::Newer => false,
             VaultLookup::Known => is_asked,
         };
-        if !self.is_kept() {
+        if !self.is_stored() {
             self.keep().await;
         }
         self.extend_scopes().await;
@@ -291,7 +291,7 @@ impl BearerToken {
             if self.waited_for_others(priority.turn).await {
                 return;
             }
-        } else if !priority.can_keep {
+        } else if !priority.can_store {
             // A token that cannot be stored would be lost with this node, and the current one is still valid.
             return;
         }
@@ -302,7 +302,7 @@ impl BearerToken {
     async fn waited_for_others(&self, turn: u32) -> bool {
         let until = Instant::now() + TURN * turn.min(TURNS_MAX);
         while Instant::now() < until {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             if !matches!(self.read_vault().await, VaultLookup::Known) {
                 return true;
             }
@@ -337,7 +337,7 @@ impl BearerToken {
         }
         let wider = login.asking_for(lacking);
         match timeout(
-            RENEW_WITHIN,
+            RENEW_TIMEOUT,
             self.dependencies.renewals.renewed(&self.server, &wider),
         )
         .await
@@ -358,14 +358,14 @@ impl BearerToken {
     /// Replaces the current login. The new one is not stored yet.
     fn put(&self, login: OAuthLogin) {
         let sealed = login.sealed();
-        let kept = self.held.lock().kept.clone();
-        self.take(login, &sealed, &kept);
+        let stored = self.held.lock().stored.clone();
+        self.take(login, &sealed, &stored);
     }
 
     async fn renew(&self) {
         let login = self.held.lock().login.clone();
         let renewed = timeout(
-            RENEW_WITHIN,
+            RENEW_TIMEOUT,
             self.dependencies.renewals.renewed(&self.server, &login),
         )
         .await;
@@ -401,16 +401,16 @@ impl BearerToken {
 
     /// Stores the login, if the vault still has its predecessor.
     async fn keep(&self) {
-        let (sealed, kept) = {
+        let (sealed, stored) = {
             let held = self.held.lock();
-            (held.sealed.clone(), held.kept.clone())
+            (held.sealed.clone(), held.stored.clone())
         };
         let written = self
             .dependencies
             .secrets
-            .keep_login(&self.server, sealed.clone(), Some(kept));
+            .store_login(&self.server, sealed.clone(), Some(stored));
         match written.await {
-            Ok(()) => self.held.lock().kept = sealed,
+            Ok(()) => self.held.lock().stored = sealed,
             Err(failure) if failure.code == Code::WriteConflict => {
                 self.read_vault().await;
             }
@@ -426,13 +426,13 @@ impl BearerToken {
             return VaultLookup::Nothing;
         };
         let mut held = self.held.lock();
-        if is_same(&found, &held.kept) {
+        if is_same(&found, &held.stored) {
             return VaultLookup::Known;
         }
         let Some(login) = OAuthLogin::read(&found, &held.login.server_url) else {
             return VaultLookup::Nothing;
         };
-        held.kept = found.clone();
+        held.stored = found.clone();
         if is_same(&found, &held.sealed) {
             return VaultLookup::Known;
         }
@@ -462,11 +462,11 @@ impl Drop for BearerToken {
 /// Renews the token while it is in use, and continues until the last token is stored.
 async fn keep_fresh(bearer: Weak<BearerToken>, wanted: Arc<Notify>) {
     let mut alone_since: Option<Instant> = None;
-    let mut not_kept: Option<Arc<BearerToken>> = None;
+    let mut not_stored: Option<Arc<BearerToken>> = None;
     loop {
         let Some(held) = bearer.upgrade() else { return };
         let pause = held.pause().max(PAUSE_MIN);
-        let pause = if not_kept.is_some() {
+        let pause = if not_stored.is_some() {
             KEEP_AGAIN_AFTER
         } else {
             pause
@@ -479,16 +479,16 @@ async fn keep_fresh(bearer: Weak<BearerToken>, wanted: Arc<Notify>) {
         let is_asked = held.is_renewal_wanted.swap(false, Ordering::SeqCst);
         held.run(is_asked).await;
         held.served.send_replace(asked);
-        not_kept = (!held.is_kept()).then(|| Arc::clone(&held));
-        // References of this task and of `not_kept`.
-        let is_alone = not_kept.is_some() && Arc::strong_count(&held) <= 2;
+        not_stored = (!held.is_stored()).then(|| Arc::clone(&held));
+        // References of this task and of `not_stored`.
+        let is_alone = not_stored.is_some() && Arc::strong_count(&held) <= 2;
         alone_since = if is_alone {
             alone_since.or(Some(Instant::now()))
         } else {
             None
         };
         if alone_since.is_some_and(|since| since.elapsed() > KEEP_ALONE_MAX) {
-            not_kept = None;
+            not_stored = None;
         }
     }
 }

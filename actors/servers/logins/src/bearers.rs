@@ -28,7 +28,7 @@ pub(super) struct RenewalPriority {
     /// Number of nodes with a higher priority.
     pub turn: u32,
     /// Whether this node can store a new token.
-    pub can_keep: bool,
+    pub can_store: bool,
 }
 
 pub(super) trait TokenRenewer: Send + Sync + 'static {
@@ -102,7 +102,7 @@ impl BearerTokens {
             let turn = address.turn_of(cluster.node_id(), &cluster.membership());
             RenewalPriority {
                 turn: u32::try_from(turn).unwrap_or(u32::MAX),
-                can_keep: cluster.holds_lease(),
+                can_store: cluster.holds_lease(),
             }
         };
         Self::on(TokenDependencies {

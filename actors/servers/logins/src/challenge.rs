@@ -12,7 +12,7 @@ use url::Url;
 use super::target::LoginTarget;
 use troupe_protocol::mcp::frame::Dialect;
 
-const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const CHALLENGE_BYTES_MAX: usize = 4 * 1024;
 
 /// The challenge in a server's response to a request without a token; `None` if there is none for any reason.
@@ -32,7 +32,7 @@ pub(super) async fn challenge_of(target: &LoginTarget) -> Option<String> {
             HeaderValue::from_static(dialect.version.as_str()),
         )
         .header(header::METHOD, HeaderValue::from_static(method::DISCOVER))
-        .timeout(ANSWERED_WITHIN);
+        .timeout(RESPONSE_TIMEOUT);
     // The only request that is valid before the handshake in both protocol generations and leaves no session.
     let discover = dialect.request(1, method::DISCOVER, None, &ClientCapabilities::default(), false);
     let response = request.body(discover).send().await.ok()?;
@@ -52,7 +52,7 @@ pub(super) async fn has_default_endpoint(target: &LoginTarget) -> bool {
         let url = Url::parse(&target.url).ok()?.join("/authorize").ok()?;
         let client = http_client::for_mcp_server(&url, target.ca_certificate.as_deref(), None).ok()?;
         let request = client.get(url).headers(target.headers.clone());
-        let response = request.timeout(ANSWERED_WITHIN).send().await.ok()?;
+        let response = request.timeout(RESPONSE_TIMEOUT).send().await.ok()?;
         Some(response.status().as_u16())
     };
     // The endpoint shows a page, redirects, or misses its parameters.

@@ -53,7 +53,7 @@ use login::{AuthorizationServer, OAuthLogin};
 pub use target::LoginTarget;
 
 /// Time to complete a login after its start.
-const LOGIN_WITHIN: Duration = Duration::from_secs(600);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(600);
 /// Maximum number of started logins; the oldest is removed first.
 const BEGUN_MAX: usize = 256;
 /// The client name that authorization servers show to people.
@@ -326,8 +326,8 @@ impl Logins {
     /// The scopes of the stored login with those that its server required in addition; empty if there were no
     /// additional ones.
     async fn scopes_missed(&self, owner: &LoginOwner, server: &ServerName, server_url: &str) -> Vec<String> {
-        let kept = self.secrets_of(owner).login(server).await.ok().flatten();
-        let login = kept.and_then(|sealed| OAuthLogin::read(&sealed, server_url));
+        let stored = self.secrets_of(owner).login(server).await.ok().flatten();
+        let login = stored.and_then(|sealed| OAuthLogin::read(&sealed, server_url));
         let login = login.filter(OAuthLogin::is_missing_scopes);
         login.map_or_else(Vec::new, |login| login.scopes_wanted().cloned().collect())
     }
@@ -341,7 +341,7 @@ impl Logins {
 
     fn remember(&self, state: String, begun: PendingLogin) {
         let mut all = self.begun.lock();
-        all.retain(|_, begun| begun.at.elapsed() < LOGIN_WITHIN);
+        all.retain(|_, begun| begun.at.elapsed() < LOGIN_TIMEOUT);
         if all.len() >= BEGUN_MAX {
             let oldest = all
                 .iter()
@@ -361,7 +361,7 @@ impl Logins {
         issuer: Option<&str>,
     ) -> Result<CompletedLogin, LoginError> {
         let begun = self.begun.lock().remove(state);
-        let begun = begun.filter(|begun| begun.at.elapsed() < LOGIN_WITHIN);
+        let begun = begun.filter(|begun| begun.at.elapsed() < LOGIN_TIMEOUT);
         let begun = begun.ok_or(LoginError::NotBegun)?;
         if matches!(&begun.owner, LoginOwner::Account { browser: own, .. } if browser != Some(own.as_str())) {
             self.remember(state.to_owned(), begun);
@@ -404,9 +404,9 @@ impl Logins {
         secrets: &dyn SecretSource,
         server: &ServerName,
     ) -> Result<ServerLoginState, LoginError> {
-        let kept = secrets.login(server).await;
-        let kept = kept.map_err(|SecretFailure { reason, .. }| LoginError::NotRead(reason))?;
-        Ok(kept
+        let stored = secrets.login(server).await;
+        let stored = stored.map_err(|SecretFailure { reason, .. }| LoginError::NotRead(reason))?;
+        Ok(stored
             .and_then(|sealed| login::state_of(&sealed))
             .unwrap_or_default())
     }
@@ -418,8 +418,8 @@ impl Logins {
         login: &OAuthLogin,
     ) -> Result<(), LoginError> {
         let secrets = self.secrets_of(owner);
-        let kept = secrets.keep_login(server, login.sealed(), None).await;
-        kept.map_err(|SecretFailure { reason, .. }| LoginError::NotKept(reason))
+        let stored = secrets.store_login(server, login.sealed(), None).await;
+        stored.map_err(|SecretFailure { reason, .. }| LoginError::NotKept(reason))
     }
 }
 

@@ -30,7 +30,7 @@ use super::target::LoginTarget;
 /// The metadata field of authorization servers that support client ID metadata documents.
 const READS_DOCUMENTS: &str = "client_id_metadata_document_supported";
 /// Timeout for a token request with client credentials.
-const EXCHANGED_WITHIN: Duration = Duration::from_secs(30);
+const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of scopes of one login.
 const SCOPES_MAX: usize = 64;
 
@@ -301,7 +301,7 @@ impl OAuthLogin {
         let runtime = Handle::current();
         let exchange = move || {
             let exchange =
-                async { timeout(EXCHANGED_WITHIN, manager.exchange_client_credentials(&config)).await };
+                async { timeout(EXCHANGE_TIMEOUT, manager.exchange_client_credentials(&config)).await };
             let late = || AuthError::ClientCredentialsError("timeout".to_owned());
             runtime.block_on(exchange).map_err(|_| late())?
         };

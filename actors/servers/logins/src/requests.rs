@@ -19,7 +19,7 @@ use super::network::{NetworkKind, address_in, has_private_address, network_of};
 use super::resource::{is_entra, pairs_without_resource};
 use super::target::LoginTarget;
 
-const ANSWERED_WITHIN: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const ANSWER_BYTES_MAX: usize = 1024 * 1024;
 const RESOURCE_METADATA: &str = "/.well-known/oauth-protected-resource";
 const OUT_OF_REACH: &str = "the host has no address that is public or in the server's network";
@@ -137,7 +137,7 @@ impl OAuthClient {
         if !body.is_empty() {
             sending = sending.body(body);
         }
-        let sent = sending.timeout(ANSWERED_WITHIN).send().await;
+        let sent = sending.timeout(RESPONSE_TIMEOUT).send().await;
         let is_available = sent.as_ref().is_ok_and(|response| {
             !response.status().is_server_error() && response.status() != StatusCode::TOO_MANY_REQUESTS
         });
@@ -145,7 +145,7 @@ impl OAuthClient {
         match sent {
             Ok(response) => Ok(response),
             Err(error) if error.is_connect() && !has_address => Err(OUT_OF_REACH.to_owned()),
-            Err(error) => Err(http_client::in_words(&error)),
+            Err(error) => Err(http_client::describe(&error)),
         }
     }
 }

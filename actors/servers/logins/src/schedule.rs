@@ -17,7 +17,7 @@ const BACKOFF: Backoff = Backoff {
     max: Duration::from_secs(300),
 };
 /// Interval at which the vault is checked for another login when this one cannot be renewed.
-const LOOK_EVERY: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
 /// Assumed lifetime of a token without an expiry: it is valid until the server rejects it.
 const FOR_LONG: Duration = Duration::from_secs(24 * 3_600);
 /// Number of nodes with different renewal times; all further nodes share the last one.
@@ -123,7 +123,7 @@ impl RenewalHistory {
     /// Time until the next action.
     pub fn pause(&self, validity: Option<TokenValidity>, turn: u32, now: Instant) -> Duration {
         let Some(until_allowed) = self.until_allowed(now) else {
-            return LOOK_EVERY;
+            return POLL_INTERVAL;
         };
         if self.has_failed() {
             return until_allowed;
@@ -205,6 +205,6 @@ mod tests {
         history.refused();
         assert_eq!(history.until_allowed(now + s(100_000)), None);
         assert!(!history.has_failed());
-        assert_eq!(history.pause(fresh(3_600), 0, now), LOOK_EVERY);
+        assert_eq!(history.pause(fresh(3_600), 0, now), POLL_INTERVAL);
     }
 }

@@ -18,7 +18,7 @@ use troupe_outbound::inline_secrets::TextResolver;
 use troupe_outbound::sources::{SecretSource, ServerSource};
 
 /// Timeout for reading the secrets of an entry.
-const RESOLVED_WITHIN: Duration = Duration::from_secs(10);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Headers that each request of a login sets for itself.
 static OWN_HEADERS: [HeaderName; 6] = [
     ACCEPT,
@@ -73,7 +73,7 @@ impl LoginTarget {
             }) => (base_url, headers),
             _ => return Ok(plain),
         };
-        let deadline = Deadline::within(RESOLVED_WITHIN);
+        let deadline = Deadline::within(RESOLVE_TIMEOUT);
         let mut texts = TextResolver::new(secrets, deadline);
         let url = texts.url(url).await.map_err(|failure| failure.reason)?;
         // The entry may have moved to another origin since the login.

@@ -79,7 +79,7 @@ impl SecretSource for InMemoryVault {
         async { Ok(self.login.lock().clone()) }.boxed()
     }
 
-    fn keep_login<'a>(
+    fn store_login<'a>(
         &'a self,
         _: &'a ServerName,
         login: SecretString,
@@ -97,16 +97,16 @@ impl SecretSource for InMemoryVault {
         {
             return async move { Err(failure(Code::NoQuorum)) }.boxed();
         }
-        let mut kept = self.login.lock();
-        let is_expected = match (&in_place_of, &*kept) {
-            (Some(expected), Some(kept)) => expected.expose_secret() == kept.expose_secret(),
+        let mut stored = self.login.lock();
+        let is_expected = match (&in_place_of, &*stored) {
+            (Some(expected), Some(stored)) => expected.expose_secret() == stored.expose_secret(),
             (Some(_), None) => false,
             (None, _) => true,
         };
         if !is_expected {
             return async move { Err(failure(Code::WriteConflict)) }.boxed();
         }
-        *kept = Some(login);
+        *stored = Some(login);
         async { Ok(()) }.boxed()
     }
 }
@@ -163,11 +163,14 @@ fn server() -> ServerName {
 }
 
 /// The tokens of a node with this turn.
-fn node(kept: &Arc<InMemoryVault>, authority: &Arc<Authority>, turn: u32) -> BearerTokens {
+fn node(stored: &Arc<InMemoryVault>, authority: &Arc<Authority>, turn: u32) -> BearerTokens {
     BearerTokens::on(TokenDependencies {
-        secrets: Arc::clone(kept) as Arc<dyn SecretSource>,
+        secrets: Arc::clone(stored) as Arc<dyn SecretSource>,
         renewals: Arc::clone(authority) as Arc<dyn TokenRenewer>,
-        priority: Arc::new(move |_| RenewalPriority { turn, can_keep: true }),
+        priority: Arc::new(move |_| RenewalPriority {
+            turn,
+            can_store: true,
+        }),
     })
 }
 
@@ -187,16 +190,16 @@ fn token_of(bearer: &BearerToken) -> String {
 }
 
 fn logged_in(token: &str) -> Arc<InMemoryVault> {
-    let kept = Arc::new(InMemoryVault::default());
-    kept.put(&login(token, 1, now_s() - 100));
-    kept
+    let stored = Arc::new(InMemoryVault::default());
+    stored.put(&login(token, 1, now_s() - 100));
+    stored
 }
 
 #[tokio::test(start_paused = true)]
 async fn several_holders_on_several_nodes_use_a_refresh_token_once() {
-    let kept = logged_in("first");
+    let stored = logged_in("first");
     let authority = Arc::new(Authority::new());
-    let nodes = [0, 1, 2].map(|turn| node(&kept, &authority, turn));
+    let nodes = [0, 1, 2].map(|turn| node(&stored, &authority, turn));
     let mut bearers = Vec::new();
     for node in &nodes {
         let one = bearer_of(node).await;
@@ -208,14 +211,14 @@ async fn several_holders_on_several_nodes_use_a_refresh_token_once() {
     sleep(Duration::from_secs(60)).await;
     assert_eq!(authority.asked(), 1);
     assert!(bearers.iter().all(|bearer| token_of(bearer) == "renewed-1"));
-    assert_eq!(kept.token().as_deref(), Some("renewed-1"));
+    assert_eq!(stored.token().as_deref(), Some("renewed-1"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn if_a_node_misses_its_turn_the_next_one_renews() {
-    let kept = logged_in("first");
+    let stored = logged_in("first");
     let authority = Arc::new(Authority::new());
-    let third = node(&kept, &authority, 2);
+    let third = node(&stored, &authority, 2);
     let bearer = bearer_of(&third).await;
     let refused = bearer.header();
     let is_renewed = bearer.renewed(refused.as_ref(), Deadline::within(Duration::from_secs(30)));
@@ -225,37 +228,37 @@ async fn if_a_node_misses_its_turn_the_next_one_renews() {
 
 #[tokio::test(start_paused = true)]
 async fn a_renewal_does_not_overwrite_a_newer_login() {
-    let kept = logged_in("first");
+    let stored = logged_in("first");
     let authority = Arc::new(Authority {
         takes: Duration::from_secs(5),
         ..Authority::new()
     });
-    let node = node(&kept, &authority, 0);
+    let node = node(&stored, &authority, 0);
     let bearer = bearer_of(&node).await;
     bearer.challenge();
     sleep(Duration::from_secs(2)).await;
     // A user logs in again, with another account.
-    kept.put(&login("of another account", 2, now_s() - 50));
+    stored.put(&login("of another account", 2, now_s() - 50));
     sleep(Duration::from_secs(30)).await;
     assert_eq!(authority.asked(), 1);
-    assert_eq!(kept.token().as_deref(), Some("of another account"));
+    assert_eq!(stored.token().as_deref(), Some("of another account"));
     assert_eq!(token_of(&bearer), "of another account");
 
     // The server is removed.
     bearer.challenge();
     sleep(Duration::from_secs(2)).await;
-    *kept.login.lock() = None;
+    *stored.login.lock() = None;
     sleep(Duration::from_secs(30)).await;
     assert_eq!(authority.asked(), 2);
-    assert_eq!(kept.token(), None);
+    assert_eq!(stored.token(), None);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_token_that_could_not_be_stored_is_stored_later_even_without_users() {
-    let kept = logged_in("first");
+    let stored = logged_in("first");
     let authority = Arc::new(Authority::new());
-    kept.failures.store(3, Ordering::SeqCst);
-    let node = node(&kept, &authority, 0);
+    stored.failures.store(3, Ordering::SeqCst);
+    let node = node(&stored, &authority, 0);
     let bearer = bearer_of(&node).await;
     bearer.challenge();
     // Long enough for the renewal to start, but not to end.
@@ -263,17 +266,17 @@ async fn a_token_that_could_not_be_stored_is_stored_later_even_without_users() {
     drop(bearer);
     sleep(Duration::from_secs(60)).await;
     assert_eq!(authority.asked(), 1);
-    assert_eq!(kept.token().as_deref(), Some("renewed-1"));
+    assert_eq!(stored.token().as_deref(), Some("renewed-1"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_permanently_rejected_renewal_is_not_repeated() {
-    let kept = logged_in("first");
+    let stored = logged_in("first");
     let authority = Arc::new(Authority {
         refuses: Some(|| AuthError::TokenRefreshRejected("invalid_grant".to_owned())),
         ..Authority::new()
     });
-    let node = node(&kept, &authority, 0);
+    let node = node(&stored, &authority, 0);
     for _ in 0..20 {
         // The same with repeated connections.
         let bearer = bearer_of(&node).await;
@@ -283,19 +286,19 @@ async fn a_permanently_rejected_renewal_is_not_repeated() {
     assert_eq!(authority.asked(), 1);
 
     let bearer = bearer_of(&node).await;
-    kept.put(&login("second", 2, now_s()));
+    stored.put(&login("second", 2, now_s()));
     sleep(Duration::from_secs(60)).await;
     assert_eq!(token_of(&bearer), "second", "a new login is found");
 }
 
 #[tokio::test(start_paused = true)]
 async fn pauses_between_renewals_grow_while_the_authorization_server_is_down() {
-    let kept = logged_in("first");
+    let stored = logged_in("first");
     let authority = Arc::new(Authority {
         refuses: Some(|| AuthError::TokenRefreshFailed("503".to_owned())),
         ..Authority::new()
     });
-    let node = node(&kept, &authority, 0);
+    let node = node(&stored, &authority, 0);
     let bearer = bearer_of(&node).await;
     for _ in 0..3_600 {
         bearer.challenge();
@@ -307,9 +310,9 @@ async fn pauses_between_renewals_grow_while_the_authorization_server_is_down() {
 
 #[tokio::test(start_paused = true)]
 async fn no_token_appears_in_a_log_even_if_it_is_newer_than_the_connection() {
-    let kept = logged_in("the-first-one");
+    let stored = logged_in("the-first-one");
     let authority = Arc::new(Authority::new());
-    let node = node(&kept, &authority, 0);
+    let node = node(&stored, &authority, 0);
     let bearer = bearer_of(&node).await;
     let log = Arc::new(LogRing::default());
     bearer.redact_in(&log);
@@ -320,15 +323,15 @@ async fn no_token_appears_in_a_log_even_if_it_is_newer_than_the_connection() {
 
 #[tokio::test(start_paused = true)]
 async fn missing_scopes_are_requested_by_the_next_login() {
-    let kept = logged_in("first");
+    let stored = logged_in("first");
     let authority = Arc::new(Authority::new());
-    let node = node(&kept, &authority, 0);
+    let node = node(&stored, &authority, 0);
     let bearer = bearer_of(&node).await;
     let scopes = ["mcp:write", "mcp:write"].map(str::to_owned);
     let deadline = Deadline::within(Duration::from_secs(60));
     assert!(!bearer.extended(&scopes, deadline).await);
     assert_eq!((token_of(&bearer).as_str(), authority.asked()), ("first", 0));
-    let sealed = kept.login.lock().clone().unwrap();
+    let sealed = stored.login.lock().clone().unwrap();
     let login = OAuthLogin::read(&sealed, URL).unwrap();
     assert!(login.is_missing_scopes());
     assert_eq!(login.scopes_wanted().collect::<Vec<_>>(), ["mcp:write"]);
@@ -341,16 +344,16 @@ async fn missing_scopes_are_requested_by_the_next_login() {
 async fn a_login_with_client_credentials_requests_missing_scopes_once() {
     let mut login = serde_json::to_value(login("first", 1, now_s() - 100)).unwrap();
     login["grant"] = "client_credentials".into();
-    let kept = Arc::new(InMemoryVault::default());
+    let stored = Arc::new(InMemoryVault::default());
     let authority = Arc::new(Authority::new());
-    kept.put(&serde_json::from_value(login).unwrap());
-    let node = node(&kept, &authority, 0);
+    stored.put(&serde_json::from_value(login).unwrap());
+    let node = node(&stored, &authority, 0);
     let bearer = bearer_of(&node).await;
     let deadline = Deadline::within(Duration::from_secs(60));
     let scopes = ["mcp:write".to_owned()];
     assert!(bearer.extended(&scopes, deadline).await);
     assert_eq!(authority.scopes.lock().as_slice(), scopes);
-    assert_eq!(kept.token().unwrap(), "renewed-1");
+    assert_eq!(stored.token().unwrap(), "renewed-1");
     assert!(
         !bearer.extended(&scopes, deadline).await,
         "the scopes were already requested"

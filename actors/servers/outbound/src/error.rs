@@ -76,7 +76,7 @@ pub struct EarlierCall {
 
 impl EarlierCall {
     /// What an equal call does now.
-    pub fn next_call_in_words(&self) -> &'static str {
+    pub fn describe_next_call(&self) -> &'static str {
         match self.ended_at {
             Some(_) => "The next equal call is a new one, and runs the tool again",
             None => "An equal call runs the tool again only after Troupe has reported the end of that call",
@@ -352,7 +352,7 @@ pub enum UpstreamError {
     #[error(
         "{} at server {} was not run again: {}. Its result may be out of date; get it with `troupe call show {}` or \
          the tool read_result. {}",
-        .0.tool, .0.server, .0, .0.id, .0.next_call_in_words()
+        .0.tool, .0.server, .0, .0.id, .0.describe_next_call()
     )]
     EarlierCall(Box<EarlierCall>),
 }

@@ -27,7 +27,7 @@ pub const NOT_HTTP: &str =
 /// Maximum number of redirects for a download.
 const DOWNLOAD_REDIRECTS_MAX: usize = 10;
 /// Maximum number of clients with certificates or an IP address of their own that are kept for further connections.
-const KEPT_CLIENTS_MAX: usize = 256;
+const CACHED_CLIENTS_MAX: usize = 256;
 /// How long an idle connection is kept. reqwest cannot read `Keep-Alive`, so this is the 5 s that Node and Apache announce, less
 /// 2 s for a busy server.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -70,7 +70,7 @@ pub fn for_address(url: &Url) -> Result<Client, String> {
 pub fn for_server(url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
     match ca_certificate {
         None => for_address(url),
-        Some(_) => kept_client(url, ca_certificate, None, true),
+        Some(_) => cached_client(url, ca_certificate, None, true),
     }
 }
 
@@ -78,10 +78,10 @@ pub fn for_server(url: &Url, ca_certificate: Option<&str>) -> Result<Client, Str
 ///
 /// With `ip`, the client connects directly to this address of the URL's name; TLS still verifies the name.
 pub fn for_mcp_server(url: &Url, ca_certificate: Option<&str>, ip: Option<IpAddr>) -> Result<Client, String> {
-    kept_client(url, ca_certificate, ip, false)
+    cached_client(url, ca_certificate, ip, false)
 }
 
-fn kept_client(
+fn cached_client(
     url: &Url,
     ca_certificate: Option<&str>,
     ip: Option<IpAddr>,
@@ -89,7 +89,7 @@ fn kept_client(
 ) -> Result<Client, String> {
     /// The certificates, whether proxies are ignored, whether redirects are followed, and the name with its address.
     type Key = (Option<String>, bool, bool, Option<(String, IpAddr)>);
-    static KEPT: Mutex<BTreeMap<Key, Client>> = Mutex::new(BTreeMap::new());
+    static CACHE: Mutex<BTreeMap<Key, Client>> = Mutex::new(BTreeMap::new());
     let pinned = url.domain().zip(ip);
     let is_direct = is_on_this_machine(url) || pinned.is_some();
     let key: Key = (
@@ -98,8 +98,8 @@ fn kept_client(
         follows_redirects,
         pinned.map(|(name, ip)| (name.to_owned(), ip)),
     );
-    let mut kept = KEPT.lock();
-    if let Some(client) = kept.get(&key) {
+    let mut cached = CACHE.lock();
+    if let Some(client) = cached.get(&key) {
         return Ok(client.clone());
     }
     let tls = ca_certificate.map(super::trust::client_config).transpose()?;
@@ -116,10 +116,10 @@ fn kept_client(
         }
         if is_direct { builder.no_proxy() } else { builder }
     })?;
-    if kept.len() >= KEPT_CLIENTS_MAX {
-        kept.pop_first();
+    if cached.len() >= CACHED_CLIENTS_MAX {
+        cached.pop_first();
     }
-    Ok(kept.entry(key).or_insert(client).clone())
+    Ok(cached.entry(key).or_insert(client).clone())
 }
 
 /// Refuses a body that is still encoded. The clients decode gzip, and request no other encoding.
@@ -152,7 +152,7 @@ fn build(url: &Url, adjust: impl FnOnce(ClientBuilder) -> ClientBuilder) -> Resu
         .redirect(redirect::Policy::custom(within_origin));
     adjust(builder)
         .build()
-        .map_err(|error| format!("cannot create the HTTP client ({})", in_words(&error)))
+        .map_err(|error| format!("cannot create the HTTP client ({})", describe(&error)))
 }
 
 /// The client for a download. Unlike requests to servers, a download has no credentials in its headers, so redirects
@@ -213,7 +213,7 @@ pub enum NotFetched {
 pub async fn fetch(url: Url, within: Duration, bytes_max: usize) -> Result<(Vec<u8>, Url), NotFetched> {
     let client = for_address(&url).map_err(NotFetched::Unreachable)?;
     let response = client.get(url).timeout(within).send().await;
-    let response = response.map_err(|error| NotFetched::Unreachable(in_words(&error)))?;
+    let response = response.map_err(|error| NotFetched::Unreachable(describe(&error)))?;
     if !response.status().is_success() {
         let requested = retry_after(response.headers(), SystemTime::now());
         return Err(NotFetched::Status(response.status(), requested));
@@ -224,7 +224,7 @@ pub async fn fetch(url: Url, within: Duration, bytes_max: usize) -> Result<(Vec<
 
 /// Reads the body of a response.
 pub async fn body_of(mut response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, NotFetched> {
-    let lost = |error: reqwest::Error| NotFetched::Unreachable(in_words(&error));
+    let lost = |error: reqwest::Error| NotFetched::Unreachable(describe(&error));
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(lost)? {
         if body.len() + chunk.len() > bytes_max {
@@ -255,7 +255,7 @@ fn within_origin(attempt: redirect::Attempt<'_>) -> redirect::Action {
 pub const CONNECTING_TOOK_TOO_LONG: &str = "the connection timed out";
 
 /// The cause of an error. The URL is left out, because its query may contain a secret.
-pub fn in_words(error: &reqwest::Error) -> String {
+pub fn describe(error: &reqwest::Error) -> String {
     let cause = error.source().map(innermost);
     match (error.is_connect(), error.is_timeout(), cause) {
         (true, true, _) => CONNECTING_TOOK_TOO_LONG.to_owned(),

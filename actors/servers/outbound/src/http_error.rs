@@ -64,7 +64,7 @@ pub fn status_of(error: &RawValue) -> Option<u16> {
 }
 
 /// The message of a JSON-RPC error for a reason, with its HTTP status if it has one.
-pub fn error_in_words(error: &RawValue) -> String {
+pub fn describe_error(error: &RawValue) -> String {
     let message = edit::string_member(error, "message").unwrap_or(error.get().into());
     match status_of(error) {
         Some(status) => HttpError {
@@ -119,7 +119,7 @@ mod tests {
         let error = edit::known(r#"{"code":1,"message":"down","data":{"n":1.50}}"#).unwrap();
         let marked = with_status(error, 503).unwrap();
         assert!(marked.get().contains(r#""n":1.50"#), "{marked}");
-        assert_eq!(error_in_words(&marked), "HTTP 503 (down)");
+        assert_eq!(describe_error(&marked), "HTTP 503 (down)");
         assert!(with_status(error, 400).is_none());
         assert!(with_status(edit::known(r#"{"code":1,"data":"text"}"#).unwrap(), 503).is_none());
     }

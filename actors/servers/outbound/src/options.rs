@@ -22,7 +22,7 @@ pub struct ConnectOptions {
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
     pub sandbox: Option<Sandbox>,
-    pub kept_files: FilePersistence,
+    pub file_persistence: FilePersistence,
     pub libraries: Libraries,
     pub test_files: TestFiles,
     /// Whether a process that has just answered gets time to save before it is stopped.
@@ -137,7 +137,7 @@ impl ConnectOptions {
             ca_certificate: operation.ca_certificate.clone(),
             pass_headers: operation.pass_headers.clone(),
             sandbox: operation.sandbox.clone(),
-            kept_files: FilePersistence::Nothing,
+            file_persistence: FilePersistence::Nothing,
             libraries: operation.libraries,
             test_files: TestFiles::default(),
             may_save_late: !operation.stateless,

@@ -162,7 +162,7 @@ pub trait SecretSource: Send + Sync + 'static {
 
     /// Stores a login. With `in_place_of`, it replaces only that login, and fails for another one with
     /// [`Code::WriteConflict`].
-    fn keep_login<'a>(
+    fn store_login<'a>(
         &'a self,
         server: &'a ServerName,
         _login: SecretString,
@@ -192,8 +192,8 @@ pub trait SecretSource: Send + Sync + 'static {
         self.resolve(template, deadline)
     }
 
-    /// Stores a secret of an account; `in_place_of` as for [`keep_login`](Self::keep_login).
-    fn keep_for_account<'a>(
+    /// Stores a secret of an account; `in_place_of` as for [`store_login`](Self::store_login).
+    fn store_for_account<'a>(
         &'a self,
         secret: &'a SecretName,
         _value: SecretString,

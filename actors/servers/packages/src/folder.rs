@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use troupe_protocol::time::Timestamp;
 
 use crate::installation::{Interpreter, VersionResolution};
-use crate::package_locks::INSTALLATIONS_KEPT;
+use crate::package_locks::INSTALLATIONS_MAX;
 use troupe_processes::server_files::remove_folder;
 
 /// How an installation was made.
@@ -90,7 +90,7 @@ impl InstallationFolder {
         let (confirmed, others): (Vec<Self>, Vec<Self>) = folders.partition(Self::is_confirmed);
         for old in [confirmed, others]
             .iter()
-            .flat_map(|folders| folders.iter().skip(INSTALLATIONS_KEPT - 1))
+            .flat_map(|folders| folders.iter().skip(INSTALLATIONS_MAX - 1))
         {
             let lock = old.open_lock()?;
             if lock.try_lock().is_ok() {

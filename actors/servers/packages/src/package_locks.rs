@@ -20,18 +20,18 @@ use troupe_protocol::server::{InstalledPackage, ServerName};
 use troupe_registry::package_locks::{StoredLock, tree};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
-use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
+use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
 
 use troupe_outbound::sources::ServerSource;
 
 /// The installed version, the one before it, and one on trial.
-pub const INSTALLATIONS_KEPT: usize = 3;
+pub const INSTALLATIONS_MAX: usize = 3;
 /// Maximum size of a lock before it is compressed.
 pub const LOCK_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// How long a lock is kept that belongs to no registered server.
-const UNCLAIMED_KEPT_MS: i64 = 3_600_000;
-const REMOVE_OUTDATED_EVERY: Duration = Duration::from_secs(600);
+const UNCLAIMED_RETENTION_MS: i64 = 3_600_000;
+const REMOVE_OUTDATED_INTERVAL: Duration = Duration::from_secs(600);
 const WRITES_MAX: usize = 3;
 
 /// The versions of an installation.
@@ -43,7 +43,7 @@ pub struct PackageLock {
 }
 
 fn is_recent(lock: &StoredLock, now_ms: i64) -> bool {
-    now_ms - lock.stored_at_ms < UNCLAIMED_KEPT_MS
+    now_ms - lock.stored_at_ms < UNCLAIMED_RETENTION_MS
 }
 
 fn applies(lock: &StoredLock, registration: Option<i64>) -> bool {
@@ -152,7 +152,7 @@ impl PackageLocks {
 
     fn registration(&self, server: &str) -> Option<i64> {
         let server = ServerName::new(server).ok()?;
-        match self.servers.connect_options(&server).kept_files {
+        match self.servers.connect_options(&server).file_persistence {
             FilePersistence::All { registered_at } => Some(registered_at.unix_ms()),
             FilePersistence::Nothing | FilePersistence::Packages => None,
         }
@@ -175,7 +175,7 @@ impl PackageLocks {
             None => self.tree.remove_into(&mut batch, key),
         }
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 
@@ -194,7 +194,7 @@ impl PackageLocks {
 pub async fn remove_outdated(locks: Option<Arc<PackageLocks>>) {
     let Some(locks) = locks else { return };
     loop {
-        tokio::time::sleep(REMOVE_OUTDATED_EVERY).await;
+        tokio::time::sleep(REMOVE_OUTDATED_INTERVAL).await;
         for (key, version) in locks.outdated() {
             if let Err(error) = locks.replace(&key, Some(version), None).await {
                 tracing::debug!(%error, %key, "cannot remove a package lock");
@@ -218,7 +218,7 @@ fn outdated<V>(
         let is_kept = if lock.belongs_to(registration(server)) {
             let count = counts.entry(server.to_owned()).or_default();
             *count += 1;
-            *count <= INSTALLATIONS_KEPT
+            *count <= INSTALLATIONS_MAX
         } else {
             is_recent(&lock, now_ms)
         };
@@ -258,7 +258,7 @@ mod tests {
 
     #[test]
     fn locks_of_removed_servers_old_command_lines_and_old_trials_are_outdated() {
-        let now_ms = 2 * UNCLAIMED_KEPT_MS;
+        let now_ms = 2 * UNCLAIMED_RETENTION_MS;
         let locks = [
             ("a/oldest", Some(5), 10),
             ("a/second", Some(5), 11),

@@ -18,7 +18,7 @@ use troupe_protocol::server::{ServerEntry, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store};
 
 use crate::copies::state::CopyState;
@@ -214,7 +214,7 @@ impl PlacementContext {
                 placement: Some(placement),
             };
             self.cluster
-                .place(vec![change.clone()], Deadline::within(WRITE_WITHIN))
+                .place(vec![change.clone()], Deadline::within(WRITE_TIMEOUT))
                 .await?;
             if self.took_effect(&change) {
                 return Ok(());
@@ -257,7 +257,7 @@ impl PlacementContext {
         }
         Ok(self
             .store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await?)
     }
 
@@ -268,7 +268,7 @@ impl PlacementContext {
         let writing = async {
             self.events.of_server_into(&mut batch, server, severity, text)?;
             self.store
-                .write_records(batch, Deadline::within(WRITE_WITHIN))
+                .write_records(batch, Deadline::within(WRITE_TIMEOUT))
                 .await
         };
         if let Err(error) = writing.await {

@@ -118,7 +118,7 @@ impl PlacementHandle {
         HomeSnapshots::of(&self.0, server)
     }
 
-    /// Deletes expired belongings and renews the copies of changed homes, ahead of the timers.
+    /// Deletes expired dependent records and renews the copies of changed homes, ahead of the timers.
     ///
     /// # Errors
     /// When this node's disk fails, or no majority takes the change.

@@ -19,17 +19,17 @@ use crate::needs::ServerRequirements;
 use crate::plan::{give_up, nodes_after};
 
 /// How long an administrator waits for a move.
-const MOVE_WITHIN: Duration = Duration::from_secs(290);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(290);
 /// Only ends a hang: a start has its own timeout.
-const START_WITHIN: Duration = Duration::from_secs(3_600);
-const TARGET_ANSWERS_WITHIN: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(3_600);
+const TARGET_RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 const REASON_CHARS_MAX: usize = 300;
 const BY_ADMINISTRATOR: &str = "an administrator chose that node";
 
 impl PlacementContext {
     /// The event of a move.
-    pub fn move_in_words(
+    pub fn describe_move(
         &self,
         needs: &ServerRequirements,
         from: &[NodeId],
@@ -85,9 +85,9 @@ impl PlacementContext {
             }
             None if moving.starts_first => {
                 let after = self.placed(name)?.1.distinct_nodes();
-                self.move_in_words(&needs, &placement.distinct_nodes(), &after, &moving.reason)
+                self.describe_move(&needs, &placement.distinct_nodes(), &after, &moving.reason)
             }
-            None => self.move_in_words(&needs, &[moving.from], &[moving.to], &moving.reason),
+            None => self.describe_move(&needs, &[moving.from], &[moving.to], &moving.reason),
         };
         self.announce(name, severity, text).await;
         Ok(())
@@ -116,7 +116,7 @@ impl PlacementContext {
         if moving.must_start {
             let started = self
                 .upstreams
-                .start_here(name, Deadline::within(START_WITHIN))
+                .start_here(name, Deadline::within(START_TIMEOUT))
                 .await;
             started.map_err(|error| PlacementError::Start(error.to_string()))?;
         }
@@ -125,7 +125,7 @@ impl PlacementContext {
 
     /// See [`PlacementHandle::move_server`](crate::PlacementHandle::move_server).
     pub async fn move_server(&self, name: &ServerName, request: &ServerMove) -> Result<(), PlacementError> {
-        let deadline = Deadline::within(MOVE_WITHIN);
+        let deadline = Deadline::within(MOVE_TIMEOUT);
         self.registry.linearized_view(deadline).await?;
         let (needs, _) = self.placed(name)?;
         let membership = self.cluster.membership();
@@ -137,7 +137,7 @@ impl PlacementContext {
         let from = self.placed(name)?.1.nodes[0];
         self.change_placement(name, begin).await?;
         if !membership.is_alive(from) {
-            let (severity, text) = self.move_in_words(&needs, &[from], &[to], BY_ADMINISTRATOR);
+            let (severity, text) = self.describe_move(&needs, &[from], &[to], BY_ADMINISTRATOR);
             self.announce(name, severity, text).await;
         }
         let ended = self.wait_for(name, |placement| placement.moving.is_none());
@@ -178,7 +178,7 @@ impl PlacementContext {
             )));
         }
         // A node that has just started is up before it has all its links, and before it answers.
-        let patience = Deadline::within(self.cluster.with_stall(TARGET_ANSWERS_WITHIN));
+        let patience = Deadline::within(self.cluster.with_stall(TARGET_RESPONSE_TIMEOUT));
         let report = loop {
             let reports = self.reports_of(member.id, std::slice::from_ref(needs)).await;
             let missing = match reports.map(|mut reports| reports.pop().flatten()) {

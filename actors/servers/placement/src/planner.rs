@@ -14,7 +14,7 @@ use troupe_protocol::cluster::{ClusterFormat, Generation, Membership, Placement,
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
@@ -256,7 +256,7 @@ impl Planner {
         let shared = &self.shared;
         shared
             .cluster
-            .place(changes.clone(), Deadline::within(WRITE_WITHIN))
+            .place(changes.clone(), Deadline::within(WRITE_TIMEOUT))
             .await?;
         let mut announcing = Vec::new();
         for ((needs, before, after), change) in planned.iter().zip(&changes) {
@@ -281,7 +281,7 @@ impl Planner {
         let from = before.distinct_nodes();
         let to = after.distinct_nodes();
         if from != to {
-            return Some(self.shared.move_in_words(needs, &from, &to, &after.reason));
+            return Some(self.shared.describe_move(needs, &from, &to, &after.reason));
         }
         let reason = after.stays.as_ref()?;
         if before.stays.is_some() || !needs.is_enabled {
@@ -298,7 +298,7 @@ impl Planner {
         }
         // This node's registry may lag behind its log.
         let shared = &self.shared;
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         shared.registry.linearized_view(deadline).await?;
         let (placements, keys) = self.leftovers(membership)?;
         for changes in placements.chunks(CHANGES_AT_ONCE_MAX) {
@@ -317,14 +317,14 @@ impl Planner {
         // The records first: their servers are in any later registry, unless they are gone.
         let records: Vec<_> = self.shared.files.scan_prefix("").flatten().collect();
         // Before and after the registry, because a removal or a restore may happen in between.
-        let mut removed = self.shared.registry.set_aside().all()?;
+        let mut removed = self.shared.registry.soft_deleted().all()?;
         let registry = self.shared.registry.view();
-        removed.extend(self.shared.registry.set_aside().all()?);
-        let mut kept_files: BTreeSet<String> = removed.iter().filter_map(key_of_removed).collect();
+        removed.extend(self.shared.registry.soft_deleted().all()?);
+        let mut file_persistence: BTreeSet<String> = removed.iter().filter_map(key_of_removed).collect();
         let mut inherited: BTreeSet<&String> = BTreeSet::new();
         for entry in registry.entries() {
             if !entry.operation.stateless {
-                kept_files.insert(key_of(entry.operation.folder_of(&entry.name), entry.created_at));
+                file_persistence.insert(key_of(entry.operation.folder_of(&entry.name), entry.created_at));
             }
             if !membership.placements.contains_key(entry.name.as_str()) {
                 let needs = self.shared.needs_of(entry);
@@ -352,7 +352,7 @@ impl Planner {
         let mut keys = Vec::new();
         for (key, record) in records {
             // A restore writes the record before the server.
-            if !kept_files.contains(&key) && !record.is_restored {
+            if !file_persistence.contains(&key) && !record.is_restored {
                 keys.push(key);
             }
         }

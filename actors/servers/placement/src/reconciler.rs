@@ -16,10 +16,10 @@ use crate::context::{InstalledAhead, PlacementContext};
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-const TIDY_EVERY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(5);
 const INSTALL_AGAIN_AFTER: Duration = Duration::from_secs(60);
-const START_WITHIN: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// One of each kind runs at a time for a server.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -37,7 +37,7 @@ enum ReconcileTask {
 /// Never returns.
 pub(crate) async fn run(shared: Arc<PlacementContext>) {
     let mut epochs = shared.cluster.epochs();
-    let mut ticks = Ticker::immediate(LOOK_EVERY);
+    let mut ticks = Ticker::immediate(POLL_INTERVAL);
     let mut running = FuturesUnordered::new();
     let mut begun = HashSet::new();
     let mut tidy_at = Instant::now();
@@ -55,7 +55,7 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
         }
         let tidies = Instant::now() >= tidy_at;
         if tidies {
-            tidy_at = Instant::now() + TIDY_EVERY;
+            tidy_at = Instant::now() + CLEANUP_INTERVAL;
             shared.forget_removed_servers();
         }
         let membership = shared.cluster.membership();
@@ -64,9 +64,9 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
             let Some(entry) = registry.entry(server) else {
                 continue;
             };
-            for chore in shared.chores(entry, placement, tidies) {
-                if begun.insert((entry.name.clone(), chore.clone())) {
-                    running.push(shared.carry_out(entry.name.clone(), chore));
+            for task in shared.tasks(entry, placement, tidies) {
+                if begun.insert((entry.name.clone(), task.clone())) {
+                    running.push(shared.carry_out(entry.name.clone(), task));
                 }
             }
         }
@@ -74,34 +74,34 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
 }
 
 impl PlacementContext {
-    fn chores(&self, entry: &ServerEntry, placement: &Placement, tidies: bool) -> Vec<ReconcileTask> {
+    fn tasks(&self, entry: &ServerEntry, placement: &Placement, tidies: bool) -> Vec<ReconcileTask> {
         let operation = &entry.operation;
-        let mut chores = Vec::new();
+        let mut tasks = Vec::new();
         if placement
             .moving
             .as_ref()
             .is_some_and(|moving| moving.to == self.own)
         {
-            chores.push(ReconcileTask::MoveHere);
+            tasks.push(ReconcileTask::MoveHere);
         } else if placement.nodes.contains(&self.own) && self.is_here(&entry.name) {
-            chores.push(ReconcileTask::HoldFiles);
+            tasks.push(ReconcileTask::HoldFiles);
             if operation.sandbox.is_some() {
-                chores.extend(
+                tasks.extend(
                     self.homes_to_copy(&entry.name)
                         .into_iter()
                         .map(ReconcileTask::CopyHome),
                 );
             }
             if operation.stateless && operation.enabled && !self.upstreams.is_started_here(&entry.name) {
-                chores.push(ReconcileTask::StartReplica);
+                tasks.push(ReconcileTask::StartReplica);
             }
         } else if placement.second == Some(self.own) && operation.enabled && self.has_turn_to_install(entry) {
-            chores.push(ReconcileTask::Install);
+            tasks.push(ReconcileTask::Install);
         }
         if tidies && operation.sandbox.is_some() {
-            chores.push(ReconcileTask::Tidy);
+            tasks.push(ReconcileTask::Tidy);
         }
-        chores
+        tasks
     }
 
     /// The versions with which a server runs must be known before another node resolves any.
@@ -116,14 +116,14 @@ impl PlacementContext {
         copy.is_some_and(|copy| copy.nodes.contains(&self.own))
     }
 
-    async fn carry_out(&self, name: ServerName, chore: ReconcileTask) -> (ServerName, ReconcileTask) {
-        let done = match &chore {
+    async fn carry_out(&self, name: ServerName, task: ReconcileTask) -> (ServerName, ReconcileTask) {
+        let done = match &task {
             ReconcileTask::HoldFiles => self.hold_files(&name).await,
             ReconcileTask::CopyHome(home) => self.copy_home(&name, home).await,
             ReconcileTask::StartReplica => {
                 let started = self
                     .upstreams
-                    .start_here(&name, Deadline::within(START_WITHIN))
+                    .start_here(&name, Deadline::within(START_TIMEOUT))
                     .await;
                 started.map_err(|error| PlacementError::Start(error.to_string()))
             }
@@ -133,9 +133,9 @@ impl PlacementContext {
         };
         // The next look tries again; what lasts becomes a warning.
         if let Err(error) = done {
-            tracing::debug!(server = %name, ?chore, %error, "cannot look after a server yet");
+            tracing::debug!(server = %name, ?task, %error, "cannot look after a server yet");
         }
-        (name, chore)
+        (name, task)
     }
 
     async fn hold_files(&self, name: &ServerName) -> Result<(), PlacementError> {

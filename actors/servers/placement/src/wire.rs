@@ -24,12 +24,12 @@ use crate::record::HomeCopy;
 
 /// The response depends on the variant of the request, so each variant has a function here that names its type.
 pub(crate) const METHOD: &str = "server_placement";
-const REPORT_WITHIN: Duration = Duration::from_secs(2);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// So that the reports fit into one message.
 const REPORTS_AT_ONCE_MAX: usize = 200;
 /// For work on a whole home folder, which may wait for running calls.
-const WORK_WITHIN: Duration = Duration::from_secs(3_600);
-const PIECE_WITHIN: Duration = Duration::from_secs(30);
+const WORK_TIMEOUT: Duration = Duration::from_secs(3_600);
+const PIECE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -92,7 +92,7 @@ impl PlacementContext {
         question: PlacementRequest,
     ) -> Result<A, PlacementError> {
         let question = AsJson(question);
-        let deadline = Deadline::within(WORK_WITHIN);
+        let deadline = Deadline::within(WORK_TIMEOUT);
         let AsJson(answer) = self
             .cluster
             .ask_node(node, Rpc::new(METHOD), &question, deadline)
@@ -111,9 +111,12 @@ impl PlacementContext {
                 .iter()
                 .map(|needs| (needs.name.clone(), needs.registered_at));
             let question = AsJson(PlacementRequest::Reports(servers.collect()));
-            let asking =
-                self.cluster
-                    .ask_node(node, Rpc::new(METHOD), &question, Deadline::within(REPORT_WITHIN));
+            let asking = self.cluster.ask_node(
+                node,
+                Rpc::new(METHOD),
+                &question,
+                Deadline::within(REPORT_TIMEOUT),
+            );
             let answer: AsJson<Vec<Option<NodeReport>>> = asking.await?;
             reports.extend(answer.0);
         }
@@ -128,7 +131,7 @@ impl PlacementContext {
         offset: u64,
     ) -> Result<Bytes, PlacementError> {
         let question = json(&PlacementRequest::Piece(server.clone(), id.clone(), offset))?;
-        let deadline = Deadline::within(PIECE_WITHIN);
+        let deadline = Deadline::within(PIECE_TIMEOUT);
         Ok(self
             .cluster
             .ask_node_bytes(node, METHOD, question, deadline)

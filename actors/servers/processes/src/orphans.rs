@@ -29,8 +29,8 @@ const FOLDER: &str = "processes";
 /// takes over after a second at the earliest.
 const GRACE: Duration = Duration::from_millis(250);
 /// How long the system may take to remove killed processes.
-const KILLED_WITHIN: Duration = Duration::from_secs(1);
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const KILL_TIMEOUT: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Waits for the end of its input, then becomes `$0 end-orphans $1`. A shell holds a tenth of the memory of this
 /// program.
 const WAIT_FOR_NODE: &str = r#"read -r end; exec "$0" end-orphans "$1""#;
@@ -166,7 +166,7 @@ fn end(run: &Path, moment: SweepTrigger) -> Vec<String> {
     let steps = [
         (None, GRACE),
         (Some(GroupSignal::Terminate), GRACE),
-        (Some(GroupSignal::Kill), KILLED_WITHIN),
+        (Some(GroupSignal::Kill), KILL_TIMEOUT),
     ];
     for (signal, timeout) in steps {
         if let Some(signal) = signal {
@@ -174,7 +174,7 @@ fn end(run: &Path, moment: SweepTrigger) -> Vec<String> {
         }
         let until = Instant::now() + timeout;
         while !left.is_empty() && Instant::now() < until {
-            std::thread::sleep(LOOK_EVERY);
+            std::thread::sleep(POLL_INTERVAL);
             left.retain(|(leader, _)| is_running(*leader));
         }
     }

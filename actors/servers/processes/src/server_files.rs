@@ -24,7 +24,7 @@ const FOLDER: &str = "servers";
 const TEMPORARY: &str = ".temporary";
 const REMOVED: &str = ".removed";
 /// How long the home folder of a removed server is kept: the server may have stored its only data there.
-const HOME_KEPT_S: u64 = 7 * 24 * 3_600;
+const HOME_RETENTION_S: u64 = 7 * 24 * 3_600;
 
 /// The files of all servers on this node, and their sandboxes.
 pub struct ServerFiles {
@@ -62,7 +62,7 @@ impl ServerFiles {
             .flatten()
             .map(|home| home.path());
         let removed_at = |home: &PathBuf| home.extension()?.to_str()?.parse::<u64>().ok();
-        homes.filter(move |home| removed_at(home).is_some_and(|at| at + HOME_KEPT_S < now_s()))
+        homes.filter(move |home| removed_at(home).is_some_and(|at| at + HOME_RETENTION_S < now_s()))
     }
 
     pub fn remove_outdated_homes(&self) {

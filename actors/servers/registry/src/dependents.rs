@@ -43,7 +43,7 @@ fn origin_of(record: &ServerRecord) -> String {
     account_origin(record.operation.transport.as_ref())
 }
 
-/// The belongings as they are after the changes in `batch`.
+/// The dependent records as they are after the changes in `batch`.
 pub(crate) struct DependentRecords {
     pub aside: SoftDeletedTree,
     /// The secrets of accounts by server, read at the first use.
@@ -71,7 +71,7 @@ impl DependentRecords {
         if self.accounts.is_none() {
             self.all_accounts_seen = self.aside.unless_connected()?;
             let mut accounts: BTreeMap<String, Vec<RawRecord>> = BTreeMap::new();
-            for record in self.aside.store.loose_records(VAULT_TREE, ACCOUNT_KEYS)? {
+            for record in self.aside.store.raw_records(VAULT_TREE, ACCOUNT_KEYS)? {
                 let server = account_in(&record).map(|(_, server)| server.to_owned());
                 accounts
                     .entry(server.unwrap_or_default())
@@ -100,7 +100,7 @@ impl DependentRecords {
         let declared = self.aside.store.life_cycles();
         for tree in declared.trees_with(|tree| tree.server_removal.is_some_and(|kind| kinds.contains(&kind)))
         {
-            records.extend(self.aside.store.loose_records(tree, &format!("{server}/"))?);
+            records.extend(self.aside.store.raw_records(tree, &format!("{server}/"))?);
         }
         for record in &records {
             record.remove_into(&mut self.batch);
@@ -115,7 +115,7 @@ impl DependentRecords {
 
     pub fn secret(&self, name: &SecretName) -> Result<Option<RawRecord>, StoreError> {
         let key = format!("{SECRET_PREFIX}{name}");
-        let records = self.aside.store.loose_records(VAULT_TREE, &key)?;
+        let records = self.aside.store.raw_records(VAULT_TREE, &key)?;
         Ok(records.into_iter().find(|record| record.key == key))
     }
 
@@ -130,7 +130,7 @@ impl DependentRecords {
         Ok(())
     }
 
-    /// What a change that was decided on `state` does to the belongings of each server.
+    /// What a change that was decided on `state` does to the dependent records of each server.
     pub fn follow(
         &mut self,
         state: &RegistryState,
@@ -177,7 +177,7 @@ impl DependentRecords {
             }
             items.push(secret);
         }
-        self.set_aside(summary, items)
+        self.soft_delete(summary, items)
     }
 
     fn change_origin(&mut self, before: &ServerRecord, after: &ServerRecord) -> Result<(), StoreError> {
@@ -187,7 +187,7 @@ impl DependentRecords {
             folder: None,
             ..summary_of(DeletionReason::OriginChanged, before)
         };
-        self.set_aside(summary, accounts)?;
+        self.soft_delete(summary, accounts)?;
         let origin = origin_of(after);
         for earlier in self
             .aside
@@ -225,10 +225,10 @@ impl DependentRecords {
         for item in &items {
             item.remove_into(&mut self.batch);
         }
-        self.set_aside(summary, items)
+        self.soft_delete(summary, items)
     }
 
-    pub fn set_aside(&mut self, mut summary: SoftDeleted, items: Vec<RawRecord>) -> Result<(), StoreError> {
+    pub fn soft_delete(&mut self, mut summary: SoftDeleted, items: Vec<RawRecord>) -> Result<(), StoreError> {
         if items.is_empty() && summary.folder.is_none() && summary.user.is_none() {
             return Ok(());
         }

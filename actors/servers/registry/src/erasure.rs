@@ -31,7 +31,7 @@ impl SoftDeletedTree {
             accounts.extend(account.map(|(owner, server)| format!("{owner}/{server}")));
             account.is_some()
         };
-        for secret in self.store.loose_records(VAULT_TREE, ACCOUNT_KEYS)? {
+        for secret in self.store.raw_records(VAULT_TREE, ACCOUNT_KEYS)? {
             if is_theirs(&secret) {
                 secret.remove_into(batch);
             }

@@ -30,9 +30,9 @@ pub(super) const MAILBOX_MESSAGES_MAX: u32 = 256;
 /// How many events a slow subscriber may be behind before it has to read the view again.
 const EVENTS_MAX: usize = 1_024;
 /// How long one change may take, waiting included.
-const CHANGE_WITHIN: Duration = Duration::from_secs(10);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an import may take, waiting included.
-const IMPORT_WITHIN: Duration = Duration::from_secs(60);
+const IMPORT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Something has changed. What it is now is read from the view; who missed events reads the view as a whole.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -174,7 +174,7 @@ impl RegistryHandle {
     }
 
     /// What removals and changes of origin have taken.
-    pub fn set_aside(&self) -> &SoftDeletedTree {
+    pub fn soft_deleted(&self) -> &SoftDeletedTree {
         &self.aside
     }
 
@@ -222,7 +222,7 @@ impl RegistryHandle {
     /// # Errors
     /// When they cannot be read.
     pub async fn refresh(&self) -> Result<(), RegistryError> {
-        self.ask(|reply| RegistryMessage::Refresh { reply }, CHANGE_WITHIN)
+        self.ask(|reply| RegistryMessage::Refresh { reply }, CHANGE_TIMEOUT)
             .await
     }
 
@@ -246,7 +246,7 @@ impl RegistryHandle {
         let owner = by.name.clone();
         self.change(
             |reply| RegistryMessage::Register { new, owner, reply },
-            CHANGE_WITHIN,
+            CHANGE_TIMEOUT,
         )
         .await
     }
@@ -259,7 +259,7 @@ impl RegistryHandle {
         let installation = Box::new(installation);
         self.change(
             |reply| RegistryMessage::Install { installation, reply },
-            CHANGE_WITHIN,
+            CHANGE_TIMEOUT,
         )
         .await
     }
@@ -279,7 +279,7 @@ impl RegistryHandle {
         let patch = Box::new(patch);
         self.change(
             |reply| RegistryMessage::Update { name, patch, reply },
-            CHANGE_WITHIN,
+            CHANGE_TIMEOUT,
         )
         .await
     }
@@ -290,7 +290,7 @@ impl RegistryHandle {
     /// When there is no such server, it is disabled, or the request cannot be stored.
     pub async fn restart(&self, name: &ServerName) -> Result<Arc<ServerEntry>, RegistryError> {
         let name = name.clone();
-        self.change(|reply| RegistryMessage::Restart { name, reply }, CHANGE_WITHIN)
+        self.change(|reply| RegistryMessage::Restart { name, reply }, CHANGE_TIMEOUT)
             .await
     }
 
@@ -312,7 +312,7 @@ impl RegistryHandle {
                 manifest,
                 reply,
             },
-            CHANGE_WITHIN,
+            CHANGE_TIMEOUT,
         )
         .await
     }
@@ -323,7 +323,7 @@ impl RegistryHandle {
     /// When there is no such server, or the removal cannot be stored.
     pub async fn remove(&self, name: &ServerName) -> Result<(), RegistryError> {
         let name = name.clone();
-        self.change(|reply| RegistryMessage::Remove { name, reply }, CHANGE_WITHIN)
+        self.change(|reply| RegistryMessage::Remove { name, reply }, CHANGE_TIMEOUT)
             .await
     }
 
@@ -345,7 +345,7 @@ impl RegistryHandle {
                 owner,
                 reply,
             },
-            IMPORT_WITHIN,
+            IMPORT_TIMEOUT,
         )
         .await
     }

@@ -35,9 +35,9 @@ use library_dates::LibraryDates;
 
 /// The servers as they are after the changes in `batch`.
 pub struct RegistryDraft {
-    kept: RegistryStorage,
+    storage: RegistryStorage,
     state: RegistryState,
-    belongings: DependentRecords,
+    dependents: DependentRecords,
     dates: LibraryDates,
     documents: DescriptionStore,
     sealer: Arc<dyn SecretSealer>,
@@ -62,13 +62,16 @@ impl RegistryDraft {
         format: ClusterFormat,
         node: NodeId,
     ) -> Result<Self, RegistryError> {
-        let mut kept = RegistryStorage::new(store);
-        let mut state = kept.read().await.map_err(|error| RegistryError::store(&error))?;
+        let mut storage = RegistryStorage::new(store);
+        let mut state = storage
+            .read()
+            .await
+            .map_err(|error| RegistryError::store(&error))?;
         state.capacity = capacity;
         Ok(Self {
-            belongings: DependentRecords::new(&kept.aside),
+            dependents: DependentRecords::new(&storage.aside),
             dates: LibraryDates::read(store, &state, format),
-            kept,
+            storage,
             state,
             documents: DescriptionStore::new(store),
             sealer,
@@ -316,7 +319,7 @@ impl RegistryDraft {
                 secret.account_value().is_none()
                     && secret.source_reference().is_none()
                     && !self.sealer.contains(secret)
-                    && !self.belongings.added_secrets.contains(secret.as_str())
+                    && !self.dependents.added_secrets.contains(secret.as_str())
             });
             new.operation.enabled = missing.is_empty();
         }
@@ -377,10 +380,10 @@ impl RegistryDraft {
             .servers()
             .get(name)
             .and_then(|record| record.operation.transport.clone());
-        for batch in self.belongings.follow(&self.state, &change)?.into_values() {
+        for batch in self.dependents.follow(&self.state, &change)?.into_values() {
             self.batch.append(batch);
         }
-        let parts = self.kept.parts(&self.state, &change, BTreeMap::new());
+        let parts = self.storage.parts(&self.state, &change, BTreeMap::new());
         for part in parts.map_err(|error| RegistryError::store(&error))? {
             // The guards of parts assume that they are written one by one.
             self.batch.changes.extend(part.batch.changes);

@@ -39,7 +39,7 @@ use crate::{Installation, install, package_locks};
 /// Attempts at a change that conflicts with changes of other nodes.
 const DECISIONS_MAX: u32 = 8;
 /// How long at most before it is.
-const DECIDE_AGAIN_WITHIN: Duration = Duration::from_millis(30);
+const CONFLICT_PAUSE_MAX: Duration = Duration::from_millis(30);
 
 /// The registry at `node/registry`: how to start it, and its handle.
 ///
@@ -58,7 +58,7 @@ pub fn child(
     let store = store.clone();
     let spec = ChildSpec::actor(mailbox, move || RegistryActor {
         state: RegistryState::default(),
-        kept: RegistryStorage::new(&store),
+        storage: RegistryStorage::new(&store),
         documents: DescriptionStore::new(&store),
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
@@ -72,7 +72,7 @@ pub fn child(
 /// The one writer of the registry at its node.
 pub struct RegistryActor {
     state: RegistryState,
-    kept: RegistryStorage,
+    storage: RegistryStorage,
     documents: DescriptionStore,
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
@@ -86,11 +86,11 @@ impl Actor for RegistryActor {
     const KIND: &'static str = "registry";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let nudges = nudge(self.kept.nudges(), ctx.mailbox().clone(), || {
+        let nudges = nudge(self.storage.nudges(), ctx.mailbox().clone(), || {
             RegistryMessage::CatchUp
         });
         ctx.spawn("follow the replicated servers", nudges);
-        self.state = self.kept.read().await?;
+        self.state = self.storage.read().await?;
         self.state.capacity = self.capacity;
         // Readers of the view before it was filled read again.
         let count = u32::try_from(self.state.servers().len()).unwrap_or(u32::MAX);
@@ -260,12 +260,12 @@ impl RegistryActor {
             return;
         }
         // An unreadable entry may refer to any of them.
-        if !self.kept.is_readable(name) {
+        if !self.storage.is_readable(name) {
             return;
         }
         let record = self.state.servers().get(name);
-        let kept = record.and_then(|record| digest_of(record));
-        if let Err(error) = self.documents.forget_others(name, kept.as_deref()).await {
+        let storage = record.and_then(|record| digest_of(record));
+        if let Err(error) = self.documents.forget_others(name, storage.as_deref()).await {
             // They are looked for again with the next change of the server.
             tracing::warn!(server = %name, %error, "cannot delete an unneeded OpenAPI document or gRPC descriptor set");
         }
@@ -284,7 +284,7 @@ impl RegistryActor {
             self.refresh().await?;
             let PlannedChange { mut change, secrets } = match decide(&self.state) {
                 Err(refusal) if refusal.is_of_the_state() && !is_up_to_date => {
-                    let linearized = self.kept.linearize().await;
+                    let linearized = self.storage.linearize().await;
                     linearized.map_err(|error| RegistryError::store(&error))?;
                     is_up_to_date = true;
                     continue;
@@ -294,8 +294,8 @@ impl RegistryActor {
             self.record_data_paths(&mut change, &secrets);
             let guards = match &document {
                 Some((name, text)) => {
-                    let kept = self.documents.put(name, text).await;
-                    let guards = kept.map_err(|error| RegistryError::store(&error))?;
+                    let storage = self.documents.put(name, text).await;
+                    let guards = storage.map_err(|error| RegistryError::store(&error))?;
                     Some((name.clone(), guards))
                 }
                 None => None,
@@ -378,7 +378,7 @@ impl RegistryActor {
         secrets: Secrets,
         guards: Option<(ServerName, RecordBatch)>,
     ) -> Result<Vec<ChangePart>, RegistryError> {
-        let mut of_servers = DependentRecords::new(&self.kept.aside).follow(&self.state, change)?;
+        let mut of_servers = DependentRecords::new(&self.storage.aside).follow(&self.state, change)?;
         if let Some((server, guards)) = guards {
             of_servers.entry(server).or_default().append(guards);
         }
@@ -398,21 +398,21 @@ impl RegistryActor {
                     .append(self.sealer.forget(name));
             }
         }
-        self.kept
+        self.storage
             .parts(&self.state, change, of_servers)
             .map_err(|error| RegistryError::store(&error))
     }
 
     async fn write(&self, parts: Vec<ChangePart>) -> Result<(), WriteError> {
         for part in parts {
-            self.kept.write(part).await?;
+            self.storage.write(part).await?;
         }
         Ok(())
     }
 
     /// Takes what has changed, here or at other nodes, and publishes it. Gives what there is to tell.
     async fn catch_up(&mut self) -> Result<Vec<RegistryEvent>, StoreError> {
-        let Some(StoredChanges { change, events }) = self.kept.catch_up(&self.state).await? else {
+        let Some(StoredChanges { change, events }) = self.storage.catch_up(&self.state).await? else {
             return Ok(Vec::new());
         };
         if !change.is_empty() {
@@ -430,7 +430,7 @@ impl RegistryActor {
             .map_err(|error| RegistryError::store(&error))?;
         self.tell(events);
         let folders = self
-            .kept
+            .storage
             .aside
             .folders()
             .map_err(|error| RegistryError::store(&error))?;
@@ -487,7 +487,7 @@ fn contended() -> RegistryError {
 
 /// A moment, so that two nodes do not run into each other again.
 async fn pause() {
-    let most_ms = DECIDE_AGAIN_WITHIN.as_millis() as u64;
+    let most_ms = CONFLICT_PAUSE_MAX.as_millis() as u64;
     tokio::time::sleep(Duration::from_millis(fastrand::u64(..=most_ms))).await;
 }
 

@@ -1,6 +1,6 @@
 //! What removals and changes of origin have taken. It is kept for seven days, sealed as before, where nothing uses or lists it.
 //!
-//! State: replicated (tree `set_aside`).
+//! State: replicated (tree `soft_deleted`).
 
 use std::collections::BTreeMap;
 
@@ -19,11 +19,11 @@ pub(crate) const TREE: &str = "set_aside";
 /// Each new account changes this record, so that a change that has not seen the account fails.
 const CONNECTED_KEY: &str = "connected";
 const HOUR_MS: i64 = 3_600_000;
-const KEPT_MS: i64 = 7 * 24 * HOUR_MS;
+const RETENTION_MS: i64 = 7 * 24 * HOUR_MS;
 /// Longer, because the clock of the node that restores may be behind.
-const FOLDER_KEPT_MS: i64 = KEPT_MS + HOUR_MS;
+const FOLDER_RETENTION_MS: i64 = RETENTION_MS + HOUR_MS;
 /// Longer still, so that each node sees that the folder is due.
-const SUMMARY_KEPT_MS: i64 = KEPT_MS + 24 * HOUR_MS;
+const SUMMARY_RETENTION_MS: i64 = RETENTION_MS + 24 * HOUR_MS;
 
 /// The folders that the records describe are in no backup.
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
@@ -81,12 +81,12 @@ impl SoftDeleted {
     }
 
     pub(crate) fn can_return(&self) -> bool {
-        self.age_ms() < KEPT_MS
+        self.age_ms() < RETENTION_MS
     }
 
     /// Whether the nodes still keep its folder.
     pub fn keeps_folder(&self) -> bool {
-        self.age_ms() < FOLDER_KEPT_MS
+        self.age_ms() < FOLDER_RETENTION_MS
     }
 }
 
@@ -208,11 +208,11 @@ impl SoftDeletedTree {
     pub async fn delete_expired(&self) -> Result<(), WriteError> {
         for summary in self.all()? {
             let mut batch = RecordBatch::default();
-            if summary.age_ms() >= KEPT_MS
-                && (summary.folder.is_none() || summary.age_ms() >= SUMMARY_KEPT_MS)
+            if summary.age_ms() >= RETENTION_MS
+                && (summary.folder.is_none() || summary.age_ms() >= SUMMARY_RETENTION_MS)
             {
                 self.take(&mut batch, &summary)?;
-            } else if summary.age_ms() >= KEPT_MS {
+            } else if summary.age_ms() >= RETENTION_MS {
                 self.take_items(&mut batch, &summary)?;
             }
             if !batch.is_empty() {

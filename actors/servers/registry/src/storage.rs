@@ -14,7 +14,7 @@ use crate::soft_deleted::SoftDeletedTree;
 use crate::state::{RegistryChange, RegistryState};
 pub(super) use change::ChangePart;
 use troupe_runtime::Deadline;
-use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
+use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, WriteError};
 
 /// The registry's replicated trees.
@@ -164,7 +164,7 @@ impl RegistryStorage {
 
     /// Waits until the records show everything that was acknowledged before.
     pub async fn linearize(&self) -> Result<(), WriteError> {
-        self.store.linearize(Deadline::within(WRITE_WITHIN)).await
+        self.store.linearize(Deadline::within(WRITE_TIMEOUT)).await
     }
 }
 

@@ -2,7 +2,7 @@
 
 use troupe_runtime::Deadline;
 use troupe_store::RecordBatch;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use super::{ChangeContext, ObjectError, ObjectKind, check_room, put};
 use crate::Setups;
@@ -37,7 +37,7 @@ impl Setups {
     ) -> Result<PreparedObject<K>, ObjectError> {
         let parts = &*self.parts;
         // On a node that lags behind, a new user or group could seem to be missing.
-        parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        parts.store.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         K::check_callers(parts, wanted)?;
         let is_only_virtual = |server: &str| {
             parts.virtual_servers.get(server).is_some() && parts.registry.view().get(server).is_none()
@@ -71,7 +71,10 @@ impl Setups {
     /// When there is no such object, or the write fails.
     pub async fn remove<K: ObjectKind>(&self, name: &str) -> Result<(), ObjectError> {
         // Another node may have written it a moment ago.
-        self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        self.parts
+            .store
+            .linearize(Deadline::within(WRITE_TIMEOUT))
+            .await?;
         if !K::tree(&self.parts).contains(name)? {
             return Err(not_found::<K>(name));
         }

@@ -24,7 +24,7 @@ use crate::ObjectId;
 use crate::expectations::SetupTransition;
 use crate::files::FileFault;
 
-/// `doubts` are names of tools that match nothing; `lost` has the belongings that objects lose, in words.
+/// `doubts` are names of tools that match nothing; `lost` has the dependent records that objects lose, in words.
 pub(super) fn risks_of(
     transition: &SetupTransition<'_>,
     impact: &AccessImpact,
@@ -52,14 +52,14 @@ pub(super) fn risks_of(
             risks.push(risk(Unprotects, table, name, &doubt.text));
         }
     }
-    for ((table, name), belongings) in lost {
+    for ((table, name), dependents) in lost {
         let stays = table == "servers" && after.servers.contains_key(name);
         let verb = if stays { "loses" } else { "is removed with" };
         risks.push(risk(
             Destroys,
             table,
             name,
-            &format!("{verb} {}", belongings.join(", ")),
+            &format!("{verb} {}", dependents.join(", ")),
         ));
     }
     risks.sort();

@@ -5,7 +5,7 @@
 //!
 //! - an owner needs it;
 //! - it is pinned ([`BlobPins`]), by work on this node that uses it or is about to record it;
-//! - it is expected: it was stored for a replicated record that has not arrived yet, at most [`EXPECTED_WITHIN`] ago.
+//! - it is expected: it was stored for a replicated record that has not arrived yet, at most [`EXPECTED_TIMEOUT`] ago.
 //!
 //! # Layout
 //! - here: [`BlobService`], which reads and writes single blobs; `error`
@@ -45,7 +45,7 @@ use troupe_store::{BlobId, Blobs, Store, StoreError};
 pub use batch::BlobBatch;
 pub use error::BlobError;
 pub use peers::{BlobOffer, ServedBlob};
-pub use pins::{BlobPins, EXPECTED_WITHIN};
+pub use pins::{BlobPins, EXPECTED_TIMEOUT};
 pub use recorded::RecordedBlobs;
 pub use transfer::{BlobStream, BlobTransport};
 
@@ -138,7 +138,7 @@ impl BlobService {
     }
 
     /// Stores content durably, for a replicated record that is written next. Without that record, the blob is removed after
-    /// [`EXPECTED_WITHIN`]. `id` must be the content's.
+    /// [`EXPECTED_TIMEOUT`]. `id` must be the content's.
     ///
     /// # Errors
     /// When it is too large, or the disk fails.

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use troupe_store::BlobId;
 
 /// How long a blob is kept whose record has not arrived.
-pub const EXPECTED_WITHIN: Duration = Duration::from_secs(120);
+pub const EXPECTED_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
 pub(crate) struct BlobUsage {
@@ -52,7 +52,8 @@ impl UsageState {
 
     /// The caller holds a pin of the blob, whose release schedules the sweep.
     pub fn expect(&mut self, id: &BlobId) {
-        self.expected.insert(id.clone(), Instant::now() + EXPECTED_WITHIN);
+        self.expected
+            .insert(id.clone(), Instant::now() + EXPECTED_TIMEOUT);
     }
 
     /// Begins a sweep whose owners know all records that were written before `known_at`.

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System, boxed_future,
 };
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{BlobId, StoreError};
 
 use crate::{BlobError, BlobOwner, BlobService};
@@ -55,7 +55,7 @@ impl BlobService {
             return Err(BlobError::OwnersAbsent);
         }
         let known_at = Instant::now();
-        let caught_up = self.0.store.linearize(Deadline::within(WRITE_WITHIN)).await;
+        let caught_up = self.0.store.linearize(Deadline::within(WRITE_TIMEOUT)).await;
         caught_up.map_err(BlobError::Behind)?;
         let sweep = move |service: &Self| {
             let _sweeping = service.0.sweeping.lock();

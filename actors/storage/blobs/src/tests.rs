@@ -162,7 +162,7 @@ async fn a_new_blob_waits_for_its_record() {
     assert_eq!(node.files(), HashSet::from([ids[1].clone()]));
 
     tokio::time::pause();
-    tokio::time::advance(EXPECTED_WITHIN).await;
+    tokio::time::advance(EXPECTED_TIMEOUT).await;
     node.blobs.sweep().await.unwrap();
     assert!(node.files().is_empty());
 }

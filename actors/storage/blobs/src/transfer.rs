@@ -18,7 +18,7 @@ use crate::unfinished::UnfinishedFile;
 use crate::{BlobError, BlobPins, BlobService, id_of};
 
 /// Timeout for one blob from one node.
-const REQUEST_WITHIN: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const REQUESTS_AT_ONCE_MAX: usize = 8;
 /// Fetched blobs that become durable together.
 const COMMITTED_TOGETHER_MAX: usize = 128;
@@ -276,7 +276,7 @@ impl BlobService {
     ) -> Result<D::Received, BlobError> {
         let nodes = sources.nodes.lock().clone();
         for node in nodes {
-            let mut deadline = Deadline::within(self.0.cluster.with_stall(REQUEST_WITHIN));
+            let mut deadline = Deadline::within(self.0.cluster.with_stall(REQUEST_TIMEOUT));
             if let Some(of_all) = sources.deadline {
                 deadline = deadline.earlier(of_all);
             }

@@ -7,7 +7,7 @@ use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
 use crate::Store;
 
 /// How long an actor may take to apply the records that its node has received.
-const APPLIED_WITHIN: Duration = Duration::from_secs(10);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Waits until the actor applies all records that this node has received. `refresh` is the message that asks for it.
 ///
@@ -17,7 +17,7 @@ pub async fn apply_here<M: Message>(
     mailbox: &Mailbox<M>,
     refresh: fn(Reply<()>) -> M,
 ) -> Result<(), AskError> {
-    mailbox.ask(refresh, Deadline::within(APPLIED_WITHIN)).await
+    mailbox.ask(refresh, Deadline::within(APPLY_TIMEOUT)).await
 }
 
 /// As [`apply_here`], and waits for the other nodes.

@@ -10,7 +10,7 @@ use super::StoreError;
 /// How often a lock in the name of this process is tried. A node that restarts itself keeps its process ID and may not have
 /// unlocked; then a child process holds the lock between fork and exec.
 const LOOKS_MAX: u32 = 100;
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Holds the folder until dropped.
 pub(super) struct FolderLock {
@@ -67,7 +67,7 @@ impl Drop for FolderLock {
     reason = "a store is opened where blocking is allowed"
 )]
 fn pause() {
-    std::thread::sleep(LOOK_EVERY);
+    std::thread::sleep(POLL_INTERVAL);
 }
 
 fn holder(file: &mut File) -> Option<u32> {

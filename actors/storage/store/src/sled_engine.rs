@@ -58,9 +58,9 @@ const CACHE_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// How long the database may still be held: by a former store of this process whose threads are ending, or by a child
 /// process that has not come to its own program yet. Other nodes are kept out before, by the lock of the folder.
 /// So the holder always ends, and this bound only keeps a start from hanging.
-const HELD_WITHIN: Duration = Duration::from_secs(30);
+const HELD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often it is looked whether it still is.
-const HELD_LOOK: Duration = Duration::from_millis(10);
+const HELD_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// sled's own, always there.
 const DEFAULT_TREE: &[u8] = b"__sled__default";
 
@@ -117,7 +117,9 @@ impl SledEngine {
                 .map_err(|panic| unreadable(panic_text(panic.as_ref())))?;
             match opened {
                 Ok(database) => break database,
-                Err(error) if is_held(&error) && began.elapsed() < HELD_WITHIN => thread::sleep(HELD_LOOK),
+                Err(error) if is_held(&error) && began.elapsed() < HELD_TIMEOUT => {
+                    thread::sleep(HELD_POLL_INTERVAL)
+                }
                 Err(error) => return Err(unreadable(EngineError::from(error).0)),
             }
         };

@@ -21,7 +21,7 @@ use troupe_runtime::Deadline;
 
 use crate::engine::{EngineError, RawChange, RawRange};
 use crate::record_check::{RecordCheck, RecordLocation};
-use crate::replicated::{RecordBatch, RecordChange, WRITE_WITHIN, raw_key};
+use crate::replicated::{RecordBatch, RecordChange, WRITE_TIMEOUT, raw_key};
 use crate::{Store, StoreError, WriteError, envelope};
 
 /// Records that are inspected without a pause.
@@ -111,7 +111,7 @@ impl Store {
                     guards: Vec::new(),
                     changes: vec![removal],
                 };
-                self.write_records(batch, Deadline::within(WRITE_WITHIN)).await?;
+                self.write_records(batch, Deadline::within(WRITE_TIMEOUT)).await?;
             }
             TreeScope::Local => {
                 let raw = self.inner.engine.tree(&place.tree);

@@ -35,7 +35,7 @@ const WRITTEN_SERVER: &str = "written";
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Servers move back to a restarted node when they are idle.
-const MOVED_BACK_WITHIN: Duration = Duration::from_secs(2);
+const MOVE_BACK_TIMEOUT: Duration = Duration::from_secs(2);
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limits of the 99th percentiles. A server starts only after the lease of its node, which outlasts the tolerated stall.
 const WRITE_MS_MAX: f64 = 1_000.0;
@@ -87,7 +87,7 @@ async fn kills(
     let mut answers = Vec::new();
     for kill in 1..=kills {
         cluster.settle().await?;
-        tokio::time::sleep(MOVED_BACK_WITHIN).await;
+        tokio::time::sleep(MOVE_BACK_TIMEOUT).await;
         let victim = cluster.leader().await?;
         let server = server_of(cluster, victim).await?;
         let (killed, setup) = cluster.kill(victim).await?;

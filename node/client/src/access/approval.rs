@@ -45,7 +45,7 @@ pub async fn run(client: &Client, command: ApprovalCommand, output: Output) -> R
         ApprovalCommand::List => {
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
             let approvals = client.get(&["approvals"], &[limit]).await?;
-            output.show(approvals, |page: Page<CallApproval>| in_words(page.items))?;
+            output.show(approvals, |page: Page<CallApproval>| describe(page.items))?;
             return Ok(ExitCode::SUCCESS);
         }
         ApprovalCommand::Approve { id } => (id, decision(true, None)),
@@ -75,7 +75,7 @@ fn decision(approved: bool, reason: Option<String>) -> CallApprovalDecision {
     CallApprovalDecision { approved, reason }
 }
 
-fn in_words(approvals: Vec<CallApproval>) -> String {
+fn describe(approvals: Vec<CallApproval>) -> String {
     let with_reads = approvals.iter().any(|approval| approval.after.is_some());
     let mut headings = vec![
         "id",

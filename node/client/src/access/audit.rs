@@ -87,7 +87,7 @@ pub async fn run(client: &Client, args: AuditArgs, output: Output) -> Result<Exi
     let query = args.filters.parameters(args.limit);
     let page = client.get(&["audit"], &query).await?;
     let unanswered = serde_json::from_value(page["unanswered"].clone()).unwrap_or_default();
-    output.show(page, in_words)?;
+    output.show(page, describe)?;
     warn_of_missing(client, "entries", unanswered, output).await;
     Ok(ExitCode::SUCCESS)
 }
@@ -117,12 +117,12 @@ async fn verify(client: &Client, contains: Option<String>, output: Output) -> Re
     })
 }
 
-fn in_words(page: AuditPage) -> String {
+fn describe(page: AuditPage) -> String {
     let mut table = Table::new(&["time", "user or key", "role", "action", "subject", "outcome"]);
     // The lines below each row, beginning with the headings.
     let mut below = vec![String::new()];
     for event in page.items {
-        below.push(event.changes.iter().map(change_in_words).collect());
+        below.push(event.changes.iter().map(describe_change).collect());
         let subject = match event.person {
             Some(person) if !event.action.starts_with("user.") => {
                 format!("{} of {}", event.subject, person.name)
@@ -154,7 +154,7 @@ fn in_words(page: AuditPage) -> String {
         .collect()
 }
 
-fn change_in_words(change: &FieldChange) -> String {
+fn describe_change(change: &FieldChange) -> String {
     let from = or_dash(change.from.as_ref());
     let to = or_dash(change.to.as_ref());
     format!("  {}: {from} -> {to}\n", in_one_line(&change.field))

@@ -62,7 +62,7 @@ impl ChangePreview {
         if is_confirmed || !has_terminal() {
             return Ok(());
         }
-        ask_yes(&format!("{}\n{question}", impact.in_words()))
+        ask_yes(&format!("{}\n{question}", impact.describe()))
     }
 
     /// Prints who gains and who loses: as the answer of a dry run, else as a note.
@@ -70,9 +70,9 @@ impl ChangePreview {
         match self.impact {
             Some(impact) if self.is_dry_run => {
                 output.note("dry run, nothing is changed:");
-                return output.show(json!(impact), |impact: AccessImpact| impact.in_words());
+                return output.show(json!(impact), |impact: AccessImpact| impact.describe());
             }
-            Some(impact) if !self.is_about_approval => output.note(&impact.in_words()),
+            Some(impact) if !self.is_about_approval => output.note(&impact.describe()),
             _ => {}
         }
         Ok(())

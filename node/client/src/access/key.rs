@@ -214,14 +214,14 @@ pub async fn run(
                 let addresses = if scim {
                     format!("enter this key at your identity provider, with the SCIM address {url}/scim/v2")
                 } else {
-                    addresses_in_words(&url, virtual_servers)
+                    describe_addresses(&url, virtual_servers)
                 };
                 output.note(&format!("\n{addresses}{scope}"));
             }
         }
         KeyCommand::List => {
             let keys = client.get(&["keys"], &[]).await?;
-            output.show(keys, |page: Page<KeyInfo>| list_in_words(page.items))?;
+            output.show(keys, |page: Page<KeyInfo>| describe_list(page.items))?;
         }
         KeyCommand::Rotate(args) => return rotate::run(client, target, args, output).await,
         KeyCommand::Revoke { key } => {
@@ -291,7 +291,7 @@ fn is_loopback(url: &str) -> bool {
 }
 
 /// Where a new key can be used.
-fn addresses_in_words(url: &str, virtual_servers: &[String]) -> String {
+fn describe_addresses(url: &str, virtual_servers: &[String]) -> String {
     if virtual_servers.is_empty() {
         return format!("sign in with this key at {url}/, or connect MCP clients to {url}/mcp");
     }
@@ -302,7 +302,7 @@ fn addresses_in_words(url: &str, virtual_servers: &[String]) -> String {
     format!("connect MCP clients to {}", addresses.join(" or "))
 }
 
-pub(super) fn list_in_words(keys: Vec<KeyInfo>) -> String {
+pub(super) fn describe_list(keys: Vec<KeyInfo>) -> String {
     let headings = [
         "id",
         "name",
@@ -341,8 +341,8 @@ pub(super) fn list_in_words(keys: Vec<KeyInfo>) -> String {
             key.name,
             key.role.to_string(),
             user,
-            scope_in_words(&key.scope),
-            tools_in_words(key.tools, &key.client),
+            describe_scope(&key.scope),
+            describe_tools(key.tools, &key.client),
             key.hint,
             ago(key.created_at),
             key.created_by,
@@ -358,7 +358,7 @@ pub(super) fn list_in_words(keys: Vec<KeyInfo>) -> String {
     text
 }
 
-fn tools_in_words(tools: ToolsShown, fit: &ClientFit) -> String {
+fn describe_tools(tools: ToolsShown, fit: &ClientFit) -> String {
     let mut parts = vec![tools.to_string()];
     parts.extend(fit.usable_tools_only.then(|| "usable only".to_owned()));
     parts.extend(fit.name_length_max.map(|max| format!("names up to {max}")));
@@ -366,7 +366,7 @@ fn tools_in_words(tools: ToolsShown, fit: &ClientFit) -> String {
     parts.join(", ")
 }
 
-fn scope_in_words(scope: &KeyScope) -> String {
+fn describe_scope(scope: &KeyScope) -> String {
     let read_only = scope.read_only.then(|| "read-only".to_owned());
     let virtual_servers = scope.virtual_servers.iter();
     let addresses = virtual_servers.map(|name| format!("/mcp/virtual/{name}"));
@@ -446,7 +446,7 @@ mod tests {
     fn a_key_for_virtual_servers_comes_with_their_addresses() {
         let words = |names: &[&str]| {
             let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-            addresses_in_words("http://troupe", &names)
+            describe_addresses("http://troupe", &names)
         };
         assert!(words(&[]).ends_with("connect MCP clients to http://troupe/mcp"));
         assert_eq!(

@@ -176,13 +176,13 @@ pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Resu
             }
             let set = client.put(&["limits", &name], &definition).await?;
             output.show(set, |limit: Limit| {
-                format!("{}: {}", limit.name, limit.definition.in_words())
+                format!("{}: {}", limit.name, limit.definition.describe())
             })?;
         }
         LimitCommand::List => {
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
             let limits = client.get(&["limits"], &[limit]).await?;
-            output.show(limits, |page: Page<ListedLimit>| list_in_words(page.items))?;
+            output.show(limits, |page: Page<ListedLimit>| describe_list(page.items))?;
         }
         LimitCommand::Usage { user } => {
             let path = match &user {
@@ -192,7 +192,7 @@ pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Resu
             let limits = client
                 .get(&path, &[("limit", PAGE_ITEMS_MAX.to_string())])
                 .await?;
-            output.show(limits, |page: Page<CallerLimit>| usage_in_words(page.items))?;
+            output.show(limits, |page: Page<CallerLimit>| describe_usage(page.items))?;
         }
         LimitCommand::Remove { name } => {
             let answer = client.delete(&["limits", &name]).await?;
@@ -273,7 +273,7 @@ fn names(definition: &LimitDefinition) -> Vec<ReferencedNames> {
     std::iter::once(of_conditions).chain(of_prices).collect()
 }
 
-fn list_in_words(limits: Vec<ListedLimit>) -> String {
+fn describe_list(limits: Vec<ListedLimit>) -> String {
     let mut table = Table::new(&["name", "limit", "in use", "counted per", "callers", "applies to"]);
     for ListedLimit { usage, limit } in limits {
         let Limit { name, definition, .. } = limit;
@@ -283,7 +283,7 @@ fn list_in_words(limits: Vec<ListedLimit>) -> String {
         };
         table.row([
             name,
-            definition.in_words(),
+            definition.describe(),
             or_dash(usage.map(in_use)),
             each,
             conditions(&[
@@ -301,7 +301,7 @@ fn list_in_words(limits: Vec<ListedLimit>) -> String {
     table.or("no limits")
 }
 
-pub(super) fn usage_in_words(limits: Vec<CallerLimit>) -> String {
+pub(super) fn describe_usage(limits: Vec<CallerLimit>) -> String {
     let mut table = Table::new(&["name", "limit", "used", "left", "renews", "applies to"]);
     let now = crate::system::now().as_millisecond();
     for limit in limits {
@@ -312,7 +312,7 @@ pub(super) fn usage_in_words(limits: Vec<CallerLimit>) -> String {
             .map(|at| u64::try_from(at.unix_ms() - now).unwrap_or(0));
         table.row([
             limit.name,
-            format!("{}{shared}", definition.in_words()),
+            format!("{}{shared}", definition.describe()),
             or_dash(limit.used),
             or_dash(limit.left),
             or_dash(renews_in_ms.map(|ms| format!("in {}", duration(ms)))),

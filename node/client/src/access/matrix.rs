@@ -7,7 +7,7 @@ use crate::output::Table;
 const LEGEND: &str = "everyone: a user without groups; group:NAME: a user in only this group; some: see `troupe access matrix USER`";
 
 /// One line for each server. Several callers get one word each.
-pub fn in_words(matrix: AccessMatrix) -> String {
+pub fn describe(matrix: AccessMatrix) -> String {
     let is_one = matrix.rows.len() == 1;
     let callers: Vec<String> = matrix.rows.iter().map(|row| row.caller.to_string()).collect();
     let mut table = Table::new(&Vec::from_iter(

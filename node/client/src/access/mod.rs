@@ -253,18 +253,21 @@ pub async fn run(
         } => add_rule(RuleEffect::Ask, rule, approvers, in_person).await?,
         AccessCommand::Matrix { name } => {
             let query = Vec::from_iter(name.map(|name| ("caller", name)));
-            output.show(client.get(&["access", "matrix"], &query).await?, matrix::in_words)?;
+            output.show(client.get(&["access", "matrix"], &query).await?, matrix::describe)?;
         }
         AccessCommand::List => {
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
             let rules = client.get(&["access", "rules"], &[limit]).await?;
             let default = impact::read_default(client).await;
-            output.show(rules, |page: Page<AccessRule>| match page.items.is_empty() {
-                true if default.closed => "no access rules".to_owned(),
-                _ => in_words(page.items),
+            output.show(rules, |page: Page<AccessRule>| {
+                if page.items.is_empty() && default.closed {
+                    "no access rules".to_owned()
+                } else {
+                    describe(page.items)
+                }
             })?;
             if default.closed {
-                output.note(&default_in_words(default));
+                output.note(&describe_default(default));
             }
         }
         AccessCommand::Remove { id, opening } => {
@@ -288,7 +291,7 @@ pub async fn run(
             preview.show(output)?;
         }
         AccessCommand::Default { access: None, .. } => {
-            output.show(client.get(&["access", "default"], &[]).await?, default_in_words)?;
+            output.show(client.get(&["access", "default"], &[]).await?, describe_default)?;
         }
         AccessCommand::Default {
             access: Some(access),
@@ -301,7 +304,7 @@ pub async fn run(
                 ChangePreview::of(client, &AccessChange::Default(new), opening.dry_run, output).await?;
             if !opening.dry_run {
                 preview.confirm("Open these servers?", opening.yes)?;
-                output.show(client.put(&["access", "default"], &new).await?, default_in_words)?;
+                output.show(client.put(&["access", "default"], &new).await?, describe_default)?;
             }
             preview.show(output)?;
         }
@@ -387,13 +390,13 @@ async fn add(
         };
         output.show(added, |rule: AccessRule| {
             let id = rule.id;
-            format!("{}\n{done} access rule {id}", in_words(vec![rule]))
+            format!("{}\n{done} access rule {id}", describe(vec![rule]))
         })?;
     }
     preview.show(output)
 }
 
-fn default_in_words(default: AccessDefault) -> String {
+fn describe_default(default: AccessDefault) -> String {
     let closed = "new servers are closed until an allow rule opens them";
     match (default.closed, default.open_servers.is_empty()) {
         (false, _) => "new servers are open to every user until they have an allow rule".to_owned(),
@@ -426,11 +429,11 @@ fn explained(answer: AccessExplanation) -> String {
     if rules.is_empty() {
         decided
     } else {
-        format!("{decided}\n{}", in_words(rules))
+        format!("{decided}\n{}", describe(rules))
     }
 }
 
-fn in_words(rules: Vec<AccessRule>) -> String {
+fn describe(rules: Vec<AccessRule>) -> String {
     let mut table = Table::new(&[
         "id",
         "effect",

@@ -14,7 +14,7 @@ use crate::error::CliError;
 use crate::output::Output;
 use crate::prompt::{ask_yes, has_terminal};
 
-const ERASED_WITHIN: Duration = Duration::from_secs(3_600);
+const ERASE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// What an erasure does not reach.
 const STAYS: &str = "\
 These stay:
@@ -42,10 +42,10 @@ pub(super) async fn erase(
         ))?;
     }
     let answer = client
-        .post_within(&["users", name, "erasure"], &json!({}), ERASED_WITHIN)
+        .post_within(&["users", name, "erasure"], &json!({}), ERASE_TIMEOUT)
         .await?;
     let is_finished = answer["unfinished_nodes"].as_array().is_some_and(Vec::is_empty);
-    output.show(answer, |erased: ErasedUser| in_words(name, &erased))?;
+    output.show(answer, |erased: ErasedUser| describe(name, &erased))?;
     Ok(if is_finished {
         ExitCode::SUCCESS
     } else {
@@ -53,7 +53,7 @@ pub(super) async fn erase(
     })
 }
 
-fn in_words(name: &str, erased: &ErasedUser) -> String {
+fn describe(name: &str, erased: &ErasedUser) -> String {
     let removed = [
         counted(erased.chats, "chat"),
         counted(erased.documents, "document"),

@@ -107,7 +107,7 @@ pub enum UserCommand {
         /// Name of the user.
         name: String,
     },
-    /// Erase a user for good, with chats, documents, accounts, private home folders and kept results.
+    /// Erase a user for good, with chats, documents, accounts, private home folders and stored results.
     ///
     /// Audit entries and call records stay under a pseudonym. The command also erases a user that was removed earlier.
     /// Repeat it if it was interrupted. The exit code is 1 if a node has not finished, for example because it is down.
@@ -221,7 +221,7 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
         }
         UserCommand::List => {
             let users = client.get(&["users"], &[limit()]).await?;
-            output.show(users, |page: Page<User>| users_in_words(page.items))?;
+            output.show(users, |page: Page<User>| describe_users(page.items))?;
         }
         UserCommand::Show { name } => return super::user_show::run(client, &name, output).await,
         UserCommand::Invite { name } => {
@@ -315,7 +315,7 @@ pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -
         GroupCommand::List => {
             let groups = client.get(&["groups"], &[limit()]).await?;
             let users = read::<Page<User>>(client.get(&["users"], &[limit()]).await?)?.items;
-            output.show(groups, |page: Page<Group>| groups_in_words(page.items, &users))?;
+            output.show(groups, |page: Page<Group>| describe_groups(page.items, &users))?;
         }
         GroupCommand::Join { group, users } => {
             for name in &users {
@@ -367,7 +367,7 @@ async fn remove(client: &Client, name: &str, output: Output) -> Result<(), CliEr
     let user = read::<User>(client.get(&["users", name], &[]).await?)?;
     let keys = keys_to_check(client, output).await;
     let answer = client.delete(&["users", name]).await?;
-    output.show(answer, |_: Value| removed_in_words(name, &keys))?;
+    output.show(answer, |_: Value| describe_removed(name, &keys))?;
     if !user.is_deactivated && !user.account_ids().is_empty() {
         output.note(&format!(
             "the person can sign in again as a new user; to prevent that, run `troupe user add {0} --account SUBJECT` \
@@ -416,7 +416,7 @@ fn note_remaining_keys(user: &User, keys: &[KeyInfo], output: Output) {
     }
 }
 
-fn removed_in_words(name: &str, keys: &[KeyInfo]) -> String {
+fn describe_removed(name: &str, keys: &[KeyInfo]) -> String {
     let own = keys.iter().filter(|key| key.user.as_deref() == Some(name));
     let own: Vec<&str> = own.map(|key| key.name.as_str()).collect();
     match own.as_slice() {
@@ -478,7 +478,7 @@ async fn change_groups(
     client.patch(&["users", name], &patch).await.map(drop)
 }
 
-fn users_in_words(users: Vec<User>) -> String {
+fn describe_users(users: Vec<User>) -> String {
     let mut table = Table::new(&["name", "kind", "role", "groups", "accounts", "state", "created"]);
     for user in users {
         let accounts: Vec<String> = user.accounts.into_iter().map(|account| account.name).collect();
@@ -501,7 +501,7 @@ fn users_in_words(users: Vec<User>) -> String {
     table.or("no users; create one with `troupe user add NAME`")
 }
 
-fn groups_in_words(groups: Vec<Group>, users: &[User]) -> String {
+fn describe_groups(groups: Vec<Group>, users: &[User]) -> String {
     let mut table = Table::new(&["name", "members", "claims", "owns", "audits", "plans"]);
     for group in groups {
         let members = users.iter().filter(|user| user.groups.contains(&group.name));

@@ -73,7 +73,7 @@ pub async fn run(client: &Client, name: &str, output: Output) -> Result<ExitCode
         calls,
         latest_calls,
     };
-    output.show(json!(shown), in_words)?;
+    output.show(json!(shown), describe)?;
     call::warn_of_missing(client, "calls", unanswered, output).await;
     Ok(if is_found {
         ExitCode::SUCCESS
@@ -94,7 +94,7 @@ async fn part<T: DeserializeOwned>(
     }
 }
 
-fn in_words(shown: UserDetails) -> String {
+fn describe(shown: UserDetails) -> String {
     let summary = shown.summary;
     let mut head = vec![format!("{}: {}", summary.name, summary.description)];
     for other in &summary.namesakes {
@@ -111,22 +111,22 @@ fn in_words(shown: UserDetails) -> String {
     }
     let mut parts = vec![head.join("\n")];
     if let (Some(caller), Some(limits), Some(rights)) = (summary.caller, shown.limits, shown.rights) {
-        parts.push(format!("Limits:\n{}", limit::usage_in_words(limits.items)));
-        parts.push(format!("Keys:\n{}", key::list_in_words(summary.keys)));
-        parts.push(format!("What {caller} may use:\n{}", rights_in_words(&rights)));
+        parts.push(format!("Limits:\n{}", limit::describe_usage(limits.items)));
+        parts.push(format!("Keys:\n{}", key::describe_list(summary.keys)));
+        parts.push(format!("What {caller} may use:\n{}", describe_rights(&rights)));
     }
     parts.push(match &shown.calls {
-        Some(calls) => calls_in_words(calls),
+        Some(calls) => describe_calls(calls),
         None => "Warnings and totals of calls need the role operator.".to_owned(),
     });
     if let Some(page) = shown.latest_calls {
-        parts.push(format!("Latest calls:\n{}", call::in_words(page)));
+        parts.push(format!("Latest calls:\n{}", call::describe(page)));
     }
     let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
     parts.join("\n\n")
 }
 
-fn rights_in_words(rights: &AccessMatrix) -> String {
+fn describe_rights(rights: &AccessMatrix) -> String {
     let mut table = Table::new(&["server", "calls", "rules"]);
     let calls = rights.rows.iter().flat_map(|row| &row.calls);
     let cells = calls.zip(rights.rules.iter().flatten());
@@ -138,7 +138,7 @@ fn rights_in_words(rights: &AccessMatrix) -> String {
     table.or("no servers") + &rights.warnings.join("\n")
 }
 
-fn calls_in_words(history: &CallHistory) -> String {
+fn describe_calls(history: &CallHistory) -> String {
     let mut causes = Table::new(&["calls", "server", "error"]);
     for group in &history.errors {
         let calls = group.totals.calls.to_string();

@@ -125,7 +125,7 @@ pub async fn run(
     let work = has_unread_images
         .then_some(ModelWork::Images)
         .or(ModelWork::of_answer(&answer));
-    output.show(answer, |answer: AskAnswer| in_words(&answer))?;
+    output.show(answer, |answer: AskAnswer| describe(&answer))?;
     for file in &files {
         // A server chooses the name, which must not lead to another folder.
         let name = Path::new(&file.name).file_name().unwrap_or("file".as_ref());
@@ -278,7 +278,7 @@ impl LastConversation {
 }
 
 /// The answer, and below it the server and the tool.
-fn in_words(answer: &AskAnswer) -> String {
+fn describe(answer: &AskAnswer) -> String {
     let turn = &answer.turn;
     let mut text = format!("{}\n\n", turn.answer.trim_end());
     for route in turn.route.iter().chain(&turn.further_routes) {
@@ -290,7 +290,7 @@ fn in_words(answer: &AskAnswer) -> String {
     }
     if let Some(usage) = &turn.usage {
         text.push_str(&further_calls(turn.route.as_ref(), &turn.calls));
-        let _ = writeln!(text, "{}", usage_in_words(usage));
+        let _ = writeln!(text, "{}", describe_usage(usage));
     }
     if let Some(ms) = turn.duration_ms {
         let _ = write!(text, "{} {ms} ms; ", outcome(turn.status));
@@ -316,7 +316,7 @@ fn further_calls(route: Option<&Route>, calls: &[ToolCall]) -> String {
 }
 
 /// The language model with its tokens and their cost.
-fn usage_in_words(usage: &ModelUsage) -> String {
+fn describe_usage(usage: &ModelUsage) -> String {
     let about = if usage.estimated { "about " } else { "" };
     let mut text = format!("{}: {about}{} input tokens", usage.model, usage.input_tokens);
     if usage.cached_input_tokens > 0 {

@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 use troupe_protocol::document::{Document, DocumentId, DocumentList};
 
 pub use self::upload::{add, has_unread_images, print_notes, read};
-use self::words::{found_in_words, label, one_in_words, similar_in_words, table};
+use self::words::{describe_found, describe_one, describe_similar, label, table};
 use super::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
@@ -135,7 +135,7 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
             }
             output.show(
                 client.get(&["documents", "search"], &query).await?,
-                found_in_words,
+                describe_found,
             )?;
             offer::note(client, ModelWork::DocumentSearch, output).await;
         }
@@ -144,13 +144,13 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
             let document = client.get(&["documents", &id], &[]).await?;
             let passages = client.get(&["documents", &id, "passages"], &[]).await?;
             let shown = json!({ "document": document, "passages": passages["passages"] });
-            output.show(shown, |shown: Value| one_in_words(&shown))?;
+            output.show(shown, |shown: Value| describe_one(&shown))?;
         }
         DocumentCommand::Download { document, file } => download(client, &document, &file, output).await?,
         DocumentCommand::Similar { document } => {
             let id = id_of(client, &document).await?.to_string();
             let similar = client.get(&["documents", &id, "similar"], &[]).await?;
-            output.show(similar, similar_in_words)?;
+            output.show(similar, describe_similar)?;
         }
         DocumentCommand::Remove { document } => {
             let id = id_of(client, &document).await?.to_string();

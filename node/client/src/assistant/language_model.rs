@@ -159,7 +159,7 @@ pub async fn run(
     command: LanguageModelCommand,
     output: Output,
 ) -> Result<ExitCode, CliError> {
-    let show = |status: Value| output.show(status, |status: LanguageModelStatus| in_words(&status));
+    let show = |status: Value| output.show(status, |status: LanguageModelStatus| describe(&status));
     let is_added = matches!(command, LanguageModelCommand::Add(_));
     match command {
         LanguageModelCommand::Connect(args) | LanguageModelCommand::Add(args) => {
@@ -186,12 +186,12 @@ pub async fn run(
         }
         LanguageModelCommand::List => {
             let models = client.get(&["language-models"], &[]).await?;
-            output.show(models, |page: Page<ModelChoice>| choices_in_words(&page.items))?;
+            output.show(models, |page: Page<ModelChoice>| describe_choices(&page.items))?;
         }
         LanguageModelCommand::Show => show(client.get(&["language-model"], &[]).await?)?,
         LanguageModelCommand::Find => {
             let found = client.get(&["language-model", "local"], &[]).await?;
-            output.show(found, |found: Vec<LocalModelServer>| found_in_words(&found))?;
+            output.show(found, |found: Vec<LocalModelServer>| describe_found(&found))?;
         }
         LanguageModelCommand::Remove { name } => {
             let answer = client.delete(&["language-models", &name]).await?;
@@ -268,11 +268,11 @@ async fn local_url(client: &Client) -> Result<String, CliError> {
         1 => Ok(found.remove(0).url),
         0 => Err(CliError::Failed(format!(
             "{}. Add a URL or provider to the command; see `troupe llm connect --help`",
-            found_in_words(&found)
+            describe_found(&found)
         ))),
         _ => Err(CliError::Usage(format!(
             "found several model servers; add one of these URLs to the command:\n{}",
-            found_in_words(&found)
+            describe_found(&found)
         ))),
     }
 }
@@ -309,7 +309,7 @@ fn read_key(file: &Path) -> Result<String, CliError> {
     }
 }
 
-fn in_words(status: &LanguageModelStatus) -> String {
+fn describe(status: &LanguageModelStatus) -> String {
     let mut lines = Vec::new();
     match &status.connected {
         None => lines.push(
@@ -323,8 +323,8 @@ fn in_words(status: &LanguageModelStatus) -> String {
                 advice: status.advice.clone(),
                 ..default.clone()
             };
-            lines.push(model_in_words(&default));
-            lines.extend(status.models.iter().skip(1).map(model_in_words));
+            lines.push(describe_model(&default));
+            lines.extend(status.models.iter().skip(1).map(describe_model));
         }
     }
     if let [default, _, ..] = status.models.as_slice() {
@@ -340,7 +340,7 @@ fn in_words(status: &LanguageModelStatus) -> String {
     lines.join("\n")
 }
 
-fn model_in_words(model: &LanguageModel) -> String {
+fn describe_model(model: &LanguageModel) -> String {
     let mut text = format!("{} at {}", model.model, model.url);
     if !model.name.is_empty() && model.name != model.model {
         text = format!("{}: {text}", model.name);
@@ -383,7 +383,7 @@ fn model_in_words(model: &LanguageModel) -> String {
     text
 }
 
-fn choices_in_words(models: &[ModelChoice]) -> String {
+fn describe_choices(models: &[ModelChoice]) -> String {
     let line = |model: &ModelChoice| {
         if model.is_default {
             format!("{} (default)", model.name)
@@ -397,7 +397,7 @@ fn choices_in_words(models: &[ModelChoice]) -> String {
     }
 }
 
-fn found_in_words(found: &[LocalModelServer]) -> String {
+fn describe_found(found: &[LocalModelServer]) -> String {
     if found.is_empty() {
         return "no model server found at the default ports of Ollama, LM Studio, llama.cpp and vLLM"
             .to_owned();

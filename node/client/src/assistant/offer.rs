@@ -52,13 +52,13 @@ pub fn commands_in(detail: &str) -> impl Iterator<Item = &str> {
 /// Prints the note if the node lacks a model for this work. The role `user` may not read the status, and gets no note.
 pub async fn note(client: &Client, work: ModelWork, output: Output) {
     if !output.json
-        && let Some(text) = in_words(client, work).await
+        && let Some(text) = describe(client, work).await
     {
         output.note(&format!("note: {text}"));
     }
 }
 
-async fn in_words(client: &Client, work: ModelWork) -> Option<String> {
+async fn describe(client: &Client, work: ModelWork) -> Option<String> {
     let status: NodeStatus = serde_json::from_value(client.get(&["status"], &[]).await.ok()?).ok()?;
     let install = |model: &ModelStatus| {
         let commands: Vec<String> = commands_in(&model.detail)

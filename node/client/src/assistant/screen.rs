@@ -57,13 +57,13 @@ pub async fn run(client: &Client, args: ScreenArgs, output: Output) -> Result<Ex
             if offer::blames_image_model(&format!("{context:?}")) {
                 offer::note(client, ModelWork::Images, output).await;
             }
-            output.show(context?, |context: ScreenContext| in_words(&context))?;
+            output.show(context?, |context: ScreenContext| describe(&context))?;
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn in_words(context: &ScreenContext) -> String {
+fn describe(context: &ScreenContext) -> String {
     let mut text = format!("{}\n\n", context.summary_text.trim_end());
     let _ = write!(
         text,

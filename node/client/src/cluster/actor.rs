@@ -88,20 +88,20 @@ pub async fn run(client: &Client, command: ActorCommand, output: Output) -> Resu
             let names = NodeNames::of(client, output).await?;
             let trees = client.get(&["actors", "tree"], &place.query()).await?;
             output.show(trees, |page: Page<ActorTree>| {
-                tree_in_words(&page.items, &names) + &names.missing(&page.unanswered)
+                describe_tree(&page.items, &names) + &names.missing(&page.unanswered)
             })?;
         }
         ActorCommand::List(place) => {
             let names = NodeNames::of(client, output).await?;
             let actors = client.get(&["actors"], &place.query()).await?;
             output.show(actors, |page: Page<ActorReport>| {
-                list_in_words(&page.items, &names) + &names.missing(&page.unanswered)
+                describe_list(&page.items, &names) + &names.missing(&page.unanswered)
             })?;
         }
         ActorCommand::Show(which) => {
             output.show(
                 client.get(&["actors", &which.actor], &which.query()).await?,
-                |detail: ActorDetail| detail_in_words(&detail),
+                |detail: ActorDetail| describe_detail(&detail),
             )?;
         }
         ActorCommand::Trace {
@@ -109,12 +109,12 @@ pub async fn run(client: &Client, command: ActorCommand, output: Output) -> Resu
         } => {
             let names = NodeNames::of(client, output).await?;
             output.show(client.get(&["traces", &id], &[]).await?, |trace: Trace| {
-                trace_in_words(&trace, &names) + &names.missing(&trace.unanswered)
+                describe_trace(&trace, &names) + &names.missing(&trace.unanswered)
             })?;
         }
         ActorCommand::Trace { correlation_id: None } => {
             let traces = client.get(&["traces"], &[]).await?;
-            output.show(traces, |page: Page<TraceSummary>| traces_in_words(&page.items))?;
+            output.show(traces, |page: Page<TraceSummary>| describe_traces(&page.items))?;
         }
         ActorCommand::Restart(which) => control(client, &which, "restart", output).await?,
         ActorCommand::Suspend(which) => control(client, &which, "suspend", output).await?,
@@ -126,7 +126,7 @@ pub async fn run(client: &Client, command: ActorCommand, output: Output) -> Resu
             let names = NodeNames::of(client, output).await?;
             let letters = client.get(&["dead-letters"], &place.query()).await?;
             output.show(letters, |letters: DeadLetters| {
-                dead_letters_in_words(&letters) + &names.missing(&letters.unanswered)
+                describe_dead_letters(&letters) + &names.missing(&letters.unanswered)
             })?;
         }
     }
@@ -160,7 +160,7 @@ async fn control(client: &Client, which: &ActorSelector, verb: &str, output: Out
     })
 }
 
-fn tree_in_words(roots: &[ActorTree], names: &NodeNames) -> String {
+fn describe_tree(roots: &[ActorTree], names: &NodeNames) -> String {
     let mut text = String::new();
     for root in roots {
         if let Some(name) = names.name_among_several(root.report.node) {
@@ -205,7 +205,7 @@ fn name_of(path: &ActorPath) -> &str {
     path.name()
 }
 
-fn list_in_words(reports: &[ActorReport], names: &NodeNames) -> String {
+fn describe_list(reports: &[ActorReport], names: &NodeNames) -> String {
     let mut table = Table::new(&[
         "id",
         "path",
@@ -247,7 +247,7 @@ fn micros(us: u64) -> String {
     }
 }
 
-fn detail_in_words(detail: &ActorDetail) -> String {
+fn describe_detail(detail: &ActorDetail) -> String {
     let report = &detail.report;
     let latency = |latency: &Latency| {
         format!(
@@ -340,7 +340,7 @@ fn detail_in_words(detail: &ActorDetail) -> String {
     text
 }
 
-fn traces_in_words(traces: &[TraceSummary]) -> String {
+fn describe_traces(traces: &[TraceSummary]) -> String {
     let mut table = Table::new(&[
         "correlation id",
         "started",
@@ -362,7 +362,7 @@ fn traces_in_words(traces: &[TraceSummary]) -> String {
     table.or("no traces yet")
 }
 
-fn trace_in_words(trace: &Trace, names: &NodeNames) -> String {
+fn describe_trace(trace: &Trace, names: &NodeNames) -> String {
     let mut text = String::new();
     for root in &trace.roots {
         write_span(&mut text, root, 0, names);
@@ -384,14 +384,14 @@ fn write_span(text: &mut String, branch: &SpanTree, depth: usize, names: &NodeNa
         span.message,
         micros(span.waited_us),
         micros(span.handled_us),
-        outcome_in_words(&span.outcome)
+        describe_outcome(&span.outcome)
     );
     for child in &branch.children {
         write_span(text, child, depth + 1, names);
     }
 }
 
-fn outcome_in_words(outcome: &Outcome) -> String {
+fn describe_outcome(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Running => "running".to_owned(),
         Outcome::Done => "done".to_owned(),
@@ -402,7 +402,7 @@ fn outcome_in_words(outcome: &Outcome) -> String {
     }
 }
 
-fn dead_letters_in_words(letters: &DeadLetters) -> String {
+fn describe_dead_letters(letters: &DeadLetters) -> String {
     let mut table = Table::new(&["when", "to", "message", "reason", "correlation id"]);
     for letter in &letters.items {
         table.row([

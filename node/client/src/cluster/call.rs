@@ -145,7 +145,7 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
         CallCommand::Cancel { id } => return running_calls::cancel(client, &id, output).await,
         CallCommand::List { running: true, .. } => {
             let page = running_calls::list(client).await?;
-            output.show(json!(page), |page| running_calls::list_in_words(&page))?;
+            output.show(json!(page), |page| running_calls::describe_list(&page))?;
             warn_of_missing(client, "calls", page.unanswered, output).await;
         }
         CallCommand::List { wanted, limit, .. } => {
@@ -164,13 +164,13 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
                 && let Ok(page) = running_calls::list(client).await
                 && !page.items.is_empty()
             {
-                output.show(json!(page), |page| running_calls::list_in_words(&page))?;
+                output.show(json!(page), |page| running_calls::describe_list(&page))?;
                 // "no calls" would contradict this table.
                 shows_records = answer["items"] != json!([]);
             }
             let page: CallRecordPage = serde_json::from_value(answer.clone()).unwrap_or_default();
             if shows_records {
-                output.show(answer, in_words)?;
+                output.show(answer, describe)?;
             }
             warn_of_missing(client, "calls", page.unanswered, output).await;
             if page.items.is_empty() {
@@ -193,7 +193,7 @@ async fn show(client: &Client, id: &str, output: Output) -> Result<ExitCode, Cli
     };
     let no_record = [Code::NotFound, Code::Forbidden, Code::InvalidSetting];
     match client.get(&["call-records", id], &[]).await {
-        Ok(answer) => output.show(answer, explanation_in_words)?,
+        Ok(answer) => output.show(answer, describe_explanation)?,
         Err(error) if no_record.into_iter().any(|code| error.has_code(code)) => {
             output.note("no call record that you can read has this ID");
             return Err(no_long_call);
@@ -203,14 +203,14 @@ async fn show(client: &Client, id: &str, output: Output) -> Result<ExitCode, Cli
     Ok(ExitCode::SUCCESS)
 }
 
-fn explanation_in_words(explanation: CallExplanation) -> String {
+fn describe_explanation(explanation: CallExplanation) -> String {
     let record = explanation.record;
     let rule = explanation.decider.and_then(|decider| decider.rule);
     let guards = (!record.guards.is_empty()).then(|| record.guards.join("; "));
     let arguments = record.arguments.as_ref().map(ToString::to_string);
     let facts = [
         ("call", Some(called(&record))),
-        ("outcome", Some(outcome_in_words(&record))),
+        ("outcome", Some(describe_outcome(&record))),
         (
             "status",
             record.http_status.map(|status| format!("HTTP {status}")),
@@ -308,7 +308,7 @@ fn parameters(wanted: CallFilters, limit: u32) -> Vec<(&'static str, String)> {
         .collect()
 }
 
-pub(crate) fn in_words(page: CallRecordPage) -> String {
+pub(crate) fn describe(page: CallRecordPage) -> String {
     let mut table = Table::new(&[
         "time",
         "caller",
@@ -324,7 +324,7 @@ pub(crate) fn in_words(page: CallRecordPage) -> String {
             record.at.to_string(),
             record.user.clone().unwrap_or_else(|| record.principal.clone()),
             called(&record),
-            outcome_in_words(&record),
+            describe_outcome(&record),
             or_dash(took(&record)),
             record.id.to_string(),
             or_dash(decider.map(|decider| in_one_line(&format!("{} {}", decider.kind, decider.name)))),
@@ -337,7 +337,7 @@ fn is_unknown(record: &CallRecord) -> bool {
     record.code == Some(Code::CallOutcomeUnknown.to_string())
 }
 
-fn outcome_in_words(record: &CallRecord) -> String {
+fn describe_outcome(record: &CallRecord) -> String {
     if let (Some(code), Some(status)) = (&record.code, record.http_status) {
         return format!("{} ({code}): HTTP {status}", record.outcome);
     }

@@ -44,10 +44,10 @@ pub(super) async fn run(client: &Client, args: SummaryArgs, output: Output) -> R
     let mut query = vec![("period_s", period_s.min(PERIOD_S_MAX).to_string())];
     query.extend(args.server.map(|server| ("server", server)));
     let history = client.get(&["call-history"], &query).await?;
-    output.show(history, |history: CallHistory| in_words(&history, args.by))
+    output.show(history, |history: CallHistory| describe(&history, args.by))
 }
 
-fn in_words(history: &CallHistory, by: Grouping) -> String {
+fn describe(history: &CallHistory, by: Grouping) -> String {
     let total = &history.total;
     if total.calls == 0 {
         return "no calls".to_owned();

@@ -48,7 +48,7 @@ pub async fn run(client: &Client, args: LogArgs, output: Output) -> Result<ExitC
             output.note(&format!("the log has no lines of level {} or higher", args.level));
         }
         output.show(answer, |log: NodeLog| {
-            let lines: Vec<String> = log.items.iter().map(in_words).collect();
+            let lines: Vec<String> = log.items.iter().map(describe).collect();
             lines.join("\n")
         })?;
         return Ok(ExitCode::SUCCESS);
@@ -62,7 +62,7 @@ pub async fn run(client: &Client, args: LogArgs, output: Output) -> Result<ExitC
             );
         }
         for line in &log.items {
-            if output.line(line, in_words).is_err() {
+            if output.line(line, describe).is_err() {
                 return Ok(ExitCode::SUCCESS); // the reader has closed the pipe
             }
         }
@@ -72,7 +72,7 @@ pub async fn run(client: &Client, args: LogArgs, output: Output) -> Result<ExitC
 }
 
 /// One line, as the node writes it to its standard error.
-fn in_words(line: &NodeLogLine) -> String {
+fn describe(line: &NodeLogLine) -> String {
     let level = line.level.to_string().to_uppercase();
     let mut text = format!("{} {level:>5} {}: {}", line.at, line.target, line.message);
     for (name, value) in &line.fields {
@@ -97,7 +97,7 @@ mod tests {
             fields: [("error".to_owned(), "first\nsecond".to_owned())].into(),
         };
         assert_eq!(
-            in_words(&line),
+            describe(&line),
             r"1970-01-01T00:00:00.000Z  WARN troupe_gateway: not connected error=first\nsecond"
         );
     }

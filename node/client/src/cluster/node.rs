@@ -23,12 +23,12 @@ use crate::prompt::{ask_yes, has_terminal};
 use crate::running_calls;
 
 /// Timeout for the shutdown of a node with default settings, with a margin.
-const STOP_WITHIN: Duration = Duration::from_secs(25);
+const STOP_TIMEOUT: Duration = Duration::from_secs(25);
 const STOP_POLL: Duration = Duration::from_millis(100);
 /// Timeout of a drain. The node also copies its call records, which may have a gigabyte.
-const DRAIN_WITHIN: Duration = Duration::from_secs(3_700);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(3_700);
 /// Longer than the timeout of the cluster for the compaction of all nodes.
-const COMPACT_WITHIN: Duration = Duration::from_hours(13);
+const COMPACT_TIMEOUT: Duration = Duration::from_hours(13);
 
 #[derive(Debug, Subcommand)]
 pub enum NodeCommand {
@@ -128,7 +128,7 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
         }
         NodeCommand::List => {
             let status = client.get(&["cluster"], &[]).await?;
-            output.show(status, |status: ClusterStatus| members_in_words(&status))?;
+            output.show(status, |status: ClusterStatus| describe_members(&status))?;
         }
         NodeCommand::Drain(which) => command_member(client, &which, "drain", output).await?,
         NodeCommand::Undrain(which) => command_member(client, &which, "undrain", output).await?,
@@ -138,9 +138,9 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
         }
         NodeCommand::Compact => {
             let done = client
-                .post_within(&["cluster", "compactions"], &json!({}), COMPACT_WITHIN)
+                .post_within(&["cluster", "compactions"], &json!({}), COMPACT_TIMEOUT)
                 .await?;
-            output.show(done, |done: Compactions| compactions_in_words(&done))?;
+            output.show(done, |done: Compactions| describe_compactions(&done))?;
         }
         NodeCommand::Promote(which) => command_member(client, &which, "promote", output).await?,
         NodeCommand::Demote(which) => command_member(client, &which, "demote", output).await?,
@@ -206,7 +206,7 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
     Ok(ExitCode::SUCCESS)
 }
 
-fn compactions_in_words(done: &Compactions) -> String {
+fn describe_compactions(done: &Compactions) -> String {
     let size = |bytes: u64| format!("{:.1} MB", bytes as f64 / 1e6);
     let mut table = Table::new(&["node", "before", "after", "write pause"]);
     let mut warnings = String::new();
@@ -277,7 +277,7 @@ fn servers_warning(member: &Member) -> Option<String> {
 async fn drain(client: &Client, node: &str, name: &str) -> Result<Value, CliError> {
     let path = ["cluster", "members", node, "drain"];
     client
-        .post_within(&path, &json!({ "confirm": name }), DRAIN_WITHIN)
+        .post_within(&path, &json!({ "confirm": name }), DRAIN_TIMEOUT)
         .await
 }
 
@@ -310,15 +310,15 @@ async fn command_member(
     };
     output.note(&match (verb, is_down) {
         ("drain", true) => format!("{name} is down, so no work was moved"),
-        ("drain", false) => drained_in_words(client, &name).await,
+        ("drain", false) => describe_drained(client, &name).await,
         _ if verb.ends_with('e') => format!("{verb}d {name}"),
         _ => format!("{verb}ed {name}"),
     });
-    output.show(status, |status: ClusterStatus| members_in_words(&status))
+    output.show(status, |status: ClusterStatus| describe_members(&status))
 }
 
 /// Whether a drained node can be stopped. Calls finish on the node where they began.
-async fn drained_in_words(client: &Client, name: &str) -> String {
+async fn describe_drained(client: &Client, name: &str) -> String {
     let page = client.get(&["calls"], &[("node", name.to_owned())]).await;
     let Ok(Ok(mut page)) = page.map(serde_json::from_value::<Page<CallInFlight>>) else {
         return format!("drained {name}. Before you stop it, check its calls: troupe call list --running");
@@ -333,7 +333,7 @@ async fn drained_in_words(client: &Client, name: &str) -> String {
     format!(
         "drained {name}, but these calls still run on it:\n{}\nStopping {name} now would interrupt them. When they \
          have ended, drain {name} again to copy their records",
-        running_calls::list_in_words(&page).trim_end()
+        running_calls::describe_list(&page).trim_end()
     )
 }
 
@@ -367,7 +367,7 @@ impl Member {
 
 /// Waits until a node that was removed has stopped, for a bounded time.
 async fn wait_until_stopped(client: &Client) {
-    let deadline = Instant::now() + STOP_WITHIN;
+    let deadline = Instant::now() + STOP_TIMEOUT;
     while Instant::now() < deadline && !matches!(client.get(&["me"], &[]).await, Err(CliError::NoNode(_))) {
         tokio::time::sleep(STOP_POLL).await;
     }
@@ -419,7 +419,7 @@ impl NodeNames {
 }
 
 /// A line for each member.
-fn members_in_words(status: &ClusterStatus) -> String {
+fn describe_members(status: &ClusterStatus) -> String {
     let has_zones = status.members.iter().any(|member| member.zone.is_some());
     let has_labels = status.members.iter().any(|member| !member.labels.is_empty());
     let mut headings = vec![
@@ -439,11 +439,11 @@ fn members_in_words(status: &ClusterStatus) -> String {
     for member in &status.members {
         let link = member.link.as_ref();
         let mut cells = vec![
-            name_in_words(member),
-            state_in_words(member),
-            role_in_words(member),
+            describe_name(member),
+            describe_state(member),
+            describe_role(member),
             or_dash(member.placed),
-            link_in_words(member),
+            describe_link(member),
             or_dash(link.and_then(|link| link.round_trip_us).map(micros)),
             member.member.cluster_address.clone(),
             member.member.edge_address.clone(),
@@ -458,7 +458,7 @@ fn members_in_words(status: &ClusterStatus) -> String {
 }
 
 /// One line for a healthy cluster. A recovery also needs the position of the log, and an upgrade the format.
-pub fn cluster_in_words(status: &ClusterStatus) -> String {
+pub fn describe_cluster(status: &ClusterStatus) -> String {
     let leader = status.members.iter().find(|member| member.is_leader);
     let leader = leader.map_or_else(
         || "no leader".to_owned(),
@@ -482,13 +482,13 @@ pub fn cluster_in_words(status: &ClusterStatus) -> String {
         );
     }
     if !status.outdated_members.is_empty() {
-        let _ = write!(text, "\nformat   {}", format_in_words(status));
+        let _ = write!(text, "\nformat   {}", describe_format(status));
     }
     text + "\n"
 }
 
 /// The format of the cluster, and the members that prevent a newer one.
-fn format_in_words(status: &ClusterStatus) -> String {
+fn describe_format(status: &ClusterStatus) -> String {
     let outdated = status.outdated_members.iter();
     let outdated: Vec<String> = outdated
         .map(|member| format!("{} ({})", member.name, member.version))
@@ -501,12 +501,12 @@ fn format_in_words(status: &ClusterStatus) -> String {
     )
 }
 
-fn name_in_words(member: &MemberStatus) -> String {
+fn describe_name(member: &MemberStatus) -> String {
     let mark = if member.is_self { " (this node)" } else { "" };
     format!("{}{mark}", member.member.name)
 }
 
-fn state_in_words(member: &MemberStatus) -> String {
+fn describe_state(member: &MemberStatus) -> String {
     if member.is_drained {
         "drained".to_owned()
     } else {
@@ -514,7 +514,7 @@ fn state_in_words(member: &MemberStatus) -> String {
     }
 }
 
-fn role_in_words(member: &MemberStatus) -> String {
+fn describe_role(member: &MemberStatus) -> String {
     match (member.is_leader, member.member.role) {
         (true, _) => "leader".to_owned(),
         (false, Role::Voter) => "voter".to_owned(),
@@ -522,7 +522,7 @@ fn role_in_words(member: &MemberStatus) -> String {
     }
 }
 
-fn link_in_words(member: &MemberStatus) -> String {
+fn describe_link(member: &MemberStatus) -> String {
     match &member.link {
         None => "-".to_owned(),
         Some(LinkStatus {

@@ -19,7 +19,7 @@ use crate::output::Output;
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const KUBERNETES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long removals are repeated: several nodes may leave at the same time.
-const REMOVE_WITHIN: Duration = Duration::from_secs(40);
+const REMOVE_TIMEOUT: Duration = Duration::from_secs(40);
 const REMOVE_AGAIN: Duration = Duration::from_secs(1);
 
 /// The StatefulSet of the pod.
@@ -72,7 +72,7 @@ fn returns(ordinal: u64, statefulset: &Value) -> bool {
 }
 
 async fn remove_own(client: &Client) -> Result<(), CliError> {
-    let deadline = Instant::now() + REMOVE_WITHIN;
+    let deadline = Instant::now() + REMOVE_TIMEOUT;
     while let Some(name) = own_name(client).await? {
         let query = [("confirm", name.clone())];
         match client.delete_with(&["cluster", "members", &name], &query).await {

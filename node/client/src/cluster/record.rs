@@ -41,7 +41,7 @@ pub async fn run(client: &Client, command: RecordCommand, output: Output) -> Res
     match command {
         RecordCommand::List => {
             let records = client.get(&["records"], &[("limit", "500".to_owned())]).await?;
-            output.show(records, |page: Page<UnreadableRecord>| list_in_words(page.items))?;
+            output.show(records, |page: Page<UnreadableRecord>| describe_list(page.items))?;
         }
         RecordCommand::Export(RecordArgs { tree, key }) => {
             let record = client.get(&["records", &tree, &key], &[]).await?;
@@ -55,7 +55,7 @@ pub async fn run(client: &Client, command: RecordCommand, output: Output) -> Res
     Ok(ExitCode::SUCCESS)
 }
 
-fn list_in_words(records: Vec<UnreadableRecord>) -> String {
+fn describe_list(records: Vec<UnreadableRecord>) -> String {
     let mut table = Table::new(&["tree", "key", "scope", "reason"]);
     for record in records {
         table.row([record.tree, record.key, record.scope.to_string(), record.reason]);

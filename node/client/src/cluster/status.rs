@@ -33,13 +33,13 @@ pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> 
     output.show(
         json!([status, cluster, warnings]),
         |(node, cluster, warnings): (NodeStatus, ClusterStatus, Vec<Attention>)| {
-            in_words(node, &cluster, &warnings)
+            describe(node, &cluster, &warnings)
         },
     )?;
     Ok(ExitCode::SUCCESS)
 }
 
-fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
+fn describe(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
     let is_model_missing = status.model.state == ModelState::Missing;
     let (mut notes, urgent): (Vec<&Attention>, Vec<&Attention>) = warnings
         .iter()
@@ -47,7 +47,7 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
     notes.retain(|found| !(is_model_missing && found.warning.code == "model_absent"));
     // These belong to `troupe user show`.
     notes.retain(|found| found.warning.scope != WarningScope::Client);
-    let mut text = attention_in_words(&status, cluster, &urgent);
+    let mut text = describe_attention(&status, cluster, &urgent);
     let _ = writeln!(
         text,
         "\nnode     {} ({}), version {}, up {}",
@@ -56,13 +56,13 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
         status.version,
         duration(status.uptime_ms),
     );
-    text.push_str(&node::cluster_in_words(cluster));
+    text.push_str(&node::describe_cluster(cluster));
     let _ = writeln!(
         text,
         "servers  {}",
-        servers_in_words(status.servers, status.servers_failing)
+        describe_servers(status.servers, status.servers_failing)
     );
-    let _ = writeln!(text, "tools    {}", index_in_words(status.index));
+    let _ = writeln!(text, "tools    {}", describe_index(status.index));
     let models = [
         ("semantic search", &status.model),
         ("speech recognition", &status.hearing),
@@ -75,10 +75,10 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
         }
     }
     if let Some(certificate) = &status.certificate {
-        let _ = writeln!(text, "tls      {}", certificate_in_words(certificate));
+        let _ = writeln!(text, "tls      {}", describe_certificate(certificate));
     }
     for found in notes {
-        text.push_str(&warning_in_words(found, cluster));
+        text.push_str(&describe_warning(found, cluster));
     }
     if status.servers_without_sandbox > 0 {
         let servers = counted(status.servers_without_sandbox.into(), "server");
@@ -96,7 +96,7 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
 }
 
 /// A failing server counts only as failing.
-fn servers_in_words(servers: StatusCounts, failing: StatusCounts) -> String {
+fn describe_servers(servers: StatusCounts, failing: StatusCounts) -> String {
     let mut text = format!("{} online", servers.online.saturating_sub(failing.online));
     for (count, state) in [
         (failing.total, "failing"),
@@ -113,10 +113,10 @@ fn servers_in_words(servers: StatusCounts, failing: StatusCounts) -> String {
 }
 
 /// What needs attention, or one line that nothing does. Mere information comes at the end of the status.
-fn attention_in_words(status: &NodeStatus, cluster: &ClusterStatus, warnings: &[&Attention]) -> String {
+fn describe_attention(status: &NodeStatus, cluster: &ClusterStatus, warnings: &[&Attention]) -> String {
     let mut text = String::new();
     for found in warnings {
-        text.push_str(&warning_in_words(found, cluster));
+        text.push_str(&describe_warning(found, cluster));
     }
     for record in &status.unreadable_records {
         let _ = writeln!(
@@ -135,7 +135,7 @@ fn attention_in_words(status: &NodeStatus, cluster: &ClusterStatus, warnings: &[
     text
 }
 
-fn warning_in_words(found: &Attention, cluster: &ClusterStatus) -> String {
+fn describe_warning(found: &Attention, cluster: &ClusterStatus) -> String {
     let Attention { warning, node, .. } = found;
     let member = cluster
         .members
@@ -188,14 +188,14 @@ fn missing_models(models: &[&ModelStatus]) -> Option<String> {
     Some(format!("models missing: run {}", commands.join(" and ")))
 }
 
-fn certificate_in_words(certificate: &CertificateStatus) -> String {
+fn describe_certificate(certificate: &CertificateStatus) -> String {
     match certificate.expires_at {
         Some(expires_at) => format!("{}: valid until {expires_at}", certificate.names.join(", ")),
         None => "no certificate yet".to_owned(),
     }
 }
 
-fn index_in_words(index: IndexProgress) -> String {
+fn describe_index(index: IndexProgress) -> String {
     let mut text = format!(
         "{} in the search index, from {}",
         index.tools,

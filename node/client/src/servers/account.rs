@@ -70,7 +70,7 @@ pub async fn run(client: &Client, command: AccountCommand, output: Output) -> Re
     match command {
         AccountCommand::List { user } => {
             let accounts = client.get(&["accounts"], &query_of(user)).await?;
-            output.show(accounts, |page: Page<ServerAccount>| list_in_words(page.items))?;
+            output.show(accounts, |page: Page<ServerAccount>| describe_list(page.items))?;
         }
         AccountCommand::Connect(args) => return connect(client, args, output).await,
         AccountCommand::Log(args) => return log::run(client, "accounts", args, output).await,
@@ -177,7 +177,7 @@ async fn account_at(
     })
 }
 
-fn list_in_words(accounts: Vec<ServerAccount>) -> String {
+fn describe_list(accounts: Vec<ServerAccount>) -> String {
     let mut table = Table::new(&["server", "state", "connected", "renewed"]);
     for account in accounts {
         let state = match (account.is_connected, account.is_automatic) {

@@ -30,12 +30,12 @@ pub async fn note(client: &Client, server: Option<&str>, output: Output) {
     };
     let of_server = |change: &&ToolChange| server.is_none_or(|server| change.server.as_str() == server);
     let held = changes.items.iter().filter(of_server).count();
-    if let Some(text) = in_words(held as u64, server) {
+    if let Some(text) = describe(held as u64, server) {
         output.note(&text);
     }
 }
 
-fn in_words(held: u64, server: Option<&str>) -> Option<String> {
+fn describe(held: u64, server: Option<&str>) -> Option<String> {
     let of_server = server.map(|server| format!(" of {server}")).unwrap_or_default();
     let verb = if held == 1 { "is" } else { "are" };
     (held > 0).then(|| {
@@ -52,8 +52,8 @@ mod tests {
 
     #[test]
     fn held_tools_come_with_the_command_that_shows_them() {
-        assert_eq!(in_words(0, None), None);
-        let text = in_words(2, Some("crm")).unwrap_or_default();
+        assert_eq!(describe(0, None), None);
+        let text = describe(2, Some("crm")).unwrap_or_default();
         assert!(text.starts_with("2 tools of crm are hidden"), "{text}");
         assert!(text.ends_with("`troupe guard changes`"), "{text}");
     }

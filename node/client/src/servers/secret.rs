@@ -60,7 +60,7 @@ pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Res
             let info = client
                 .put(&["secrets", &name], &json!({ "value": value }))
                 .await?;
-            output.show(info, |info: SecretInfo| set_in_words(&info))?;
+            output.show(info, |info: SecretInfo| describe_set(&info))?;
         }
         SecretCommand::List => {
             let mut secrets = client.get(&["secrets"], &[]).await?;
@@ -70,7 +70,7 @@ pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Res
             {
                 list.insert("sources".to_owned(), sources["items"].clone());
             }
-            output.show(secrets, SecretList::in_words)?;
+            output.show(secrets, SecretList::describe)?;
         }
         SecretCommand::Remove { name } => {
             let servers = servers_with(client, &name).await;
@@ -80,19 +80,19 @@ pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Res
                     format!("secret {name:?} does not exist; see `troupe secret list`"),
                 )
             })?;
-            output.show(answer, |_: Value| removed_in_words(&name, &servers))?;
+            output.show(answer, |_: Value| describe_removed(&name, &servers))?;
         }
         SecretCommand::RotateKey => {
             let answer = client
                 .post_within(&["secret-key", "rotate"], &json!({}), ROTATION_TIMEOUT)
                 .await?;
-            output.show(answer, |rotation: SecretsKeyRotation| rotated_in_words(&rotation))?;
+            output.show(answer, |rotation: SecretsKeyRotation| describe_rotated(&rotation))?;
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
+fn describe_rotated(rotation: &SecretsKeyRotation) -> String {
     let mut lines = vec!["rotated the key of the secrets".to_owned()];
     if rotation.damaged_secrets > 0 {
         let damaged = counted(rotation.damaged_secrets, "damaged secret");
@@ -121,7 +121,7 @@ fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
     lines.join("\n")
 }
 
-fn set_in_words(secret: &SecretInfo) -> String {
+fn describe_set(secret: &SecretInfo) -> String {
     let name = &secret.name;
     // A server's own secret is already referenced by the server.
     let set = if name.as_str().starts_with("server/") {
@@ -152,7 +152,7 @@ async fn servers_with(client: &Client, name: &str) -> Vec<String> {
         .collect()
 }
 
-fn removed_in_words(name: &str, servers: &[String]) -> String {
+fn describe_removed(name: &str, servers: &[String]) -> String {
     if servers.is_empty() {
         return format!("removed {name}");
     }
@@ -193,17 +193,17 @@ struct SecretList {
 }
 
 impl SecretList {
-    fn in_words(self) -> String {
-        let secrets = list_in_words(self.items);
+    fn describe(self) -> String {
+        let secrets = describe_list(self.items);
         if self.sources.is_empty() {
             secrets
         } else {
-            format!("{}\n\n{}", secrets.trim_end(), sources_in_words(self.sources))
+            format!("{}\n\n{}", secrets.trim_end(), describe_sources(self.sources))
         }
     }
 }
 
-fn sources_in_words(sources: Vec<SecretSourceInfo>) -> String {
+fn describe_sources(sources: Vec<SecretSourceInfo>) -> String {
     let mut table = Table::new(&["source", "place", "state", "used by"]);
     for source in sources {
         let place = match source.kind {
@@ -221,7 +221,7 @@ fn sources_in_words(sources: Vec<SecretSourceInfo>) -> String {
     table.to_string()
 }
 
-fn list_in_words(secrets: Vec<SecretInfo>) -> String {
+fn describe_list(secrets: Vec<SecretInfo>) -> String {
     let mut table = Table::new(&["name", "changed", "last used", "used by"]);
     for secret in secrets {
         let used = or_dash(secret.last_used_at.map(ago));
@@ -246,11 +246,11 @@ mod tests {
             "name": "token", "created_at": "2026-01-01T00:00:00Z", "updated_at": "2026-01-01T00:00:00Z",
         }))
         .unwrap();
-        assert_eq!(set_in_words(&secret), "set token; refer to it as ${secret:token}");
+        assert_eq!(describe_set(&secret), "set token; refer to it as ${secret:token}");
         secret.restarted = ["github", "jira"]
             .map(|name| ServerName::new(name).unwrap())
             .into();
-        assert!(set_in_words(&secret).ends_with("\nservers that restart with the new value: github, jira"));
+        assert!(describe_set(&secret).ends_with("\nservers that restart with the new value: github, jira"));
     }
 
     #[test]
@@ -261,20 +261,20 @@ mod tests {
             { "name": "env", "kind": "environment", "paths": ["TOKEN"], "available": true, "used_by": ["server/github"] },
         ] });
         let list: SecretList = serde_json::from_value(sources).unwrap();
-        let shown = list.in_words();
+        let shown = list.describe();
         assert!(
             shown.contains("NOT AVAILABLE: HTTP 503 (Vault is sealed)"),
             "{shown}"
         );
         assert!(shown.contains("server/github"), "{shown}");
         let list: SecretList = serde_json::from_value(json!({ "items": [] })).unwrap();
-        assert!(list.in_words().starts_with("no secrets"));
+        assert!(list.describe().starts_with("no secrets"));
     }
 
     #[test]
     fn a_removal_names_the_servers_that_refer_to_the_secret() {
         let servers = ["github", "jira"].map(str::to_owned);
-        assert_eq!(removed_in_words("token", &[]), "removed token");
-        assert!(removed_in_words("token", &servers).ends_with("at their next start: github, jira"));
+        assert_eq!(describe_removed("token", &[]), "removed token");
+        assert!(describe_removed("token", &servers).ends_with("at their next start: github, jira"));
     }
 }

@@ -34,13 +34,13 @@ use crate::error::CliError;
 use crate::header_option::header_value;
 use crate::output::{Output, counted, or_dash};
 use crate::{Readers, unknown_names};
-use start::{WaitArgs, status_in_words, wait_for_start, wait_for_test};
-use words::{detail_in_words, list_in_words};
+use start::{WaitArgs, describe_status, wait_for_start, wait_for_test};
+use words::{describe_detail, describe_list};
 
 /// Timeout for the start of a registered server: an installation and the start timeout.
-const START_WITHIN: Duration = Duration::from_secs(660);
+const START_TIMEOUT: Duration = Duration::from_secs(660);
 /// Timeout for the test of an unregistered server: the longest start timeout, and some time for the response.
-const TEST_WITHIN: Duration = Duration::from_secs(3_660);
+const TEST_TIMEOUT: Duration = Duration::from_secs(3_660);
 
 #[derive(Debug, Subcommand)]
 pub enum ServerCommand {
@@ -311,7 +311,7 @@ pub async fn run(
         ServerCommand::Test(args) => test(client, readers, args, output).await,
         ServerCommand::List(args) => list(client, args, output).await,
         ServerCommand::Show { name } => {
-            output.show(client.get(&["servers", &name], &[]).await?, detail_in_words)?;
+            output.show(client.get(&["servers", &name], &[]).await?, describe_detail)?;
             held_tools::note(client, Some(&name), output).await;
             Ok(ExitCode::SUCCESS)
         }
@@ -324,7 +324,7 @@ pub async fn run(
             let detail = client.get(&["servers", &name], &[]).await.ok();
             let detail: Option<ServerDetail> = detail.and_then(|detail| serde_json::from_value(detail).ok());
             let answer = client.delete(&["servers", &name]).await?;
-            output.show(answer, |_: Value| removed_in_words(&name, detail.as_ref()))?;
+            output.show(answer, |_: Value| describe_removed(&name, detail.as_ref()))?;
             if detail.is_some_and(|detail| detail.operation.sandbox.is_some()) {
                 output.note("its home folders stay for seven days in servers/ in the data folder");
             }
@@ -476,14 +476,14 @@ pub(super) async fn note_consequences(client: &Client, names: &[String], output:
     has_unconfined
 }
 
-fn probed_in_words(detail: &ServerDetail) -> String {
+fn describe_probed(detail: &ServerDetail) -> String {
     let server = &detail.summary;
     let name = &server.name;
-    let status = status_in_words(&detail.health);
+    let status = describe_status(&detail.health);
     match server.status {
         HealthStatus::Online | HealthStatus::Degraded => format!(
             "{name} is {status} ({}, {} ms)",
-            tools_in_words(server.tools_count),
+            describe_tools(server.tools_count),
             or_dash(server.latency_ms.map(f64::round))
         ),
         HealthStatus::Offline | HealthStatus::Testing => {
@@ -494,7 +494,7 @@ fn probed_in_words(detail: &ServerDetail) -> String {
 }
 
 /// The data that was removed with a server.
-fn removed_in_words(name: &str, detail: Option<&ServerDetail>) -> String {
+fn describe_removed(name: &str, detail: Option<&ServerDetail>) -> String {
     let transport = detail.and_then(|detail| detail.operation.transport.as_ref());
     let secrets = transport.map(|transport| transport.secrets()).unwrap_or_default();
     let own = format!("server/{name}/");
@@ -509,7 +509,7 @@ fn removed_in_words(name: &str, detail: Option<&ServerDetail>) -> String {
     format!("removed {name} ({})", escaped(&parts))
 }
 
-fn tools_in_words(count: Option<u32>) -> String {
+fn describe_tools(count: Option<u32>) -> String {
     count.map_or_else(
         || "tools unknown".to_owned(),
         |count| counted(count.into(), "tool"),
@@ -531,7 +531,7 @@ async fn test(
         return probe(client, &name, output).await;
     }
     let server = args.into_server(client, readers, output).await?;
-    let testing = client.post_within(&["servers", "test"], &server, TEST_WITHIN);
+    let testing = client.post_within(&["servers", "test"], &server, TEST_TIMEOUT);
     let report = wait_for_test(&name, testing, output).await?;
     let ok = report["ok"] == true;
     if let Ok(proposal) = serde_json::from_value(report["proposed_permissions"].clone()) {
@@ -540,13 +540,13 @@ async fn test(
             installed::as_options(&proposal)
         ));
     }
-    output.show(report, |report: TestReport| test_in_words(&name, &report))?;
+    output.show(report, |report: TestReport| describe_test(&name, &report))?;
     Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Checks a registered server.
 async fn probe(client: &Client, name: &str, output: Output) -> Result<ExitCode, CliError> {
-    let report = wait_for_start(client, name, START_WITHIN, output).await?;
+    let report = wait_for_start(client, name, START_TIMEOUT, output).await?;
     show_report(name, report, output)
 }
 
@@ -554,7 +554,7 @@ async fn restart(client: &Client, name: &str, output: Output) -> Result<ExitCode
     output.note(&format!("restarting {name} …"));
     let mut report = client.post(&["servers", name, "restart"], &json!({})).await?;
     if report["status"] == "testing" {
-        report = wait_for_start(client, name, START_WITHIN, output).await?;
+        report = wait_for_start(client, name, START_TIMEOUT, output).await?;
     }
     show_report(name, report, output)
 }
@@ -563,7 +563,7 @@ async fn restart(client: &Client, name: &str, output: Output) -> Result<ExitCode
 fn show_report(name: &str, report: Value, output: Output) -> Result<ExitCode, CliError> {
     let ok = matches!(report["status"].as_str(), Some("online" | "degraded"));
     output.show(report, |report: HealthReport| {
-        let status = status_in_words(&report);
+        let status = describe_status(&report);
         match report.status {
             HealthStatus::Online | HealthStatus::Degraded => {
                 format!(
@@ -578,13 +578,13 @@ fn show_report(name: &str, report: Value, output: Output) -> Result<ExitCode, Cl
     Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn test_in_words(name: &str, report: &TestReport) -> String {
+fn describe_test(name: &str, report: &TestReport) -> String {
     if report.ok {
         return format!(
             "{name}: ok, {}, MCP version {}, {}, {} ms",
             or_dash(report.server_info.as_ref()),
             or_dash(report.protocol_version.as_ref()),
-            tools_in_words(report.tools_count),
+            describe_tools(report.tools_count),
             or_dash(report.latency_ms.map(f64::round))
         );
     }
@@ -609,7 +609,7 @@ async fn list(client: &Client, args: ListArgs, output: Output) -> Result<ExitCod
         None => {}
     }
     let page = client.get(&["servers"], &query).await?;
-    output.show(page, list_in_words)?;
+    output.show(page, describe_list)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -20,7 +20,7 @@ use crate::error::CliError;
 use crate::output::Output;
 
 /// New OpenAPI documents are fetched one after another.
-const APPLIED_WITHIN: Duration = Duration::from_secs(900);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(900);
 /// The exit code of `--exit-code`.
 const DIFFERS: u8 = 5;
 
@@ -61,7 +61,7 @@ pub struct ApplyArgs {
     /// `opens`: a server becomes open to every user, a deny rule denies less, or a user gains a role. `unprotects`: a guard,
     /// limit, ask rule or sandbox may protect less, or a secret or data goes to a new address or command. `stops`: an enabled
     /// server, a virtual server or the default model stops working, or is closed to every user. `destroys`: a user or server is
-    /// removed with its belongings, or personal accounts are disconnected.
+    /// removed with its dependent records, or personal accounts are disconnected.
     ///
     /// A file can hold acceptances too, in its table `accept`.
     #[arg(long, value_name = "KIND[:NAME]", requires = "strict")]
@@ -136,7 +136,7 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         digest: args.digest,
         restore: args.restore,
     };
-    let answer = match client.post_within(&["setup"], &request, APPLIED_WITHIN).await {
+    let answer = match client.post_within(&["setup"], &request, APPLY_TIMEOUT).await {
         // These errors have a line for each finding.
         Err(error)
             if !output.json
@@ -148,7 +148,7 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
     };
     let report: SetupReport =
         serde_json::from_value(answer.clone()).map_err(|error| CliError::unknown_format(&error))?;
-    output.show(answer, |_: serde_json::Value| report.in_words(args.dry_run))?;
+    output.show(answer, |_: serde_json::Value| report.describe(args.dry_run))?;
     if !report.failed_expectations.is_empty() || !report.unaccepted.is_empty() {
         return Ok(ExitCode::FAILURE);
     }

@@ -93,7 +93,7 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             let page = client.get(&["tools"], &query).await?;
             let is_cut = page["next_cursor"].is_string();
             let total = page["total"].clone();
-            output.show(page, |page: Page<Value>| list_in_words(&page))?;
+            output.show(page, |page: Page<Value>| describe_list(&page))?;
             if is_cut {
                 output.note(&format!(
                     "not all {total} tools are shown; raise --limit, or use --server"
@@ -104,13 +104,13 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
         ToolCommand::Find { query, limit } => {
             let query = [("q", query), ("limit", limit.to_string())];
             let found = client.get(&["tools", "search"], &query).await?;
-            output.show(found, |found: Page<ToolMatch>| found_in_words(&found.items))?;
+            output.show(found, |found: Page<ToolMatch>| describe_found(&found.items))?;
             offer::note(client, ModelWork::ToolSearch, output).await;
         }
         ToolCommand::Outcomes { server } => {
             let query: Vec<_> = server.map(|server| ("server", server)).into_iter().collect();
             let outcomes = client.get(&["tools", "outcomes"], &query).await?;
-            output.show(outcomes, |page: Page<ToolOutcomes>| outcomes_in_words(page.items))?;
+            output.show(outcomes, |page: Page<ToolOutcomes>| describe_outcomes(page.items))?;
         }
         ToolCommand::Forget { server, tool, .. } => {
             let mut query = Vec::new();
@@ -133,7 +133,7 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
     Ok(ExitCode::SUCCESS)
 }
 
-fn list_in_words(page: &Page<Value>) -> String {
+fn describe_list(page: &Page<Value>) -> String {
     let mut table = Table::new(&["server", "tool", "description"]);
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     for tool in &page.items {
@@ -151,7 +151,7 @@ fn list_in_words(page: &Page<Value>) -> String {
     table.or("no tools")
 }
 
-fn found_in_words(found: &[ToolMatch]) -> String {
+fn describe_found(found: &[ToolMatch]) -> String {
     let mut table = Table::new(&["score", "server", "tool", "description"]);
     for tool in found {
         table.row([
@@ -164,7 +164,7 @@ fn found_in_words(found: &[ToolMatch]) -> String {
     table.or("no matching tool")
 }
 
-fn outcomes_in_words(outcomes: Vec<ToolOutcomes>) -> String {
+fn describe_outcomes(outcomes: Vec<ToolOutcomes>) -> String {
     let mut table = Table::new(&[
         "server",
         "tool",
@@ -215,7 +215,7 @@ async fn call(client: &Client, first: &str, rest: &[String], output: Output) -> 
     };
     let exit_code = tool_result::exit_code(&answer["result"]);
     output.show(answer, |answer: CallToolResponse| {
-        tool_result::in_words(&serde_json::from_str(answer.result.get()).unwrap_or_default())
+        tool_result::describe(&serde_json::from_str(answer.result.get()).unwrap_or_default())
     })?;
     Ok(exit_code)
 }

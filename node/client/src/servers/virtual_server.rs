@@ -102,14 +102,14 @@ pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Re
                 })
             };
             let before = before.iter().flat_map(|before| &before.definition.items);
-            let in_words = |item: &VirtualItem| {
+            let describe = |item: &VirtualItem| {
                 if item.is_whole() {
                     format!("all of {}", item.server)
                 } else {
                     item.exposed_name().to_owned()
                 }
             };
-            let gone: Vec<String> = before.filter(|item| !is_kept(item)).map(in_words).collect();
+            let gone: Vec<String> = before.filter(|item| !is_kept(item)).map(describe).collect();
             if !gone.is_empty() {
                 output.note(&format!(
                     "the file replaces the definition of {name}, which no longer offers: {}",
@@ -120,16 +120,16 @@ pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Re
                 format!(
                     "{name}: clients connect to {}\n{}",
                     detail.summary.path,
-                    warnings_in_words(&detail)
+                    describe_warnings(&detail)
                 )
             })?;
         }
         VirtualCommand::List => {
             let servers = client.get(&["virtual"], &[("limit", "500".to_owned())]).await?;
-            output.show(servers, |page: Page<VirtualSummary>| list_in_words(page.items))?;
+            output.show(servers, |page: Page<VirtualSummary>| describe_list(page.items))?;
         }
         VirtualCommand::Show { name } => {
-            output.show(client.get(&["virtual", &name], &[]).await?, detail_in_words)?;
+            output.show(client.get(&["virtual", &name], &[]).await?, describe_detail)?;
         }
         VirtualCommand::Remove { name } => {
             let answer = client.delete(&["virtual", &name]).await?;
@@ -139,7 +139,7 @@ pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Re
     Ok(ExitCode::SUCCESS)
 }
 
-fn list_in_words(servers: Vec<VirtualSummary>) -> String {
+fn describe_list(servers: Vec<VirtualSummary>) -> String {
     let mut table = Table::new(&[
         "name",
         "title",
@@ -164,7 +164,7 @@ fn list_in_words(servers: Vec<VirtualSummary>) -> String {
     table.or("no virtual servers; create one with `troupe virtual add NAME --file FILE`")
 }
 
-fn detail_in_words(detail: VirtualDetail) -> String {
+fn describe_detail(detail: VirtualDetail) -> String {
     let summary = &detail.summary;
     let mut text = format!("{}: clients connect to {}\n", summary.name, summary.path);
     let mut line = |label: &str, value: String| {
@@ -185,14 +185,14 @@ fn detail_in_words(detail: VirtualDetail) -> String {
             item.exposed_name().to_owned(),
             item.server.to_string(),
             item.name.clone(),
-            arguments_in_words(item),
+            describe_arguments(item),
             or_dash(item.timeout_ms.map(|ms| format!("{ms} ms"))),
         ]);
     }
-    format!("{text}{table}\n{}", warnings_in_words(&detail))
+    format!("{text}{table}\n{}", describe_warnings(&detail))
 }
 
-fn arguments_in_words(item: &VirtualItem) -> String {
+fn describe_arguments(item: &VirtualItem) -> String {
     let fixed = item
         .fixed
         .iter()
@@ -205,7 +205,7 @@ fn arguments_in_words(item: &VirtualItem) -> String {
     shortened(&all.join(", "), 60)
 }
 
-fn warnings_in_words(detail: &VirtualDetail) -> String {
+fn describe_warnings(detail: &VirtualDetail) -> String {
     let mut text = String::new();
     for warning in &detail.warnings {
         let _ = writeln!(

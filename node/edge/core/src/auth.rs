@@ -305,7 +305,7 @@ fn check_restrictions(state: &EdgeState, request: &Request, principal: &Principa
     }
     let detail = format!(
         "the restrictions of the {} do not include this request; use an API key without restrictions",
-        principal.in_words()
+        principal.describe()
     );
     Err(ApiError::new(Code::Forbidden, detail))
 }
@@ -427,7 +427,7 @@ fn refuse_forgery(method: &Method, headers: &HeaderMap) -> ApiResult<()> {
 fn forbidden(principal: &Principal, required: Role) -> ApiError {
     let detail = format!(
         "this request requires the role `{required}`, but the {} has the role `{}`",
-        principal.in_words(),
+        principal.describe(),
         principal.role
     );
     ApiError::new(Code::Forbidden, detail)

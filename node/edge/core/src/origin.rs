@@ -19,7 +19,7 @@ use crate::problem::{ApiError, ApiResult};
 pub struct OriginPolicy {
     listen: SocketAddr,
     /// As clients write it in `Host`.
-    listen_in_words: String,
+    describe_listen: String,
     hosts_allowed: Vec<String>,
     origins_allowed: Vec<String>,
     public_origin: Option<String>,
@@ -42,7 +42,7 @@ impl OriginPolicy {
         };
         Self {
             listen,
-            listen_in_words: listen.to_string(),
+            describe_listen: listen.to_string(),
             hosts_allowed: with(hosts_allowed, address.public_host()),
             origins_allowed: with(origins_allowed, address.public_origin()),
             public_origin: address.public_origin().map(str::to_owned),
@@ -84,7 +84,7 @@ impl OriginPolicy {
         let mut hosts = headers.get_all(header::HOST).iter();
         let is_own = hosts
             .next()
-            .is_some_and(|host| host == self.listen_in_words.as_str());
+            .is_some_and(|host| host == self.describe_listen.as_str());
         is_own && hosts.next().is_none() && !headers.contains_key(header::ORIGIN)
     }
 

@@ -31,7 +31,7 @@ pub enum Delegates {
 }
 
 impl Delegates {
-    pub fn in_words(self) -> &'static str {
+    pub fn describe(self) -> &'static str {
         match self {
             Self::Owners => "the server's owners",
             Self::Auditors => "auditors",

@@ -21,7 +21,7 @@ use crate::{ApiError, EdgeState};
 
 /// What operators read to find out what is wrong with a node.
 const DIAGNOSTIC_PATHS: [&str; 3] = ["/api/v1/status", "/api/v1/cluster", "/metrics"];
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Middleware: adds the nodes that have not confirmed the changes of a request to its response.
 pub async fn name_unconfirmed(request: Request, next: Next) -> Response {
@@ -75,7 +75,7 @@ pub fn close_reason(state: &EdgeState, reason: (u16, &'static str)) -> (u16, &'s
 
 /// Ends open streams and running calls when the node becomes out of date. Runs until cancelled.
 pub async fn end_streams(state: EdgeState) {
-    let mut ticker = Ticker::new(LOOK_INTERVAL);
+    let mut ticker = Ticker::new(POLL_INTERVAL);
     loop {
         let is_out_of_date = state.cluster.is_out_of_date();
         if state.access.policy().set_out_of_date(is_out_of_date) {

@@ -34,11 +34,11 @@ const INTERRUPTED_BY: HeaderName = HeaderName::from_static("x-troupe-interrupted
 /// How long the node of a session is searched for: longer than it takes to detect a dead node.
 const PATIENCE: Duration = Duration::from_secs(8);
 /// Pause between two searches.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time after which it is known whether a lost node is down.
-const GONE_KNOWN_WITHIN: Duration = Duration::from_secs(3);
+const GONE_KNOWN_TIMEOUT: Duration = Duration::from_secs(3);
 /// Timeout for the beginning of a response: longer than any call.
-const ANSWER_BEGINS_WITHIN: Duration = Duration::from_secs(3_600);
+const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Response headers that describe the connection, or that this node sets itself.
 const NOT_HANDED_BACK: [HeaderName; 4] = [
     header::CONNECTION,
@@ -146,7 +146,7 @@ pub(super) async fn hand_on(
             }
             return Err(trouble);
         }
-        tokio::time::sleep(LOOK_AGAIN_AFTER).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -189,7 +189,7 @@ pub(super) async fn hand_to(
         if Instant::now() >= until {
             return Err(RequestFault::no_node(&error.to_string()));
         }
-        tokio::time::sleep(LOOK_AGAIN_AFTER).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(None)
 }
@@ -221,7 +221,7 @@ async fn ask(
     request
         .headers_mut()
         .insert(EPOCH, epoch_value(context.state.sessions.epoch()));
-    let deadline = Deadline::within(ANSWER_BEGINS_WITHIN);
+    let deadline = Deadline::within(FIRST_BYTE_TIMEOUT);
     let asked = peer::try_send(&context.state.peers, node, request, &context.principal, deadline);
     tokio::select! {
         response = asked => response,
@@ -267,7 +267,7 @@ fn handed_back<R: FnOnce(NodeId) + Send + 'static>(
 
 /// Whether a node whose connection was lost turns out to be down, which is known shortly.
 async fn goes_down(cluster: &ClusterHandle, node: NodeId) -> bool {
-    let known_within = cluster.with_failover(GONE_KNOWN_WITHIN);
+    let known_within = cluster.with_failover(GONE_KNOWN_TIMEOUT);
     tokio::time::timeout(known_within, gone(cluster.clone(), node))
         .await
         .is_ok()

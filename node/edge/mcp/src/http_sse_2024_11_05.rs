@@ -42,7 +42,7 @@ use crate::{McpHeaders, MessageContext, PathEndpoint, forward, read_message, res
 /// Queue length for a slow client; senders wait when the queue is full.
 const WAITING_MAX: usize = 64;
 /// Timeout for `initialize` after the stream was opened.
-const INITIALIZE_WITHIN: Duration = Duration::from_secs(60);
+const INITIALIZE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The routes of this transport, besides those of the streamable HTTP endpoints.
 pub(super) fn routes() -> Router<McpState> {
@@ -99,7 +99,7 @@ async fn open(
         end: Box::pin(context.no_longer_served()),
         may_hear: Box::new(context.may_hear()),
         must_end: Box::pin(std::future::pending()),
-        too_late: Box::pin(sleep(INITIALIZE_WITHIN)),
+        too_late: Box::pin(sleep(INITIALIZE_TIMEOUT)),
         keep_alive: keep_alive(),
         registered: StreamRegistration {
             state: state.clone(),

@@ -98,7 +98,7 @@ impl NumberedStream {
         session.record(stream, |id| {
             sent = numbered(id, &response);
             if sent.len() > EVENT_BYTES_MAX {
-                numbered(id, &too_large_to_be_kept(request_id))
+                numbered(id, &too_large_to_replay(request_id))
             } else {
                 sent.clone()
             }
@@ -142,7 +142,7 @@ fn keep(session: &Session, stream: StreamNumber, message: &str) -> Bytes {
     session.record(stream, |id| numbered(id, message))
 }
 
-fn too_large_to_be_kept(request_id: &str) -> String {
+fn too_large_to_replay(request_id: &str) -> String {
     let data = format!(r#"{{"code":"{}","retryable":false}}"#, Code::MessageTooLarge);
     let message = format!(
         "the connection closed during the call, and the response has more than {EVENT_BYTES_MAX} bytes, the limit for \
@@ -236,9 +236,9 @@ async fn next_of_resumed(mut state: ResumedStream) -> Option<(Result<Bytes, Infa
     }
     let session = Arc::clone(&state.session);
     loop {
-        let mut kept_more = std::pin::pin!(session.kept_more());
+        let mut more_events = std::pin::pin!(session.more_events());
         // From here on, no stored event is missed.
-        kept_more.as_mut().enable();
+        more_events.as_mut().enable();
         let replayed = session.replay(state.after).ok()?;
         state.after = replayed.last;
         state.is_over = replayed.is_over;
@@ -251,7 +251,7 @@ async fn next_of_resumed(mut state: ResumedStream) -> Option<(Result<Bytes, Infa
         tokio::select! {
             biased;
             () = &mut state.end => return None,
-            () = kept_more => {}
+            () = more_events => {}
             _ = state.keep_alive.tick() => return Some((Ok(Bytes::from_static(KEEP_ALIVE.as_bytes())), state)),
         }
     }

@@ -27,7 +27,7 @@ pub trait StreamEncoder: Send + 'static {
 
 struct EncodedStream<T> {
     turn: InHand,
-    teller: T,
+    encoder: T,
     /// Events that are not sent yet.
     ready: String,
     keep_alive: Ticker,
@@ -35,11 +35,11 @@ struct EncodedStream<T> {
 }
 
 /// Streams a turn.
-pub fn response(turn: InHand, mut teller: impl StreamEncoder) -> Response {
+pub fn response(turn: InHand, mut encoder: impl StreamEncoder) -> Response {
     let pieces = EncodedStream {
         turn,
-        ready: teller.begin(),
-        teller,
+        ready: encoder.begin(),
+        encoder,
         keep_alive: sse::keep_alive(),
         is_over: false,
     };
@@ -68,7 +68,7 @@ async fn next_piece<T: StreamEncoder>(
         };
         if let Err(refusal) = pieces.tell(event).await {
             pieces.is_over = true;
-            let failed = pieces.teller.fail(&refusal);
+            let failed = pieces.encoder.fail(&refusal);
             pieces.ready.push_str(&failed);
         }
     }
@@ -83,7 +83,7 @@ impl<T: StreamEncoder> EncodedStream<T> {
             self.turn.ended(turn).await?;
             self.is_over = true;
         }
-        self.ready.push_str(&self.teller.tell(&event));
+        self.ready.push_str(&self.encoder.tell(&event));
         Ok(())
     }
 }

@@ -44,7 +44,7 @@ const PACKAGE_UNITS: [&str; 2] = ["/usr/lib/systemd/system", "/lib/systemd/syste
 const HOMES: [&str; 3] = ["/home", "/root", "/run/user"];
 /// Time to stop actors and server processes, after work was handed over and calls have finished.
 const STOP_MARGIN_S: u64 = 20;
-const START_WITHIN: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 const START_POLL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Subcommand)]
@@ -284,7 +284,7 @@ fn running_node(data: &Path) -> Option<NodeFile> {
 
 /// Waits until the node responds; returns its address.
 async fn started(unit: &Unit, systemd: &Systemd) -> Result<String, CliError> {
-    let deadline = Instant::now() + START_WITHIN;
+    let deadline = Instant::now() + START_TIMEOUT;
     while Instant::now() < deadline {
         if let Some(node) = running_node(&unit.data) {
             return Ok(node.url);

@@ -12,20 +12,20 @@ use troupe_protocol::api::Page;
 use troupe_protocol::upstream::CallInFlight;
 
 /// Timeout for the list before an ordinary stop, which must also work for a node that hangs.
-const LISTED_WITHIN: Duration = Duration::from_secs(2);
+const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for each list while the command waits.
-const LISTED_AGAIN_WITHIN: Duration = Duration::from_secs(30);
+const RELIST_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Names the long calls that run on the node of the target's data folder, and returns them. Never fails the stop.
 pub async fn announce(target: &Target, output: Output) -> Vec<CallInFlight> {
-    match running(target, LISTED_WITHIN).await {
+    match running(target, LIST_TIMEOUT).await {
         Ok(calls) => {
             if !calls.is_empty() {
                 output.note(&format!(
                     "the stop interrupts these long calls, unless they end within seconds. Their outcome is then unknown; \
                      --wait-for-long-calls avoids that:{}",
-                    in_words(&calls)
+                    describe(&calls)
                 ));
             }
             calls
@@ -44,7 +44,7 @@ pub async fn wait(target: &Target, time: Duration, output: Output) -> Result<(),
     let deadline = Instant::now() + time;
     let mut is_announced = false;
     loop {
-        let calls = running(target, LISTED_AGAIN_WITHIN).await.map_err(|error| {
+        let calls = running(target, RELIST_TIMEOUT).await.map_err(|error| {
             CliError::Failed(format!(
                 "the node was not stopped, because its long calls cannot be listed: {error}"
             ))
@@ -57,11 +57,11 @@ pub async fn wait(target: &Target, time: Duration, output: Output) -> Result<(),
                 "the node was not stopped, because long calls still run on it after {} s. Wait longer, or cancel them \
                  with `troupe call cancel ID`:{}",
                 time.as_secs(),
-                in_words(&calls)
+                describe(&calls)
             )));
         }
         if !is_announced {
-            output.note(&format!("waiting for these long calls:{}", in_words(&calls)));
+            output.note(&format!("waiting for these long calls:{}", describe(&calls)));
             is_announced = true;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -89,7 +89,7 @@ async fn running(target: &Target, timeout: Duration) -> Result<Vec<CallInFlight>
 }
 
 /// One indented line for each call, each after a line break.
-fn in_words(calls: &[CallInFlight]) -> String {
+fn describe(calls: &[CallInFlight]) -> String {
     let mut text = String::new();
     for call in calls {
         let Some(id) = call.long_call else { continue };

@@ -61,7 +61,7 @@ fn tables(document: &Value) -> String {
         let _ = write!(text, "\n## {title}\n\n| Route | Purpose |\n|---|---|\n");
         for rule in RULES {
             let also = match rule.access {
-                RouteAccess::Delegated(_, delegates) => format!("; also for {}", delegates.in_words()),
+                RouteAccess::Delegated(_, delegates) => format!("; also for {}", delegates.describe()),
                 _ => String::new(),
             };
             let (role, note) = match rule.access {

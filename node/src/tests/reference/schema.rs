@@ -27,7 +27,7 @@ pub fn description(schema: &Value) -> String {
     sentence(text.unwrap_or_default())
 }
 
-fn type_in_words(schema: &Value, root: &Value) -> String {
+fn describe_type(schema: &Value, root: &Value) -> String {
     let schema = resolved(schema, root);
     if let Some(values) = schema["enum"].as_array() {
         return format!("one of {}", code_list(values.iter().filter_map(Value::as_str)));
@@ -40,7 +40,7 @@ fn type_in_words(schema: &Value, root: &Value) -> String {
     let name = names.join(" or ");
     for inner in [&schema["items"], &schema["additionalProperties"]] {
         if inner.is_object() {
-            return format!("{name}, each value {}", type_in_words(inner, root));
+            return format!("{name}, each value {}", describe_type(inner, root));
         }
     }
     name
@@ -48,7 +48,7 @@ fn type_in_words(schema: &Value, root: &Value) -> String {
 
 /// The type of a field, its bounds and its default.
 fn facts(field: &Value, is_required: bool, root: &Value) -> String {
-    let mut facts = vec![type_in_words(field, root)];
+    let mut facts = vec![describe_type(field, root)];
     if is_required {
         facts.push("required".to_owned());
     }

@@ -91,7 +91,7 @@ pub(super) fn build(
         store: ground.store.clone(),
         router: router.clone(),
         caller: Arc::new(upstreams.through(CallSource::Chat)),
-        eyes: Arc::new(glazyr.clone()),
+        screen_reader: Arc::new(glazyr.clone()),
         settings: settings::conversations(config, access.policy().clone()),
         virtual_servers: records.virtual_servers.clone(),
         cluster: cluster.clone(),

@@ -155,7 +155,7 @@ fn removals(
         Box::new(assistant.documents.clone()),
         Box::new(assistant.glazyr.clone()),
         call_records,
-        Box::new(records.guards.kept().clone()),
+        Box::new(records.guards.stored_results().clone()),
         Box::new(records.history.clone()),
         Box::new(records.access.clone()),
         // Last, because the others add entries.

@@ -86,7 +86,7 @@ pub(super) async fn build(
         policy: access.policy().clone(),
         settings: settings::kept(config),
     };
-    let (kept, kept_child) = stored_results::actor(system, top.child("kept_results"), kept_parts)?;
+    let (kept, results_child) = stored_results::actor(system, top.child("kept_results"), kept_parts)?;
     kept.follow_renames(registry.clone());
     let (guards, guards_child) = guards::actor(system, top.child("guards"), store, vault.clone(), kept)?;
     let (call_records, call_records_child) = build_call_records(config, ground)?.unzip();
@@ -104,7 +104,7 @@ pub(super) async fn build(
         registry_child,
         virtual_servers_child,
         limits_child,
-        kept_child,
+        results_child,
         guards_child,
     ]);
     children.last.extend(call_records_child);

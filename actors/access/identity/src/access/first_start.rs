@@ -57,13 +57,13 @@ impl FirstStart {
 /// # Errors
 /// When the store fails, or an existing `admin.key` holds something else or may be read by others.
 pub async fn prepare(store: &Store, first_records: RecordBatch) -> Result<Option<FirstStart>, AccessError> {
-    let kept = AccessTrees::open(store)?;
-    if !kept.has_no_keys()? {
+    let trees = AccessTrees::open(store)?;
+    if !trees.has_no_keys()? {
         return Ok(None);
     }
     let path = store.folder().join(KEY_FILE);
     let token = read_or_make(&path)?;
-    match make_key(&kept, &token, FIRST_KEY_NAME, first_records).await {
+    match make_key(&trees, &token, FIRST_KEY_NAME, first_records).await {
         // The cluster has keys that this node had not received yet: the key in the file is invalid.
         Err(AccessError::Write(WriteError::Conflict(_))) => {
             files::remove(&path)?;
@@ -117,7 +117,7 @@ pub(super) fn given(store: &Store) -> Result<TypedTree<bool>, StoreError> {
 }
 
 async fn make_joined_key(
-    kept: &AccessTrees,
+    trees: &AccessTrees,
     token: &Token,
     name: &NodeName,
 ) -> Result<KeyRecord, AccessError> {
@@ -127,7 +127,7 @@ async fn make_joined_key(
             1 => first.clone(),
             _ => format!("{first} {number}"),
         };
-        match make_key(kept, token, &name, RecordBatch::default()).await {
+        match make_key(trees, token, &name, RecordBatch::default()).await {
             // A removed node of the same name had this key.
             Err(AccessError::Exists { .. } | AccessError::Write(WriteError::Conflict(_))) => {}
             made => return made,
@@ -176,16 +176,16 @@ fn write_key(path: &Path, token: Token) -> Result<Token, AccessError> {
 }
 
 async fn make_key(
-    kept: &AccessTrees,
+    trees: &AccessTrees,
     token: &Token,
     name: &str,
     mut batch: RecordBatch,
 ) -> Result<KeyRecord, AccessError> {
     let by = Principal::node().name;
-    let key = kept
+    let key = trees
         .read()?
         .new_key(&NewKey::new(name, Role::Admin), &by, token, clock::now())?;
-    kept.put_key(&mut batch, &key)?;
-    kept.write(batch).await?;
+    trees.put_key(&mut batch, &key)?;
+    trees.write(batch).await?;
     Ok(key)
 }

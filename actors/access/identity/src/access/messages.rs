@@ -22,7 +22,7 @@ use super::token::{Token, TokenHash, TokenKind};
 use super::view::AccessView;
 
 /// How long a change may take; a durable write, with room for a slow disk.
-const WRITE_WITHIN: Duration = Duration::from_secs(10);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most concurrent searches for unknown login codes in the whole cluster. Anyone can send invented codes.
 const CODES_LOOKED_FOR_MAX: usize = 4;
 
@@ -99,7 +99,7 @@ pub struct AccessHandle {
     mailbox: Mailbox<AccessMessage>,
     pub(super) view: Arc<ArcSwap<AccessView>>,
     policy: PolicyHandle,
-    pub(super) kept: AccessTrees,
+    pub(super) trees: AccessTrees,
     looks: Arc<Semaphore>,
     pub(super) reported: Arc<Mutex<PendingStatements>>,
 }
@@ -109,14 +109,14 @@ impl AccessHandle {
         mailbox: Mailbox<AccessMessage>,
         view: Arc<ArcSwap<AccessView>>,
         policy: PolicyHandle,
-        kept: AccessTrees,
+        trees: AccessTrees,
     ) -> Self {
         Self {
             mailbox,
             view,
             policy,
             reported: Arc::default(),
-            kept,
+            trees,
             looks: Arc::new(Semaphore::new(CODES_LOOKED_FOR_MAX)),
         }
     }
@@ -220,7 +220,7 @@ impl AccessHandle {
 
     /// The records, by tree and key, that a restore must not replace, so that the cluster stays accessible: the keys of the nodes, whose
     /// files are in their data folders, and the key of the caller with the caller's user.
-    pub fn kept_by_a_restore(&self, caller: &Principal) -> HashSet<(String, String)> {
+    pub fn spared_by_restore(&self, caller: &Principal) -> HashSet<(String, String)> {
         let of_node = Principal::node().name;
         let keys = self.list().into_iter();
         let keys = keys.filter(|key| key.created_by == of_node || caller.key_id == Some(key.id));
@@ -257,7 +257,7 @@ impl AccessHandle {
         let Ok(_look) = self.looks.try_acquire() else {
             return redeemed;
         };
-        if self.kept.linearize().await.is_err() {
+        if self.trees.linearize().await.is_err() {
             return redeemed;
         }
         self.change(|reply| AccessMessage::Redeem { code, reply }).await
@@ -282,7 +282,7 @@ impl AccessHandle {
         let closed = self.ask(|reply| AccessMessage::CloseSession { token, reply });
         // Anyone can request the end of a session that does not exist: such requests do not involve other nodes.
         if closed.await? {
-            self.kept.show_everywhere().await;
+            self.trees.show_everywhere().await;
         }
         Ok(())
     }
@@ -291,7 +291,7 @@ impl AccessHandle {
     pub async fn refresh(&self) {
         let refreshed = self.mailbox.ask(
             |reply| AccessMessage::Refresh { reply },
-            Deadline::within(WRITE_WITHIN),
+            Deadline::within(WRITE_TIMEOUT),
         );
         // The caller has a deadline of its own.
         let _ = refreshed.await;
@@ -300,9 +300,9 @@ impl AccessHandle {
     /// Waits until the view has what another node wrote a moment ago. Anyone can cause this, so few wait at a time.
     pub(super) async fn await_records(&self) -> Result<(), AccessError> {
         let _look = self.looks.acquire().await;
-        self.kept.linearize_for_write().await?;
+        self.trees.linearize_for_write().await?;
         let refresh = |reply| AccessMessage::Refresh { reply };
-        Ok(self.mailbox.ask(refresh, Deadline::within(WRITE_WITHIN)).await?)
+        Ok(self.mailbox.ask(refresh, Deadline::within(WRITE_TIMEOUT)).await?)
     }
 
     /// Sends a change to the actor, and returns once all nodes apply the change.
@@ -311,7 +311,7 @@ impl AccessHandle {
         question: impl FnOnce(Reply<Result<T, AccessError>>) -> AccessMessage,
     ) -> Result<T, AccessError> {
         let changed = self.ask(question).await?;
-        self.kept.show_everywhere().await;
+        self.trees.show_everywhere().await;
         Ok(changed)
     }
 
@@ -319,6 +319,8 @@ impl AccessHandle {
         &self,
         question: impl FnOnce(Reply<Result<T, AccessError>>) -> AccessMessage,
     ) -> Result<T, AccessError> {
-        self.mailbox.ask(question, Deadline::within(WRITE_WITHIN)).await?
+        self.mailbox
+            .ask(question, Deadline::within(WRITE_TIMEOUT))
+            .await?
     }
 }

@@ -8,7 +8,7 @@
 //! [`prepare`] creates the first administrator key of a cluster, and [`prepare_joined`] an administrator key for each node that joins.
 //! Both are in the file `admin.key`, which only its owner can read. The edge decides what a role may do.
 //!
-//! State: replicated (`kept`). A change returns once all reachable nodes apply the change: a new key then works at each of them, and a
+//! State: replicated (`trees`). A change returns once all reachable nodes apply the change: a new key then works at each of them, and a
 //! revoked key at none. The last use of a key is local. The last use of a session is replicated now and then, so that no session expires
 //! that is used at another node.
 
@@ -76,8 +76,8 @@ pub fn open_trees(store: &Store) -> Result<(), StoreError> {
 
 const MAILBOX_MESSAGES_MAX: u32 = 1024;
 /// Interval at which times of last use are stored and expired records are removed.
-const TIDY_EVERY: Duration = Duration::from_secs(60);
-const TIDY_FIRST_AFTER: Duration = Duration::from_secs(10);
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
+const FIRST_CLEANUP_AFTER: Duration = Duration::from_secs(10);
 /// The most attempts at a change that conflicts with changes of other nodes.
 const DECISIONS_MAX: u32 = 8;
 
@@ -91,11 +91,11 @@ pub fn actor(
     store: &Store,
     capacity: Capacity,
 ) -> Result<(AccessHandle, ChildSpec), AccessError> {
-    let mut kept = AccessTrees::open(store)?;
-    kept.capacity = capacity;
+    let mut trees = AccessTrees::open(store)?;
+    trees.capacity = capacity;
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     // Published before the actor starts, so that keys work while the node starts.
-    let mut first = kept.read()?;
+    let mut first = trees.read()?;
     let policy = PolicyHandle::default();
     first
         .take_policy()
@@ -103,10 +103,10 @@ pub fn actor(
         .into_iter()
         .for_each(|first| policy.publish(first));
     let view = Arc::new(ArcSwap::from_pointee(first.view(&AccessView::default())));
-    let handle = AccessHandle::new(mailbox.clone(), Arc::clone(&view), policy.clone(), kept.clone());
+    let handle = AccessHandle::new(mailbox.clone(), Arc::clone(&view), policy.clone(), trees.clone());
     let factory = move || AccessActor {
-        feed: kept.follow(),
-        kept: kept.clone(),
+        feed: trees.follow(),
+        trees: trees.clone(),
         view: Arc::clone(&view),
         policy: policy.clone(),
         state: AccessState::default(),
@@ -115,7 +115,7 @@ pub fn actor(
 }
 
 struct AccessActor {
-    kept: AccessTrees,
+    trees: AccessTrees,
     feed: TreeFeed,
     view: Arc<ArcSwap<AccessView>>,
     policy: PolicyHandle,
@@ -127,14 +127,14 @@ impl Actor for AccessActor {
     const KIND: &'static str = "access";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let nudges = nudge(self.kept.follow(), ctx.mailbox().clone(), || {
+        let nudges = nudge(self.trees.follow(), ctx.mailbox().clone(), || {
             AccessMessage::CatchUp
         });
         ctx.spawn("follow the replicated keys", nudges);
-        self.state = self.kept.read()?;
+        self.state = self.trees.read()?;
         self.publish();
         // Later, because a node without a majority could not write now.
-        let _timer = ctx.send_after(TIDY_FIRST_AFTER, AccessMessage::Tidy);
+        let _timer = ctx.send_after(FIRST_CLEANUP_AFTER, AccessMessage::Tidy);
         Ok(())
     }
 
@@ -165,8 +165,8 @@ impl Actor for AccessActor {
                 reply.send(());
             }
             AccessMessage::Tidy => {
-                self.tidy_if_possible().await;
-                let _timer = ctx.send_after(TIDY_EVERY, AccessMessage::Tidy);
+                self.clean_up_if_possible().await;
+                let _timer = ctx.send_after(CLEANUP_INTERVAL, AccessMessage::Tidy);
             }
         }
         Ok(())
@@ -175,7 +175,7 @@ impl Actor for AccessActor {
     async fn stopped(&mut self, _: &ExitReason) {
         // Only local records: the other nodes may be stopping, too.
         let used = self.state.take_fresh_usage(&self.view.load()).keys;
-        if let Err(error) = self.kept.write_usage(used).await {
+        if let Err(error) = self.trees.write_usage(used).await {
             tracing::warn!(%error, "cannot store when API keys were last used");
         }
     }
@@ -183,9 +183,9 @@ impl Actor for AccessActor {
     fn snapshot(&self) -> serde_json::Value {
         json!({
             "keys": self.state.keys_len(),
-            "keys_max": self.kept.capacity.keys_max,
+            "keys_max": self.trees.capacity.keys_max,
             "sessions": self.state.sessions_len(),
-            "sessions_max": self.kept.capacity.browser_sessions_max,
+            "sessions_max": self.trees.capacity.browser_sessions_max,
             "login_codes": self.state.login_codes_len(),
         })
     }
@@ -238,9 +238,9 @@ impl AccessActor {
 
     fn put_new_key(&self, batch: &mut RecordBatch, key: &KeyRecord) -> Result<KeyInfo, AccessError> {
         if let Some(user) = key.user {
-            self.kept.directory.require_user(batch, user)?;
+            self.trees.directory.require_user(batch, user)?;
         }
-        self.kept.put_key(batch, key)?;
+        self.trees.put_key(batch, key)?;
         let owner = key.user.and_then(|id| self.state.directory().user(id));
         Ok(key.info(owner.map(|user| user.name.clone())))
     }
@@ -250,19 +250,19 @@ impl AccessActor {
         self.change(|access, batch| {
             let revocation = access.state.revocation(id)?;
             if let Some(remaining) = revocation.remaining_admin {
-                access.kept.keep_key(batch, remaining)?;
+                access.trees.keep_key(batch, remaining)?;
             }
-            access.kept.remove_key(batch, &revocation.key);
+            access.trees.remove_key(batch, &revocation.key);
             for key in access.state.keys() {
                 if key.grant.is_some() && key.acts_for == Some(id) {
-                    access.kept.remove_key(batch, key);
+                    access.trees.remove_key(batch, key);
                 }
             }
             for hash in revocation.sessions {
-                access.kept.remove_session(batch, hash);
+                access.trees.remove_session(batch, hash);
             }
             for hash in revocation.codes {
-                access.kept.remove_code(batch, hash);
+                access.trees.remove_code(batch, hash);
             }
             Ok(revocation.key.info(None))
         })
@@ -271,7 +271,7 @@ impl AccessActor {
 
     async fn revoke_keys_of_node(&mut self, node: &NodeName) -> Result<Vec<KeyInfo>, AccessError> {
         // The node may have created a key a moment ago. If it was the leader, it is handing over right now.
-        self.kept.linearize_for_write().await?;
+        self.trees.linearize_for_write().await?;
         self.catch_up().await?;
         let mut revoked = Vec::new();
         for id in self.state.keys_of_node(node) {
@@ -291,10 +291,10 @@ impl AccessActor {
         let token = Token::generate(TokenKind::LoginCode)?;
         self.change(|access, batch| {
             let (code, evicted) = access.state.new_login_code(principal, &token, clock::now())?;
-            access.kept.keep_key(batch, code.key_id)?;
-            access.kept.put_code(batch, &code)?;
+            access.trees.keep_key(batch, code.key_id)?;
+            access.trees.put_code(batch, &code)?;
             for hash in evicted {
-                access.kept.remove_code(batch, hash);
+                access.trees.remove_code(batch, hash);
             }
             Ok(())
         })
@@ -308,8 +308,8 @@ impl AccessActor {
         let principal = self
             .change(|access, batch| {
                 let principal = access.state.redeem(code, clock::now())?;
-                let is_used_up = access.kept.use_up_code(batch, code)?
-                    || access.kept.directory.use_up_invitation(batch, code)?;
+                let is_used_up = access.trees.use_up_code(batch, code)?
+                    || access.trees.directory.use_up_invitation(batch, code)?;
                 if !is_used_up {
                     return Err(AccessError::LoginCode);
                 }
@@ -335,11 +335,11 @@ impl AccessActor {
     ) -> Result<(), AccessError> {
         let (session, outdated) = self.state.new_session(principal, token, clock::now())?;
         if let SessionOwner::Key { key_id } = session.owner {
-            self.kept.keep_key(batch, key_id)?;
+            self.trees.keep_key(batch, key_id)?;
         }
-        self.kept.put_session(batch, &session)?;
+        self.trees.put_session(batch, &session)?;
         for hash in outdated {
-            self.kept.remove_session(batch, hash);
+            self.trees.remove_session(batch, hash);
         }
         Ok(())
     }
@@ -350,8 +350,8 @@ impl AccessActor {
         if is_known {
             self.publish();
             let mut batch = RecordBatch::default();
-            self.kept.remove_session(&mut batch, token);
-            self.kept.write(batch).await?;
+            self.trees.remove_session(&mut batch, token);
+            self.trees.write(batch).await?;
         }
         Ok(is_known)
     }
@@ -369,7 +369,7 @@ impl AccessActor {
             let answer = match decide(self, &mut batch) {
                 // Records that another node wrote a moment ago may not be here yet.
                 Err(refusal) if refusal.is_of_the_state() && !is_up_to_date => {
-                    if self.kept.linearize().await.is_err() {
+                    if self.trees.linearize().await.is_err() {
                         return Err(refusal);
                     }
                     is_up_to_date = true;
@@ -377,7 +377,7 @@ impl AccessActor {
                 }
                 decided => decided?,
             };
-            match self.kept.write(batch).await {
+            match self.trees.write(batch).await {
                 Ok(()) => {
                     self.catch_up().await?;
                     return Ok(answer);
@@ -395,7 +395,7 @@ impl AccessActor {
             return Ok(());
         };
         let is_of_tokens = AccessTrees::is_of_tokens(&change);
-        let gone = self.kept.catch_up(change, &mut self.state)?;
+        let gone = self.trees.catch_up(change, &mut self.state)?;
         // Renewals are frequent, and leave the rest of the view as it is.
         if is_of_tokens {
             self.view.load().tokens.store(self.state.grants.index());
@@ -406,37 +406,37 @@ impl AccessActor {
         if let Err(error) = self.note_former_secrets(&before).await {
             tracing::warn!(%error, "cannot store the name of a revoked API key");
         }
-        if let Err(error) = self.kept.forget_usage(gone).await {
+        if let Err(error) = self.trees.forget_usage(gone).await {
             tracing::warn!(%error, "cannot delete the last-used time of a revoked API key");
         }
         Ok(())
     }
 
     /// Only logs a failure: keys keep working while the disk is full or the majority is unreachable.
-    async fn tidy_if_possible(&mut self) {
-        if let Err(error) = self.tidy().await {
+    async fn clean_up_if_possible(&mut self) {
+        if let Err(error) = self.clean_up().await {
             tracing::warn!(%error, "cannot store when API keys were last used");
         }
-        if let Err(error) = self.tidy_grants().await {
+        if let Err(error) = self.clean_up_grants().await {
             tracing::warn!(%error, "cannot remove the expired grants of OAuth clients");
         }
     }
 
     /// Stores times of last use, and removes expired sessions and login codes.
-    async fn tidy(&mut self) -> Result<(), AccessError> {
+    async fn clean_up(&mut self) -> Result<(), AccessError> {
         self.catch_up().await?;
         let used = self.state.take_fresh_usage(&self.view.load());
-        self.kept.write_usage(used.keys).await?;
+        self.trees.write_usage(used.keys).await?;
         self.prune_former_secrets().await?;
         let ExpiredCredentials { sessions, codes } = self.state.expired(&self.view.load(), clock::now());
         let mut batch = RecordBatch::default();
         for hash in codes {
-            self.kept.remove_code(&mut batch, hash);
+            self.trees.remove_code(&mut batch, hash);
         }
         for hash in &sessions {
             // Another node may have seen it used, or removed it.
-            if self.kept.require_session(&mut batch, *hash)?.is_some() {
-                self.kept.remove_session(&mut batch, *hash);
+            if self.trees.require_session(&mut batch, *hash)?.is_some() {
+                self.trees.remove_session(&mut batch, *hash);
             }
         }
         let alive = used
@@ -444,12 +444,12 @@ impl AccessActor {
             .iter()
             .filter(|session| !sessions.contains(&session.hash));
         for session in alive {
-            let known = self.kept.require_session(&mut batch, session.hash)?;
+            let known = self.trees.require_session(&mut batch, session.hash)?;
             if known.is_some_and(|known| known.last_seen_at < session.last_seen_at) {
-                self.kept.put_session(&mut batch, session)?;
+                self.trees.put_session(&mut batch, session)?;
             }
         }
-        match self.kept.write(batch).await {
+        match self.trees.write(batch).await {
             Ok(()) => Ok(self.catch_up().await?),
             Err(WriteError::Conflict(_)) => Ok(()), // the next time
             Err(error) => Err(error.into()),

@@ -30,7 +30,7 @@ impl AccessState {
         let Some(user) = by.user.and_then(|id| self.directory().users.get(&id)) else {
             return refused(format!(
                 "the {} belongs to no user and cannot create API keys. Ask an administrator to create the key",
-                by.in_words()
+                by.describe()
             ));
         };
         if new.user.as_ref().is_some_and(|name| *name != user.name) {
@@ -42,7 +42,7 @@ impl AccessState {
                 by.role
             ));
         }
-        if self.belongings(user.id).0.len() >= OWN_KEYS_MAX {
+        if self.dependents(user.id).0.len() >= OWN_KEYS_MAX {
             return refused(format!(
                 "you have reached the limit of {OWN_KEYS_MAX} API keys; revoke unused keys"
             ));

@@ -24,7 +24,7 @@ pub struct RestoreFilter {
     staying: HashSet<UserId>,
     /// The records of deletions by SCIM, by tree and key.
     deletions: Vec<(String, String)>,
-    kept: KeptWithdrawals,
+    report: KeptWithdrawals,
 }
 
 impl AccessHandle {
@@ -34,7 +34,7 @@ impl AccessHandle {
     /// When the store cannot read.
     pub fn withdrawal_guards(&self) -> Result<Vec<RecordGuard>, AccessError> {
         let mut batch = RecordBatch::default();
-        self.kept.guard_withdrawals(&mut batch)?;
+        self.trees.guard_withdrawals(&mut batch)?;
         Ok(batch.guards)
     }
 
@@ -49,12 +49,12 @@ impl AccessHandle {
         // The caller's account may have returned after its erasure.
         withdrawals.erased.retain(|user| by.user != Some(*user));
         Ok(RestoreFilter {
-            trees: self.kept.clone(),
-            present: self.kept.read()?,
+            trees: self.trees.clone(),
+            present: self.trees.read()?,
             undoes_withdrawals,
             staying: by.user.into_iter().collect(),
             deletions: Vec::new(),
-            kept: KeptWithdrawals {
+            report: KeptWithdrawals {
                 are_complete: withdrawals.are_complete,
                 ..KeptWithdrawals::default()
             },
@@ -86,11 +86,11 @@ impl RestoreFilter {
                 key.hash = present.hash;
                 key.hint.clone_from(&present.hint);
                 key.old_secret.clone_from(&present.old_secret);
-                self.kept.rotated_keys.push(key.name.clone());
+                self.report.rotated_keys.push(key.name.clone());
                 change.with_value(&key).map(Some)
             }
             None if self.withdrawals.include_key(key.id, &key.name, key.created_at) => {
-                self.kept.revoked_keys.push(key.name);
+                self.report.revoked_keys.push(key.name);
                 Ok(None)
             }
             _ => Ok(Some(change)),
@@ -112,7 +112,7 @@ impl RestoreFilter {
                 .extend(deletion.map_err(|error| error.to_string())?);
             if !user.is_deactivated && self.is_deactivated(user.id) {
                 user.is_deactivated = true;
-                self.kept.deactivated_users.push(user.name.clone());
+                self.report.deactivated_users.push(user.name.clone());
             }
         }
         if user == before {
@@ -140,7 +140,7 @@ impl RestoreFilter {
         let mut batch = RecordBatch::default();
         let users = self.present.directory().users.values();
         for user in users.filter(|user| !self.staying.contains(&user.id)) {
-            let (_, sessions, _) = self.present.belongings(user.id);
+            let (_, sessions, _) = self.present.dependents(user.id);
             for hash in sessions {
                 self.trees.remove_session(&mut batch, hash);
             }
@@ -165,6 +165,6 @@ impl RestoreFilter {
 
     /// What has stayed withdrawn, and the users who must be erased again.
     pub fn finish(self) -> (KeptWithdrawals, BTreeSet<UserId>) {
-        (self.kept, self.withdrawals.erased)
+        (self.report, self.withdrawals.erased)
     }
 }

@@ -42,30 +42,30 @@ pub fn removal_of_node_keys(store: &Store, nodes: &[NodeName]) -> Result<RecordB
 /// # Errors
 /// When the keys, users or rules cannot be read or written.
 pub async fn rename_duplicates(store: &Store) -> Result<Vec<RenamedKey>, AccessError> {
-    let kept = AccessTrees::open(store)?;
-    kept.free_unused_names().await?;
-    let keys = kept.names_held()?;
+    let trees = AccessTrees::open(store)?;
+    trees.free_unused_names().await?;
+    let keys = trees.names_held()?;
     let mut names: HashSet<String> = keys.iter().map(|(key, _)| key.name.clone()).collect();
     let mut renamed = Vec::new();
     for (key, _) in keys.iter().filter(|(_, holds_name)| !holds_name) {
         let to = free_name(&key.name, &names);
-        kept.rename_key(key, to.clone()).await?;
+        trees.rename_key(key, to.clone()).await?;
         names.insert(to.clone());
         renamed.push(RenamedKey {
             from: key.name.clone(),
             to,
         });
     }
-    rename_duplicate_users(&kept).await?;
+    rename_duplicate_users(&trees).await?;
     Ok(renamed)
 }
 
-async fn rename_duplicate_users(kept: &AccessTrees) -> Result<(), AccessError> {
-    let users = kept.directory.names_held()?;
+async fn rename_duplicate_users(trees: &AccessTrees) -> Result<(), AccessError> {
+    let users = trees.directory.names_held()?;
     let mut names: HashSet<String> = users.iter().map(|(user, _)| user.name.clone()).collect();
     for (user, _) in users.iter().filter(|(_, holds_name)| !holds_name) {
         let to = free_name(&user.name, &names);
-        kept.rename_user(user, to.clone()).await?;
+        trees.rename_user(user, to.clone()).await?;
         tracing::info!(from = user.name, to, "a restored user was renamed");
         names.insert(to);
     }
@@ -93,8 +93,8 @@ fn free_name(name: &str, taken: &HashSet<String>) -> String {
             1 => SUFFIX.to_owned(),
             _ => format!("{SUFFIX}-{number}"),
         };
-        let kept = KEY_NAME_CHARS_MAX - suffix.len();
-        let free = name.chars().take(kept).collect::<String>() + &suffix;
+        let trees = KEY_NAME_CHARS_MAX - suffix.len();
+        let free = name.chars().take(trees).collect::<String>() + &suffix;
         if !taken.contains(&free) {
             return free;
         }

@@ -14,7 +14,7 @@ use troupe_store::{Change, StoreError};
 use super::view::{AccessView, hash_presented};
 use super::{AccessActor, AccessHandle};
 
-const KEPT_MS: i64 = 30 * 86_400_000;
+const RETENTION_MS: i64 = 30 * 86_400_000;
 const SECRETS_MAX: usize = 1_000;
 
 /// The former secret of a revoked or rotated key. Stored under the secret's hash.
@@ -40,26 +40,27 @@ impl AccessActor {
             let user_id = before.current_key(&hash).and_then(|record| record.user);
             changes.push(Change::Put(hash.to_hex(), FormerSecret { id, key, user_id }));
         }
-        self.kept.former_secrets.batch(changes).await
+        self.trees.former_secrets.batch(changes).await
     }
 
     pub(super) async fn prune_former_secrets(&self) -> Result<(), StoreError> {
-        let mut secrets: Vec<_> = self.kept.former_secrets.scan_prefix("").flatten().collect();
+        let mut secrets: Vec<_> = self.trees.former_secrets.scan_prefix("").flatten().collect();
         secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
         let mut changes = Vec::new();
         for (newer, (hash, secret)) in secrets.into_iter().enumerate() {
-            if newer >= SECRETS_MAX || clock::now().unix_ms() - secret.key.revoked_at.unix_ms() > KEPT_MS {
+            if newer >= SECRETS_MAX || clock::now().unix_ms() - secret.key.revoked_at.unix_ms() > RETENTION_MS
+            {
                 changes.push(Change::Remove(hash));
             }
         }
-        self.kept.former_secrets.batch(changes).await
+        self.trees.former_secrets.batch(changes).await
     }
 }
 
 impl AccessHandle {
     /// The former secrets for other nodes: the hash of each, and its record as JSON. Reads local state.
     pub fn former_secrets(&self) -> Vec<(String, String)> {
-        let secrets = self.kept.former_secrets.scan_prefix("").flatten();
+        let secrets = self.trees.former_secrets.scan_prefix("").flatten();
         secrets
             .filter_map(|(hash, secret)| Some((hash, serde_json::to_string(&secret).ok()?)))
             .collect()
@@ -73,17 +74,17 @@ impl AccessHandle {
         let mut changes = Vec::new();
         for (hash, json) in secrets {
             if let Ok(secret) = serde_json::from_str(&json)
-                && self.kept.former_secrets.get(&hash)?.is_none()
+                && self.trees.former_secrets.get(&hash)?.is_none()
             {
                 changes.push(Change::Put(hash, secret));
             }
         }
-        self.kept.former_secrets.batch(changes).await
+        self.trees.former_secrets.batch(changes).await
     }
 
     /// The keys that were revoked in the last 30 days, the latest first. Reads local state.
     pub fn revoked_keys(&self) -> Vec<RevokedKey> {
-        let mut secrets: Vec<_> = self.kept.former_secrets.scan_prefix("").flatten().collect();
+        let mut secrets: Vec<_> = self.trees.former_secrets.scan_prefix("").flatten().collect();
         secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
         // A rotated key has former secrets too, and a restore can bring a key back.
         let mut seen: HashSet<KeyId> = self.list().iter().map(|key| key.id).collect();
@@ -101,7 +102,7 @@ impl AccessHandle {
         if let Some(key) = view.current_key(&hash) {
             return Some(Principal::of_user(key.name, Role::User, key.user?));
         }
-        let former = self.kept.former_secrets.get(&hash.to_hex()).ok()??;
+        let former = self.trees.former_secrets.get(&hash.to_hex()).ok()??;
         Some(Principal::of_user(former.key.name, Role::User, former.user_id?))
     }
 
@@ -111,7 +112,7 @@ impl AccessHandle {
         if let Some(key) = self.view.load().current_key(&hash) {
             return Some(key.name);
         }
-        let former = self.kept.former_secrets.get(&hash.to_hex()).ok()??;
+        let former = self.trees.former_secrets.get(&hash.to_hex()).ok()??;
         Some(former.key.name)
     }
 }
@@ -120,7 +121,7 @@ impl DataOwner for AccessHandle {
     fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> MaintenanceStep<'a, bool> {
         Box::pin(async {
             let mut removals = Vec::new();
-            for (hash, secret) in self.kept.former_secrets.scan_prefix("").flatten() {
+            for (hash, secret) in self.trees.former_secrets.scan_prefix("").flatten() {
                 let is_theirs = match (secret.user_id, &secret.key.user) {
                     (Some(user), _) => local.erasure.covers(user),
                     (None, Some(name)) => local.erasure.had_name(name, secret.key.revoked_at),
@@ -130,7 +131,7 @@ impl DataOwner for AccessHandle {
                     removals.push(Change::Remove(hash));
                 }
             }
-            self.kept.former_secrets.batch(removals).await.map_err(failed)?;
+            self.trees.former_secrets.batch(removals).await.map_err(failed)?;
             Ok(true)
         })
     }

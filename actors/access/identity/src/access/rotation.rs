@@ -62,7 +62,7 @@ impl AccessActor {
         let token = Token::generate(TokenKind::Key)?;
         let info = self
             .change(|access, batch| {
-                let key = access.kept.read_key(batch, id)?;
+                let key = access.trees.read_key(batch, id)?;
                 let key = key.ok_or(AccessError::NotFound { id })?;
                 if key.grant.is_some() {
                     return Err(AccessError::OfClient { name: key.name });
@@ -71,14 +71,14 @@ impl AccessActor {
                     return Err(AccessError::Expired { name: key.name });
                 }
                 let rotated = key.rotated(&token, overlap, clock::now());
-                access.kept.replace_key(batch, &rotated)?;
+                access.trees.replace_key(batch, &rotated)?;
                 if overlap.is_zero() {
                     let (sessions, codes) = access.state.sign_ins_of(id);
                     for hash in sessions {
-                        access.kept.remove_session(batch, hash);
+                        access.trees.remove_session(batch, hash);
                     }
                     for hash in codes {
-                        access.kept.remove_code(batch, hash);
+                        access.trees.remove_code(batch, hash);
                     }
                 }
                 let owner = rotated.user.and_then(|user| access.state.directory().user(user));

@@ -20,7 +20,7 @@ impl AccessActor {
     pub(super) async fn take_over_key(&mut self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
         self.change(|access, batch| {
             let mut key = access
-                .kept
+                .trees
                 .read_key(batch, id)?
                 .ok_or(AccessError::NotFound { id })?;
             if key.sponsor.is_none() {
@@ -30,7 +30,7 @@ impl AccessActor {
                 )));
             }
             key.sponsor = access.state.sponsor_of(&key, by);
-            access.kept.replace_key(batch, &key)?;
+            access.trees.replace_key(batch, &key)?;
             Ok(key.info(None))
         })
         .await

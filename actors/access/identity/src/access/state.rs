@@ -135,7 +135,7 @@ impl AccessState {
     }
 
     /// The keys, sessions and login codes of a user.
-    pub(super) fn belongings(&self, user: UserId) -> (Vec<KeyRecord>, Vec<TokenHash>, Vec<TokenHash>) {
+    pub(super) fn dependents(&self, user: UserId) -> (Vec<KeyRecord>, Vec<TokenHash>, Vec<TokenHash>) {
         let keys: Vec<KeyRecord> = self
             .keys
             .values()

@@ -10,7 +10,7 @@ use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{
     Change, RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, TypedTree, WriteError,
 };
@@ -58,7 +58,7 @@ const NAMES_FREED_AT_ONCE: usize = 256;
 /// Rules changed with one write, in bytes: another one still fits.
 const RULES_CHANGED_BYTES: usize = 64 * 1024;
 /// Short, because requests with guessed login codes wait, too.
-const LINEARIZE_WITHIN: Duration = Duration::from_millis(500);
+const LINEARIZE_TIMEOUT: Duration = Duration::from_millis(500);
 
 const KEYS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
     Restore::Replace,
@@ -397,18 +397,18 @@ impl AccessTrees {
             return self.store.write_whole(batch).await;
         }
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 
     /// Waits until the local records include all writes that were acknowledged before.
     pub async fn linearize(&self) -> Result<(), WriteError> {
-        self.store.linearize(Deadline::within(LINEARIZE_WITHIN)).await
+        self.store.linearize(Deadline::within(LINEARIZE_TIMEOUT)).await
     }
 
     /// The same, as patient as a write: it outlasts a change of the leader.
     pub async fn linearize_for_write(&self) -> Result<(), WriteError> {
-        self.store.linearize(Deadline::within(WRITE_WITHIN)).await
+        self.store.linearize(Deadline::within(WRITE_TIMEOUT)).await
     }
 
     /// See [`Store::show_everywhere`].

@@ -11,13 +11,13 @@ use parking_lot::Mutex;
 use tokio::net::lookup_host;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
-use troupe_outbound::http_client::{self, connection_cause, in_words};
+use troupe_outbound::http_client::{self, connection_cause, describe};
 use troupe_protocol::address::is_public;
 use url::Url;
 
 use super::ClientError;
 
-const FETCHED_WITHIN: Duration = Duration::from_secs(5);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const DOCUMENT_BYTES_MAX: usize = 64 * 1024;
 const FETCHES_MAX: usize = 16;
 const DOCUMENTS_MAX: usize = 256;
@@ -69,7 +69,7 @@ impl ClientDocuments {
             return Ok(found);
         }
         if slot.fetched_at.is_none_or(|at| at.elapsed() >= PAUSE) {
-            let fetched = timeout(FETCHED_WITHIN, self.fetch(url)).await;
+            let fetched = timeout(FETCH_TIMEOUT, self.fetch(url)).await;
             match fetched.unwrap_or_else(|_| Err(not_fetched(url, "the request timed out"))) {
                 Ok((body, fresh_for)) => {
                     slot.body = body;
@@ -116,7 +116,7 @@ impl ClientDocuments {
             .send()
             .await;
         let response =
-            response.map_err(|error| unresolved.unwrap_or_else(|| not_fetched(url, in_words(&error))))?;
+            response.map_err(|error| unresolved.unwrap_or_else(|| not_fetched(url, describe(&error))))?;
         if response.status() != StatusCode::OK {
             return Err(not_fetched(url, format!("HTTP {}", response.status())));
         }

@@ -55,7 +55,7 @@ impl Issuer {
         {
             return Err(issuers::opaque());
         }
-        let turn = tokio::time::timeout(question::ANSWERED_WITHIN, self.0.questions.acquire()).await;
+        let turn = tokio::time::timeout(question::RESPONSE_TIMEOUT, self.0.questions.acquire()).await;
         let Ok(Ok(_turn)) = turn else {
             let reason = "too many tokens are being checked; retry later".to_owned();
             return Err(TokenError::Unanswered(reason));

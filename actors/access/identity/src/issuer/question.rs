@@ -13,7 +13,7 @@ use url::form_urlencoded::{Serializer, byte_serialize};
 
 use super::{OwnClient, TokenError};
 
-pub(super) const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const ANSWER_BYTES_MAX: usize = 256 * 1024;
 
 /// The response of the server.
@@ -56,9 +56,9 @@ pub(super) async fn answer(url: &Url, request: RequestBuilder) -> Result<IssuerR
     let host = url.host_str().unwrap_or_default();
     let request = request
         .header(ACCEPT, "application/json")
-        .timeout(ANSWERED_WITHIN);
+        .timeout(RESPONSE_TIMEOUT);
     let response = request.send().await.map_err(|error| {
-        let reason = http_client::in_words(&error);
+        let reason = http_client::describe(&error);
         TokenError::Unanswered(format!("{host} did not respond ({reason})"))
     })?;
     let status = response.status();

@@ -31,7 +31,7 @@ use super::opaque::end_of_account;
 use super::{Issuer, ProviderKind, TokenError, github, is_jwt};
 use crate::access::token::TokenHash;
 
-const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const ANSWER_BYTES_MAX: usize = 256 * 1024;
 /// The longest reason of an authorization server that an error message shows.
 const REASON_CHARS_MAX: usize = 300;
@@ -365,9 +365,9 @@ fn not_exchanged(error: &ExchangeError, own: &OwnClient) -> TokenError {
 }
 
 async fn send(request: HttpRequest) -> Result<HttpResponse, NotFetched> {
-    let lost = |error: reqwest::Error| NotFetched::Unreachable(http_client::in_words(&error));
+    let lost = |error: reqwest::Error| NotFetched::Unreachable(http_client::describe(&error));
     let mut request = reqwest::Request::try_from(request).map_err(lost)?;
-    *request.timeout_mut() = Some(ANSWERED_WITHIN);
+    *request.timeout_mut() = Some(RESPONSE_TIMEOUT);
     let client = http_client::for_address(request.url()).map_err(NotFetched::Unreachable)?;
     let response = client.execute(request).await.map_err(lost)?;
     let mut answer = HttpResponse::new(Vec::new());

@@ -20,7 +20,7 @@ struct Node {
     identity: BorrowerIdentity,
     /// What its clock shows beyond the true time.
     ahead_ms: u64,
-    purse: LocalQuota,
+    local_quota: LocalQuota,
     /// Cut off from all others until then.
     cut_until: u64,
     /// Starts again then.
@@ -105,7 +105,7 @@ impl World {
             let identity = BorrowerIdentity::new(NodeId::from_ulid(Ulid(number as u128 + 1)), rng.u64(..));
             Node {
                 ahead_ms: rng.u64(0..1_000_000_000),
-                purse: LocalQuota::new(identity.clone(), terms.period_ms),
+                local_quota: LocalQuota::new(identity.clone(), terms.period_ms),
                 identity,
                 cut_until: 0,
                 down_until: 0,
@@ -163,7 +163,7 @@ impl World {
             }
             Event::Restart => {
                 let clock = self.clock(number);
-                self.nodes[number].purse.suspend(clock);
+                self.nodes[number].local_quota.suspend(clock);
                 self.report(number);
                 return self.disturb(Event::Kill, number);
             }
@@ -171,7 +171,7 @@ impl World {
                 let node = &mut self.nodes[number];
                 node.down_until = until;
                 node.identity = BorrowerIdentity::new(node.identity.borrower.node, self.rng.u64(..));
-                self.drop_purse(number);
+                self.drop_local_quota(number);
             }
             Event::Partition => self.nodes[number].cut_until = until,
             Event::Drain => {}
@@ -188,22 +188,22 @@ impl World {
         let clock = self.clock(number);
         let node = &mut self.nodes[number];
         node.question = None;
-        if node.purse.is_idle(clock) {
-            self.drop_purse(number);
+        if node.local_quota.is_idle(clock) {
+            self.drop_local_quota(number);
         } else {
             self.report(number);
         }
     }
 
-    fn drop_purse(&mut self, number: usize) {
+    fn drop_local_quota(&mut self, number: usize) {
         let node = &mut self.nodes[number];
-        node.purse = LocalQuota::new(node.identity.clone(), self.terms.period_ms);
+        node.local_quota = LocalQuota::new(node.identity.clone(), self.terms.period_ms);
         node.question = None;
     }
 
     fn report(&mut self, number: usize) {
         let clock = self.clock(number);
-        if self.nodes[number].purse.has_reports(clock) {
+        if self.nodes[number].local_quota.has_reports(clock) {
             self.ask_and_wait(number, 0);
         }
     }
@@ -214,11 +214,11 @@ impl World {
             return;
         }
         let clock = self.clock(number);
-        if self.nodes[number].purse.look(clock, units) == SpendOutcome::Empty {
+        if self.nodes[number].local_quota.look(clock, units) == SpendOutcome::Empty {
             self.ask_and_wait(number, units);
         }
         let clock = self.clock(number);
-        if let SpendOutcome::Taken { .. } = self.nodes[number].purse.take(clock, units) {
+        if let SpendOutcome::Taken { .. } = self.nodes[number].local_quota.take(clock, units) {
             self.spend(units);
         }
     }
@@ -227,7 +227,7 @@ impl World {
         let clock = self.clock(number);
         let node = &mut self.nodes[number];
         node.question = Some(Question {
-            request: node.purse.request(clock, units),
+            request: node.local_quota.request(clock, units),
             asked_at: clock,
             arrives_at: self.now + self.rng.u64(0..30),
             answer: None,
@@ -257,7 +257,7 @@ impl World {
         for _ in 0..calls {
             let node = &mut self.nodes[number];
             let clock = self.now + node.ahead_ms;
-            let ask_for = match node.purse.take(clock, 1) {
+            let ask_for = match node.local_quota.take(clock, 1) {
                 SpendOutcome::Taken { refill } => {
                     self.spend(1);
                     refill.then_some(1)
@@ -303,10 +303,10 @@ impl World {
             || self.rng.u32(0..100) < lost;
         if is_lost {
             // The asker gives up, whether or not the owner has heard it.
-            self.nodes[number].purse.unanswered(clock, 500);
+            self.nodes[number].local_quota.unanswered(clock, 500);
         } else if let Some(answer) = question.answer {
-            let purse = &mut self.nodes[number].purse;
-            purse.answered(clock, question.asked_at, &question.request, answer);
+            let local_quota = &mut self.nodes[number].local_quota;
+            local_quota.answered(clock, question.asked_at, &question.request, answer);
         } else {
             question.answer = Some(self.answer(&question.request));
             question.arrives_at = self.now + self.rng.u64(0..60);
@@ -333,10 +333,10 @@ impl World {
                 if self.is_reachable(number) {
                     let node = &mut self.nodes[number];
                     if node.question.is_none() {
-                        node.purse.give_up(self.now + node.ahead_ms);
+                        node.local_quota.give_up(self.now + node.ahead_ms);
                     }
-                    let closed = node.purse.give_back(self.now + node.ahead_ms);
-                    ledger.close(clock, node.purse.borrower(), &closed);
+                    let closed = node.local_quota.give_back(self.now + node.ahead_ms);
+                    ledger.close(clock, node.local_quota.borrower(), &closed);
                 }
             }
             answer = ledger.borrow(clock, request);
@@ -483,7 +483,7 @@ fn a_daily_budget_is_spent_to_the_last_call_if_no_node_is_killed() {
 fn a_unit_whose_answer_was_lost_can_be_spent_at_another_node() {
     let mut world = World::new(0, per_day(1), &[0.0; 3]);
     let clock = world.clock(1);
-    let request = world.nodes[1].purse.request(clock, 1);
+    let request = world.nodes[1].local_quota.request(clock, 1);
     assert!(matches!(world.answer(&request), OwnerResponse::Lent { .. }));
     world.call_and_wait(2, 1);
     assert_eq!(world.total, 1);

@@ -31,7 +31,7 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Versioned, WriteError};
 
 pub use error::ApprovalError;
@@ -146,7 +146,7 @@ impl ApprovalsHandle {
         let decided = self.decide_unaudited(id, decision, by).await;
         let event = NewAuditEvent::new(by.principal, action(decision), id);
         self.context.audit.record(match &decided {
-            Ok(approval) => event.detail(in_words(approval)),
+            Ok(approval) => event.detail(describe(approval)),
             Err(error @ (ApprovalError::NotApprover | ApprovalError::NotInPerson)) => event.refused(error),
             Err(error) => event.failed(error),
         });
@@ -160,7 +160,7 @@ impl ApprovalsHandle {
         by: Approver<'_>,
     ) -> Result<CallApproval, ApprovalError> {
         // Another node may have written the request, or a further rule of it, a moment ago.
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         self.context.records.linearize(deadline).await?;
         let (key, record) = self.find(id)?.ok_or(ApprovalError::NotFound(id))?;
         let policy = self.context.policy.load_full();
@@ -225,7 +225,7 @@ impl ApprovalsHandle {
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         self.context.store.write_records(batch, deadline).await
     }
 }
@@ -258,7 +258,7 @@ fn action(decision: &CallApprovalDecision) -> &'static str {
 }
 
 /// The call of an approval and its missing approvers, for the audit log.
-fn in_words(approval: &CallApproval) -> String {
+fn describe(approval: &CallApproval) -> String {
     let call = format!("{} of {} for {}", approval.tool, approval.server, approval.caller);
     match approval.waits_for() {
         Some(approvers) => format!("{call}; waits for {approvers}"),

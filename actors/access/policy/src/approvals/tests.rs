@@ -27,7 +27,7 @@ use crate::audit::{self, AuditSettings};
 use crate::{CallContext, CallGate, CallRefused, CallSource, KeyFacts, Policy, PolicyRecords, guards};
 
 /// The longest time of a call.
-const CALL_WITHIN: Duration = Duration::from_secs(3_600);
+const CALL_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// A node where each call of a tool requires the approval of an administrator.
 struct Bed {
@@ -67,7 +67,7 @@ impl Bed {
         .unwrap();
         let settings = crate::stored_results::ResultsSettings {
             calls_per_caller_max: 1,
-            kept_for: std::time::Duration::from_secs(60),
+            retention: std::time::Duration::from_secs(60),
         };
         let path = ActorPath::new("node/kept_results");
         let cluster = alone();
@@ -79,9 +79,9 @@ impl Bed {
             policy: policy.clone(),
             settings,
         };
-        let (kept, _) = crate::stored_results::actor(&system, path, parts).unwrap();
+        let (stored, _) = crate::stored_results::actor(&system, path, parts).unwrap();
         let path = ActorPath::new("node/guards");
-        let (guards, _) = guards::actor(&system, path, &store, vault, kept).unwrap();
+        let (guards, _) = guards::actor(&system, path, &store, vault, stored).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards, |_| false);
         let gate = CallGate::default();
         gate.follow(policy);
@@ -256,7 +256,7 @@ async fn a_removed_rule_ends_its_approvals() {
     assert_eq!(bed.list().len(), 1);
     let decided = bed
         .approvals
-        .decided(question, &call, Deadline::within(CALL_WITHIN));
+        .decided(question, &call, Deadline::within(CALL_TIMEOUT));
     let mut decided = std::pin::pin!(decided);
     assert!(decided.as_mut().now_or_never().is_none(), "the call waits");
     bed.set_rules(&[]);

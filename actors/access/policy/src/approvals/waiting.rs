@@ -15,7 +15,7 @@ use troupe_store::{RecordBatch, Versioned, WriteError};
 
 use super::form::FormAnswer;
 use super::record::{ApprovalRecord, AskedCall, Voter};
-use super::{ATTEMPTS_MAX, ApprovalError, ApprovalsHandle, action, in_words};
+use super::{ATTEMPTS_MAX, ApprovalError, ApprovalsHandle, action, describe};
 use crate::audit::NewAuditEvent;
 use crate::{ApprovalNeeded, ApprovalProof, CallContext, CallSource, Policy};
 
@@ -222,7 +222,7 @@ impl ApprovalsHandle {
     fn audit_request(&self, record: &ApprovalRecord, policy: &Policy, caller: &Principal) {
         let lost = |rule: &AccessRule| policy.lost_approvers(&rule.definition, Some(&record.identity));
         let lost: Vec<String> = record.access_rules(policy).filter_map(lost).collect();
-        let call = in_words(&record.shown(policy));
+        let call = describe(&record.shown(policy));
         let event = NewAuditEvent::new(caller, "approval.ask", record.approval.id);
         self.context.audit.record(event.detail(if lost.is_empty() {
             call
@@ -372,7 +372,7 @@ impl ApprovalsHandle {
         {
             Ok(decided) => {
                 let event = NewAuditEvent::new(caller, action(&decision), id);
-                self.context.audit.record(event.detail(in_words(&decided)));
+                self.context.audit.record(event.detail(describe(&decided)));
             }
             Err(error @ (ApprovalError::Store(_) | ApprovalError::Write(_))) => return Err(error),
             // An approver has decided meanwhile, or the rules have changed.
@@ -393,7 +393,7 @@ impl ApprovalsHandle {
             .write_decision(key, approval.id, decision, Voter::Webhook, by)
             .await;
         let event = NewAuditEvent::new(asked_by, action(decision), approval.id);
-        let call = in_words(decided.as_ref().unwrap_or(approval));
+        let call = describe(decided.as_ref().unwrap_or(approval));
         let event = event.detail(format!("{call}; decided by {by}"));
         self.context.audit.record(match decided {
             Ok(_) => event,

@@ -8,7 +8,7 @@ use troupe_protocol::access::{AuditEvent, AuditId};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{HookAddition, WRITE_WITHIN};
+use troupe_store::replicated::{HookAddition, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
@@ -167,12 +167,12 @@ impl AuditChain {
                 .scan_range(Bound::Unbounded, Bound::Excluded(end.clone()))
         };
         while self.cluster.leads() && old().next().is_some() {
-            self.write(Deadline::within(WRITE_WITHIN), |batch, head| {
+            self.write(Deadline::within(WRITE_TIMEOUT), |batch, head| {
                 for record in old().take(REMOVED_AT_ONCE_MAX) {
                     let (key, record) = record?;
                     self.records.remove_into(batch, &key);
                     head.entries = head.entries.saturating_sub(kept_entries(head, &record));
-                    head.kept_from = head.kept_from.max(Some(id_after(record.common.id, 1)));
+                    head.retained_from = head.retained_from.max(Some(id_after(record.common.id, 1)));
                 }
                 Ok(())
             })
@@ -249,7 +249,7 @@ impl AuditChain {
 
 /// A restore may bring back records from before the anchor. They do not count, and are removed again.
 fn kept_entries(head: &ChainHead, record: &ChainRecord) -> u64 {
-    if Some(record.common.id) < head.kept_from {
+    if Some(record.common.id) < head.retained_from {
         return 0;
     }
     record.entries.len() as u64

@@ -7,7 +7,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use troupe_runtime::try_blocking;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, StoreError, WriteError};
 
 use super::record::{ChainEntry, ChainRecord};
@@ -112,7 +112,7 @@ impl AuditHandle {
     /// # Errors
     /// When the store fails.
     pub async fn erase_here(&self, erasure: &Erasure) -> Result<(), AuditError> {
-        self.flush(Deadline::within(WRITE_WITHIN)).await?;
+        self.flush(Deadline::within(WRITE_TIMEOUT)).await?;
         let tree = self.tree.clone();
         let erasure = erasure.clone();
         let changed = try_blocking(move || {

@@ -275,7 +275,7 @@ fn subject_of(action: &str, key: &str, record: &Value) -> String {
         "access.default" if record["closed"] == true => "closed".to_owned(),
         "access.default" => "open".to_owned(),
         "access.add" | "access.remove" => {
-            AccessRule::deserialize(record).map_or_else(|_| key.to_owned(), |rule| rule.definition.in_words())
+            AccessRule::deserialize(record).map_or_else(|_| key.to_owned(), |rule| rule.definition.describe())
         }
         "account.connect" | "account.disconnect" => key.split('/').nth(1).unwrap_or(key).to_owned(),
         "server.change" => key.split('/').next().unwrap_or(key).to_owned(),

@@ -65,7 +65,7 @@ use state::AuditState;
 /// Events that wait in the mailbox. As many can wait for the next batch.
 const MAILBOX_MESSAGES_MAX: u32 = 4096;
 /// An event that the chain has not taken by then stays local.
-const APPEND_WITHIN: Duration = Duration::from_secs(3);
+const APPEND_TIMEOUT: Duration = Duration::from_secs(3);
 /// The chain gets one count of refusals for each caller in this time.
 const PERIOD: Duration = Duration::from_secs(600);
 const AGE_MAX_DEFAULT: Duration = Duration::from_hours(365 * 24);
@@ -194,7 +194,7 @@ impl AuditActor {
         } else if let Some(event) = self.state.set_aside() {
             let chain = self.log.chain().clone();
             ctx.spawn_to_self("append to the chain", async move {
-                let appended = chain.append(&event, None, Deadline::within(APPEND_WITHIN)).await;
+                let appended = chain.append(&event, None, Deadline::within(APPEND_TIMEOUT)).await;
                 AuditMessage::Appended(event.id, appended.is_ok())
             });
         }

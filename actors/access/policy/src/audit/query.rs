@@ -11,7 +11,7 @@ const LIMIT_MAX: u32 = 500;
 /// Events that one look-up reads at most; the cursor goes on from there.
 const SCANNED_EVENTS_MAX: usize = 20_000;
 /// Ids are given a moment after the event: how much later at most, for knowing when a walk back has passed `since`.
-const TAKEN_IN_WITHIN_MS: i64 = 60_000;
+const INTAKE_WINDOW_MS: i64 = 60_000;
 
 /// A page of events. `keys` are those of the query's principal, and `person` is the user who has the name of its person today. Reads
 /// from the disk.
@@ -51,7 +51,7 @@ pub(super) fn list(
         }
         let passed_since = |since: troupe_protocol::time::Timestamp| {
             // By its ID, because `at` is not in order where clocks differ.
-            (event.id.as_ulid().timestamp_ms() as i64) < since.unix_ms().saturating_sub(TAKEN_IN_WITHIN_MS)
+            (event.id.as_ulid().timestamp_ms() as i64) < since.unix_ms().saturating_sub(INTAKE_WINDOW_MS)
         };
         if query.since.is_some_and(passed_since) {
             break;

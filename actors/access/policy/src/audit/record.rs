@@ -24,7 +24,8 @@ pub(super) struct ChainLink {
 pub struct ChainHead {
     pub(super) last: Option<ChainLink>,
     /// The anchor: records with lower IDs were removed for their age.
-    pub(super) kept_from: Option<AuditId>,
+    #[serde(rename = "kept_from")]
+    pub(super) retained_from: Option<AuditId>,
     pub(super) entries: u64,
 }
 

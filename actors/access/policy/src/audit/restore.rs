@@ -28,7 +28,7 @@ impl AuditedRecords {
     pub fn read(store: &Store) -> Result<Self, StoreError> {
         let mut all = RecordBatch::default();
         for tree in store.life_cycles().trees_with(|tree| tree.audit != Audit::None) {
-            for record in store.loose_records(tree, "")? {
+            for record in store.raw_records(tree, "")? {
                 record.put_into(&mut all);
             }
         }

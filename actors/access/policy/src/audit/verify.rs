@@ -16,9 +16,12 @@ const WALKS_MAX: usize = 3;
 struct ExpectedLinks(BTreeMap<AuditId, Vec<(String, Option<AuditId>)>>);
 
 impl ExpectedLinks {
-    fn add(&mut self, link: Option<ChainLink>, kept_from: Option<AuditId>) {
-        if let Some(link) = link.filter(|link| Some(link.id) >= kept_from) {
-            self.0.entry(link.id).or_default().push((link.digest, kept_from));
+    fn add(&mut self, link: Option<ChainLink>, retained_from: Option<AuditId>) {
+        if let Some(link) = link.filter(|link| Some(link.id) >= retained_from) {
+            self.0
+                .entry(link.id)
+                .or_default()
+                .push((link.digest, retained_from));
         }
     }
 
@@ -56,11 +59,11 @@ impl AuditChain {
         erased_entries: &mut u64,
     ) -> Result<Option<String>, StoreError> {
         let mut expected = ExpectedLinks::default();
-        expected.add(head.last.clone(), head.kept_from);
+        expected.add(head.last.clone(), head.retained_from);
         for record in self.records.scan_prefix("").rev() {
             let (key, record) = record?;
             let id = key.parse::<AuditId>().ok();
-            if id.is_some() && id < head.kept_from {
+            if id.is_some() && id < head.retained_from {
                 break;
             }
             if let Some(fault) = expected.missing_after(id) {
@@ -79,10 +82,14 @@ impl AuditChain {
             }
             *erased_entries += record.erased_entries();
             wanted = wanted.filter(|wanted| !wanted.eq_ignore_ascii_case(&digest));
-            let kept_from = links.iter().map(|(_, kept_from)| *kept_from).min().flatten();
-            expected.add(record.previous, kept_from);
+            let retained_from = links
+                .iter()
+                .map(|(_, retained_from)| *retained_from)
+                .min()
+                .flatten();
+            expected.add(record.previous, retained_from);
             if let Some(joined) = record.joined {
-                expected.add(joined.last, kept_from.max(joined.kept_from));
+                expected.add(joined.last, retained_from.max(joined.retained_from));
             }
         }
         let not_found = wanted.map(|digest| {

@@ -7,7 +7,7 @@ use troupe_protocol::access::{AuditEvent, KeyId, UserId};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use super::record::ChainHead;
 use super::restore::BY_RESTORE;
@@ -97,7 +97,7 @@ impl AuditHandle {
         since: Timestamp,
         backed_up: Option<ChainHead>,
     ) -> Result<Withdrawals, AuditError> {
-        self.flush(Deadline::within(WRITE_WITHIN)).await?;
+        self.flush(Deadline::within(WRITE_TIMEOUT)).await?;
         let chain = self.chain().clone();
         try_blocking(move || {
             let mut recent = HashMap::new();

@@ -37,14 +37,14 @@ const BATCH_BYTES_MAX: usize = 128 * 1024;
 const UNCOPIED_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Records in an answer to another node, in bytes.
 const PAGE_BYTES_MAX: usize = 160 * 1024;
-const COPIED_WITHIN: Duration = Duration::from_secs(2);
-const FOUND_WITHIN: Duration = Duration::from_secs(5);
+const COPY_TIMEOUT: Duration = Duration::from_secs(2);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct RecordsContext {
     pub queue: RecordQueue<FinishedCall>,
     pub running: RunningCalls,
     pub run: NodeRun,
-    pub notes: Arc<Mutex<JournalStore>>,
+    pub journal_store: Arc<Mutex<JournalStore>>,
     pub arguments: ArgumentPolicy,
     pub hash_key: HashKey,
     pub cluster: ClusterHandle,
@@ -118,7 +118,7 @@ impl RecordsContext {
             queue: RecordQueue::default(),
             running: RunningCalls::default(),
             run,
-            notes: Arc::new(Mutex::new(JournalStore::open(
+            journal_store: Arc::new(Mutex::new(JournalStore::open(
                 data,
                 run,
                 settings.retention.age_max,
@@ -149,8 +149,8 @@ impl RecordsContext {
         let _ = blocking(move || context.write_waiting(last_id)).await;
     }
 
-    /// Takes the calls that have ended, and returns them with rising IDs for their positions. The notes are written first, so that
-    /// a failure between the two writes leaves no call with both a note and a record.
+    /// Takes the calls that have ended, and returns them with rising IDs for their positions. The journal entries are written first, so that
+    /// a failure between the two writes leaves no call with both a journal entry and a record.
     fn take_ended(&self, last_id: &mut Ulid) -> (Vec<FinishedCall>, Vec<(CallRecordId, usize)>) {
         let mut new_id = || {
             *last_id = next_id(*last_id);
@@ -159,7 +159,7 @@ impl RecordsContext {
         let mut calls = self.queue.drain();
         let swept = self.running.sweep();
         if !self.has_uncopied() {
-            self.notes.lock().forget_ended();
+            self.journal_store.lock().forget_ended();
         }
         for running in swept.to_note {
             self.note(new_id(), running, false);
@@ -178,11 +178,11 @@ impl RecordsContext {
             }
             let call = &calls[position];
             if let Some((failed, trace)) = call.interrupted_by.zip(call.correlation_id) {
-                self.notes.lock().take_over(failed, trace);
+                self.journal_store.lock().take_over(failed, trace);
             }
             ids.push((id, position));
         }
-        self.notes.lock().save();
+        self.journal_store.lock().save();
         (calls, ids)
     }
 
@@ -229,7 +229,7 @@ impl RecordsContext {
         loop {
             let batch = self.uncopied.lock().batches.front().cloned();
             // First, so that the other node never has the end of a call beside its note.
-            if !self.copy_notes().await {
+            if !self.copy_own_journal().await {
                 return false;
             }
             let Some(batch) = batch else {
@@ -266,13 +266,13 @@ impl RecordsContext {
             first: batch.first.to_string(),
             lines: (*batch.lines).to_owned(),
         };
-        self.copy_to_one(&self.keepers(), &question).await.is_some()
+        self.copy_to_one(&self.replicas(), &question).await.is_some()
     }
 
-    /// Asks one keeper after the other to store a copy. Returns the node that did.
-    pub async fn copy_to_one(&self, keepers: &[NodeId], question: &RecordsRequest) -> Option<NodeId> {
-        for node in keepers.iter().copied() {
-            let deadline = Deadline::within(COPIED_WITHIN);
+    /// Asks one replica after the other to store a copy. Returns the node that did.
+    pub async fn copy_to_one(&self, replicas: &[NodeId], question: &RecordsRequest) -> Option<NodeId> {
+        for node in replicas.iter().copied() {
+            let deadline = Deadline::within(COPY_TIMEOUT);
             match self.cluster.ask_node(node, RPC, question, deadline).await {
                 Ok(RecordsResponse::Kept) => return Some(node),
                 Ok(_) => {}
@@ -287,7 +287,7 @@ impl RecordsContext {
     }
 
     /// The nodes that may keep copies of this node's records: the next ones by id, so that each has about as many.
-    pub fn keepers(&self) -> Vec<NodeId> {
+    pub fn replicas(&self) -> Vec<NodeId> {
         let own = self.cluster.node_id();
         let membership = self.cluster.membership();
         let up = membership.eligible().map(|member| member.id);
@@ -324,9 +324,9 @@ impl RecordsContext {
                     serde_json::to_string(&shortened(page)).map_err(|error| invalid(error.to_string()))?;
                 Ok(RecordsResponse::Found { page })
             }
-            RecordsRequest::KeepSheet { sheet } => self.keep_sheet(&sheet).await,
-            RecordsRequest::ListSheets => self.list_sheets().await,
-            RecordsRequest::ReadSheet { id } => self.read_sheet(&id).await,
+            RecordsRequest::KeepSheet { journal } => self.keep_journal(&journal).await,
+            RecordsRequest::ListSheets => self.list_journals().await,
+            RecordsRequest::ReadSheet { id } => self.read_journal(&id).await,
         }
     }
 
@@ -342,7 +342,7 @@ impl RecordsContext {
         });
         let (here, mut pages) = tokio::join!(self.find_here(query), join_all(asked));
         pages.push(here?);
-        // After the records, so that the notes know of every end among them.
+        // After the records, so that the journal entries know of every end among them.
         let mut silent: Vec<NodeId> = pages
             .iter_mut()
             .flat_map(|page| page.unanswered.drain(..))
@@ -363,7 +363,7 @@ impl RecordsContext {
         let question = RecordsRequest::Find {
             query: serde_json::to_string(query).ok()?,
         };
-        let deadline = Deadline::within(FOUND_WITHIN);
+        let deadline = Deadline::within(SEARCH_TIMEOUT);
         match self.cluster.ask_node(node, RPC, &question, deadline).await {
             Ok(RecordsResponse::Found { page }) => serde_json::from_str(&page).ok(),
             // The node records no calls, so it has none to hand over.

@@ -1,8 +1,8 @@
 //! Notes of running calls, and their files. Blocks.
 //!
-//! A note is the record that its call has if the node fails: `lost`, with the code for an unknown outcome. Unlike a record, a note
-//! has to be replaced. So notes are on small sheets, `call_records/running/ID.json`, which only the run of the node that began them
-//! changes, and of which the latest version counts. A note counts as a record only while that run is over.
+//! A journal entry is the record that its call has if the node fails: `lost`, with the code for an unknown outcome. Unlike a record, a journal entry
+//! has to be replaced. So notes are on small journals, `call_records/running/ID.json`, which only the run of the node that began them
+//! changes, and of which the latest version counts. A journal entry counts as a record only while that run is over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -23,13 +23,13 @@ use super::segments::{FOLDER, entries};
 use crate::RunningId;
 use crate::erasure::Erasure;
 
-/// A fuller sheet gets no further notes. It still fits into one message when records have replaced them.
-const SHEET_BYTES_MAX: usize = 48 * 1024;
-const SHEET_TAKEOVERS_MAX: usize = 1_000;
-/// Sheets with notes of this run: room for about 30,000 running calls.
-const OWN_SHEETS_MAX: usize = 256;
-/// Sheets of other runs. The oldest are removed.
-const OTHER_SHEETS_MAX: usize = 768;
+/// A fuller journal gets no further notes. It still fits into one message when records have replaced them.
+const JOURNAL_BYTES_MAX: usize = 48 * 1024;
+const JOURNAL_TAKEOVERS_MAX: usize = 1_000;
+/// Journals with notes of this run: room for about 30,000 running calls.
+const OWN_JOURNALS_MAX: usize = 256;
+/// Journals of other runs. The oldest are removed.
+const OTHER_JOURNALS_MAX: usize = 768;
 
 /// The time from one start of a node to its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,14 +38,14 @@ pub(super) struct NodeRun {
     pub generation: Generation,
 }
 
-/// Identifies a version of a sheet.
+/// Identifies a version of a journal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct JournalHead {
     pub id: CallRecordId,
     pub run: NodeRun,
     /// The time of the last change; rises with each.
     pub version_ms: i64,
-    /// Whether the sheet is for takeovers, and not for notes.
+    /// Whether the journal is for takeovers, and not for notes.
     pub has_takeovers: bool,
 }
 
@@ -62,7 +62,8 @@ pub(super) struct Journal {
     is_changed: bool,
     /// The other node that has this version.
     #[serde(skip)]
-    keeper: Option<NodeId>,
+    #[serde(rename = "keeper")]
+    replica: Option<NodeId>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -73,7 +74,7 @@ pub(super) struct JournalEntry {
     pub has_ended: bool,
 }
 
-/// A note that counts as a record.
+/// A journal entry that counts as a record.
 pub(super) struct UnfinishedCall {
     pub run: NodeRun,
     pub record: CallRecord,
@@ -85,7 +86,7 @@ pub(super) struct JournalStore {
     folder: PathBuf,
     own: NodeRun,
     age_max: Duration,
-    sheets: BTreeMap<CallRecordId, Journal>,
+    journals: BTreeMap<CallRecordId, Journal>,
 }
 
 impl JournalStore {
@@ -94,92 +95,100 @@ impl JournalStore {
             folder: data.join(FOLDER).join("running"),
             own,
             age_max,
-            sheets: BTreeMap::new(),
+            journals: BTreeMap::new(),
         };
         for path in entries(&notes.folder)? {
             match serde_json::from_slice::<Journal>(&std::fs::read(&path)?) {
-                Ok(sheet) if path == notes.path(sheet.head.id) => {
-                    notes.sheets.insert(sheet.head.id, sheet);
+                Ok(journal) if path == notes.path(journal.head.id) => {
+                    notes.journals.insert(journal.head.id, journal);
                 }
                 // The rest of an interrupted write.
                 _ => drop(std::fs::remove_file(&path)),
             }
         }
-        // An empty sheet shows that no call was running, whereas a missing sheet shows nothing.
-        notes.add_sheet(false);
+        // An empty journal shows that no call was running, whereas a missing journal shows nothing.
+        notes.add_journal(false);
         Ok(notes)
     }
 
-    fn add_sheet(&mut self, has_takeovers: bool) -> &mut Journal {
+    fn add_journal(&mut self, has_takeovers: bool) -> &mut Journal {
         let head = JournalHead {
             id: CallRecordId::from_ulid(Ulid::generate()),
             run: self.own,
             version_ms: 0,
             has_takeovers,
         };
-        self.sheets.entry(head.id).or_insert(Journal {
+        self.journals.entry(head.id).or_insert(Journal {
             head,
             notes: BTreeMap::new(),
             takeovers: Vec::new(),
             bytes: 0,
             is_changed: true,
-            keeper: None,
+            replica: None,
         })
     }
 
-    fn own_sheets(&mut self) -> impl Iterator<Item = &mut Journal> {
+    fn own_journals(&mut self) -> impl Iterator<Item = &mut Journal> {
         let own = self.own;
-        self.sheets
+        self.journals
             .values_mut()
-            .filter(move |sheet| sheet.head.run == own)
+            .filter(move |journal| journal.head.run == own)
     }
 
-    /// Adds or replaces the note of a call. Returns false if there is no room.
+    /// Adds or replaces the journal entry of a call. Returns false if there is no room.
     pub fn put(&mut self, id: RunningId, note: JournalEntry) -> bool {
-        let mut sheets: Vec<&mut Journal> = self.own_sheets().collect();
-        sheets.retain(|sheet| !sheet.head.has_takeovers);
-        let noted = sheets.iter().position(|sheet| sheet.notes.contains_key(&id.0));
-        let with_room = || sheets.iter().position(|sheet| sheet.bytes < SHEET_BYTES_MAX);
-        let sheet = match noted.or_else(with_room) {
-            Some(position) => sheets.swap_remove(position),
-            None if sheets.len() < OWN_SHEETS_MAX => self.add_sheet(false),
+        let mut journals: Vec<&mut Journal> = self.own_journals().collect();
+        journals.retain(|journal| !journal.head.has_takeovers);
+        let noted = journals
+            .iter()
+            .position(|journal| journal.notes.contains_key(&id.0));
+        let with_room = || {
+            journals
+                .iter()
+                .position(|journal| journal.bytes < JOURNAL_BYTES_MAX)
+        };
+        let journal = match noted.or_else(with_room) {
+            Some(position) => journals.swap_remove(position),
+            None if journals.len() < OWN_JOURNALS_MAX => self.add_journal(false),
             None => return false,
         };
-        sheet.bytes += note.record.get().len();
-        sheet.notes.insert(id.0, note);
-        sheet.is_changed = true;
+        journal.bytes += note.record.get().len();
+        journal.notes.insert(id.0, note);
+        journal.is_changed = true;
         true
     }
 
     /// Notes that this node records the call of a trace during which another node failed.
     pub fn take_over(&mut self, failed: NodeId, trace: CorrelationId) {
         let has_room =
-            |sheet: &Journal| sheet.head.has_takeovers && sheet.takeovers.len() < SHEET_TAKEOVERS_MAX;
-        if !self.own_sheets().any(|sheet| has_room(sheet)) && self.own_sheets().count() < OWN_SHEETS_MAX {
-            self.add_sheet(true);
+            |journal: &Journal| journal.head.has_takeovers && journal.takeovers.len() < JOURNAL_TAKEOVERS_MAX;
+        if !self.own_journals().any(|journal| has_room(journal))
+            && self.own_journals().count() < OWN_JOURNALS_MAX
+        {
+            self.add_journal(true);
         }
-        if let Some(sheet) = self.own_sheets().find(|sheet| has_room(sheet)) {
-            sheet.takeovers.push((failed, trace));
-            sheet.is_changed = true;
+        if let Some(journal) = self.own_journals().find(|journal| has_room(journal)) {
+            journal.takeovers.push((failed, trace));
+            journal.is_changed = true;
         }
     }
 
     /// Makes room, when the lines of all ended calls have a copy.
     pub fn forget_ended(&mut self) {
-        for sheet in self.own_sheets() {
-            sheet.notes.retain(|_, note| !note.has_ended);
-            sheet.bytes = sheet.notes.values().map(|note| note.record.get().len()).sum();
+        for journal in self.own_journals() {
+            journal.notes.retain(|_, note| !note.has_ended);
+            journal.bytes = journal.notes.values().map(|note| note.record.get().len()).sum();
         }
     }
 
-    /// Gives the changed sheets a new version, and writes them.
+    /// Gives the changed journals a new version, and writes them.
     pub fn save(&mut self) {
         let mut changed = Vec::new();
-        for sheet in self.own_sheets().filter(|sheet| sheet.is_changed) {
-            sheet.head.version_ms = clock::unix_ms().max(sheet.head.version_ms + 1);
-            sheet.is_changed = false;
-            sheet.keeper = None;
-            changed.push(sheet.head.id);
+        for journal in self.own_journals().filter(|journal| journal.is_changed) {
+            journal.head.version_ms = clock::unix_ms().max(journal.head.version_ms + 1);
+            journal.is_changed = false;
+            journal.replica = None;
+            changed.push(journal.head.id);
         }
         for id in changed {
             if let Err(error) = self.write(id) {
@@ -188,92 +197,99 @@ impl JournalStore {
         }
     }
 
-    /// Erases a person from all notes. Writes every sheet, because its file may have notes that were forgotten since.
+    /// Erases a person from all notes. Writes every journal, because its file may have notes that were forgotten since.
     pub fn erase(&mut self, erasure: &Erasure) -> io::Result<()> {
-        for sheet in self.sheets.values_mut() {
+        for journal in self.journals.values_mut() {
             // The copy on another node is replaced, too.
-            sheet.is_changed |= sheet.head.run == self.own;
-            for note in sheet.notes.values_mut() {
+            journal.is_changed |= journal.head.run == self.own;
+            for note in journal.notes.values_mut() {
                 if let Some(line) = erased_line(note.record.get(), erasure) {
                     note.record = RawValue::from_string(line).unwrap_or_default();
                 }
             }
         }
         self.save();
-        self.sheets.keys().try_for_each(|id| self.write(*id))
+        self.journals.keys().try_for_each(|id| self.write(*id))
     }
 
-    /// Keeps a sheet of another node, unless a later version is here.
-    pub fn keep(&mut self, sheet: Journal) -> io::Result<()> {
-        let head = sheet.head;
-        let known = self.sheets.get(&head.id);
+    /// Keeps a journal of another node, unless a later version is here.
+    pub fn keep(&mut self, journal: Journal) -> io::Result<()> {
+        let head = journal.head;
+        let known = self.journals.get(&head.id);
         if known.is_some_and(|known| known.head.version_ms > head.version_ms) {
             return Ok(());
         }
-        self.sheets.insert(head.id, sheet);
+        self.journals.insert(head.id, journal);
         self.prune();
         self.write(head.id)
     }
 
     /// Not synced, like the files of records: the copy protects against a power failure.
     fn write(&self, id: CallRecordId) -> io::Result<()> {
-        let Some(sheet) = self.sheets.get(&id) else {
+        let Some(journal) = self.journals.get(&id) else {
             return Ok(());
         };
         files::create_private_folder(&self.folder).map_err(io::Error::other)?;
         let new = self.folder.join("new");
         let _ = std::fs::remove_file(&new); // exists after a failed write
-        files::begin_new(&new)?.write_all(&serde_json::to_vec(sheet)?)?;
+        files::begin_new(&new)?.write_all(&serde_json::to_vec(journal)?)?;
         std::fs::rename(new, self.path(id))
     }
 
-    /// Removes sheets of other runs that are too many, or whose records are too old.
+    /// Removes journals of other runs that are too many, or whose records are too old.
     pub fn prune(&mut self) {
         let oldest_ms = self.oldest_ms();
         let mut others = self.heads();
         others.retain(|head| head.run != self.own);
         others.sort_by_key(|head| std::cmp::Reverse(head.version_ms));
         for (newer, head) in others.into_iter().enumerate() {
-            let has_notes = self.sheet(head.id).is_some_and(|sheet| !sheet.notes.is_empty());
-            if newer >= OTHER_SHEETS_MAX || (has_notes && head.version_ms < oldest_ms) {
-                self.sheets.remove(&head.id);
+            let has_notes = self
+                .journal(head.id)
+                .is_some_and(|journal| !journal.notes.is_empty());
+            if newer >= OTHER_JOURNALS_MAX || (has_notes && head.version_ms < oldest_ms) {
+                self.journals.remove(&head.id);
                 let _ = std::fs::remove_file(self.path(head.id)); // or after the next start
             }
         }
     }
 
     pub fn heads(&self) -> Vec<JournalHead> {
-        self.sheets.values().map(|sheet| sheet.head).collect()
+        self.journals.values().map(|journal| journal.head).collect()
     }
 
-    pub fn sheet(&self, id: CallRecordId) -> Option<&Journal> {
-        self.sheets.get(&id)
+    pub fn journal(&self, id: CallRecordId) -> Option<&Journal> {
+        self.journals.get(&id)
     }
 
-    /// The sheets of this run whose latest version none of these nodes has.
-    pub fn uncopied(&mut self, keepers: &[NodeId]) -> Vec<Journal> {
-        let is_copied = |sheet: &Journal| sheet.keeper.is_some_and(|keeper| keepers.contains(&keeper));
-        let uncopied = self.own_sheets().filter(|sheet| !is_copied(sheet));
-        uncopied.map(|sheet| sheet.clone()).collect()
+    /// The journals of this run whose latest version none of these nodes has.
+    pub fn uncopied(&mut self, replicas: &[NodeId]) -> Vec<Journal> {
+        let is_copied =
+            |journal: &Journal| journal.replica.is_some_and(|replica| replicas.contains(&replica));
+        let uncopied = self.own_journals().filter(|journal| !is_copied(journal));
+        uncopied.map(|journal| journal.clone()).collect()
     }
 
-    pub fn copied(&mut self, head: JournalHead, keeper: NodeId) {
-        if let Some(sheet) = self.sheets.get_mut(&head.id).filter(|sheet| sheet.head == head) {
-            sheet.keeper = Some(keeper);
+    pub fn copied(&mut self, head: JournalHead, replica: NodeId) {
+        if let Some(journal) = self
+            .journals
+            .get_mut(&head.id)
+            .filter(|journal| journal.head == head)
+        {
+            journal.replica = Some(replica);
         }
     }
 
-    /// The notes of the runs that are over, without those of calls that another node has recorded.
+    /// The journal entries of the runs that are over, without those of calls that another node has recorded.
     pub fn found(&self, is_over: impl Fn(NodeRun) -> bool) -> Vec<UnfinishedCall> {
         let mut found = Vec::new();
         let mut takeovers = BTreeSet::new();
-        for sheet in self.sheets.values() {
-            takeovers.extend(sheet.takeovers.iter().copied());
-            if is_over(sheet.head.run) {
-                for note in sheet.notes.values() {
+        for journal in self.journals.values() {
+            takeovers.extend(journal.takeovers.iter().copied());
+            if is_over(journal.head.run) {
+                for note in journal.notes.values() {
                     if let Ok(record) = serde_json::from_str(note.record.get()) {
                         found.push(UnfinishedCall {
-                            run: sheet.head.run,
+                            run: journal.head.run,
                             record,
                             is_long: note.is_long,
                             is_unknown: !note.has_ended,

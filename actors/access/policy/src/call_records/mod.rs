@@ -72,7 +72,7 @@ const MAILBOX_MESSAGES_MAX: u32 = 64;
 const GATHER_TIME: Duration = Duration::from_millis(250);
 /// Pause before copies are tried again after no node took them.
 const COPY_AGAIN_AFTER: Duration = Duration::from_secs(2);
-const LAST_COPY_WITHIN: Duration = Duration::from_secs(1);
+const LAST_COPY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What is recorded.
 #[derive(Debug, Clone, Copy)]
@@ -155,8 +155,8 @@ impl CallRecorder for CallRecordsHandle {
         Box::pin(async move {
             self.context.running.mark_long(id);
             self.context.write().await;
-            // If no node takes the note now, the actor tries again.
-            self.context.copy_notes().await;
+            // If no node takes the journal entry now, the actor tries again.
+            self.context.copy_own_journal().await;
         })
     }
 
@@ -242,7 +242,7 @@ impl CallRecordsHandle {
         let context = Arc::clone(&self.context);
         let erased = blocking(move || {
             erase::erase_files(&context.segments, &erasure)?;
-            context.notes.lock().erase(&erasure)
+            context.journal_store.lock().erase(&erasure)
         });
         erased.await.map_err(std::io::Error::from)??;
         self.wake();
@@ -348,7 +348,7 @@ impl Actor for CallRecords {
 
     async fn stopped(&mut self, _: &ExitReason) {
         self.context.write().await;
-        let _ = tokio::time::timeout(LAST_COPY_WITHIN, self.context.copy()).await;
+        let _ = tokio::time::timeout(LAST_COPY_TIMEOUT, self.context.copy()).await;
     }
 
     fn snapshot(&self) -> serde_json::Value {

@@ -36,7 +36,7 @@ enum JournalStage {
     /// The next sweep notes the call.
     Due,
     Noted,
-    /// The call has a note, which its end has to replace.
+    /// The call has a journal entry, which its end has to replace.
     Ended,
 }
 
@@ -66,7 +66,7 @@ impl RunningCalls {
         Some(id)
     }
 
-    /// Returns the call unless it has a note. Then it waits here for the next sweep, because a full queue would drop it.
+    /// Returns the call unless it has a journal entry. Then it waits here for the next sweep, because a full queue would drop it.
     pub fn end(&self, id: RunningId, call: FinishedCall) -> Option<FinishedCall> {
         let mut shard = self.shards[id.0 % SHARDS].lock();
         match shard.calls.remove(&id.0) {

@@ -21,7 +21,7 @@ use super::running::RunningCall;
 use super::wire::{RecordsRequest, RecordsResponse};
 use crate::CallOutcome;
 
-const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The calls that ran on a node when it failed.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -36,7 +36,7 @@ pub struct UnknownCalls {
     pub records: Vec<CallRecord>,
 }
 
-/// The notes of all nodes that count as records.
+/// The journal entries of all nodes that count as records.
 pub(super) struct UnfinishedCalls {
     pub found: Vec<UnfinishedCall>,
     heads: Vec<JournalHead>,
@@ -62,84 +62,92 @@ impl RecordsContext {
             is_long: running.is_long,
             has_ended,
         };
-        if !self.notes.lock().put(running.id, note) {
+        if !self.journal_store.lock().put(running.id, note) {
             tracing::debug!("too many calls are running to note all of them");
         }
     }
 
-    /// Works on the notes, on a thread that may wait for the disk.
-    async fn with_notes<T: Send + 'static>(
+    /// Works on the journal entries, on a thread that may wait for the disk.
+    async fn with_journals<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut JournalStore) -> T + Send + 'static,
     ) -> Result<T, CallRecordError> {
-        let notes = Arc::clone(&self.notes);
-        let done = blocking(move || work(&mut notes.lock()));
+        let journal_store = Arc::clone(&self.journal_store);
+        let done = blocking(move || work(&mut journal_store.lock()));
         done.await.map_err(|_| CallRecordError::Files {
             reason: "the node is stopping".to_owned(),
         })
     }
 
-    /// Copies the changed sheets to another node. Returns false if no node took them.
-    pub async fn copy_notes(&self) -> bool {
-        let keepers = self.keepers();
-        if keepers.is_empty() {
+    /// Copies the changed journals to another node. Returns false if no node took them.
+    pub async fn copy_own_journal(&self) -> bool {
+        let replicas = self.replicas();
+        if replicas.is_empty() {
             return true;
         }
-        let nodes = keepers.clone();
-        let uncopied = self.with_notes(move |notes| notes.uncopied(&nodes)).await;
+        let nodes = replicas.clone();
+        let uncopied = self
+            .with_journals(move |journal_store| journal_store.uncopied(&nodes))
+            .await;
         let uncopied = uncopied.unwrap_or_default();
-        let copies = uncopied.iter().map(|sheet| self.copy_sheet(sheet, &keepers));
+        let copies = uncopied
+            .iter()
+            .map(|journal| self.copy_journal(journal, &replicas));
         join_all(copies).await.iter().all(Option::is_some)
     }
 
-    async fn copy_sheet(&self, sheet: &Journal, keepers: &[NodeId]) -> Option<()> {
-        let head = sheet.head;
+    async fn copy_journal(&self, journal: &Journal, replicas: &[NodeId]) -> Option<()> {
+        let head = journal.head;
         let question = RecordsRequest::KeepSheet {
-            sheet: serde_json::to_string(sheet).ok()?,
+            journal: serde_json::to_string(journal).ok()?,
         };
-        let node = self.copy_to_one(keepers, &question).await?;
-        self.with_notes(move |notes| notes.copied(head, node)).await.ok()
+        let node = self.copy_to_one(replicas, &question).await?;
+        self.with_journals(move |journal_store| journal_store.copied(head, node))
+            .await
+            .ok()
     }
 
     async fn ask(&self, node: NodeId, question: &RecordsRequest) -> Option<RecordsResponse> {
-        let deadline = Deadline::within(ANSWERED_WITHIN);
+        let deadline = Deadline::within(RESPONSE_TIMEOUT);
         self.cluster.ask_node(node, RPC, question, deadline).await.ok()
     }
 
-    pub async fn keep_sheet(&self, sheet: &str) -> Result<RecordsResponse, ServiceError> {
-        let sheet: Journal = serde_json::from_str(sheet).map_err(invalid)?;
-        let kept = self.with_notes(move |notes| notes.keep(sheet)).await;
+    pub async fn keep_journal(&self, journal: &str) -> Result<RecordsResponse, ServiceError> {
+        let journal: Journal = serde_json::from_str(journal).map_err(invalid)?;
+        let kept = self
+            .with_journals(move |journal_store| journal_store.keep(journal))
+            .await;
         let kept = kept.map_err(|error| ServiceError::from(&error))?;
         kept.map_err(|error| ServiceError::from(&CallRecordError::from(error)))?;
         Ok(RecordsResponse::Kept)
     }
 
-    pub async fn list_sheets(self: &Arc<Self>) -> Result<RecordsResponse, ServiceError> {
+    pub async fn list_journals(self: &Arc<Self>) -> Result<RecordsResponse, ServiceError> {
         let heads = self.heads().await.map_err(|error| ServiceError::from(&error))?;
         let json = serde_json::to_string(&(self.run.generation, heads)).map_err(invalid)?;
         Ok(RecordsResponse::Sheets { json })
     }
 
-    pub async fn read_sheet(&self, id: &str) -> Result<RecordsResponse, ServiceError> {
+    pub async fn read_journal(&self, id: &str) -> Result<RecordsResponse, ServiceError> {
         let id: CallRecordId = id.parse().map_err(invalid)?;
-        let json = self.with_notes(move |notes| serde_json::to_string(&notes.sheet(id)));
+        let json = self.with_journals(move |journal_store| serde_json::to_string(&journal_store.journal(id)));
         let json = json.await.map_err(|error| ServiceError::from(&error))?;
         Ok(RecordsResponse::Sheets {
             json: json.map_err(invalid)?,
         })
     }
 
-    /// The sheets on this node, with all calls that have ended.
+    /// The journals on this node, with all calls that have ended.
     async fn heads(self: &Arc<Self>) -> Result<Vec<JournalHead>, CallRecordError> {
         self.write().await;
-        self.with_notes(|notes| {
-            notes.prune();
-            notes.heads()
+        self.with_journals(|journal_store| {
+            journal_store.prune();
+            journal_store.heads()
         })
         .await
     }
 
-    async fn sheets_of(&self, node: NodeId) -> Option<(NodeId, Generation, Vec<JournalHead>)> {
+    async fn journals_of(&self, node: NodeId) -> Option<(NodeId, Generation, Vec<JournalHead>)> {
         let RecordsResponse::Sheets { json } = self.ask(node, &RecordsRequest::ListSheets).await? else {
             return None;
         };
@@ -147,17 +155,19 @@ impl RecordsContext {
         Some((node, generation, heads))
     }
 
-    async fn fetch_sheet(&self, node: NodeId, id: CallRecordId) -> Option<()> {
+    async fn fetch_journal(&self, node: NodeId, id: CallRecordId) -> Option<()> {
         let question = RecordsRequest::ReadSheet { id: id.to_string() };
         let RecordsResponse::Sheets { json } = self.ask(node, &question).await? else {
             return None;
         };
-        let sheet: Journal = serde_json::from_str(&json).ok()?;
-        // If the disk fails, the sheet is still in memory.
-        self.with_notes(move |notes| drop(notes.keep(sheet))).await.ok()
+        let journal: Journal = serde_json::from_str(&json).ok()?;
+        // If the disk fails, the journal is still in memory.
+        self.with_journals(move |journal_store| drop(journal_store.keep(journal)))
+            .await
+            .ok()
     }
 
-    /// Fetches the latest versions of the sheets that count from all nodes but the `silent` ones, and reads them. Adds the nodes that
+    /// Fetches the latest versions of the journals that count from all nodes but the `silent` ones, and reads them. Adds the nodes that
     /// do not answer to `silent`.
     pub async fn gather(
         self: &Arc<Self>,
@@ -170,7 +180,7 @@ impl RecordsContext {
                 asked.push(member.id);
             }
         }
-        let lists = join_all(asked.iter().map(|node| self.sheets_of(*node))).await;
+        let lists = join_all(asked.iter().map(|node| self.journals_of(*node))).await;
         let lists: Vec<_> = lists.into_iter().flatten().collect();
         let mut answered = BTreeMap::from([(self.run.node, self.run.generation)]);
         answered.extend(lists.iter().map(|(node, generation, _)| (*node, *generation)));
@@ -191,7 +201,7 @@ impl RecordsContext {
                 if !is_wanted {
                     continue;
                 }
-                if self.fetch_sheet(node, head.id).await.is_none() {
+                if self.fetch_journal(node, head.id).await.is_none() {
                     answered.remove(&node);
                     break;
                 }
@@ -199,9 +209,9 @@ impl RecordsContext {
             }
         }
         silent.extend(asked.into_iter().filter(|node| !answered.contains_key(node)));
-        self.with_notes(move |notes| UnfinishedCalls {
-            found: notes.found(is_over),
-            heads: notes.heads(),
+        self.with_journals(move |journal_store| UnfinishedCalls {
+            found: journal_store.found(is_over),
+            heads: journal_store.heads(),
             answered,
         })
         .await
@@ -220,13 +230,13 @@ impl RecordsContext {
         unknown.retain(|found| found.run == run && found.is_unknown);
         let long_calls = unknown.iter().filter(|found| found.is_long).count();
         let present_run = gathered.answered.get(&run.node);
-        let has_sheet = gathered.heads.iter().any(|head| head.run == run);
+        let has_journal = gathered.heads.iter().any(|head| head.run == run);
         // Any other node may have been the last to keep the copies.
         let has_latest = present_run.is_some() || silent.iter().all(|node| *node == run.node);
         Ok(UnknownCalls {
             calls: (unknown.len() - long_calls) as u32,
             long_calls: long_calls as u32,
-            is_certain: present_run == Some(&run.generation) || (has_sheet && has_latest),
+            is_certain: present_run == Some(&run.generation) || (has_journal && has_latest),
             records: unknown.into_iter().map(|found| found.record).collect(),
         })
     }

@@ -17,11 +17,12 @@ pub enum RecordsRequest {
     Find {
         query: String,
     },
-    /// Keep a copy of this sheet of notes, in JSON.
+    /// Keep a copy of this journal of notes, in JSON.
     KeepSheet {
-        sheet: String,
+        #[serde(rename = "sheet")]
+        journal: String,
     },
-    /// The generation of the node, and the heads of all sheets that it has.
+    /// The generation of the node, and the heads of all journals that it has.
     ListSheets,
     ReadSheet {
         id: String,

@@ -97,9 +97,9 @@ impl CallGate {
         self.guards.get().filter(|guards| !guards.is_empty())
     }
 
-    /// The kept results and long calls; `None` for a gate that is not part of a node.
-    pub fn kept(&self) -> Option<&ResultsHandle> {
-        self.guards.get().map(GuardsHandle::kept)
+    /// The stored results and long calls; `None` for a gate that is not part of a node.
+    pub fn stored_results(&self) -> Option<&ResultsHandle> {
+        self.guards.get().map(GuardsHandle::stored_results)
     }
 
     /// A server's instructions without the data that guards hide.

@@ -6,7 +6,7 @@ use troupe_protocol::guard::GuardDefinition;
 use troupe_protocol::mcp::Descriptor;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, StoreError};
 
 use super::definitions::{NO_TOOL, ToolDefinition, ToolRecord, key_of};
@@ -33,7 +33,7 @@ impl GuardsHandle {
         }
         for tools in tools.chunks(TOOLS_AT_ONCE_MAX) {
             let batch = self.context.accepting(server, tools)?;
-            let deadline = Deadline::within(WRITE_WITHIN);
+            let deadline = Deadline::within(WRITE_TIMEOUT);
             self.context.trees.store.write_records(batch, deadline).await?;
         }
         Ok(())

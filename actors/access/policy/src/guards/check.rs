@@ -376,7 +376,7 @@ impl GuardsHandle {
             .filter_map(|guard| guard.definition.keep_results_over_bytes);
         let bytes = result.get().len();
         let is_large = limits.min().is_some_and(|limit| bytes as u64 > limit);
-        if !is_large || self.kept().large_results() >= KEPT_MAX {
+        if !is_large || self.stored_results().large_results() >= KEPT_MAX {
             return None;
         }
         let can_shorten = match edit::find(result, ["content", "structuredContent"]) {
@@ -387,7 +387,7 @@ impl GuardsHandle {
         if !can_shorten {
             return None;
         }
-        match self.kept().keep(part.request, tool, result).await {
+        match self.stored_results().keep(part.request, tool, result).await {
             Ok((id, expires_at)) => Some(LargeResult { tool, result }.link(&id, expires_at, era)),
             Err(error) => {
                 tracing::warn!(server = %part.request.server, tool, %error, "cannot replace a large result with a link; the caller receives the whole result");

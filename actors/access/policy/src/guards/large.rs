@@ -6,11 +6,11 @@ use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::{Era, code};
 use troupe_protocol::time::Timestamp;
 
-/// How the address of a kept result begins.
-pub(crate) const KEPT_SCHEME: &str = "troupe-result://";
+/// How the address of a stored result begins.
+pub(crate) const RESULT_SCHEME: &str = "troupe-result://";
 /// How much of a result's text stays in the result.
 const BEGINNING_CHARS: usize = 1_000;
-/// Most kept results in the cluster; further ones are passed on whole.
+/// Most stored results in the cluster; further ones are passed on whole.
 pub(super) const KEPT_MAX: usize = 10_000;
 
 /// A large result.
@@ -29,7 +29,7 @@ impl LargeResult<'_> {
         );
         let link = json!({
             "type": "resource_link",
-            "uri": format!("{KEPT_SCHEME}{id}"),
+            "uri": format!("{RESULT_SCHEME}{id}"),
             "name": format!("{}-result.json", self.tool),
             "mimeType": "application/json",
             "description": format!("The whole result of {}. Available until {expires_at}.", self.tool),
@@ -70,7 +70,7 @@ fn beginning(result: &RawValue) -> String {
     }
 }
 
-/// The answer to `resources/read` for a kept result.
+/// The answer to `resources/read` for a stored result.
 pub(super) fn contents(uri: &str, content: &[u8], era: Era) -> Option<Box<RawValue>> {
     let text = std::str::from_utf8(content).ok()?;
     let mut result = json!({ "contents": [{ "uri": uri, "mimeType": "application/json", "text": text }] });

@@ -13,11 +13,11 @@ use troupe_protocol::mcp::{Descriptor, Era};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{Deadline, Mailbox, Reply, boxed_future};
 use troupe_store::apply_changes::{apply_everywhere, apply_here};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree};
 
 use super::definitions::{self, ComparedList, ToolDefinition};
-use super::large::{self, KEPT_SCHEME};
+use super::large::{self, RESULT_SCHEME};
 use super::{GuardError, GuardsContext};
 use crate::CallContext;
 use crate::stored_results::{ResultsHandle, StoredResult};
@@ -55,7 +55,7 @@ impl fmt::Debug for GuardsHandle {
 impl GuardsHandle {
     /// Whether there is nothing to check.
     pub(crate) fn is_empty(&self) -> bool {
-        self.context.view.load().is_empty() && self.kept().large_results() == 0
+        self.context.view.load().is_empty() && self.stored_results().large_results() == 0
     }
 
     /// All guards, by name.
@@ -148,7 +148,7 @@ impl GuardsHandle {
         let mut batch = RecordBatch::default();
         tools.guard_into(&mut batch, &key, Some(known.version));
         tools.put_into(&mut batch, &key, &record)?;
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         self.context.trees.store.write_records(batch, deadline).await?;
         self.apply_everywhere().await?;
         Ok(change)
@@ -249,55 +249,55 @@ impl GuardsHandle {
         Some(compared)
     }
 
-    /// The kept results and long calls.
-    pub fn kept(&self) -> &ResultsHandle {
-        &self.context.kept
+    /// The stored results and long calls.
+    pub fn stored_results(&self) -> &ResultsHandle {
+        &self.context.stored
     }
 
     /// A result that a guard keeps for this principal.
     fn large_result(&self, id: &str, principal: &Principal) -> Option<StoredResult> {
-        let kept = self.kept().read(id, Some(principal)).ok()?;
-        kept.filter(|kept| kept.call.is_none())
+        let stored = self.stored_results().read(id, Some(principal)).ok()?;
+        stored.filter(|stored| stored.call.is_none())
     }
 
-    /// The kept result that a request to read a resource is about, and its address. It may have expired.
-    pub fn kept_at(&self, request: &CallContext<'_>) -> Option<(String, Option<StoredResult>)> {
-        let uri = request.name().filter(|uri| uri.starts_with(KEPT_SCHEME))?;
-        let id = uri.strip_prefix(KEPT_SCHEME)?;
-        let kept = self.large_result(id, request.principal);
+    /// The stored result that a request to read a resource is about, and its address. It may have expired.
+    pub fn result_at(&self, request: &CallContext<'_>) -> Option<(String, Option<StoredResult>)> {
+        let uri = request.name().filter(|uri| uri.starts_with(RESULT_SCHEME))?;
+        let id = uri.strip_prefix(RESULT_SCHEME)?;
+        let stored = self.large_result(id, request.principal);
         Some((
             uri.into_owned(),
-            kept.filter(|kept| kept.server == *request.server),
+            stored.filter(|stored| stored.server == *request.server),
         ))
     }
 
-    /// The server that gave a kept result to this principal, and its own address for it. `link`: as any endpoint writes it.
-    pub fn origin_of_kept(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
-        let (_, id) = link.rsplit_once(KEPT_SCHEME)?;
-        let kept = self.large_result(id, principal)?;
-        Some((kept.server, format!("{KEPT_SCHEME}{id}")))
+    /// The server that gave a stored result to this principal, and its own address for it. `link`: as any endpoint writes it.
+    pub fn origin_of_result(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
+        let (_, id) = link.rsplit_once(RESULT_SCHEME)?;
+        let stored = self.large_result(id, principal)?;
+        Some((stored.server, format!("{RESULT_SCHEME}{id}")))
     }
 
-    /// The answer to a request for a kept result.
+    /// The answer to a request for a stored result.
     #[boxed_future]
-    pub async fn read_kept(
+    pub async fn read_stored_result(
         &self,
         uri: &str,
-        kept: &StoredResult,
+        stored: &StoredResult,
         era: Era,
         deadline: Deadline,
     ) -> Option<Box<RawValue>> {
-        let content = self.kept().content(kept, deadline).await?;
+        let content = self.stored_results().content(stored, deadline).await?;
         large::contents(uri, &content, era)
     }
 }
 
-/// The error object for a kept result that cannot be read.
-pub fn no_kept_result(uri: &str) -> Box<RawValue> {
+/// The error object for a stored result that cannot be read.
+pub fn no_stored_result(uri: &str) -> Box<RawValue> {
     large::not_found(uri)
 }
 
-/// Whether an address is that of a kept result.
-pub fn is_kept(uri: &str) -> bool {
-    uri.starts_with(KEPT_SCHEME)
+/// Whether an address is that of a stored result.
+pub fn is_result_uri(uri: &str) -> bool {
+    uri.starts_with(RESULT_SCHEME)
 }

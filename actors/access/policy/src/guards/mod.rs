@@ -37,7 +37,7 @@ pub use change_notice::{CHANGED_KEY, with_notice};
 pub use check::CheckOutcome;
 pub use definition::check as check_guard;
 pub use error::GuardError;
-pub use messages::{GuardsHandle, GuardsMessage, SeenTools, is_kept, no_kept_result};
+pub use messages::{GuardsHandle, GuardsMessage, SeenTools, is_result_uri, no_stored_result};
 pub use screen::TextMask;
 pub use structured_notice::{
     has_notice, notices_of, with_declared_notice, with_structured_notice, without_notices,
@@ -73,7 +73,7 @@ pub(crate) struct GuardsContext {
     view: ArcSwap<GuardsView>,
     compared: ComparedLists,
     vault: VaultHandle,
-    kept: ResultsHandle,
+    stored: ResultsHandle,
     /// Called for servers that may offer other tools than before.
     on_offers: OnceLock<Box<OnOffers>>,
     /// Key of the tags in masked addresses.
@@ -89,7 +89,7 @@ pub fn actor(
     path: ActorPath,
     store: &Store,
     vault: VaultHandle,
-    kept: ResultsHandle,
+    stored: ResultsHandle,
 ) -> Result<(GuardsHandle, ChildSpec), StoreError> {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let trees = GuardTrees::open(store);
@@ -100,7 +100,7 @@ pub fn actor(
         view: ArcSwap::from_pointee(view),
         compared: ComparedLists::default(),
         vault,
-        kept,
+        stored,
         on_offers: OnceLock::new(),
         uri_key: OnceLock::new(),
     });

@@ -10,7 +10,7 @@ use jsonwebtoken::{Algorithm, EncodingKey, crypto};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use troupe_outbound::http_client::{body_of, for_address, in_words};
+use troupe_outbound::http_client::{body_of, describe, for_address};
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::guard::GuardWebhook;
 use troupe_runtime::Deadline;
@@ -79,7 +79,7 @@ pub(super) async fn ask<T: Serialize + Sync>(
     let body = serde_json::to_string(event).map_err(|error| error.to_string())?;
     let id = format!("msg_{}", Ulid::generate());
     let request = webhook_request(url, webhook.secret.as_ref(), vault, &id, body, deadline).await?;
-    let response = request.send().await.map_err(|error| in_words(&error))?;
+    let response = request.send().await.map_err(|error| describe(&error))?;
     if !response.status().is_success() {
         return Err(format!("HTTP {}", response.status().as_u16()));
     }

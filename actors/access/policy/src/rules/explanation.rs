@@ -19,7 +19,7 @@ impl Policy {
         let rules = self.rules_about(caller.via(), server);
         let rules = rules
             .filter(|compiled| compiled.is_for(caller) && !covers(&compiled.rule, server, &Action::Read));
-        let rules: Vec<String> = rules.map(|compiled| in_words(&compiled.rule)).collect();
+        let rules: Vec<String> = rules.map(|compiled| describe(&compiled.rule)).collect();
         let shown = rules.iter().take(RULES_SHOWN_MAX).cloned().collect::<Vec<_>>();
         match rules.len().saturating_sub(RULES_SHOWN_MAX) {
             _ if rules.is_empty() => None,
@@ -164,7 +164,7 @@ fn of_rule(rule: &AccessRule, what: &str) -> Box<Decider> {
 }
 
 /// `deny delete_* (rule ID)`
-fn in_words(rule: &AccessRule) -> String {
+fn describe(rule: &AccessRule) -> String {
     let definition = &rule.definition;
     let annotations = definition.annotations.iter().map(ToString::to_string);
     let tools: Vec<String> = definition.tools.iter().cloned().chain(annotations).collect();

@@ -220,7 +220,7 @@ impl<'a> PolicyComparison<'a> {
                 .iter()
                 .map(|example| self.shares(principal, example, is_new))
                 .collect();
-            let calls = [0, 1].map(|side| in_words(&examples, |at| shares[at][side]));
+            let calls = [0, 1].map(|side| describe(&examples, |at| shares[at][side]));
             let user = caller.user().or_else(|| before.caller(principal).user());
             let user = user.map(|user| RuleCaller::User(user.name.clone()));
             match (caller.key(), user) {
@@ -354,7 +354,7 @@ impl Policy {
 }
 
 /// "resources, prompts, all tools except a; some calls of a". Empty if no example has a share.
-fn in_words(examples: &[CallClass<'_>], share_of: impl Fn(usize) -> ChangedShare) -> String {
+fn describe(examples: &[CallClass<'_>], share_of: impl Fn(usize) -> ChangedShare) -> String {
     let phrase = |share: ChangedShare| {
         let mut with = Vec::new();
         let mut without = Vec::new();

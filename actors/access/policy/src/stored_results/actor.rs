@@ -1,4 +1,4 @@
-//! The actor of kept results: it copies files, writes deliveries and changes, settles the calls of lost runners, and removes what has
+//! The actor of stored results: it copies files, writes deliveries and changes, settles the calls of lost runners, and removes what has
 //! expired.
 
 use std::sync::Arc;
@@ -20,8 +20,8 @@ use super::record::{LongCallRecord, LongCallStage, StoredResult};
 use super::{CALLS_MAX, RESULT_BYTES_MAX, ResultsContext, ResultsError, ResultsHandle};
 
 const MAILBOX_MESSAGES_MAX: u32 = 64;
-const SETTLE_EVERY: Duration = Duration::from_secs(2);
-const EXPIRE_EVERY: Duration = Duration::from_secs(60);
+const SETTLE_INTERVAL: Duration = Duration::from_secs(2);
+const EXPIRE_INTERVAL: Duration = Duration::from_secs(60);
 /// An expired record stays for this time, so that both of its nodes remove their files.
 const REMOVED_AFTER: Duration = Duration::from_secs(150);
 const REMOVED_AT_ONCE_MAX: usize = 256;
@@ -186,7 +186,7 @@ impl ResultsContext {
             }
             join_all(writes).await;
             // The timeout repeats writes that failed.
-            let _ = timeout(SETTLE_EVERY, self.delivered.notified()).await;
+            let _ = timeout(SETTLE_INTERVAL, self.delivered.notified()).await;
         }
     }
 
@@ -201,7 +201,7 @@ impl ResultsContext {
     }
 
     async fn keep_writing_changes(self: Arc<Self>) {
-        let mut ticker = Ticker::new(SETTLE_EVERY);
+        let mut ticker = Ticker::new(SETTLE_INTERVAL);
         loop {
             ticker.tick().await;
             let ids: Vec<LongCallId> = self.here.lock().changed.iter().copied().collect();
@@ -216,7 +216,7 @@ impl ResultsContext {
                 tracing::debug!(%error, "cannot settle the long calls of lost runners yet");
             }
             tokio::select! {
-                () = sleep(SETTLE_EVERY) => {}
+                () = sleep(SETTLE_INTERVAL) => {}
                 () = self.run_dropped.notified() => {}
                 Ok(()) = epochs.changed() => {}
             }
@@ -262,7 +262,7 @@ impl ResultsContext {
     async fn lose_runner(&self, id: LongCallId) -> Result<(), WriteError> {
         let lose = |call: &mut LongCallRecord| match call.runner {
             Some(runner) if self.has_lost_runner(call) => {
-                call.lose(runner, clock::now(), self.settings.kept_for)
+                call.lose(runner, clock::now(), self.settings.retention)
             }
             _ => false,
         };
@@ -284,7 +284,7 @@ impl ResultsContext {
     }
 
     async fn keep_expiring(self: Arc<Self>) {
-        let mut ticker = Ticker::new(EXPIRE_EVERY);
+        let mut ticker = Ticker::new(EXPIRE_INTERVAL);
         loop {
             let context = Arc::clone(&self);
             let stock = blocking(move || context.take_stock());

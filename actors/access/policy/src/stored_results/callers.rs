@@ -116,7 +116,7 @@ let code = error.code();
                 call.end(
                     LongCallState::Cancelled,
                     clock::now(),
-                    self.context.settings.kept_for,
+                    self.context.settings.retention,
                 );
                 call.deliver(clock::now());
             }

@@ -26,7 +26,7 @@ use super::{ResultsContext, ResultsHandle};
 /// Asks a node which of these calls have a mark that it has not written yet.
 const RPC: Rpc<Vec<LongCallId>, Vec<LongCallId>> = Rpc::new("long_call_changes");
 /// How long a change waits for its marks. After that, they are written in the background.
-const WRITTEN_WITHIN: Duration = Duration::from_secs(1);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The open calls of one caller under one name of a server.
 type CallsOfCaller = HashMap<LongCallId, OpenCall>;
@@ -189,7 +189,7 @@ impl ResultsHandle {
         context.here.lock().changed.extend(ids);
         let writes = ids.iter().map(|id| context.write_change(*id));
         // The actor repeats writes that fail.
-        let _ = tokio::time::timeout(WRITTEN_WITHIN, join_all(writes)).await;
+        let _ = tokio::time::timeout(WRITE_TIMEOUT, join_all(writes)).await;
     }
 }
 

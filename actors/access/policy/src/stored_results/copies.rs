@@ -1,4 +1,4 @@
-//! The content of kept results: a second node has a copy, so that it can be read when the node that made the call has stopped.
+//! The content of stored results: a second node has a copy, so that it can be read when the node that made the call has stopped.
 //!
 //! The copy is made before the record names the file. If no node takes it in time, the record names the node for the copy, which
 //! fetches the content as soon as it sees the record. A file is needed until its record expires. Before one of the two nodes leaves the
@@ -21,8 +21,8 @@ use super::{ResultsContext, ResultsError, ResultsHandle};
 
 /// How many nodes are asked, one after the other, and the timeout for each. The caller waits meanwhile.
 const ASKED_NODES_MAX: usize = 3;
-const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
-const COPIED_WITHIN: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+const COPY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Pause before a failed copy is repeated. Each further pause is twice as long, up to the maximum.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);
@@ -68,12 +68,12 @@ pub(super) fn to_copy(
     changed: &TreeChange,
 ) -> Vec<StoredResult> {
     let now = clock::now();
-    let is_due = |kept: &StoredResult| kept.copy == Some(own) && kept.expires_at > now;
+    let is_due = |stored: &StoredResult| stored.copy == Some(own) && stored.expires_at > now;
     // A record that cannot be read has no copy.
     match changed {
         TreeChange::Everything => {
             let records = records.scan_prefix("").filter_map(Result::ok);
-            records.map(|(_, kept)| kept).filter(is_due).collect()
+            records.map(|(_, stored)| stored).filter(is_due).collect()
         }
         TreeChange::Keys(keys) => {
             let records = keys
@@ -85,16 +85,16 @@ pub(super) fn to_copy(
 }
 
 /// The record with `own` in the place of a node that does not stay; `None` if two staying nodes have the result without `own`.
-fn held_by(kept: &StoredResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Option<StoredResult> {
-    let mut kept = kept.clone();
-    let copy_stays = kept.copy.is_some_and(|copy| staying.contains(&copy));
-    match (staying.contains(&kept.node), copy_stays) {
-        _ if kept.is_on(own) => {}
+fn held_by(stored: &StoredResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Option<StoredResult> {
+    let mut stored = stored.clone();
+    let copy_stays = stored.copy.is_some_and(|copy| staying.contains(&copy));
+    match (staying.contains(&stored.node), copy_stays) {
+        _ if stored.is_on(own) => {}
         (true, true) => return None,
-        (false, true) => kept.node = own,
-        (_, false) => kept.copy = Some(own),
+        (false, true) => stored.node = own,
+        (_, false) => stored.copy = Some(own),
     }
-    Some(kept)
+    Some(stored)
 }
 
 impl ResultsHandle {
@@ -110,7 +110,7 @@ impl ResultsHandle {
     ) -> Result<u64, ResultsError> {
         let now = clock::now();
         let records = self.context.records.scan_prefix("").filter_map(Result::ok);
-        let records = records.filter(|(_, kept)| kept.is_on(leaving) && kept.expires_at > now);
+        let records = records.filter(|(_, stored)| stored.is_on(leaving) && stored.expires_at > now);
         let ids: Vec<String> = records.map(|(id, _)| id).collect();
         let mut missing = 0;
         for id in ids {
@@ -125,7 +125,7 @@ impl ResultsContext {
     pub(super) async fn have_copied(&self, blob: &BlobId) -> Option<NodeId> {
         let nodes = nodes_for_copy(&self.cluster.membership(), self.cluster.node_id());
         for node in nodes.into_iter().take(ASKED_NODES_MAX) {
-            let deadline = Deadline::within(self.cluster.with_stall(ANSWERED_WITHIN));
+            let deadline = Deadline::within(self.cluster.with_stall(RESPONSE_TIMEOUT));
             match self.blobs.copy_result_to(node, blob, deadline).await {
                 Ok(true) => return Some(node),
                 answer => tracing::debug!(%node, ?answer, "another node has not copied a kept result"),
@@ -138,18 +138,18 @@ impl ResultsContext {
     async fn take_over(&self, id: &str, staying: &BTreeSet<NodeId>) -> Result<bool, WriteError> {
         let tree = &self.records;
         while let Some(known) = tree.get_versioned(id)? {
-            let Some(kept) = held_by(&known.value, self.cluster.node_id(), staying) else {
+            let Some(stored) = held_by(&known.value, self.cluster.node_id(), staying) else {
                 break;
             };
             if !self.copy(&known.value).await {
                 return Ok(false);
             }
-            if kept == known.value {
+            if stored == known.value {
                 break;
             }
             let mut batch = RecordBatch::default();
             tree.guard_into(&mut batch, id, Some(known.version));
-            tree.put_into(&mut batch, id, &kept)?;
+            tree.put_into(&mut batch, id, &stored)?;
             match self.write(batch).await {
                 // The other node of the result is leaving, too.
                 Err(WriteError::Conflict(_)) => {}
@@ -170,7 +170,7 @@ impl ResultsContext {
                 }
             }
             let now = clock::now();
-            failed.retain(|kept| kept.expires_at > now);
+            failed.retain(|stored| stored.expires_at > now);
             if failed.is_empty() {
                 return;
             }
@@ -181,18 +181,18 @@ impl ResultsContext {
     }
 
     /// Copies the content of a result to this node. Returns `false` if a later attempt may succeed.
-    async fn copy(&self, kept: &StoredResult) -> bool {
-        let Ok(blob) = kept.blob.parse::<BlobId>() else {
+    async fn copy(&self, stored: &StoredResult) -> bool {
+        let Ok(blob) = stored.blob.parse::<BlobId>() else {
             return true;
         };
         self.blobs.recorded([&blob]);
         if self.blobs.has(&blob) {
             return true;
         }
-        let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
+        let nodes = nodes_with(stored, &self.cluster.membership(), self.cluster.node_id());
         match self
             .blobs
-            .fetch(&blob, &nodes, Deadline::within(COPIED_WITHIN))
+            .fetch(&blob, &nodes, Deadline::within(COPY_TIMEOUT))
             .await
         {
             Ok(()) => true,
@@ -204,20 +204,20 @@ impl ResultsContext {
         }
     }
 
-    /// The file of a kept result: from this node, or from one that has it.
-    pub(super) async fn file_of(&self, kept: &StoredResult, deadline: Deadline) -> Option<Bytes> {
-        let blob: BlobId = kept.blob.parse().ok()?;
+    /// The file of a stored result: from this node, or from one that has it.
+    pub(super) async fn file_of(&self, stored: &StoredResult, deadline: Deadline) -> Option<Bytes> {
+        let blob: BlobId = stored.blob.parse().ok()?;
         if let Ok(Some(content)) = self.blobs.read(&blob).await {
             return Some(content);
         }
-        let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
+        let nodes = nodes_with(stored, &self.cluster.membership(), self.cluster.node_id());
         self.blobs.read_from(&blob, &nodes, deadline).await.ok()
     }
 }
 
 /// The other nodes that have the content. Nodes that are down come last: the membership may be out of date.
-fn nodes_with(kept: &StoredResult, membership: &Membership, own: NodeId) -> Vec<NodeId> {
-    let nodes = [Some(kept.node), kept.copy].into_iter().flatten();
+fn nodes_with(stored: &StoredResult, membership: &Membership, own: NodeId) -> Vec<NodeId> {
+    let nodes = [Some(stored.node), stored.copy].into_iter().flatten();
     let mut nodes: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
     let is_down = |node: &NodeId| {
         let member = membership.members.get(node);
@@ -245,7 +245,7 @@ mod tests {
         NodeId::from_ulid(Ulid(number))
     }
 
-    fn kept(copy: Option<NodeId>) -> StoredResult {
+    fn stored(copy: Option<NodeId>) -> StoredResult {
         StoredResult {
             node: node(1),
             copy,
@@ -271,7 +271,7 @@ mod tests {
     fn staying_nodes_take_the_places_of_those_that_leave() {
         let staying = [3, 4, 5].map(node).into();
         for copy in [None, Some(node(2))] {
-            let first = held_by(&kept(copy), node(3), &staying).unwrap();
+            let first = held_by(&stored(copy), node(3), &staying).unwrap();
             assert_eq!(held_by(&first, node(3), &staying).as_ref(), Some(&first));
             let second = held_by(&first, node(4), &staying).unwrap();
             assert!(second.is_on(node(3)) && second.is_on(node(4)), "{second:?}");
@@ -282,7 +282,7 @@ mod tests {
     #[test]
     fn a_node_that_is_down_is_asked_last() {
         let only_second_is_up = ClusterHandle::alone(node(2)).membership();
-        let nodes = |own| nodes_with(&kept(Some(node(2))), &only_second_is_up, own);
+        let nodes = |own| nodes_with(&stored(Some(node(2))), &only_second_is_up, own);
         assert_eq!(nodes(node(3)), [node(2), node(1)]);
         assert_eq!(nodes(node(2)), [node(1)]);
     }
@@ -292,14 +292,14 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let records = tree(&Store::open(folder.path()).unwrap());
         for (id, copy) in [("01A", None), ("01B", Some(node(2))), ("01C", Some(node(3)))] {
-            records.put(id, &kept(copy)).await.unwrap();
+            records.put(id, &stored(copy)).await.unwrap();
         }
         let keys = ["01A", "01B", "01C"].map(|key| RecordKey {
             tree: TREE.to_owned(),
             key: key.to_owned(),
         });
         for changed in [TreeChange::Everything, TreeChange::Keys(keys.to_vec())] {
-            assert_eq!(to_copy(&records, node(2), &changed), [kept(Some(node(2)))]);
+            assert_eq!(to_copy(&records, node(2), &changed), [stored(Some(node(2)))]);
         }
     }
 }

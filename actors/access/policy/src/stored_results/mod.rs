@@ -12,7 +12,7 @@
 //! - `renames`: the present name of a record's server
 //! - `actor`: the actor, which handles deliveries, lost runners and expired records
 //!
-//! State: replicated (tree `kept_results`, which a restore leaves as it is). Files are on two nodes. Callers, progress and questions are
+//! State: replicated (tree `stored_results`, which a restore leaves as it is). Files are on two nodes. Callers, progress and questions are
 //! cached.
 
 mod actor;
@@ -46,7 +46,7 @@ use troupe_runtime::clock;
 use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{Index, WRITE_WITHIN};
+use troupe_store::replicated::{Index, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
 
 pub use callers::Waiter;
@@ -77,10 +77,10 @@ pub struct ResultsSettings {
     /// The most unfinished calls of one caller.
     pub calls_per_caller_max: usize,
     /// How long a result is kept that was not delivered.
-    pub kept_for: Duration,
+    pub retention: Duration,
 }
 
-/// What kept results work with.
+/// What stored results work with.
 pub struct ResultsDependencies {
     pub store: Store,
     pub blobs: BlobService,
@@ -90,7 +90,7 @@ pub struct ResultsDependencies {
     pub settings: ResultsSettings,
 }
 
-/// The kept results and long calls of the cluster. Cheap to clone.
+/// The stored results and long calls of the cluster. Cheap to clone.
 #[derive(Clone)]
 pub struct ResultsHandle {
     context: Arc<ResultsContext>,
@@ -292,7 +292,7 @@ impl ResultsHandle {
             call.end(
                 LongCallState::Cancelled,
                 clock::now(),
-                self.context.settings.kept_for,
+                self.context.settings.retention,
             );
             if of.is_some() {
                 call.deliver(clock::now());
@@ -377,11 +377,11 @@ impl ResultsContext {
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         self.store.write_records(batch, deadline).await
     }
 
     async fn linearize(&self) -> Result<(), WriteError> {
-        self.store.linearize(Deadline::within(WRITE_WITHIN)).await
+        self.store.linearize(Deadline::within(WRITE_TIMEOUT)).await
     }
 }

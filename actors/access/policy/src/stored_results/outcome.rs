@@ -1,10 +1,10 @@
-//! The files of kept results: the outcome of a long call, or a result that a guard replaces with a link.
+//! The files of stored results: the outcome of a long call, or a result that a guard replaces with a link.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use troupe_blobs::{BlobPins, EXPECTED_WITHIN, id_of};
+use troupe_blobs::{BlobPins, EXPECTED_TIMEOUT, id_of};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
@@ -53,7 +53,7 @@ impl OutcomeFile {
     /// Whether two nodes keep it long enough for another attempt to write its record.
     pub fn is_on_two_nodes(&self) -> bool {
         self.copied_at
-            .is_some_and(|at| at.elapsed() < EXPECTED_WITHIN / 2)
+            .is_some_and(|at| at.elapsed() < EXPECTED_TIMEOUT / 2)
     }
 }
 

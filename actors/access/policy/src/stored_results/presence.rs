@@ -21,7 +21,7 @@ use super::record::CallPresence;
 
 const RPC: Rpc<Vec<LongCallId>, Vec<CallPresence>> = Rpc::new("long_calls");
 /// Timeout for the answers of other nodes.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A caller that waits on this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -116,12 +116,12 @@ impl ResultsContext {
             return Vec::new();
         }
         let membership = self.cluster.membership();
-        let inquiry = ids.to_vec();
-        let deadline = Deadline::within(self.cluster.with_stall(ANSWERED_WITHIN));
+        let request = ids.to_vec();
+        let deadline = Deadline::within(self.cluster.with_stall(RESPONSE_TIMEOUT));
         let mut asked = Vec::new();
         for (node, member) in &membership.members {
             if *node != self.cluster.node_id() && membership.is_alive(*node) && member.format() >= format {
-                asked.push(self.cluster.ask_node(*node, rpc, &inquiry, deadline));
+                asked.push(self.cluster.ask_node(*node, rpc, &request, deadline));
             }
         }
         join_all(asked).await.into_iter().flatten().collect()

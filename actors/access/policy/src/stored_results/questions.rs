@@ -20,9 +20,9 @@ use super::{CallClaim, ResultsContext, ResultsHandle};
 
 const RPC: Rpc<QuestionsRequest, Vec<OpenQuestion>> = Rpc::new("long_call_questions");
 /// Timeout for the answer of the runner's node.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval at which a waiting caller asks for questions.
-const FETCH_EVERY: Duration = Duration::from_millis(250);
+const FETCH_INTERVAL: Duration = Duration::from_millis(250);
 /// The most questions that a caller gets at once.
 const FETCHED_MAX: usize = 16;
 
@@ -58,7 +58,7 @@ pub(super) fn serve(context: &Arc<ResultsContext>) {
     context
         .cluster
         .serve_with(RPC, context, |context, request, _| async move {
-            Ok(context.answer_inquiry(request))
+            Ok(context.answer_request(request))
         });
 }
 
@@ -78,7 +78,7 @@ impl Drop for HeldQuestionGuard<'_> {
 impl CallClaim {
     /// Whether the callers at all nodes can fetch questions.
     pub fn can_hold_questions(&self) -> bool {
-        self.kept.context.cluster.membership().format() >= ClusterFormat::V5
+        self.stored.context.cluster.membership().format() >= ClusterFormat::V5
     }
 
     /// Holds a question until a caller answers it. The runner sets the deadline. `may_belong_to_others` says that the question does not
@@ -89,7 +89,7 @@ impl CallClaim {
         params: Option<&RawValue>,
         may_belong_to_others: bool,
     ) -> Option<RawReply> {
-        let context = &*self.kept.context;
+        let context = &*self.stored.context;
         let number = fastrand::u64(..);
         let (answer_to, answer) = oneshot::channel();
         let _holding = HeldQuestionGuard { context, number };
@@ -136,7 +136,7 @@ impl ResultsHandle {
             if !questions.is_empty() {
                 return questions;
             }
-            tokio::time::sleep(FETCH_EVERY).await;
+            tokio::time::sleep(FETCH_INTERVAL).await;
         }
     }
 
@@ -158,8 +158,8 @@ impl ResultsContext {
         self.records.get(&call.to_string()).ok().flatten()
     }
 
-    async fn inquire(&self, inquiry: QuestionsRequest) -> Vec<OpenQuestion> {
-        let call = self.record_of(inquiry.call).and_then(|record| record.call);
+    async fn inquire(&self, request: QuestionsRequest) -> Vec<OpenQuestion> {
+        let call = self.record_of(request.call).and_then(|record| record.call);
         let running = call.filter(|call| call.stage == LongCallStage::Running);
         let Some(runner) = running.and_then(|call| call.runner) else {
             return Vec::new();
@@ -167,19 +167,19 @@ impl ResultsContext {
         if self.cluster.membership().format() < ClusterFormat::V5 {
             return Vec::new();
         }
-        let deadline = Deadline::within(ANSWERED_WITHIN);
-        match self.cluster.ask_node(runner, RPC, &inquiry, deadline).await {
+        let deadline = Deadline::within(RESPONSE_TIMEOUT);
+        match self.cluster.ask_node(runner, RPC, &request, deadline).await {
             Ok(questions) => questions,
             Err(error) => {
-                tracing::debug!(call = %inquiry.call, %error, "cannot reach the runner for the questions of a long call");
+                tracing::debug!(call = %request.call, %error, "cannot reach the runner for the questions of a long call");
                 Vec::new()
             }
         }
     }
 
-    fn answer_inquiry(&self, inquiry: QuestionsRequest) -> Vec<OpenQuestion> {
-        let mut questions = self.questions_of(inquiry.call);
-        if let Some(answer) = inquiry.answer
+    fn answer_request(&self, request: QuestionsRequest) -> Vec<OpenQuestion> {
+        let mut questions = self.questions_of(request.call);
+        if let Some(answer) = request.answer
             && let Some(position) = questions.iter().position(|open| open.number == answer.number)
             && let Ok(text) = RawValue::from_string(answer.text)
         {

@@ -1,4 +1,4 @@
-//! The record of a kept result, and the states of a long call. Pure.
+//! The record of a stored result, and the states of a long call. Pure.
 //!
 //! Each transition returns whether it applies. The caller writes the changed record under a guard.
 
@@ -17,7 +17,7 @@ pub(super) const READABLE_FOR: Duration = Duration::from_secs(50 * 60);
 /// For how long after its end the result of a long call may pass for that of an equal call.
 pub(super) const CURRENT_FOR: Duration = Duration::from_secs(3 * 60);
 
-/// The record of a kept result.
+/// The record of a stored result.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct StoredResult {
     /// A node that has the content: the one that made the call, until it leaves.
@@ -277,24 +277,24 @@ impl LongCallRecord {
         self.runner == Some(runner) && (!self.has_ended() || self.state() == LongCallState::Unknown)
     }
 
-    pub(super) fn end(&mut self, state: LongCallState, now: Timestamp, kept_for: Duration) {
+    pub(super) fn end(&mut self, state: LongCallState, now: Timestamp, retention: Duration) {
         self.stage = LongCallStage::Ended {
             state,
             at: now,
             was_sent: !self.is_pending(),
         };
-        self.expires_at = now.plus(kept_for);
+        self.expires_at = now.plus(retention);
     }
 
     /// The runner is gone: a call that was sent has an unknown outcome, and any other needs a new runner.
-    pub(super) fn lose(&mut self, runner: NodeId, now: Timestamp, kept_for: Duration) -> bool {
+    pub(super) fn lose(&mut self, runner: NodeId, now: Timestamp, retention: Duration) -> bool {
         if self.runner != Some(runner) || self.has_ended() {
             return false;
         }
         if self.is_pending() {
             self.runner = None;
         } else {
-            self.end(LongCallState::Unknown, now, kept_for);
+            self.end(LongCallState::Unknown, now, retention);
         }
         true
     }

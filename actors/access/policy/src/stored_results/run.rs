@@ -14,14 +14,14 @@ use super::record::{LongCallRecord, LongCallStage};
 use super::{LongCallOutcome, ResultsError, ResultsHandle};
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-const CHECK_ENDS_EVERY: Duration = Duration::from_millis(10);
+const CHECK_ENDS_INTERVAL: Duration = Duration::from_millis(10);
 const PROGRESS_CHARS_MAX: usize = 200;
 
 /// This node's claim of a long call. If it is dropped before the end, a call that was sent has an unknown outcome, and any other needs
 /// a new runner.
 #[derive(Debug)]
 pub struct CallClaim {
-    pub(super) kept: ResultsHandle,
+    pub(super) stored: ResultsHandle,
     id: LongCallId,
 }
 
@@ -39,7 +39,7 @@ impl ResultsHandle {
             }
         }
         let run = CallClaim {
-            kept: self.clone(),
+            stored: self.clone(),
             id,
         };
         let node = self.context.cluster.node_id();
@@ -50,7 +50,7 @@ impl ResultsHandle {
     /// Waits until this node has stored the outcomes that it has received, at most until the deadline.
     pub async fn wait_for_ends(&self, deadline: Deadline) {
         while !deadline.is_over() && !self.context.here.lock().ending.is_empty() {
-            tokio::time::sleep(CHECK_ENDS_EVERY).await;
+            tokio::time::sleep(CHECK_ENDS_INTERVAL).await;
         }
     }
 
@@ -82,7 +82,7 @@ impl CallClaim {
         request: &impl Serialize,
     ) -> Result<(), ResultsError> {
         let clear = serde_json::to_string(request).map_err(|_| ResultsError::Unsealed(self.id))?;
-        let sealed = self.kept.context.vault.seal_text(&purpose(self.id), &clear)?;
+        let sealed = self.stored.context.vault.seal_text(&purpose(self.id), &clear)?;
         self.advance(LongCallStage::WaitingForApproval { approval, sealed })
             .await
     }
@@ -94,14 +94,14 @@ impl CallClaim {
     pub async fn start(&self) -> Result<(), ResultsError> {
         self.advance(LongCallStage::Running).await?;
         // The caller's next change may pass through any node, which has to know this call by then.
-        let context = &self.kept.context;
+        let context = &self.stored.context;
         context.refresh_open_calls();
         context.store.show_everywhere().await;
         Ok(())
     }
 
     async fn advance(&self, stage: LongCallStage) -> Result<(), ResultsError> {
-        let context = &self.kept.context;
+        let context = &self.stored.context;
         let advance = |call: &mut LongCallRecord| call.advance(context.cluster.node_id(), stage.clone());
         let advanced = context.change(self.id, None, advance).await?;
         advanced.map(drop).ok_or(ResultsError::Taken(self.id))
@@ -111,16 +111,16 @@ impl CallClaim {
     pub fn progress(&self, mut progress: CallProgress) {
         let shortened = |message: String| message.chars().take(PROGRESS_CHARS_MAX).collect();
         progress.message = progress.message.map(shortened);
-        if let Some(last) = self.kept.context.here.lock().runs.get_mut(&self.id) {
+        if let Some(last) = self.stored.context.here.lock().runs.get_mut(&self.id) {
             *last = Some(progress);
         }
     }
 
     /// Waits until the call is cancelled, or is no longer this node's. Cancel safe.
     pub async fn cancelled(&self) {
-        let node = self.kept.context.cluster.node_id();
+        let node = self.stored.context.cluster.node_id();
         loop {
-            match self.kept.wait(self.id, |call| !call.is_run_by(node)).await {
+            match self.stored.wait(self.id, |call| !call.is_run_by(node)).await {
                 Ok(_) | Err(ResultsError::NotFound(_)) => return,
                 Err(_) => tokio::time::sleep(RETRY_AFTER).await,
             }
@@ -131,10 +131,10 @@ impl CallClaim {
     ///
     /// The file is copied first: if this node fails, the outcome is either unknown or on another node.
     pub async fn end(&self, outcome: &LongCallOutcome) {
-        let context = &self.kept.context;
+        let context = &self.stored.context;
         context.here.lock().ending.insert(self.id);
         let node = context.cluster.node_id();
-        let known = self.kept.get(self.id, None).await;
+        let known = self.stored.get(self.id, None).await;
         let is_given_up = !context.here.lock().runs.contains_key(&self.id);
         if is_given_up || known.is_ok_and(|call| !call.is_run_by(node)) {
             return;
@@ -143,7 +143,7 @@ impl CallClaim {
         let end = |call: &mut LongCallRecord| {
             let applies = call.is_run_by(node);
             if applies {
-                call.end(state, clock::now(), context.settings.kept_for);
+                call.end(state, clock::now(), context.settings.retention);
             }
             applies
         };
@@ -165,7 +165,7 @@ impl CallClaim {
 
 impl Drop for CallClaim {
     fn drop(&mut self) {
-        let context = &self.kept.context;
+        let context = &self.stored.context;
         context.here.lock().runs.remove(&self.id);
         context.here.lock().ending.remove(&self.id);
         let record = context.records.get(&self.id.to_string()).ok().flatten();

@@ -32,25 +32,25 @@ use crate::{CallContext, CallSource};
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 struct Bed {
-    kept: ResultsHandle,
+    stored: ResultsHandle,
     system: System,
     upkeep: Option<ChildSpec>,
     _folder: TempDir,
 }
 
 impl Bed {
-    async fn new(kept_for: Duration) -> Self {
-        Self::on(alone(), kept_for).await
+    async fn new(retention: Duration) -> Self {
+        Self::on(alone(), retention).await
     }
 
-    async fn on(cluster: ClusterHandle, kept_for: Duration) -> Self {
-        Self::fetching(cluster, kept_for, |_, _| None).await
+    async fn on(cluster: ClusterHandle, retention: Duration) -> Self {
+        Self::fetching(cluster, retention, |_, _| None).await
     }
 
     /// `answer` says which files other nodes return.
     async fn fetching(
         cluster: ClusterHandle,
-        kept_for: Duration,
+        retention: Duration,
         answer: impl Fn(NodeId, &BlobId) -> Option<Bytes> + Send + Sync + 'static,
     ) -> Self {
         let folder = tempfile::tempdir().unwrap();
@@ -60,7 +60,7 @@ impl Bed {
         let (vault, _) = vault::actor(&system, ActorPath::new("node/vault"), &store, key, 1).unwrap();
         let settings = ResultsSettings {
             calls_per_caller_max: 2,
-            kept_for,
+            retention,
         };
         let parts = ResultsDependencies {
             blobs: service_with(&store, cluster.clone(), answer),
@@ -70,9 +70,9 @@ impl Bed {
             policy: PolicyHandle::default(),
             settings,
         };
-        let (kept, upkeep) = actor(&system, ActorPath::new("node/kept_results"), parts).unwrap();
+        let (stored, upkeep) = actor(&system, ActorPath::new("node/kept_results"), parts).unwrap();
         Self {
-            kept,
+            stored,
             system,
             upkeep: Some(upkeep),
             _folder: folder,
@@ -104,20 +104,20 @@ impl Bed {
             annotations,
             ..request
         };
-        self.kept.begin(&request, None, None).await
+        self.stored.begin(&request, None, None).await
     }
 
     /// A call whose caller has left.
     async fn claimed(&self, arguments: &str) -> CallClaim {
         let id = self.begin(1, arguments).await.unwrap().id();
-        self.kept.claim(id).await.unwrap()
+        self.stored.claim(id).await.unwrap()
     }
 
     /// An ended call whose record states this size of its result.
     async fn ended(&self, arguments: &str, bytes: u64) -> LongCallId {
         let run = self.claimed(arguments).await;
         run.end(&done()).await;
-        let context = &self.kept.context;
+        let context = &self.stored.context;
         let key = run.id().to_string();
         let mut record = context.records.get(&key).unwrap().unwrap();
         record.bytes = Some(bytes);
@@ -126,7 +126,11 @@ impl Bed {
     }
 
     async fn reply(&self, id: LongCallId) -> Result<RawReply, UpstreamError> {
-        self.kept.outcome(id, Deadline::within(DAY)).await.unwrap().reply
+        self.stored
+            .outcome(id, Deadline::within(DAY))
+            .await
+            .unwrap()
+            .reply
     }
 }
 
@@ -163,17 +167,17 @@ async fn an_equal_call_joins_until_the_result_is_delivered() {
     let equal = r#"{ "b":2, "a":1 }"#;
     assert_eq!(bed.begin(1, equal).await.unwrap().id(), id);
     assert!(bed.begin(2, equal).await.unwrap().is_original());
-    assert!(bed.kept.get(id, Some(&principal(2))).await.is_err());
+    assert!(bed.stored.get(id, Some(&principal(2))).await.is_err());
     run.start().await.unwrap();
     run.end(&done()).await;
     assert_eq!(bed.begin(1, equal).await.unwrap().id(), id);
     let reply = bed.reply(id).await;
     assert!(matches!(reply, Ok(RawReply::Result(result)) if result.get() == r#"{"content": []}"#));
 
-    bed.kept.deliver(id);
+    bed.stored.deliver(id);
     assert!(bed.begin(1, equal).await.unwrap().is_original());
-    bed.kept.context.write_delivery(id).await;
-    assert!(bed.kept.get(id, None).await.unwrap().is_delivered);
+    bed.stored.context.write_delivery(id).await;
+    assert!(bed.stored.get(id, None).await.unwrap().is_delivered);
     assert!(bed.reply(id).await.is_ok());
 }
 
@@ -190,7 +194,7 @@ async fn a_result_is_out_of_date_after_a_few_minutes() {
         call.end(LongCallState::Succeeded, long_ago, DAY);
         true
     };
-    bed.kept.context.change(id, None, end_earlier).await.unwrap();
+    bed.stored.context.change(id, None, end_earlier).await.unwrap();
     let joined = bed.begin(1, "{}").await.unwrap();
     assert_eq!(joined.id(), id);
     assert_eq!(joined.outdated(), Some(OutdatedReason::ByAge));
@@ -202,24 +206,24 @@ async fn a_change_concerns_only_sent_calls_of_its_caller_and_counts_without_a_ma
     let bed = Bed::new(DAY).await;
     let server = ServerName::new("crm").unwrap();
     let run = bed.claimed("{}").await;
-    bed.kept.context.refresh_open_calls();
-    assert!(bed.kept.open_calls(&server, &principal(1)).is_empty());
+    bed.stored.context.refresh_open_calls();
+    assert!(bed.stored.open_calls(&server, &principal(1)).is_empty());
 
     run.start().await.unwrap();
     let other_server = ServerName::new("mail").unwrap();
-    assert!(bed.kept.open_calls(&other_server, &principal(1)).is_empty());
-    assert!(bed.kept.open_calls(&server, &principal(2)).is_empty());
-    let open = bed.kept.open_calls(&server, &principal(1));
+    assert!(bed.stored.open_calls(&other_server, &principal(1)).is_empty());
+    assert!(bed.stored.open_calls(&server, &principal(2)).is_empty());
+    let open = bed.stored.open_calls(&server, &principal(1));
     assert_eq!(open, [run.id()]);
 
-    let stores = [bed.kept.context.store.clone()];
+    let stores = [bed.stored.context.store.clone()];
     let log = join(&stores);
     log.refuse(Some(|| WriteError::NoQuorum {
         reason: "no leader".to_owned(),
     }));
-    bed.kept.note_change(&open).await;
+    bed.stored.note_change(&open).await;
     log.refuse(None);
-    assert!(bed.kept.open_calls(&server, &principal(1)).is_empty());
+    assert!(bed.stored.open_calls(&server, &principal(1)).is_empty());
     let joined = bed.begin(1, "{}").await.unwrap();
     part(&stores);
     assert_eq!(joined.outdated(), Some(OutdatedReason::ByChange));
@@ -233,13 +237,13 @@ async fn calls_that_both_wait_stay_two_and_are_limited() {
     assert_ne!(first.id(), second.id());
     let refusal = bed.begin(1, r#"{"a":1}"#).await.unwrap_err();
     assert_eq!(refusal.code(), Code::TooManyLongCalls);
-    assert_eq!(bed.kept.list(Some(&principal(1))).unwrap().len(), 2);
+    assert_eq!(bed.stored.list(Some(&principal(1))).unwrap().len(), 2);
 }
 
 #[tokio::test]
 async fn without_a_majority_no_error_says_that_the_tool_was_not_called() {
     let bed = Bed::new(DAY).await;
-    let stores = [bed.kept.context.store.clone()];
+    let stores = [bed.stored.context.store.clone()];
     join(&stores).refuse(Some(|| WriteError::NoQuorum {
         reason: "no leader".to_owned(),
     }));
@@ -260,26 +264,26 @@ async fn a_lost_run_is_unknown_only_if_it_was_sent() {
     waiting.wait_for_approval(approval, &"salary list").await.unwrap();
     let sent_id = sent.id();
     let waiting_id = waiting.id();
-    bed.kept.context.settle().await.unwrap();
-    assert!(bed.kept.get(sent_id, None).await.unwrap().is_claimed());
+    bed.stored.context.settle().await.unwrap();
+    assert!(bed.stored.get(sent_id, None).await.unwrap().is_claimed());
 
     drop((sent, waiting));
-    bed.kept.context.settle().await.unwrap();
+    bed.stored.context.settle().await.unwrap();
     let reply = bed.reply(sent_id).await;
     assert!(matches!(reply, Err(UpstreamError::OutcomeUnknown { .. })));
-    assert!(bed.kept.claim(sent_id).await.is_err());
-    let orphan = bed.kept.get(waiting_id, None).await.unwrap();
+    assert!(bed.stored.claim(sent_id).await.is_err());
+    let orphan = bed.stored.get(waiting_id, None).await.unwrap();
     assert!(!format!("{orphan:?}").contains("salary list"));
-    assert_eq!(bed.kept.unseal::<String>(&orphan).unwrap(), "salary list");
-    bed.kept.claim(waiting_id).await.unwrap();
+    assert_eq!(bed.stored.unseal::<String>(&orphan).unwrap(), "salary list");
+    bed.stored.claim(waiting_id).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_cancelled_call_is_not_sent() {
     let bed = Bed::new(DAY).await;
     let run = bed.claimed("{}").await;
-    assert!(bed.kept.cancel(run.id(), Some(&principal(2))).await.is_err());
-    bed.kept.cancel(run.id(), None).await.unwrap();
+    assert!(bed.stored.cancel(run.id(), Some(&principal(2))).await.is_err());
+    bed.stored.cancel(run.id(), None).await.unwrap();
     run.cancelled().await;
     assert!(run.start().await.is_err());
     run.end(&done()).await;
@@ -292,39 +296,39 @@ async fn only_a_call_without_a_runner_is_withdrawn() {
     let bed = Bed::new(DAY).await;
     let run = bed.claimed("1").await;
     run.start().await.unwrap();
-    assert!(!bed.kept.withdraw(run.id()).await.unwrap());
+    assert!(!bed.stored.withdraw(run.id()).await.unwrap());
     assert_eq!(bed.begin(1, "1").await.unwrap().id(), run.id());
 
     let unclaimed = bed.begin(1, "2").await.unwrap().id();
-    assert!(bed.kept.withdraw(unclaimed).await.unwrap());
-    assert!(bed.kept.claim(unclaimed).await.is_err());
+    assert!(bed.stored.withdraw(unclaimed).await.unwrap());
+    assert!(bed.stored.claim(unclaimed).await.is_err());
     assert!(bed.begin(1, "2").await.unwrap().is_original());
 }
 
 #[tokio::test]
 async fn a_file_stays_until_its_record_expires() {
-    for (kept_for, stays) in [(DAY, true), (Duration::ZERO, false)] {
-        let bed = Bed::new(kept_for).await;
+    for (retention, stays) in [(DAY, true), (Duration::ZERO, false)] {
+        let bed = Bed::new(retention).await;
         let run = bed.claimed("{}").await;
         run.end(&done()).await;
-        let context = &bed.kept.context;
+        let context = &bed.stored.context;
         let record = context.records.get(&run.id().to_string()).unwrap().unwrap();
         let blob: BlobId = record.blob.parse().unwrap();
         // The bed's system has actors that never start.
         let system = System::new(SystemConfig::default());
         let sweeper = context.blobs.child(&system, ActorPath::new("node/blobs"));
         let _root = testkit::start_and_wait(&system, vec![sweeper]).await.unwrap();
-        bed.kept.sweep().await.unwrap();
+        bed.stored.sweep().await.unwrap();
         assert_eq!(context.store.blobs().contains(&blob).await, stays);
-        assert_eq!(bed.kept.expired_remain_for().is_none(), stays);
-        assert_eq!(bed.kept.get(run.id(), None).await.is_ok(), stays);
+        assert_eq!(bed.stored.expired_remain_for().is_none(), stays);
+        assert_eq!(bed.stored.get(run.id(), None).await.is_ok(), stays);
     }
 }
 
 #[tokio::test]
 async fn delivered_results_make_room_and_refuse_no_call() {
     let bed = Bed::new(DAY).await;
-    let context = &bed.kept.context;
+    let context = &bed.stored.context;
     let mut ids = Vec::new();
     for arguments in ["1", "2", "3"] {
         let id = bed.ended(arguments, RESULT_BYTES_MAX / 2).await;
@@ -344,13 +348,13 @@ async fn delivered_results_make_room_and_refuse_no_call() {
 async fn unread_results_stay_and_refuse_only_new_calls_of_their_caller() {
     let bed = Bed::new(DAY).await;
     let id = bed.ended("1", RESULT_BYTES_MAX / 2).await;
-    assert!(bed.kept.context.take_stock().surplus.is_empty());
+    assert!(bed.stored.context.take_stock().surplus.is_empty());
     let refusal = bed.begin(1, "2").await.unwrap_err();
     assert!(refusal.to_string().contains("unread results"), "{refusal}");
     assert_eq!(bed.begin(1, "1").await.unwrap().id(), id);
     bed.begin(2, "2").await.unwrap();
 
-    bed.kept.context.write_delivery(id).await;
+    bed.stored.context.write_delivery(id).await;
     bed.begin(1, "2").await.unwrap();
 }
 
@@ -358,7 +362,7 @@ async fn unread_results_stay_and_refuse_only_new_calls_of_their_caller() {
 async fn the_record_of_an_ended_call_starts_the_copy() {
     let of_runner = Bed::new(DAY).await;
     let key = of_runner.ended("{}", 1).await.to_string();
-    let mut record = of_runner.kept.context.records.get(&key).unwrap().unwrap();
+    let mut record = of_runner.stored.context.records.get(&key).unwrap().unwrap();
     let is_fetched = Arc::new(Notify::new());
     let fetched = Arc::clone(&is_fetched);
     let answer = move |_, _: &BlobId| {
@@ -369,7 +373,7 @@ async fn the_record_of_an_ended_call_starts_the_copy() {
     let children = vec![bed.upkeep.take().unwrap()];
     let _root = testkit::start(&bed.system, children).await.unwrap();
 
-    let context = &bed.kept.context;
+    let context = &bed.stored.context;
     record.node = node(77);
     record.copy = Some(context.cluster.node_id());
     context.put(RecordBatch::default(), &key, &record).await.unwrap();
@@ -385,7 +389,7 @@ async fn a_result_is_on_a_second_node_before_its_call_ends() {
     for number in 0..3 {
         beds.push(Bed::on(net.node(number), DAY).await);
     }
-    let of_runner = Arc::clone(&beds[0].kept.context);
+    let of_runner = Arc::clone(&beds[0].stored.context);
     let answer = move |_, blob: &BlobId| {
         assert_eq!(of_runner.index.count("unfinished/").unwrap(), 1);
         assert_eq!(of_runner.here.lock().ending.len(), 1, "a stop waits for the copy");
@@ -394,8 +398,8 @@ async fn a_result_is_on_a_second_node_before_its_call_ends() {
     beds.push(Bed::fetching(net.node(3), DAY, answer).await);
     // Node 1 is dead, and node 2 cannot fetch files.
     net.kill(1);
-    let runner = &beds[0].kept.context;
-    let second = &beds[3].kept.context;
+    let runner = &beds[0].stored.context;
+    let second = &beds[3].stored.context;
     // The nodes are asked in random order.
     for arguments in ["1", "2", "3", "4", "5", "6"] {
         let key = beds[0].ended(arguments, 1).await.to_string();

@@ -54,11 +54,11 @@ fn a_call_passes_rules_and_limits_and_is_recorded_however_it_ends() {
     let gate = CallGate::default();
     let Team { records, ada } = team(vec![with_tools(deny("everyone", "crm"), &["delete"])]);
     let policy = PolicyHandle::default();
-    let kept = Arc::new(Kept::default());
+    let stored = Arc::new(Kept::default());
     policy.publish(Policy::new(records));
     gate.follow(policy);
     gate.limit_by(Arc::new(OneAtOnce::default()));
-    gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
+    gate.record_to(Arc::clone(&stored) as Arc<dyn CallRecorder>);
     let server = ServerName::new("crm").unwrap();
     let enter = |params: &str| {
         let params = RawValue::from_string(params.to_owned()).unwrap();
@@ -86,7 +86,7 @@ fn a_call_passes_rules_and_limits_and_is_recorded_however_it_ends() {
     ] {
         assert!(matches!(enter(unclear), Err(CallRefused::Denied(_))), "{unclear}");
     }
-    let ends: Vec<_> = kept.0.lock().iter().map(|call| call.outcome).collect();
+    let ends: Vec<_> = stored.0.lock().iter().map(|call| call.outcome).collect();
     let denied = CallOutcome::Refused(Code::AccessDenied);
     assert_eq!(
         ends,
@@ -100,7 +100,8 @@ fn a_call_passes_rules_and_limits_and_is_recorded_however_it_ends() {
         ]
     );
     assert!(
-        kept.0
+        stored
+            .0
             .lock()
             .iter()
             .all(|call| call.user.as_deref() == Some("ada"))
@@ -145,10 +146,10 @@ fn a_server_of_which_nothing_may_be_used_is_not_started() {
     let Team { records, ada } = team(vec![deny("everyone", "crm"), some]);
     let rule = records.rules[0].id.to_string();
     let policy = PolicyHandle::default();
-    let kept = Arc::new(Kept::default());
+    let stored = Arc::new(Kept::default());
     policy.publish(Policy::new(records));
     gate.follow(policy);
-    gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
+    gate.record_to(Arc::clone(&stored) as Arc<dyn CallRecorder>);
     let check = |server: &str| {
         let source = &CallSource::Mcp;
         let server = ServerName::new(server).unwrap();
@@ -157,25 +158,25 @@ fn a_server_of_which_nothing_may_be_used_is_not_started() {
     let refused = check("crm").unwrap_err().to_string();
     assert!(refused.contains(&rule), "{refused}");
     assert!(check("shop").is_ok());
-    assert_eq!(kept.0.lock().len(), 1, "the refusal is recorded");
+    assert_eq!(stored.0.lock().len(), 1, "the refusal is recorded");
 }
 
 #[test]
 fn the_record_keeps_the_beginning_of_a_long_name() {
     let gate = CallGate::default();
-    let kept = Arc::new(Kept::default());
-    gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
+    let stored = Arc::new(Kept::default());
+    gate.record_to(Arc::clone(&stored) as Arc<dyn CallRecorder>);
     let params = format!(r#"{{"uri":"{}"}}"#, "é".repeat(200_000));
     drop(enter(&gate, method::RESOURCES_READ, params).unwrap());
-    let length = kept.0.lock()[0].name.as_deref().map(str::len);
+    let length = stored.0.lock()[0].name.as_deref().map(str::len);
     assert_eq!(length, Some(2_048));
 }
 
 #[test]
 fn the_record_does_not_have_arguments_that_a_guard_refuses() {
     let gate = CallGate::default();
-    let kept = Arc::new(Kept::default());
-    gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
+    let stored = Arc::new(Kept::default());
+    gate.record_to(Arc::clone(&stored) as Arc<dyn CallRecorder>);
     let principal = Principal::anonymous();
     let server = ServerName::new("shop").unwrap();
     let params = r#"{"name":"pay","arguments":{"card":4111111111111111}}"#;
@@ -185,7 +186,7 @@ fn the_record_does_not_have_arguments_that_a_guard_refuses() {
     for code in [Code::ApprovalRejected, Code::GuardRefused, Code::LimitReached] {
         gate.record_refusal(&call, None, code, Vec::new(), None);
     }
-    let calls = kept.0.lock();
+    let calls = stored.0.lock();
     let has_params: Vec<bool> = calls.iter().map(|call| call.params.is_some()).collect();
     assert_eq!(has_params, [true, false, false]);
 }
@@ -223,13 +224,13 @@ impl LimitCheck for Exhausted {
 #[tokio::test]
 async fn rules_and_limits_refuse_a_call_before_guards_see_it() {
     let gate = CallGate::default();
-    let kept = Arc::new(Kept::default());
+    let stored = Arc::new(Kept::default());
     let Team { records, ada } = team(vec![with_tools(deny("everyone", "crm"), &["delete"])]);
     let policy = PolicyHandle::default();
     policy.publish(Policy::new(records));
     gate.follow(policy);
     gate.limit_by(Arc::new(Exhausted));
-    gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
+    gate.record_to(Arc::clone(&stored) as Arc<dyn CallRecorder>);
     let server = ServerName::new("crm").unwrap();
     for name in ["delete", "get"] {
         let params = RawValue::from_string(format!(r#"{{"name":"{name}"}}"#)).unwrap();
@@ -237,7 +238,7 @@ async fn rules_and_limits_refuse_a_call_before_guards_see_it() {
         let call = CallContext::new(source, &ada, &server, method::TOOLS_CALL, Some(&params));
         assert!(gate.check_before_guards(&call).await.is_err(), "{name}");
     }
-    let ends: Vec<_> = kept.0.lock().iter().map(|call| call.outcome).collect();
+    let ends: Vec<_> = stored.0.lock().iter().map(|call| call.outcome).collect();
     let refused = [Code::AccessDenied, Code::LimitReached].map(CallOutcome::Refused);
     assert_eq!(ends, refused);
 }

@@ -11,7 +11,7 @@ use super::SecretSources;
 
 const MAILBOX_MESSAGES_MAX: u32 = 4;
 /// Between two rounds. Changed files are noticed within this time.
-pub(super) const REFRESH_EVERY: Duration = Duration::from_secs(5);
+pub(super) const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 /// Rounds between two looks at which secrets are still in use.
 const ROUNDS_TO_FORGET: u32 = 12;
 
@@ -52,7 +52,7 @@ impl Actor for Refresher {
         ctx.spawn("log in at the secret sources", async move {
             sources.list().await;
         });
-        ctx.send_after(REFRESH_EVERY, RefreshMessage::Refresh);
+        ctx.send_after(REFRESH_INTERVAL, RefreshMessage::Refresh);
         Ok(())
     }
 
@@ -71,7 +71,7 @@ impl Actor for Refresher {
                 });
             }
             RefreshMessage::Refreshed => {
-                ctx.send_after(REFRESH_EVERY, RefreshMessage::Refresh);
+                ctx.send_after(REFRESH_INTERVAL, RefreshMessage::Refresh);
             }
         }
         Ok(())

@@ -12,7 +12,7 @@ use troupe_protocol::access::{SecretSourceInfo, SecretSourceKind, SourceReferenc
 use troupe_runtime::Deadline;
 use zeroize::Zeroizing;
 
-use super::refresh::REFRESH_EVERY;
+use super::refresh::REFRESH_INTERVAL;
 use super::settings::{SourcePlace, SourceSettings};
 use super::vault_server::VaultServer;
 use super::{SourceFailure, command, files, value};
@@ -79,7 +79,7 @@ impl ExternalSource {
     pub fn current_for(&self) -> Duration {
         match self.place {
             SourceLocation::VaultServer(_) | SourceLocation::Command { .. } => {
-                self.settings.refresh + 2 * REFRESH_EVERY
+                self.settings.refresh + 2 * REFRESH_INTERVAL
             }
             SourceLocation::Files(_) | SourceLocation::Environment => Duration::ZERO,
         }

@@ -218,8 +218,8 @@ fn base64_text(encoded: &[u8]) -> Option<(usize, String)> {
             continue;
         };
         bits = bits << 6 | u16::from(sextet);
-        count = count + 6;
-        line = line + 1;
+        count += 6;
+        line += 1;
         end = at + 1;
         if count >= 8 {
             count -= 8;

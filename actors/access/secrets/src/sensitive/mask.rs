@@ -225,14 +225,7 @@ impl<'a> Masker<'a> {
                 current.value = Some((start..at, value));
             }
         }
-        let mut out = String::new();
-        let mut copied = 0;
-        for (start, (end, masked)) in edits {
-            out.push_str(&json[copied..start]);
-            edit::push_string(&mut out, &masked);
-            copied = end;
-        }
-        (copied > 0).then(|| out + &json[copied..])
+        with_edits(json, edits)
     }
 
     fn in_string(
@@ -297,6 +290,18 @@ impl<'a> Masker<'a> {
             self.mask(SensitiveData::Card)
         })
     }
+}
+
+/// Replaces values, each given by its start and end, by strings. `None` without edits.
+fn with_edits(json: &str, edits: BTreeMap<usize, (usize, String)>) -> Option<String> {
+    let mut out = String::new();
+    let mut copied = 0;
+    for (start, (end, masked)) in edits {
+        out.push_str(&json[copied..start]);
+        edit::push_string(&mut out, &masked);
+        copied = end;
+    }
+    (copied > 0).then(|| out + &json[copied..])
 }
 
 /// Where the string ends that begins here, with its quotation mark.

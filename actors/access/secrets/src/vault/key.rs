@@ -10,7 +10,7 @@ use std::sync::Arc;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
-use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
+use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
 use zeroize::Zeroizing;
 
@@ -105,7 +105,7 @@ impl MetaRecord {
         self.tree.guard_into(&mut batch, META_KEY, self.version);
         self.tree
             .put_into(&mut batch, META_KEY, &VaultRecord::Meta(meta))?;
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         Ok(self.store.write_records(batch, deadline).await?)
     }
 }

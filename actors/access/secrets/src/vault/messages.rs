@@ -18,7 +18,7 @@ use super::{VaultError, cipher};
 use crate::secret_sources::SecretSources;
 
 /// How long putting and removing may take; a durable write, with room for a slow disk.
-const WRITE_WITHIN: Duration = Duration::from_secs(10);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Secrets removed with one write.
 const REMOVALS_AT_ONCE: usize = 512;
@@ -156,7 +156,7 @@ impl VaultHandle {
                     value,
                     reply,
                 },
-                Deadline::within(WRITE_WITHIN),
+                Deadline::within(WRITE_TIMEOUT),
             )
         };
         self.key.retrying(replace).await
@@ -173,7 +173,7 @@ impl VaultHandle {
             let value = value.clone();
             self.ask(
                 move |reply| VaultMessage::Seal { name, value, reply },
-                Deadline::within(WRITE_WITHIN),
+                Deadline::within(WRITE_TIMEOUT),
             )
         };
         self.key.retrying(seal).await
@@ -298,7 +298,7 @@ impl VaultHandle {
     pub async fn refresh(&self) {
         let refreshed = self.mailbox.ask(
             |reply| VaultMessage::Refresh { reply },
-            Deadline::within(WRITE_WITHIN),
+            Deadline::within(WRITE_TIMEOUT),
         );
         // The caller has a deadline of its own.
         let _ = refreshed.await;
@@ -317,7 +317,7 @@ impl VaultHandle {
         &self,
         question: impl FnOnce(Reply<Result<T, VaultError>>) -> VaultMessage,
     ) -> Result<T, VaultError> {
-        let changed = self.ask(question, Deadline::within(WRITE_WITHIN)).await?;
+        let changed = self.ask(question, Deadline::within(WRITE_TIMEOUT)).await?;
         self.secrets.show_everywhere().await;
         Ok(changed)
     }

@@ -28,7 +28,7 @@ use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Rest
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Reply, System,
 };
-use troupe_store::replicated::{WRITE_WITHIN, nudge};
+use troupe_store::replicated::{WRITE_TIMEOUT, nudge};
 use troupe_store::{
     Change, RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, TypedTree, WriteError,
 };
@@ -56,7 +56,7 @@ use state::{SecretUsage, VaultRecord, VaultState};
 
 const MAILBOX_MESSAGES_MAX: u32 = 1024;
 /// How often last use is written down, when there was any.
-const USAGE_WRITE_EVERY: Duration = Duration::from_secs(60);
+const USAGE_WRITE_INTERVAL: Duration = Duration::from_secs(60);
 pub const VAULT_TREE: &str = "vault";
 /// How the names of the secrets of personal accounts begin. They go on with `OWNER/SERVER/`.
 pub const ACCOUNTS: &str = "mine/of/";
@@ -240,7 +240,7 @@ impl Actor for VaultActor {
                 ));
                 if !self.writes_usage && self.state.has_fresh_usage() {
                     self.writes_usage = true;
-                    let _timer = ctx.send_after(USAGE_WRITE_EVERY, VaultMessage::WriteUsage);
+                    let _timer = ctx.send_after(USAGE_WRITE_INTERVAL, VaultMessage::WriteUsage);
                 }
             }
             VaultMessage::WriteUsage => {
@@ -277,7 +277,7 @@ impl VaultActor {
     ) {
         let store = self.store.clone();
         ctx.spawn_to_self("write a secret", async move {
-            let deadline = Deadline::within(WRITE_WITHIN);
+            let deadline = Deadline::within(WRITE_TIMEOUT);
             message(store.write_records(batch, deadline).await)
         });
     }
@@ -292,7 +292,7 @@ impl VaultActor {
     fn look_again(&self, ctx: &Context<Self>, name: SecretName, reply: Reply<Result<(), VaultError>>) {
         let store = self.store.clone();
         ctx.spawn_to_self("catch up before a refusal", async move {
-            match store.linearize(Deadline::within(WRITE_WITHIN)).await {
+            match store.linearize(Deadline::within(WRITE_TIMEOUT)).await {
                 Ok(()) => VaultMessage::Remove {
                     name,
                     is_up_to_date: true,

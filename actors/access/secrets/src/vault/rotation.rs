@@ -8,7 +8,7 @@ use secrecy::SecretString;
 use troupe_protocol::access::SecretsKeyRotation;
 use troupe_protocol::cluster::{MemberState, Membership, Role};
 use troupe_runtime::Deadline;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use super::cipher::MasterKey;
 use super::key::check;
@@ -49,7 +49,7 @@ impl VaultHandle {
         let key = self.key();
         let peers = key.peers.as_deref().ok_or(VaultError::NoPeers)?;
         // This node must know every removal.
-        key.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        key.store.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         let membership = peers.membership();
         let mut current = key.current()?;
         if current.keys.count() >= KEYS_MAX {
@@ -64,7 +64,7 @@ impl VaultHandle {
             .put_into(&mut batch, META_KEY, &VaultRecord::Meta(current.meta))?;
         Ok(key
             .store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await?)
     }
 

@@ -20,7 +20,7 @@ use troupe_tools::SERVER_NAME;
 /// Files of one result.
 const FILES_MAX: usize = 20;
 /// Longest wait until the files of a result are stored.
-const KEEP_WITHIN: Duration = Duration::from_secs(20);
+const STORE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Longest media type, and longest name in a note.
 const LABEL_CHARS_MAX: usize = 100;
 /// Built-in tools whose pictures Troupe has already.
@@ -28,7 +28,7 @@ const SHOWING_TOOLS: [&str; 2] = ["look_at_picture", "look_at_screen"];
 
 /// Stores the files of a result. If some are not stored, the result gains a text with the reasons.
 pub(crate) async fn keep_files(
-    keeper: &dyn ResultFileStore,
+    file_store: &dyn ResultFileStore,
     result: &mut Value,
     call: &ToolCall,
     conversation: ConversationId,
@@ -49,7 +49,7 @@ pub(crate) async fn keep_files(
             1 => call.tool.clone(),
             _ => format!("{}-{}", call.tool, number + 1),
         };
-        keeping.push(keep_part(keeper, part, stem, conversation, principal));
+        keeping.push(keep_part(file_store, part, stem, conversation, principal));
     }
     let mut files = Vec::new();
     let mut notes = Vec::new();
@@ -74,7 +74,7 @@ pub(crate) async fn keep_files(
 
 /// The stored file, or a note with the reason why it is not stored.
 async fn keep_part(
-    keeper: &dyn ResultFileStore,
+    file_store: &dyn ResultFileStore,
     part: &Value,
     stem: String,
     conversation: ConversationId,
@@ -108,7 +108,7 @@ async fn keep_part(
         media_type: media_type.to_string(),
         bytes: bytes.into(),
     };
-    match tokio::time::timeout(KEEP_WITHIN, keeper.keep(file, conversation, principal)).await {
+    match tokio::time::timeout(STORE_TIMEOUT, file_store.keep(file, conversation, principal)).await {
         Ok(kept) => kept.map_err(|problem| note(&problem.detail)),
         Err(_) => Err(note("storing it took too long")),
     }

@@ -30,7 +30,7 @@ impl ConversationContext {
         open.map(|(number, _)| number).collect()
     }
 
-    /// Cancels the long calls of the running turn, also those whose record is not written yet. The keeper does it, because the
+    /// Cancels the long calls of the running turn, also those whose record is not written yet. The reconciler does it, because the
     /// conversation's actor may stop first.
     pub(crate) fn cancel_long_calls(&self, state: &ConversationState) {
         let Some(turn) = state.running_turn() else {
@@ -44,7 +44,7 @@ impl ConversationContext {
                 && !call.is_over()
             {
                 // A refused message becomes a dead letter; the call then stays in the list of running calls.
-                let _ = self.keeper.tell(ReconcilerMessage::CancelLongCall(id));
+                let _ = self.reconciler.tell(ReconcilerMessage::CancelLongCall(id));
             }
         }
     }

@@ -27,8 +27,8 @@ const READS_MAX: usize = 400;
 const READS_AT_ONCE: usize = 10;
 const READ_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Timeout for such a call to a registered server. Built-in tools may wait for a document.
-const READ_WITHIN: Duration = Duration::from_secs(10);
-const RERANK_WITHIN: Duration = Duration::from_secs(8);
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+const RERANK_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Whether a person can see a document with this name, or any at all.
 pub type DocumentLookup = Arc<dyn Fn(&Principal, Option<&str>) -> bool + Send + Sync>;
@@ -128,7 +128,7 @@ impl TurnTools {
         let mut has_counted = self.has_counted.lock().await;
         let deadline = match &*tool.server {
             SERVER_NAME => self.deadline,
-            _ => self.deadline.earlier(Deadline::within(READ_WITHIN)),
+            _ => self.deadline.earlier(Deadline::within(READ_TIMEOUT)),
         };
         let began = Instant::now();
         let sent = arguments.clone();
@@ -253,7 +253,11 @@ impl Toolbox for TurnTools {
 
     fn rerank<'a>(&'a self, question: &'a str, texts: Vec<String>) -> BoxFuture<'a, Option<Vec<f32>>> {
         Box::pin(async move {
-            let judged = self.services.reranker.judge(question, texts, RERANK_WITHIN).await;
+            let judged = self
+                .services
+                .reranker
+                .judge(question, texts, RERANK_TIMEOUT)
+                .await;
             judged
                 .inspect_err(|error| tracing::warn!(%error, "reranking failed"))
                 .ok()?

@@ -54,7 +54,7 @@ impl ConversationsHandle {
     ///
     /// # Errors
     /// When there is no such result, or the store cannot be read.
-    pub async fn kept_result(
+    pub async fn stored_result(
         &self,
         name: &str,
         principal: &Principal,
@@ -75,12 +75,12 @@ impl ConversationsHandle {
         find().await??.ok_or_else(not_found)
     }
 
-    /// As [`kept_result`](Self::kept_result), for the whole `CallToolResult`.
+    /// As [`stored_result`](Self::stored_result), for the whole `CallToolResult`.
     ///
     /// # Errors
     /// Also when only a part of the result is stored.
     pub async fn whole_result(&self, name: &str, principal: &Principal) -> Result<Value, ResultError> {
-        self.kept_result(name, principal).await?.whole(name)
+        self.stored_result(name, principal).await?.whole(name)
     }
 
     fn find_result(

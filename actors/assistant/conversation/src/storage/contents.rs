@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
@@ -103,11 +103,11 @@ impl ContentStore {
                     self.tree
                         .put_into(&mut batch, &format!("{prefix}/{count:04}"), &part)?;
                     rest = after;
-                    count = count + 1;
+                    count += 1;
                 }
             }
             self.store
-                .write_records(batch, Deadline::within(WRITE_WITHIN))
+                .write_records(batch, Deadline::within(WRITE_TIMEOUT))
                 .await?;
         }
         let content = StoredContent::Parts { prefix, count };

@@ -18,7 +18,7 @@ use troupe_protocol::event::{FlowEvent, FlowStep, StepsRecord};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
+use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use contents::{ContentStore, PreparedContent};
@@ -36,7 +36,7 @@ pub const TREES: &[&str] = &[CONVERSATIONS_TREE, STEPS_TREE, UNFINISHED_TREE];
 /// How often a change is tried when other writers change the same record.
 const CHANGE_TRIES: u32 = 3;
 /// How long a majority may take to confirm what was acknowledged.
-const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
+const LINEARIZE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Records of steps removed with one write, and as many contents.
 const REMOVED_AT_ONCE: usize = 512;
 /// The steps of one write, in bytes of JSON with their keys. The rest of the write is for records that belong to them.
@@ -173,7 +173,7 @@ impl ConversationTrees {
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 
@@ -264,7 +264,7 @@ impl ConversationTrees {
 
     /// Waits until reads show everything that was acknowledged before, at any node.
     pub async fn linearize(&self) -> Result<(), WriteError> {
-        self.steps.linearize(Deadline::within(LINEARIZE_WITHIN)).await
+        self.steps.linearize(Deadline::within(LINEARIZE_TIMEOUT)).await
     }
 
     /// Whether there is a record of this conversation, readable or not.

@@ -158,7 +158,7 @@ async fn node_with(
     let services = RouterServices {
         servers,
         embedder: Embedder::start(OwnModel::English, Vec::new()),
-        kept: None,
+        storage: None,
         language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
         tool_prior: Arc::new(|_| 0.0),
@@ -172,7 +172,7 @@ async fn node_with(
         store: store.clone(),
         router: router.clone(),
         caller,
-        eyes: Arc::new(troupe_glazyr::NoScreen),
+        screen_reader: Arc::new(troupe_glazyr::NoScreen),
         settings,
         virtual_servers,
         cluster,

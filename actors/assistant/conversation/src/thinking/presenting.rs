@@ -60,7 +60,7 @@ impl ResultShape {
         })
     }
 
-    fn in_words(&self, id: ResultId, tools: &Toolset) -> String {
+    fn describe(&self, id: ResultId, tools: &Toolset) -> String {
         let mut parts = Vec::new();
         if let Some(table) = &self.table {
             parts.push(format!("A table of {table}"));
@@ -87,7 +87,7 @@ fn described(text: &TableText) -> Option<String> {
     let database = Database::with_layout(&text.markdown, text.layout).ok()?;
     let table = database.tables.first()?;
     let notes = [&text.notes[..], &table.notes[..]].concat().join(" ");
-    let [columns, notes] = [table.in_words(), notes].map(|part| shortened(&part, SHAPE_CHARS_MAX));
+    let [columns, notes] = [table.describe(), notes].map(|part| shortened(&part, SHAPE_CHARS_MAX));
     Some(format!("{columns}. {notes}").trim_end().to_owned())
 }
 
@@ -126,7 +126,7 @@ impl ResultLabel {
             *text += &format!("\n\n[result {id}]");
         }
         if let Some(shape) = &self.shape {
-            *text += &shape.in_words(id, tools);
+            *text += &shape.describe(id, tools);
         }
         for file in &self.files {
             *text += &format!("\n[file {:?}, document {}]", file.name, file.id);

@@ -23,7 +23,7 @@ async fn a_damaged_file_is_replaced_by_the_copy_of_another_node() {
     let store = Store::open(folder.path()).unwrap();
     let content = Bytes::from_static(b"report");
     let id = store.blobs().put(content.clone()).await.unwrap();
-    let deadline = Deadline::within(COPY_WITHIN);
+    let deadline = Deadline::within(COPY_TIMEOUT);
     let damage = || std::fs::write(store.blobs().path(&id), b"rep0rt").unwrap();
 
     damage();
@@ -58,7 +58,7 @@ async fn a_fetched_file_that_the_disk_refuses_is_reported_as_a_fault_of_the_disk
         std::fs::create_dir_all(&path).unwrap();
         Some(content.clone())
     });
-    let error = files.get(&id, Deadline::within(COPY_WITHIN)).await.unwrap_err();
+    let error = files.get(&id, Deadline::within(COPY_TIMEOUT)).await.unwrap_err();
     assert!(matches!(error, DocumentError::Store(_)), "{error}");
 }
 

@@ -33,7 +33,7 @@ use super::{PassageIndex, SearchedSegment, all};
 use crate::index::{CANDIDATES, IndexSegment, LexicalScores, PassageMatch, PassageSimilarity, SearchQuery};
 
 /// Longest time for anything but a search.
-const REQUEST_WITHIN: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pauses after failed requests.
 pub(crate) const BACKOFF: Backoff = Backoff {
     first: Duration::from_secs(5),
@@ -54,7 +54,7 @@ const CREATOR: &str = "troupe_cluster_";
 /// Why passages cannot be written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CollectionError {
-    #[error("{}", in_words(.0))]
+    #[error("{}", describe(.0))]
     Server(#[from] QdrantError),
     #[error(
         "the collection `{0}` {1}, and Troupe changes only its own data. Name another collection in documents.qdrant_collection, or delete this one"
@@ -136,7 +136,7 @@ impl QdrantIndex {
             .map(|key| key.expose_secret().to_owned());
         let client = Qdrant::from_url(settings.url.as_str())
             .api_key(key)
-            .timeout(REQUEST_WITHIN)
+            .timeout(REQUEST_TIMEOUT)
             .skip_compatibility_check()
             .build()?;
         Ok(Self {
@@ -331,7 +331,7 @@ impl QdrantIndex {
                     *self.searches_from.lock() =
                         Instant::now() + BACKOFF.pause_at_least(requested, 0, fastrand::f64());
                 }
-                in_words(&error)
+                describe(&error)
             }
             Err(_) => format!("no response within {} ms", self.timeout.as_millis()),
         };
@@ -386,7 +386,7 @@ pub(crate) fn requested_pause(error: &QdrantError) -> Option<Duration> {
 }
 
 /// The server's error message, without response headers.
-pub fn in_words(error: &QdrantError) -> String {
+pub fn describe(error: &QdrantError) -> String {
     match error {
         QdrantError::ResponseError { status } => format!("{}: {}", status.code(), status.message()),
         error => error.to_string(),
@@ -418,7 +418,7 @@ mod tests {
             url: url.parse().unwrap(),
             collection: "passages".to_owned(),
             api_key: None,
-            timeout: REQUEST_WITHIN,
+            timeout: REQUEST_TIMEOUT,
         })
         .unwrap();
         let worded = LexicalScores::of(&[], &SearchQuery::new("harbour", None));

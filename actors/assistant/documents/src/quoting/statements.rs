@@ -75,7 +75,7 @@ impl Statement {
     pub(super) fn doubts(&self) -> String {
         let mut doubts = String::new();
         for unsure in &self.unsure {
-            doubts.extend([" (", unsure.in_words(None).as_str(), ")"]);
+            doubts.extend([" (", unsure.describe(None).as_str(), ")"]);
         }
         doubts
     }
@@ -153,9 +153,11 @@ pub fn rows(source: usize, name: &str, text: &str) -> Vec<Statement> {
     builder.delimiter(delimiter).flexible(true).trim(csv::Trim::All);
     let mut reader = builder.from_reader(text.as_bytes());
     let columns = reader.headers().cloned().unwrap_or_default();
-    let mut empty = Statement::default();
-    empty.source = source;
-    empty.context = name.to_owned();
+    let empty = Statement {
+        source,
+        context: name.to_owned(),
+        ..Statement::default()
+    };
     let row = |row: csv::StringRecord| {
         let names = columns.iter().map(String::from);
         empty.row(names.zip(row.iter().map(String::from)).collect())

@@ -6,7 +6,7 @@ use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{RecordKey, WRITE_WITHIN};
+use troupe_store::replicated::{RecordKey, WRITE_TIMEOUT};
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
 use super::{CollectionRecord, DocumentRecord, PathVersion, ProcessingStage};
@@ -440,7 +440,7 @@ impl DocumentTrees {
             return Box::pin(self.store.write_whole(batch)).await;
         }
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 }

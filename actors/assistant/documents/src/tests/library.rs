@@ -199,7 +199,7 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
     eventually(PATIENCE, || blobs_in(folder.path()) == 0)
         .await
         .unwrap();
-    assert!(store.loose_records("document_paths", "").unwrap().is_empty());
+    assert!(store.raw_records("document_paths", "").unwrap().is_empty());
     bed.root.shutdown().await;
 }
 

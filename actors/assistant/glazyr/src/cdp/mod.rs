@@ -33,12 +33,12 @@ pub const NAME: &str = "cdp";
 /// Elements that are redacted per selector; a page with more is not shown at all.
 const REDACTED_MAX: usize = 500;
 /// Timeout for a page's first picture; then a screenshot is requested.
-const FIRST_FRAME_WITHIN: Duration = Duration::from_millis(150);
-const FRAME_LOOK: Duration = Duration::from_millis(10);
+const FIRST_FRAME_TIMEOUT: Duration = Duration::from_millis(150);
+const FRAME_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Longest wait for a page that is being loaded.
-const LOADED_WITHIN: Duration = Duration::from_secs(2);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(2);
 /// A busy browser takes seconds to respond. The rest of a look's ten seconds is for the next source.
-const CONNECT_WITHIN: Duration = Duration::from_secs(8);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Characters of a refusal that are repeated to people.
@@ -116,7 +116,7 @@ impl CdpSource {
             return Err(error.clone());
         }
         state.browser = None;
-        let connected = tokio::time::timeout(CONNECT_WITHIN, self.connect()).await;
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, self.connect()).await;
         match connected.unwrap_or_else(|_| Err(self.unreachable("no response"))) {
             Ok(browser) => {
                 let browser = Arc::new(browser);
@@ -158,7 +158,7 @@ impl CdpSource {
             .join(path)
             .map_err(|error| self.unreachable(&error.to_string()))?;
         let answer = self.client.get(url).send().await;
-        let answer = answer.map_err(|error| self.unreachable(&in_words(&error)))?;
+        let answer = answer.map_err(|error| self.unreachable(&describe(&error)))?;
         let status = answer.status();
         if !status.is_success() {
             let said = answer.text().await.unwrap_or_default();
@@ -173,7 +173,7 @@ impl CdpSource {
         answer
             .json()
             .await
-            .map_err(|error| SourceError::InvalidResponse(in_words(&error)))
+            .map_err(|error| SourceError::InvalidResponse(describe(&error)))
     }
 
     /// The address with the host's IP address: DevTools refuses all names but localhost.
@@ -340,7 +340,7 @@ impl Browser {
             "expression": "document.readyState === 'complete' && location.href !== 'about:blank'",
             "returnByValue": true,
         });
-        let until = Instant::now() + LOADED_WITHIN;
+        let until = Instant::now() + LOAD_TIMEOUT;
         loop {
             let answer = self
                 .connection
@@ -349,7 +349,7 @@ impl Browser {
             if answer["result"]["value"] == json!(true) || Instant::now() >= until {
                 return Ok(());
             }
-            tokio::time::sleep(FRAME_LOOK).await;
+            tokio::time::sleep(FRAME_POLL_INTERVAL).await;
         }
     }
 
@@ -392,9 +392,9 @@ impl Browser {
     /// The newest picture that the page has sent or, if that is too old, a new screenshot.
     async fn picture(&self, page: &AttachedPage, age_max: Duration) -> Result<Picture, SourceError> {
         let frames = &self.connection.frames;
-        let until = Instant::now() + FIRST_FRAME_WITHIN;
+        let until = Instant::now() + FIRST_FRAME_TIMEOUT;
         while !frames.has(&page.session) && Instant::now() < until {
-            tokio::time::sleep(FRAME_LOOK).await;
+            tokio::time::sleep(FRAME_POLL_INTERVAL).await;
         }
         if let Some(picture) = frames.newest(&page.session, age_max) {
             return Ok(picture);
@@ -410,7 +410,7 @@ impl Browser {
     }
 }
 
-fn in_words(error: &reqwest::Error) -> String {
+fn describe(error: &reqwest::Error) -> String {
     let mut error: &dyn std::error::Error = error;
     while let Some(source) = error.source() {
         error = source;

@@ -43,7 +43,7 @@ pub struct UtteranceDetector {
     /// Sound of which nothing is known yet: less than a frame.
     rest: Vec<f32>,
     /// What may belong to speech.
-    kept: Vec<f32>,
+    buffer: Vec<f32>,
     /// Samples that have gone by before it.
     gone: u64,
     /// Frames in a row that sound like speech, before it counts as such.
@@ -64,7 +64,7 @@ impl UtteranceDetector {
 
     /// Takes sound in that is kept whatever it is, until it is taken.
     pub fn keep(&mut self, samples: &[f32]) {
-        self.kept.extend_from_slice(samples);
+        self.buffer.extend_from_slice(samples);
     }
 
     /// What follows from what the model says of these frames.
@@ -76,7 +76,7 @@ impl UtteranceDetector {
     ) -> Vec<SpeechEvent> {
         let mut heard = Vec::new();
         for (frame, probability) in frames.chunks(FRAME_SAMPLES).zip(probabilities) {
-            self.kept.extend_from_slice(frame);
+            self.buffer.extend_from_slice(frame);
             if self.speaks {
                 let is_silent = *probability < hearing.threshold - HYSTERESIS;
                 self.silent = if is_silent { self.silent + 1 } else { 0 };
@@ -102,45 +102,45 @@ impl UtteranceDetector {
     }
 
     /// How long the sound is that is kept.
-    pub fn kept_seconds(&self) -> u32 {
-        (self.kept_samples() / HEARD_HZ as usize) as u32
+    pub fn buffered_seconds(&self) -> u32 {
+        (self.buffered_samples() / HEARD_HZ as usize) as u32
     }
 
     /// How many samples are kept.
-    pub fn kept_samples(&self) -> usize {
-        self.kept.len() + self.rest.len()
+    pub fn buffered_samples(&self) -> usize {
+        self.buffer.len() + self.rest.len()
     }
 
     /// All sound that is kept, and forgets it.
     pub fn take(&mut self) -> Vec<f32> {
         let rest = std::mem::take(&mut self.rest);
-        self.kept.extend(rest);
-        self.gone += self.kept.len() as u64;
+        self.buffer.extend(rest);
+        self.gone += self.buffer.len() as u64;
         self.likely = 0;
         self.silent = 0;
         self.speaks = false;
-        std::mem::take(&mut self.kept)
+        std::mem::take(&mut self.buffer)
     }
 
     /// Ends what is being said, as a silence would.
     pub fn stop(&mut self) -> SpeechEvent {
         let at_ms = self.now_ms();
-        self.gone += self.kept.len() as u64;
+        self.gone += self.buffer.len() as u64;
         self.likely = 0;
         self.silent = 0;
         self.speaks = false;
-        let sound = std::mem::take(&mut self.kept);
+        let sound = std::mem::take(&mut self.buffer);
         SpeechEvent::Stopped { at_ms, sound }
     }
 
     fn forget(&mut self, samples: usize) {
-        let old = self.kept.len().saturating_sub(samples);
-        self.kept.drain(..old);
+        let old = self.buffer.len().saturating_sub(samples);
+        self.buffer.drain(..old);
         self.gone += old as u64;
     }
 
     fn now_ms(&self) -> u64 {
-        (self.gone + self.kept.len() as u64) * 1_000 / u64::from(HEARD_HZ)
+        (self.gone + self.buffer.len() as u64) * 1_000 / u64::from(HEARD_HZ)
     }
 }
 
@@ -182,7 +182,7 @@ mod tests {
         };
         assert_eq!(*at_ms, (1_101 + 40 + 16 + 16) * 32);
         assert_eq!(sound.len() / FRAME_SAMPLES, 10 + 40 + 16 + 16);
-        assert!(listener.kept_seconds() < 1);
+        assert!(listener.buffered_seconds() < 1);
     }
 
     #[test]

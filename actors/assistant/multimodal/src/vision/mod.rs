@@ -85,7 +85,7 @@ impl PictureAnalysis {
     }
 
     /// The description or labels of the picture, and its text.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let names: Vec<&str> = self.labels.iter().map(|label| label.name.as_str()).collect();
         let shown = match &self.description {
             Some(description) => format!("This image, as a model describes it: {description}"),

@@ -171,7 +171,7 @@ async fn photographs_of_things_get_labels_and_others_none() {
             seen.labels
         );
         let first = seen.labels.first().map(|label| label.name.as_str());
-        assert_eq!(first, wanted, "{name}: {}", seen.in_words());
+        assert_eq!(first, wanted, "{name}: {}", seen.describe());
     }
     // Also without recognised text: the model is sure that both are web sites.
     for page in &PAGES {
@@ -196,15 +196,15 @@ fn what_a_picture_may_show_is_said_as_a_guess_before_its_text() {
         lines: vec![line],
         ..PictureAnalysis::default()
     };
-    assert_eq!(picture.in_words(), "Rex");
+    assert_eq!(picture.describe(), "Rex");
     picture.labels = vec![label("dog"), label("beagle")];
     let guess = "This image may show: dog, beagle (the guess of a small model).";
-    assert_eq!(picture.in_words(), format!("{guess}\n\nRex"));
+    assert_eq!(picture.describe(), format!("{guess}\n\nRex"));
     picture.lines.clear();
-    assert_eq!(picture.in_words(), guess);
+    assert_eq!(picture.describe(), guess);
     picture.description = Some("A dog sleeps.".to_owned());
     assert_eq!(
-        picture.in_words(),
+        picture.describe(),
         "This image, as a model describes it: A dog sleeps."
     );
 }

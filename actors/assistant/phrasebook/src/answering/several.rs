@@ -107,7 +107,7 @@ async fn read(calls: &[PlannedCall], question: &str, all: &mut TurnEnding, ask: 
             .read(&tool, route.arguments.as_object()?.clone())
             .await
             .ok()?;
-        texts.push(results::in_words(&read.result, question));
+        texts.push(results::describe(&read.result, question));
         all.sources.push(read);
         all.confidence = all.confidence.min(route.confidence);
     }

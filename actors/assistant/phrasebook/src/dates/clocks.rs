@@ -4,7 +4,7 @@ use jiff::Zoned;
 use jiff::civil::Time;
 use troupe_protocol::text::escape_markdown;
 
-use super::days::{FORMS, Recipe, in_words, length};
+use super::days::{FORMS, Recipe, describe, length};
 use crate::asking::Outcome;
 use crate::matcher::Found;
 
@@ -99,7 +99,7 @@ pub fn change(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
     let Some((way, by, date)) = next else {
         return Some(Outcome::said(format!("The clocks in {place} do not change.")));
     };
-    let text = format!("The clocks in {place} go {way} by {by} on {}.", in_words(date));
+    let text = format!("The clocks in {place} go {way} by {by} on {}.", describe(date));
     Some(Outcome::said(text).noting(|memo| memo.date = Some(date)))
 }
 

@@ -86,7 +86,7 @@ fn named(found: &Found<'_, Recipe>, sentence: &Sentence, start: Date, looks_back
     })
 }
 
-pub fn in_words(date: Date) -> String {
+pub fn describe(date: Date) -> String {
     date.strftime("%A, %-d %B %Y").to_string()
 }
 

@@ -12,7 +12,7 @@ use jiff::{Unit, Zoned};
 use crate::asking::{Ask, Outcome};
 use crate::english::{holidays, tense};
 use crate::matcher::Found;
-use days::{Asks, FORMS, Recipe, in_words, length};
+use days::{Asks, FORMS, Recipe, describe, length};
 
 /// Longest message, in words.
 const WORDS_MAX: usize = 24;
@@ -69,7 +69,7 @@ impl Question<'_> {
         };
         let place = clocks::name(self.found, "place").map_or(zone, |place| format!(" in {place}"));
         let remark = self.found.text("day").map_or("", holidays::elsewhere);
-        let text = format!("{opening} {}{place}.{remark}", in_words(date));
+        let text = format!("{opening} {}{place}.{remark}", describe(date));
         Some(Outcome::said(text).noting(|memo| memo.date = Some(date)))
     }
 
@@ -103,17 +103,17 @@ impl Question<'_> {
             .map(|in_years| format!(" ({in_years})"))
             .unwrap_or_default();
         let (text, date) = match (first == today, last == today) {
-            (true, true) => (format!("That is today, {}.", in_words(today)), Some(today)),
-            (true, false) => (format!("{asked} until {}{in_years}.", in_words(last)), Some(last)),
+            (true, true) => (format!("That is today, {}.", describe(today)), Some(today)),
+            (true, false) => (format!("{asked} until {}{in_years}.", describe(last)), Some(last)),
             (false, true) => (
-                format!("{asked} since {}{in_years}.", in_words(first)),
+                format!("{asked} since {}{in_years}.", describe(first)),
                 Some(first),
             ),
             _ => (
                 format!(
                     "{asked} between {} and {}{in_years}.",
-                    in_words(first),
-                    in_words(last)
+                    describe(first),
+                    describe(last)
                 ),
                 None,
             ),
@@ -139,7 +139,7 @@ impl Question<'_> {
         let next = self.day("from", today, false)?;
         (born == next && born < today).then_some(())?;
         let age = length(&[(born.until((Unit::Year, today)).ok()?.get_years().into(), "year")]);
-        let text = format!("{age} old, born on {}.", in_words(born));
+        let text = format!("{age} old, born on {}.", describe(born));
         Some(Outcome::said(text).noting(|memo| (memo.date, memo.amount) = (Some(born), Some(age))))
     }
 }

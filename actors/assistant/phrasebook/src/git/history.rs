@@ -70,11 +70,11 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
     let mut fits = fits.into_iter();
     commits.retain(|_| fits.next() == best.max(Some(1)));
     commits.truncate(found.text("latest").map_or(COMMITS_MAX, |_| 1));
-    let in_words = |(entry, day): &(&str, jiff::civil::Date)| {
+    let describe = |(entry, day): &(&str, jiff::civil::Date)| {
         let [author, message] = ["Author:", "Message:"].map(|name| field(entry, name));
         format!("{author}, {}: {message} ({entry:.7})", day.strftime("%-d %B %Y"))
     };
-    let lines: Vec<_> = commits.iter().map(in_words).collect();
+    let lines: Vec<_> = commits.iter().map(describe).collect();
     let searched = format!("the last {searched} in {}", escape_markdown(repository.folder()));
     let text = if lines.is_empty() {
         is_ours.then(|| format!("None of {searched} fits this question."))?

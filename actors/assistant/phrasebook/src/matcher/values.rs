@@ -64,7 +64,7 @@ pub fn number(text: &str) -> Option<String> {
         .strip_prefix(['-', '−'])
         .map_or(("", text), |digits| ("-", digits));
     if !digits.contains(|letter: char| letter.is_ascii_digit()) {
-        return in_words(&text.to_lowercase()).map(|number| number.to_string());
+        return describe(&text.to_lowercase()).map(|number| number.to_string());
     }
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let grouped = |text: &str, mark: char| {
@@ -86,7 +86,7 @@ pub fn number(text: &str) -> Option<String> {
         .map(|number| format!("{sign}{number}"))
 }
 
-fn in_words(text: &str) -> Option<u64> {
+fn describe(text: &str) -> Option<u64> {
     let place = |words: &str, word: &str| {
         (0..)
             .zip(words.split(' '))
@@ -101,16 +101,16 @@ fn in_words(text: &str) -> Option<u64> {
     for word in text.split([' ', '-']) {
         if let Some(value) = place(SMALL, word).or_else(|| Some(20 + 10 * place(TENS, word)?)) {
             (value < room).then_some(())?;
-            group = group + value;
+            group += value;
             room = if value >= 20 { 10 } else { 0 };
         } else if word == "hundred" && (1..100).contains(&group) {
-            group = group * 100;
+            group *= 100;
             room = 100;
         } else {
             let (_, scale) = SCALES
                 .into_iter()
                 .find(|(name, scale)| *name == word && *scale < scale_max && group > 0)?;
-            total = total + group * scale;
+            total += group * scale;
             group = 0;
             room = 100;
             scale_max = scale;

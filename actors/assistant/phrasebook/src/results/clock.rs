@@ -10,7 +10,7 @@ use troupe_words::places as place;
 
 /// A result that tells a time, or what a time is in another zone; nothing if it is about something else. The question gives the
 /// names of places: people ask for San Francisco, and the tool speaks of Los Angeles.
-pub fn in_words(value: &Value, question: &str) -> Option<String> {
+pub fn describe(value: &Value, question: &str) -> Option<String> {
     if let (Some(source), Some(target)) = (value.get("source"), value.get("target")) {
         return converted(&Time::of(source, question)?, &Time::of(target, question)?);
     }
@@ -109,7 +109,7 @@ mod tests {
     fn times_are_told_with_the_place_that_was_asked_for() {
         let time = |zone: &str, at: &str| json!({"timezone": zone, "datetime": at, "is_dst": false});
         let pacific = time("America/Los_Angeles", "2026-12-21T15:14:20-08:00");
-        let answered = |question| in_words(&pacific, question);
+        let answered = |question| describe(&pacific, question);
         let monday = "(Monday, 21 December).";
         assert_eq!(
             answered("time in san francisco?"),
@@ -121,7 +121,7 @@ mod tests {
         );
         let summer = time("America/New_York", "2026-07-01T12:00:00Z");
         assert_eq!(
-            in_words(&summer, "time in New York").as_deref(),
+            describe(&summer, "time in New York").as_deref(),
             Some("It is 08:00 in New York (Wednesday, 1 July).")
         );
         let converted = json!({
@@ -130,11 +130,11 @@ mod tests {
             "time_difference": "+8.0h",
         });
         assert_eq!(
-            in_words(&converted, "11 pm Berlin in Tokyo").as_deref(),
+            describe(&converted, "11 pm Berlin in Tokyo").as_deref(),
             Some("23:00 in Berlin is 07:00 in Tokyo the next day.")
         );
         assert_eq!(
-            in_words(&json!({"datetime": "2026-12-21T15:14:20", "price": 3}), ""),
+            describe(&json!({"datetime": "2026-12-21T15:14:20", "price": 3}), ""),
             None
         );
     }

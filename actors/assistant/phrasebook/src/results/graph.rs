@@ -9,7 +9,7 @@ use troupe_tools::results::values::label;
 const NOTES_MAX: usize = 30;
 
 /// A graph as a list of notes; nothing if the object is no graph.
-pub fn in_words(graph: &Map<String, Value>) -> Option<String> {
+pub fn describe(graph: &Map<String, Value>) -> Option<String> {
     let list = |name: &str| graph.get(name).and_then(Value::as_array);
     let entities = list("entities")?.iter().map(entity);
     let relations = list("relations").into_iter().flatten().map(relation);
@@ -17,7 +17,7 @@ pub fn in_words(graph: &Map<String, Value>) -> Option<String> {
 }
 
 /// Entities as a list of notes; nothing if the rows are others.
-pub fn entities_in_words(rows: &[Value]) -> Option<String> {
+pub fn describe_entities(rows: &[Value]) -> Option<String> {
     lines(rows.iter().map(entity).collect::<Option<_>>()?)
 }
 
@@ -74,12 +74,12 @@ mod tests {
         });
         let notes =
             "- Anna's birthday is on 4 March\n- **Ben**: plays chess; lives in Kiel\n- Ben works with Anna";
-        assert_eq!(graph.as_object().and_then(in_words).as_deref(), Some(notes));
+        assert_eq!(graph.as_object().and_then(describe).as_deref(), Some(notes));
         for other in [
             json!({"issues": [{"name": "a"}]}),
             json!({"entities": [{"id": 1}]}),
         ] {
-            assert_eq!(other.as_object().and_then(in_words), None, "{other}");
+            assert_eq!(other.as_object().and_then(describe), None, "{other}");
         }
     }
 }

@@ -40,13 +40,13 @@ pub fn of_calls(ask: &Ask<'_>) -> Outcome {
     for (call, result) in &made {
         let question = call.question.as_deref().unwrap_or(&whole);
         let names_subject =
-            results::only_value(result).is_some_and(|value| clock::in_words(&value, question).is_some());
+            results::only_value(result).is_some_and(|value| clock::describe(&value, question).is_some());
         let heading = if made.len() > 1 && !names_subject {
             call.question.as_deref()
         } else {
             None
         };
-        parts.push((heading, in_words(result, question)));
+        parts.push((heading, describe(result, question)));
     }
     parts.dedup();
     let answer = Outcome::aside(results::of_parts(
@@ -88,13 +88,13 @@ pub fn of_calls(ask: &Ask<'_>) -> Outcome {
 }
 
 /// A `CallToolResult` as an answer: the tool's own short answer, a sentence for a time or a few values, or all of it.
-pub fn in_words(result: &Value, question: &str) -> String {
+pub fn describe(result: &Value, question: &str) -> String {
     let value = if results::short(result).is_none() {
         results::only_value(result)
     } else {
         None
     };
-    let worded = value.and_then(|value| values::in_words(&value, question));
+    let worded = value.and_then(|value| values::describe(&value, question));
     worded.unwrap_or_else(|| results::of_result(result))
 }
 
@@ -109,7 +109,7 @@ mod tests {
                 .iter()
                 .map(|text| json!({"type": "text", "text": text}))
                 .collect();
-            super::in_words(&json!({ "content": blocks }), "")
+            super::describe(&json!({ "content": blocks }), "")
         };
         assert_eq!(of(&[r#"{"entities": [], "relations": []}"#]), "Nothing found.");
         assert_eq!(of(&[r#"{"a": 1}"#]), "A: 1.");

@@ -17,16 +17,16 @@ const FILES_MAX: usize = 30;
 const EMPTY_NAMES: [&str; 6] = ["result", "value", "answer", "output", "text", "message"];
 
 /// A value as people read it best, if that is not as it is.
-pub fn in_words(value: &Value, question: &str) -> Option<String> {
+pub fn describe(value: &Value, question: &str) -> Option<String> {
     match value {
-        Value::Object(object) => clock::in_words(value, question)
+        Value::Object(object) => clock::describe(value, question)
             .or_else(|| sentence(object))
-            .or_else(|| graph::in_words(object))
+            .or_else(|| graph::describe(object))
             .or_else(|| nothing(object))
             .or_else(|| wrapped_rows(object)),
         Value::Array(rows) => tree(rows)
             .or_else(|| single_value(rows))
-            .or_else(|| graph::entities_in_words(rows))
+            .or_else(|| graph::describe_entities(rows))
             .or_else(|| wide_table(rows)),
         Value::String(text) => listing(text).or_else(|| found_paths(text)),
         _ => None,
@@ -180,13 +180,13 @@ mod tests {
     fn folders_are_a_nested_list() {
         let notes =
             json!({"name": "notes", "type": "directory", "children": [{"name": "a.md", "type": "file"}]});
-        let listed = in_words(&json!([notes, {"name": "b.txt", "type": "file"}]), "");
+        let listed = describe(&json!([notes, {"name": "b.txt", "type": "file"}]), "");
         assert_eq!(listed.unwrap(), "- notes/\n  - a.md\n- b.txt");
     }
 
     #[test]
     fn a_few_values_are_a_sentence_and_many_objects_a_table() {
-        let answered = |value: Value| in_words(&value, "").unwrap_or_default();
+        let answered = |value: Value| describe(&value, "").unwrap_or_default();
         assert_eq!(
             answered(json!({"employee": "Anna", "days_left": 12})),
             "Employee: Anna, days left: 12."
@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn a_listing_says_how_many_files_there_are() {
-        let answered = |text: &str| in_words(&json!(text), "");
+        let answered = |text: &str| describe(&json!(text), "");
         assert_eq!(
             answered("[DIR] src\n[FILE] a.txt\n[FILE] b_c.txt").as_deref(),
             Some("1 folder: src\n\n2 files: a.txt, b_c.txt")

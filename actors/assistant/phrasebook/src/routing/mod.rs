@@ -31,7 +31,7 @@ use choosing::{Candidate, Choice};
 use planner::{Plan, PlanContext, PlanRequest, Planner};
 
 /// How long a language model may take to fill arguments.
-const PLANNED_WITHIN: Duration = Duration::from_secs(30);
+const PLAN_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) struct Routed {
     pub outcome: Outcome,
@@ -196,7 +196,7 @@ async fn by_model(
             earlier: known.earlier.clone(),
         },
         now: &ask.sentence.now,
-        within: PLANNED_WITHIN,
+        within: PLAN_TIMEOUT,
     };
     let (filled, missing) = match planner.fill(request).await {
         Plan::Filled(filled) => (filled, Vec::new()),

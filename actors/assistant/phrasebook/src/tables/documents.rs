@@ -52,7 +52,7 @@ pub async fn tables<'a>(ask: &Ask<'a>, ids: &[String], tables_max: usize) -> Res
     let Some(tool) = ask.tools.built_in("query_tables") else {
         return Ok(Vec::new());
     };
-    if !(!ids.is_empty() || ask.tools.node.has_document(None)) {
+    if ids.is_empty() && !ask.tools.node.has_document(None) {
         return Ok(Vec::new());
     }
     let mut ids = ids.to_vec();

@@ -23,7 +23,7 @@ pub(super) fn written(
     settings: &EndpointSettings,
     asked: &PreparedRequest<'_>,
 ) -> (ChatRequest, ChatOptions) {
-    let PreparedRequest { dialogue, habits, .. } = asked;
+    let PreparedRequest { dialogue, quirks, .. } = asked;
     let api = settings.service().api;
     let mut request = ChatRequest::new(Vec::new());
     if !dialogue.system.is_empty() && api != ModelApi::Responses {
@@ -49,7 +49,7 @@ pub(super) fn written(
         } else {
             "tool_choice"
         };
-        if habits.sends(member) && !settings.extra.contains_key(member) {
+        if quirks.sends(member) && !settings.extra.contains_key(member) {
             options.tool_choice = Some(tool_choice(&asked.request.tool_choice));
         }
     }
@@ -57,7 +57,7 @@ pub(super) fn written(
     if api != ModelApi::Gemini {
         members.insert("model".to_owned(), json!(settings.model));
     }
-    if api == ModelApi::Responses && habits.sends("include") {
+    if api == ModelApi::Responses && quirks.sends("include") {
         // OpenAI stores nothing (`store: false`), so reasoning has to come back with each request.
         members.insert("include".to_owned(), json!(["reasoning.encrypted_content"]));
     }

@@ -265,7 +265,7 @@ impl PartialReply {
             calls = self.finish_calls(ending == FinishReason::TokenLimit)?;
         } else {
             // Signatures cover what is missing now.
-            self.parts = take(&mut self.parts).only_lessons();
+            self.parts = take(&mut self.parts).only_learnt_quirks();
         }
         match ending {
             FinishReason::Repetition => self.text = said_once(&self.text).to_owned(),

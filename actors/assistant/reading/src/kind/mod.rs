@@ -116,7 +116,7 @@ impl Content {
         }
     }
 
-    fn in_words(self) -> &'static str {
+    fn describe(self) -> &'static str {
         match self {
             Self::Pdf => "a PDF",
             Self::Zip => "an Office document",
@@ -169,14 +169,14 @@ impl Kind {
                     kind => kind,
                 }
             }
-            Content::Nothing | Content::Other(_) => return Err(unknown(content.in_words())),
+            Content::Nothing | Content::Other(_) => return Err(unknown(content.describe())),
         };
         let fits = by_said.is_none_or(|by_said| by_said == kind || (by_said.is_text() && kind.is_text()));
         match (fits, said) {
             (false, Some(said)) => Err(KindError::Mismatch {
                 name: name.to_owned(),
                 said,
-                is: content.in_words(),
+                is: content.describe(),
             }),
             _ => Ok(kind),
         }

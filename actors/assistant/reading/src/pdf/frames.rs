@@ -80,7 +80,7 @@ pub fn ties(lines: &[Line<'_>], strokes: &Strokes) -> Vec<bool> {
     let mut before = None::<Band>;
     while at < lines.len() {
         let Some(band) = band(lines, at, &rules, strokes) else {
-            at = at + 1;
+            at += 1;
             before = None;
             continue;
         };

@@ -107,7 +107,7 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
         for annotation in annotations.by_page.remove(&page).unwrap_or_default() {
             match annotation {
                 Annotation::Typed(area, text) => {
-                    typed_letters += letters_in_words(&text);
+                    typed_letters += describe_letters(&text);
                     typed::insert(
                         &mut drawing.glyphs,
                         area,
@@ -126,7 +126,7 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
             unread.push(seen::HIDDEN_TEXT.to_owned());
         }
         // What is typed on a scan does not make it a text.
-        let letters = || letters_in_words(&text).saturating_sub(typed_letters);
+        let letters = || describe_letters(&text).saturating_sub(typed_letters);
         let is_scan = (covered > 0.0 && letters() < LETTERS_MIN)
             || (covered >= COVERED_MIN && letters() < SCAN_LETTERS_MAX);
         let (pictures, are_all_read) = match is_scan.then(|| parser.as_ref()).flatten() {
@@ -156,7 +156,7 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
 }
 
 /// Single signs are what text recognition leaves of a scan that it could not read.
-fn letters_in_words(text: &str) -> usize {
+fn describe_letters(text: &str) -> usize {
     let words = text.split(|sign: char| !sign.is_alphanumeric());
     let words = words.filter(|word| word.chars().nth(1).is_some());
     words.flat_map(str::chars).count()

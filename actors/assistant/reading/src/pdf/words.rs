@@ -113,7 +113,7 @@ pub fn of(glyphs: &[Glyph], text: &str) -> Vec<Word> {
                     .is_none_or(|next| next.start.0 - glyph.start.0 > 0.05 * glyph.size)
                 {
                     before = None;
-                    spaces = spaces + 1;
+                    spaces += 1;
                     if let Some(word) = words.last_mut() {
                         word.has_space_behind |= (glyph.start.0 - word.right).abs() < word.size;
                     }

@@ -246,7 +246,7 @@ fn load(
 
 impl Table {
     /// The number of rows, and the columns with their types.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let column = |(name, column): &(String, ColumnType)| {
             let remark = match column {
                 ColumnType::Date => " (ISO date)".to_owned(),
@@ -264,9 +264,9 @@ impl Table {
     pub fn with_pages(&self, notes: &[String], page_at: impl Fn(usize) -> Option<u32>) -> Vec<String> {
         let mut notes = notes.to_vec();
         for (unsure, at) in &self.unsure {
-            let plain = unsure.in_words(None);
+            let plain = unsure.describe(None);
             if let Some(note) = notes.iter_mut().find(|note| **note == plain) {
-                *note = unsure.in_words(page_at(*at));
+                *note = unsure.describe(page_at(*at));
             }
         }
         notes
@@ -283,7 +283,7 @@ impl Table {
         }
         self.unsure.clone_from(&written.unsure);
         for (unsure, _) in &written.unsure {
-            self.add_doubt(unsure.in_words(None));
+            self.add_doubt(unsure.describe(None));
         }
     }
 

@@ -17,7 +17,7 @@ use super::functions::add_functions;
 use super::names::quoted;
 use crate::tables::markdown::{push_row, push_rule};
 
-pub const QUERY_WITHIN: Duration = Duration::from_secs(5);
+pub const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Rows of a result, and the size of their values.
 const ROWS_MAX: usize = 1_000;
 const RESULT_BYTES_MAX: usize = 100_000;
@@ -40,7 +40,7 @@ pub enum QueryError {
     NotOneStatement,
     #[error(
         "the query was stopped after {} s. Give each join a condition, and each recursion an end",
-        QUERY_WITHIN.as_secs()
+        QUERY_TIMEOUT.as_secs()
     )]
     TooSlow,
     #[error(
@@ -316,7 +316,7 @@ mod tests {
     #[test]
     fn no_cell_is_lost() {
         let odd = [bound("odd", "a,A,,_row,e\nx,1,y,z\nx,2,y,z,,more\nx,open,y,z\n")];
-        let result = run("SELECT * FROM odd", &odd, QUERY_WITHIN).unwrap();
+        let result = run("SELECT * FROM odd", &odd, QUERY_TIMEOUT).unwrap();
         let columns = [
             "_row", "a", "A_2", "A_2_text", "column_3", "_row_2", "e", "column_6",
         ];

@@ -56,8 +56,8 @@ fn names_groups(rows: &[Row<'_>], column: usize, is_total: impl Fn(&Row<'_>) -> 
         groups += usize::from(name != current);
         current = name;
         is_below_name = own.is_some();
-        unnamed = unnamed + usize::from(own.is_none());
-        all = all + 1;
+        unnamed += usize::from(own.is_none());
+        all += 1;
     }
     groups >= GROUPS_MIN && unnamed >= UNNAMED_MIN && 3 * unnamed >= all
 }

@@ -25,7 +25,7 @@ impl Unsure {
     }
 
     /// The doubt as answers and notes repeat it.
-    pub fn in_words(self, page: Option<u32>) -> String {
+    pub fn describe(self, page: Option<u32>) -> String {
         let words = self.sentence().trim_matches(['[', '.', ']']);
         match page {
             Some(page) => format!("{words} (page {page})."),

@@ -243,20 +243,20 @@ fn add_postings<const FIELDS: usize>(
         postings.extend(terms.iter().map(|term| (*term, posting)));
     }
     postings[begin..].sort_by_key(|(term, _)| *term);
-    let mut kept = begin;
+    let mut merged_end = begin;
     for at in begin..postings.len() {
         let (term, posting) = postings[at];
-        if kept > begin && postings[kept - 1].0 == term {
-            let known = &mut postings[kept - 1].1;
+        if merged_end > begin && postings[merged_end - 1].0 == term {
+            let known = &mut postings[merged_end - 1].1;
             known.impact += posting.impact;
             known.coverage = known.coverage.max(posting.coverage);
             known.in_name |= posting.in_name;
         } else {
-            postings[kept] = (term, posting);
-            kept += 1;
+            postings[merged_end] = (term, posting);
+            merged_end += 1;
         }
     }
-    postings.truncate(kept);
+    postings.truncate(merged_end);
     for (_, posting) in &mut postings[begin..] {
         posting.impact = bm25::saturated(posting.impact);
     }

@@ -75,16 +75,14 @@ pub fn query_terms(question: &str, number_of: impl Fn(&str) -> Option<TermNumber
         terms: Vec::new(),
     };
     let literals = literal_spans(question);
-    let mut words = 0;
     let mut phrase = 0;
     let mut word_before: Option<&str> = None;
-    for (begin, run) in analysis::runs(question) {
+    for (words, (begin, run)) in analysis::runs(question).enumerate() {
         let is_literal = run.starts_with(|c: char| c.is_ascii_digit())
             || literals.iter().any(|literal| literal.contains(&begin));
         if !is_literal && words >= WORDS_BEFORE_PHRASE_MIN && opens_phrase(run) {
             phrase = PHRASES_MAX.min(phrase + 1);
         }
-        words += 1;
         let literal_weight = if is_literal { LITERAL_WEIGHT } else { 1.0 };
         let weight = literal_weight * LATER_PHRASE_WEIGHT.powi(phrase);
         for term in analyser.terms_of_run(run) {

@@ -55,7 +55,7 @@ type OutcomesView = HashMap<Arc<str>, HashMap<Arc<str>, DecayedCounts>>;
 /// What came of calls, as far as this node knows. Cheap to clone.
 #[derive(Clone)]
 pub struct Outcomes {
-    kept: OutcomeStore,
+    storage: OutcomeStore,
     view: Arc<ArcSwap<OutcomesView>>,
 }
 
@@ -69,7 +69,7 @@ impl Outcomes {
     /// Those of this store, none of them read yet.
     pub fn new(store: &Store, node: NodeId) -> Self {
         Self {
-            kept: OutcomeStore::new(store, node),
+            storage: OutcomeStore::new(store, node),
             view: Arc::default(),
         }
     }
@@ -103,7 +103,7 @@ impl Outcomes {
     /// # Errors
     /// [`WriteError`] when a majority cannot be reached in time, or the disk fails.
     pub async fn reset(&self, server: Option<&str>, tool: Option<&str>) -> Result<usize, WriteError> {
-        let count = self.kept.remove(server, tool).await?;
+        let count = self.storage.remove(server, tool).await?;
         self.read().await;
         Ok(count)
     }
@@ -128,8 +128,8 @@ impl Outcomes {
 
     /// Reads all records again.
     async fn read(&self) {
-        let kept = self.kept.clone();
-        if let Ok(view) = blocking(move || kept.read()).await {
+        let storage = self.storage.clone();
+        if let Ok(view) = blocking(move || storage.read()).await {
             self.view.store(Arc::new(view));
         }
     }
@@ -162,7 +162,7 @@ impl Actor for OutcomesActor {
     const KIND: &'static str = "outcomes";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let changes = self.outcomes.kept.follow();
+        let changes = self.outcomes.storage.follow();
         ctx.spawn(
             "follow outcomes",
             nudge(changes, ctx.mailbox().clone(), || OutcomesMessage::Changed),
@@ -237,10 +237,10 @@ impl OutcomesActor {
     }
 
     fn write(&mut self, ctx: &Context<Self>) {
-        let kept = self.outcomes.kept.clone();
+        let storage = self.outcomes.storage.clone();
         let mut waiting = std::mem::take(&mut self.waiting);
         ctx.spawn_to_self("write outcomes", async move {
-            if let Err(error) = kept.add(&mut waiting, clock::now()).await {
+            if let Err(error) = storage.add(&mut waiting, clock::now()).await {
                 tracing::info!(%error, tools = waiting.len(), "cannot store the outcomes of calls yet");
             }
             OutcomesMessage::Written(waiting)

@@ -8,7 +8,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeFeed, WriteError};
 
 use super::OutcomesView;
@@ -133,7 +133,7 @@ impl OutcomeStore {
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         self.store.write_records(batch, deadline).await
     }
 

@@ -97,7 +97,7 @@ async fn stored_outcomes_are_not_counted_again() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let log = join(std::slice::from_ref(&store));
-    let kept = OutcomeStore::new(&store, NodeId::from_ulid(ulid::Ulid(1)));
+    let storage = OutcomeStore::new(&store, NodeId::from_ulid(ulid::Ulid(1)));
     let tool = |tool: &str| ToolName {
         server: "time".to_owned(),
         tool: tool.to_owned(),
@@ -107,12 +107,12 @@ async fn stored_outcomes_are_not_counted_again() {
     log.refuse(Some(|| WriteError::NoQuorum {
         reason: String::new(),
     }));
-    assert!(kept.add(&mut waiting, clock::now()).await.is_err());
+    assert!(storage.add(&mut waiting, clock::now()).await.is_err());
     assert_eq!(waiting.len(), 2);
     log.refuse(None);
-    kept.add(&mut waiting, clock::now()).await.unwrap();
+    storage.add(&mut waiting, clock::now()).await.unwrap();
     assert!(waiting.is_empty());
-    let counted: f64 = kept.read()["time"].values().map(|tally| tally.succeeded).sum();
+    let counted: f64 = storage.read()["time"].values().map(|tally| tally.succeeded).sum();
     assert!((counted - 2.0).abs() < 0.01, "{counted}");
     part(&[store]);
 }

@@ -44,12 +44,12 @@ fn keep(server: &str, names: &[&str]) -> RouterEffect {
 }
 
 /// What the actor does on [`RouterEffect::Recall`], with these tools kept of each server.
-fn look_up(state: &mut RouterState, servers: &[&str], kept: &[&str]) -> ToolCatalog {
+fn look_up(state: &mut RouterState, servers: &[&str], stored: &[&str]) -> ToolCatalog {
     let mut recall = servers.iter().map(|text| (name(text), String::new())).collect();
     let mut catalog = state.begin_recall(&mut recall);
     for (server, description) in recall {
         catalog
-            .upsert(document(&server, &description, &tools(kept)))
+            .upsert(document(&server, &description, &tools(stored)))
             .unwrap();
     }
     catalog
@@ -90,7 +90,10 @@ fn stored_tools_are_used_until_a_server_is_reached() {
     let recalled = look_up(&mut state, &["a"], &["x"]);
     assert_eq!(state.recalled(recalled), [RouterEffect::Publish]);
     assert_eq!(state.tools_count(), 1);
-    assert_eq!(state.kept_changed([name("a"), name("unknown")]), [recall(&["a"])]);
+    assert_eq!(
+        state.stored_tools_changed([name("a"), name("unknown")]),
+        [recall(&["a"])]
+    );
 
     assert_eq!(state.live(live(&["a"], true)), [read("a")]);
     assert_eq!(
@@ -99,7 +102,7 @@ fn stored_tools_are_used_until_a_server_is_reached() {
         "they are as they were"
     );
     assert_eq!(
-        state.kept_changed([name("a")]),
+        state.stored_tools_changed([name("a")]),
         [],
         "this node has read them itself"
     );

@@ -10,7 +10,7 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
+use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeChange, TreeFeed, WriteError};
 
 use troupe_tools::document::{ContentHash, InputSchema, ToolDocument, ToolHints};
@@ -117,8 +117,8 @@ impl ToolStore {
     /// # Errors
     /// [`WriteError`] when a majority cannot be reached in time, or the disk fails; some may be kept then.
     pub async fn keep(&self, servers: Vec<(ServerName, Vec<Arc<ToolDocument>>)>) -> Result<(), WriteError> {
-        let kept = self.clone();
-        let batches = blocking(move || kept.batches(&servers)).await;
+        let storage = self.clone();
+        let batches = blocking(move || storage.batches(&servers)).await;
         let batches = batches.map_err(|error| WriteError::NoQuorum {
             reason: error.to_string(),
         })??;
@@ -166,7 +166,7 @@ impl ToolStore {
 
     async fn write(&self, batches: Vec<RecordBatch>) -> Result<(), WriteError> {
         for batch in batches {
-            let deadline = Deadline::within(WRITE_WITHIN);
+            let deadline = Deadline::within(WRITE_TIMEOUT);
             self.store.write_records(batch, deadline).await?;
         }
         Ok(())
@@ -287,50 +287,54 @@ mod tests {
     async fn tools_are_kept_in_pieces_and_written_only_when_they_differ() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let kept = ToolStore::new(&store);
+        let storage = ToolStore::new(&store);
         let [large, small]: [ServerName; 2] = ["large", "small"].map(|name| name.parse().unwrap());
-        let mut feed = kept.follow();
+        let mut feed = storage.follow();
         let both = vec![
             (large.clone(), tools(&large, 500)),
             (small.clone(), tools(&small, 2)),
         ];
-        kept.keep(both.clone()).await.unwrap();
-        assert!(kept.tree.len().unwrap() > 3);
-        assert_eq!(kept.of(&large).unwrap(), both[0].1);
-        assert_eq!(kept.of(&small).unwrap(), both[1].1);
-        assert_eq!(kept.servers_of(feed.drain().unwrap()).len(), 2);
+        storage.keep(both.clone()).await.unwrap();
+        assert!(storage.tree.len().unwrap() > 3);
+        assert_eq!(storage.of(&large).unwrap(), both[0].1);
+        assert_eq!(storage.of(&small).unwrap(), both[1].1);
+        assert_eq!(storage.servers_of(feed.drain().unwrap()).len(), 2);
 
-        kept.keep(both).await.unwrap();
+        storage.keep(both).await.unwrap();
         assert_eq!(feed.drain(), None, "nothing is new");
-        kept.keep(vec![(large.clone(), tools(&large, 1))]).await.unwrap();
+        storage
+            .keep(vec![(large.clone(), tools(&large, 1))])
+            .await
+            .unwrap();
         assert_eq!(
-            kept.of(&large).unwrap().len(),
+            storage.of(&large).unwrap().len(),
             1,
             "what is left of the longer text is gone"
         );
-        kept.forget(&large).await.unwrap();
-        assert_eq!((kept.of(&large), kept.servers().len()), (None, 1));
+        storage.forget(&large).await.unwrap();
+        assert_eq!((storage.of(&large), storage.servers().len()), (None, 1));
     }
 
     #[tokio::test]
     async fn tools_of_which_a_piece_is_missing_or_of_another_text_are_not_there() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let kept = ToolStore::new(&store);
+        let storage = ToolStore::new(&store);
         let server: ServerName = "large".parse().unwrap();
-        kept.keep(vec![(server.clone(), tools(&server, 500))])
+        storage
+            .keep(vec![(server.clone(), tools(&server, 500))])
             .await
             .unwrap();
-        let whole = kept.tree.get(&key(&server, 1)).unwrap().unwrap();
+        let whole = storage.tree.get(&key(&server, 1)).unwrap().unwrap();
         let other = ToolsPiece {
             digest: "other".to_owned(),
             ..whole.clone()
         };
-        kept.tree.put(&key(&server, 1), &other).await.unwrap();
-        assert_eq!(kept.of(&server), None);
-        kept.tree.put(&key(&server, 1), &whole).await.unwrap();
-        assert!(kept.of(&server).is_some());
-        kept.tree.remove(&key(&server, 0)).await.unwrap();
-        assert_eq!(kept.of(&server), None);
+        storage.tree.put(&key(&server, 1), &other).await.unwrap();
+        assert_eq!(storage.of(&server), None);
+        storage.tree.put(&key(&server, 1), &whole).await.unwrap();
+        assert!(storage.of(&server).is_some());
+        storage.tree.remove(&key(&server, 0)).await.unwrap();
+        assert_eq!(storage.of(&server), None);
     }
 }

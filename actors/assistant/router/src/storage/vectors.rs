@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
+use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_TIMEOUT};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
 use crate::index::dense::QuantizedVector;
@@ -107,8 +107,8 @@ impl VectorStore {
         wanted: HashSet<ContentHash>,
         vectors_max: usize,
     ) -> Result<(), WriteError> {
-        let kept = self.clone();
-        let others = blocking(move || kept.too_many(&wanted, vectors_max)).await;
+        let storage = self.clone();
+        let others = blocking(move || storage.too_many(&wanted, vectors_max)).await;
         let others = others.unwrap_or_else(|_| Ok(Vec::new()))?;
         for together in others.chunks(REMOVED_TOGETHER_MAX) {
             let mut batch = RecordBatch::default();
@@ -132,7 +132,7 @@ impl VectorStore {
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
-        let deadline = Deadline::within(WRITE_WITHIN);
+        let deadline = Deadline::within(WRITE_TIMEOUT);
         self.store.write_records(batch, deadline).await
     }
 }
@@ -149,9 +149,9 @@ mod tests {
     #[test]
     fn a_vector_is_what_was_kept_unless_another_model_made_it() {
         let vector = QuantizedVector::of(&[0.3, -0.4, 0.0]);
-        let kept = StoredVector::of(&vector, "one");
-        assert_eq!(kept.vector("one"), Some(vector));
-        assert_eq!(kept.vector("other"), None);
+        let storage = StoredVector::of(&vector, "one");
+        assert_eq!(storage.vector("one"), Some(vector));
+        assert_eq!(storage.vector("other"), None);
         let nowhere = QuantizedVector::of(&[0.0; 4]);
         assert_eq!(StoredVector::of(&nowhere, "one").vector("one"), None);
     }

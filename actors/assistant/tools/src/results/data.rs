@@ -46,8 +46,8 @@ pub fn blocks(result: &Value) -> &[Value] {
 /// The link to the whole result, if a guard has shortened this one.
 pub fn link_of_guard(result: &Value) -> Option<String> {
     let mut links = blocks(result).iter().filter_map(|block| block["uri"].as_str());
-    let is_exposed = |uri: &str| names::split_uri(uri).is_some_and(|(_, own)| guards::is_kept(&own));
-    let link = links.find(|uri| guards::is_kept(uri) || is_exposed(uri))?;
+    let is_exposed = |uri: &str| names::split_uri(uri).is_some_and(|(_, own)| guards::is_result_uri(&own));
+    let link = links.find(|uri| guards::is_result_uri(uri) || is_exposed(uri))?;
     Some(link.to_owned())
 }
 

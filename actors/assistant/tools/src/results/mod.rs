@@ -105,11 +105,11 @@ pub fn is_error(result: &Value) -> bool {
 
 /// The results of several calls as one answer, each below its part of the question.
 pub fn of_parts<'a>(parts: impl Iterator<Item = (Option<&'a str>, &'a str)>) -> String {
-    let in_words = parts.map(|(question, text)| match question {
+    let describe = parts.map(|(question, text)| match question {
         Some(question) => format!("**{}**\n\n{text}", capitalised(question)),
         None => text.to_owned(),
     });
-    let text = in_words.collect::<Vec<_>>().join("\n\n");
+    let text = describe.collect::<Vec<_>>().join("\n\n");
     if text.is_empty() {
         "The tools returned nothing.".to_owned()
     } else {

@@ -358,7 +358,7 @@ mod tests {
 
     use serde_json::json;
     use troupe_reading::sql::database::Database;
-    use troupe_reading::sql::query::{self, Bound, QUERY_WITHIN};
+    use troupe_reading::sql::query::{self, Bound, QUERY_TIMEOUT};
 
     use super::*;
 
@@ -374,7 +374,7 @@ mod tests {
             database: Arc::new(Database::with_layout(&table.markdown, table.layout).unwrap()),
             number: 0,
         };
-        json!(query::run(sql, &[bound], QUERY_WITHIN).unwrap().rows)
+        json!(query::run(sql, &[bound], QUERY_TIMEOUT).unwrap().rows)
     }
 
     #[test]

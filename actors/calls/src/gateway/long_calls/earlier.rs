@@ -36,7 +36,7 @@ impl Gateway {
         let reader = self.reader_at(endpoint, principal);
         let mut text = format!(
             "The tool was not run again: {call}. Its result may be out of date. {}. To get that result, ",
-            call.next_call_in_words()
+            call.describe_next_call()
         );
         let _ = match (&reader, call.ended_at) {
             (Some(reader), _) => write!(text, r#"call {reader} with {{"result":"{}"}}."#, call.id),

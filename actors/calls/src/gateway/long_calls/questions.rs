@@ -25,8 +25,8 @@ impl Gateway {
         id: LongCallId,
         request: &ClientRequest,
     ) -> Vec<OpenQuestion> {
-        match self.parts.upstreams.gate().kept() {
-            Some(kept) => kept.questions(id, profile_of(request)).await,
+        match self.parts.upstreams.gate().stored_results() {
+            Some(stored) => stored.questions(id, profile_of(request)).await,
             None => Vec::new(),
         }
     }
@@ -35,7 +35,7 @@ impl Gateway {
     pub(in crate::gateway) async fn take_answers(&self, id: LongCallId, request: &ClientRequest) {
         let params = request.params.as_deref();
         let responses = params.and_then(|params| edit::member(params, "inputResponses"));
-        let Some(kept) = self.parts.upstreams.gate().kept() else {
+        let Some(stored) = self.parts.upstreams.gate().stored_results() else {
             return;
         };
         let Some(responses) = responses else {
@@ -44,17 +44,17 @@ impl Gateway {
         for question in self.open_questions(id, request).await {
             if let Some(response) = edit::member(responses, &question.key()) {
                 let reply = RawReply::Result(response.to_owned());
-                kept.answer(id, &question, &reply).await;
+                stored.answer(id, &question, &reply).await;
             }
         }
     }
 
     /// Waits until the call has questions for this modern client. Returns them as the member `inputRequests`.
     pub(super) async fn next_input_requests(&self, id: LongCallId, request: &ClientRequest) -> String {
-        if let Some(kept) = self.parts.upstreams.gate().kept()
+        if let Some(stored) = self.parts.upstreams.gate().stored_results()
             && request.client.era == Era::Modern
         {
-            return input_requests(&kept.next_questions(id, profile_of(request), &[]).await);
+            return input_requests(&stored.next_questions(id, profile_of(request), &[]).await);
         }
         std::future::pending().await
     }
@@ -67,8 +67,8 @@ impl Gateway {
         time: Duration,
         adapt: AdaptParams<'_>,
     ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
-        let kept = self.parts.upstreams.gate().kept();
-        let Some(kept) = kept else {
+        let stored = self.parts.upstreams.gate().stored_results();
+        let Some(stored) = stored else {
             return self.wait_for(id, request, time).await;
         };
         let Some(session) = &request.session else {
@@ -82,7 +82,7 @@ impl Gateway {
             let questions = tokio::select! {
                 biased;
                 waited = self.wait_for(id, request, time) => return waited,
-                questions = kept.next_questions(id, profile_of(request), &asked) => questions,
+                questions = stored.next_questions(id, profile_of(request), &asked) => questions,
             };
             for question in questions {
                 asked.push(question.number);
@@ -90,12 +90,12 @@ impl Gateway {
                 let params = given.as_deref().and_then(adapt).or(given);
                 let reply = tokio::select! {
                     biased;
-                    _ = kept.wait(id, LongCallRecord::has_ended) => break,
+                    _ = stored.wait(id, LongCallRecord::has_ended) => break,
                     reply = input::ask_client(session, to_client, &question.method, params.as_deref()) => reply,
                 };
                 // Without a reply, the question stays open for the next caller.
                 if let Ok(reply) = reply {
-                    kept.answer(id, &question, &reply).await;
+                    stored.answer(id, &question, &reply).await;
                 }
             }
         }

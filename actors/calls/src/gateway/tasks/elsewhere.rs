@@ -20,7 +20,7 @@ use crate::gateway::{Gateway, McpClient};
 
 const RPC: Rpc<TaskOwnerRequest, TaskOwnerResponse> = Rpc::new("tasks");
 /// Timeout for the answers of other nodes.
-const TOLD_WITHIN: Duration = Duration::from_secs(1);
+const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Asks a node for the owner and tool of a task. Pinned: nodes of two releases run side by side.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,9 +49,9 @@ pub(crate) fn shared_table(cluster: &ClusterHandle) -> Arc<TaskTable> {
     table
 }
 
-fn told(table: &TaskTable, inquiry: &TaskOwnerRequest) -> TaskOwnerResponse {
-    let server = ServerName::new(&inquiry.server).ok();
-    match server.and_then(|server| table.get(&server, &inquiry.id)) {
+fn told(table: &TaskTable, request: &TaskOwnerRequest) -> TaskOwnerResponse {
+    let server = ServerName::new(&request.server).ok();
+    match server.and_then(|server| table.get(&server, &request.id)) {
         Some(task) => TaskOwnerResponse::Known {
             owner: task.owner.to_string(),
             profile: task.profile,
@@ -77,18 +77,18 @@ impl Gateway {
         if tasks.get(server, &id).is_some() {
             return;
         }
-        let inquiry = TaskOwnerRequest {
+        let request = TaskOwnerRequest {
             server: server.to_string(),
             id: id.to_string(),
         };
         let own = cluster.node_id();
-        let deadline = Deadline::within(cluster.with_stall(TOLD_WITHIN));
+        let deadline = Deadline::within(cluster.with_stall(NOTIFY_TIMEOUT));
         let membership = cluster.membership();
         let nodes = membership.eligible().map(|member| member.id);
         let others: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
         let mut asked: FuturesUnordered<_> = others
             .into_iter()
-            .map(|node| cluster.ask_node(node, RPC, &inquiry, deadline))
+            .map(|node| cluster.ask_node(node, RPC, &request, deadline))
             .collect();
         while let Some(answer) = asked.next().await {
             if let Ok(TaskOwnerResponse::Known { owner, profile, tool }) = answer {
@@ -119,11 +119,11 @@ mod tests {
         let server = ServerName::new("jobs").unwrap();
         table.begun(&server, "t", "ann", Profile::NONE, Some("build"));
         let ask = |id: &str| {
-            let inquiry = TaskOwnerRequest {
+            let request = TaskOwnerRequest {
                 server: "jobs".to_owned(),
                 id: id.to_owned(),
             };
-            told(&table, &inquiry)
+            told(&table, &request)
         };
         let known = TaskOwnerResponse::Known {
             owner: "ann".to_owned(),

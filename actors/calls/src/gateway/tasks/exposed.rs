@@ -29,7 +29,7 @@ const TASKS_NOTIFICATIONS: &str = "notifications/tasks";
 const PAGE_TASKS: usize = 50;
 /// Maximum number of concurrent `tasks/get` for a page, and their timeout.
 const AT_ONCE_MAX: usize = 8;
-const LOOK_TIME_MAX: Duration = Duration::from_secs(5);
+const CAPTURE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// A request about a task, with the parameters for the task's server.
 pub(crate) struct AboutTask {
@@ -260,7 +260,7 @@ impl Gateway {
                 };
                 Box::pin(async move {
                     let seen = self.forward(&server, look, None, None, |_| None);
-                    match timeout(LOOK_TIME_MAX, seen).await {
+                    match timeout(CAPTURE_TIME_MAX, seen).await {
                         Ok(Ok(GatewayResponse::Result(task))) => Some(task),
                         // The task has expired, or its server is unavailable.
                         _ => None,

@@ -25,10 +25,10 @@ use super::table::Task;
 use crate::gateway::exchange::Exchange;
 use crate::gateway::refusal::GatewayRefusal;
 use crate::gateway::{Gateway, McpClient};
-use crate::suspended::ASKED_TOGETHER_WITHIN;
+use crate::suspended::QUESTION_BATCH_WINDOW;
 
 /// Timeout for the first request for input after a task has the status `input_required`.
-const ASKED_WITHIN: Duration = Duration::from_millis(1_000);
+const ASK_TIMEOUT: Duration = Duration::from_millis(1_000);
 
 impl Gateway {
     /// The parameters for a tool call of this modern client at a legacy server.
@@ -111,8 +111,8 @@ impl Gateway {
             }
             Some("input_required") => {
                 if let Some(known) = known {
-                    self.listen_for_wishes(exchange, id, known);
-                    self.wait_for_wishes(known).await;
+                    self.listen_for_input_requests(exchange, id, known);
+                    self.wait_for_input_requests(known).await;
                 }
                 wishing(&seen, known)
             }
@@ -123,8 +123,8 @@ impl Gateway {
 
     /// Receives the questions of the server, on the stream of `tasks/result` (2025-11-25,
     /// basic/utilities/tasks, "Input Required Status").
-    fn listen_for_wishes(&self, exchange: &Exchange<'_>, id: &str, task: &Task) {
-        if !task.wishes.begin_listening() {
+    fn listen_for_input_requests(&self, exchange: &Exchange<'_>, id: &str, task: &Task) {
+        if !task.input_requests.begin_listening() {
             return;
         }
         let (to, questions) = QuestionsTo::channel(task.profile);
@@ -143,11 +143,11 @@ impl Gateway {
         }));
     }
 
-    async fn wait_for_wishes(&self, task: &Task) {
-        let asked = task.wishes.asked.notified();
-        let has_none = task.wishes.open.lock().is_empty();
-        if has_none && timeout(ASKED_WITHIN, asked).await.is_ok() {
-            tokio::time::sleep(ASKED_TOGETHER_WITHIN).await;
+    async fn wait_for_input_requests(&self, task: &Task) {
+        let asked = task.input_requests.asked.notified();
+        let has_none = task.input_requests.open.lock().is_empty();
+        if has_none && timeout(ASK_TIMEOUT, asked).await.is_ok() {
+            tokio::time::sleep(QUESTION_BATCH_WINDOW).await;
         }
     }
 
@@ -166,7 +166,7 @@ impl Gateway {
             });
         };
         if let Some(responses) = params.and_then(|params| edit::member(params, "inputResponses")) {
-            task.wishes.open.lock().answer(responses);
+            task.input_requests.open.lock().answer(responses);
         }
         Ok(done())
     }
@@ -255,7 +255,7 @@ impl InputListener {
         loop {
             tokio::select! {
                 biased;
-                Some(question) = questions.recv() => self.0.wishes.ask(question),
+                Some(question) = questions.recv() => self.0.input_requests.ask(question),
                 _ = &mut request => return,
             }
         }
@@ -264,13 +264,16 @@ impl InputListener {
 
 impl Drop for InputListener {
     fn drop(&mut self) {
-        self.0.wishes.end_listening();
+        self.0.input_requests.end_listening();
     }
 }
 
 /// A task that requires input, with the server's requests. Until the first request arrives, the status is `working`.
 fn wishing(seen: &RawValue, task: Option<&Task>) -> Option<Box<RawValue>> {
-    let requests = task.map_or_else(|| "{}".to_owned(), |task| task.wishes.open.lock().to_requests());
+    let requests = task.map_or_else(
+        || "{}".to_owned(),
+        |task| task.input_requests.open.lock().to_requests(),
+    );
     let working = mapping::raw("\"working\"")?;
     let requests = mapping::raw(&requests)?;
     if requests.get() == "{}" {

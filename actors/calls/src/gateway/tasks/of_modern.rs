@@ -28,9 +28,9 @@ use crate::gateway::{Gateway, McpClient};
 use crate::sessions::session::Session;
 
 /// The interval between two `tasks/get`, in milliseconds: the server's `pollIntervalMs` within these bounds.
-const LOOK_MS_MIN: u64 = 50;
-const LOOK_MS_USUAL: u64 = 500;
-const LOOK_MS_MAX: u64 = 5_000;
+const POLL_MS_MIN: u64 = 50;
+const POLL_MS_USUAL: u64 = 500;
+const POLL_MS_MAX: u64 = 5_000;
 
 impl Gateway {
     /// Handles tool calls as tasks and requests about tasks; returns `None` for other requests.
@@ -141,8 +141,8 @@ impl Gateway {
                     return Ok(refused);
                 }
             }
-            let pause = mapping::interval_ms(&task).unwrap_or(LOOK_MS_USUAL);
-            let pause = Duration::from_millis(pause.clamp(LOOK_MS_MIN, LOOK_MS_MAX));
+            let pause = mapping::interval_ms(&task).unwrap_or(POLL_MS_USUAL);
+            let pause = Duration::from_millis(pause.clamp(POLL_MS_MIN, POLL_MS_MAX));
             if Instant::now() + pause > until {
                 return Err(GatewayRefusal::too_late(
                     exchange.server,

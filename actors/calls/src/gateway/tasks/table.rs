@@ -28,7 +28,7 @@ pub(super) struct Task {
     pub profile: Profile,
     /// The tool whose call created the task, if known.
     pub tool: Option<Arc<str>>,
-    pub wishes: Arc<PendingInputRequests>,
+    pub input_requests: Arc<PendingInputRequests>,
 }
 
 /// The tasks that this node knows.
@@ -53,7 +53,7 @@ impl TaskTable {
             owner: owner.into(),
             profile,
             tool: tool.map(Arc::from),
-            wishes: Arc::default(),
+            input_requests: Arc::default(),
         };
         let mut tasks = self.0.lock();
         if tasks.by_key.insert(key.clone(), task).is_none() {
@@ -155,20 +155,22 @@ mod tests {
 
     #[test]
     fn requests_for_input_are_answered_by_key_or_when_the_receiver_stops() {
-        let wishes = PendingInputRequests::default();
-        assert!(wishes.begin_listening() && !wishes.begin_listening());
+        let input_requests = PendingInputRequests::default();
+        assert!(input_requests.begin_listening() && !input_requests.begin_listening());
         let (form, form_answer) = question("elicitation/create");
         let (model, model_answer) = question("sampling/createMessage");
-        wishes.ask(form);
-        wishes.ask(model);
-        let requests = edit::known(&wishes.open.lock().to_requests()).unwrap().to_owned();
+        input_requests.ask(form);
+        input_requests.ask(model);
+        let requests = edit::known(&input_requests.open.lock().to_requests())
+            .unwrap()
+            .to_owned();
         let keys: Vec<_> = edit::names(&requests).collect();
         assert_eq!(keys, ["elicitation/create", "sampling/createMessage"]);
         let responses = edit::known(r#"{"elicitation/create":{"action":"decline"}}"#).unwrap();
-        wishes.open.lock().answer(responses);
+        input_requests.open.lock().answer(responses);
         assert!(form_answer.lock().is_some() && model_answer.lock().is_none());
-        wishes.end_listening();
-        assert!(model_answer.lock().is_some() && wishes.open.lock().is_empty());
-        assert!(wishes.begin_listening());
+        input_requests.end_listening();
+        assert!(model_answer.lock().is_some() && input_requests.open.lock().is_empty());
+        assert!(input_requests.begin_listening());
     }
 }

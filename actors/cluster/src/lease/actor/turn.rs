@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::Epoch;
 use troupe_protocol::wire;
 
-use super::{CONFIRM_WITHIN, EARLY_MAX, LeaseActor, LeaseRequest};
+use super::{CONFIRM_TIMEOUT, EARLY_MAX, LeaseActor, LeaseRequest};
 use crate::handle::ClusterHandle;
 use crate::lease::grantor::{GrantorEffect, LeaseGrantor, TurnBegin};
 use crate::lease::messages::LeaseMessage;
@@ -37,7 +37,7 @@ impl LeaseActor {
         let own = self.own.clone();
         ctx.spawn("catch up", async move {
             while log.leader().borrow().is_some_and(|(_, current)| current == term) {
-                if log.linearize(Deadline::within(CONFIRM_WITHIN)).await.is_ok() {
+                if log.linearize(Deadline::within(CONFIRM_TIMEOUT)).await.is_ok() {
                     own.tell_surely(|| LeaseMessage::CaughtUp { term, elected_at })
                         .await;
                     break;
@@ -100,7 +100,7 @@ impl LeaseActor {
         let log = self.parts.log.clone();
         let own = self.own.clone();
         ctx.spawn("confirm leadership", async move {
-            let deadline = Deadline::within(CONFIRM_WITHIN);
+            let deadline = Deadline::within(CONFIRM_TIMEOUT);
             let confirmed = if is_urgent {
                 log.confirm_leadership_now(deadline).await
             } else {

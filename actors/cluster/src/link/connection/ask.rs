@@ -18,7 +18,7 @@ use troupe_runtime::{Deadline, trace};
 
 /// Questions with a later deadline are subscriptions: the peer's silence is noticed at leisure. Calls whose clients are
 /// asked in between have an hour.
-const CALL_WITHIN_MAX: Duration = Duration::from_secs(2 * 3_600);
+const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(2 * 3_600);
 
 impl PeerConnection {
     pub(in crate::link) async fn ask(
@@ -28,7 +28,7 @@ impl PeerConnection {
         deadline: Deadline,
     ) -> Result<Bytes, LinkError> {
         let (reply, answer) = oneshot::channel();
-        let is_call = deadline.remaining() < CALL_WITHIN_MAX;
+        let is_call = deadline.remaining() < CALL_TIMEOUT_MAX;
         let question = self.expect(ResponseWaiter::Answer { reply, is_call })?;
         let exchange = async {
             self.send_question(&question, service, &request, deadline, false)
@@ -49,7 +49,7 @@ impl PeerConnection {
     ) -> Result<(PendingRequest, mpsc::Receiver<StreamItem>), LinkError> {
         // Credit bounds the parts; one more for the end.
         let (items, received) = mpsc::channel(STREAM_BYTES_MAX / PART_BYTES_MIN + 1);
-        let is_call = deadline.remaining() < CALL_WITHIN_MAX;
+        let is_call = deadline.remaining() < CALL_TIMEOUT_MAX;
         let question = self.expect(ResponseWaiter::Stream { items, is_call })?;
         let sending = self.send_question(&question, service, &request, deadline, true);
         match tokio::time::timeout_at(deadline.instant(), sending).await {

@@ -44,7 +44,7 @@ impl RaftStateMachine<Types> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
-        let (meta, state) = self.behold();
+        let (meta, state) = self.begin_snapshot();
         SnapshotBuilder {
             machine: self.clone(),
             meta,
@@ -97,7 +97,7 @@ impl SnapshotBuilder {
             let begun = self.state.take();
             let (meta, state) = match begun {
                 Some(state) => (self.meta.clone(), state),
-                None => self.machine.behold(),
+                None => self.machine.begin_snapshot(),
             };
             self.meta = meta.clone();
             let machine = self.machine.clone();

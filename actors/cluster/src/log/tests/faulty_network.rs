@@ -14,7 +14,7 @@ use super::super::{LogHandle, RaftTransport, TransportError};
 use troupe_runtime::Deadline;
 
 /// Real links close after about a second of silence, and their open requests fail.
-const LOSS_NOTICED_WITHIN: Duration = Duration::from_secs(2);
+const LOSS_DETECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The state of the network between the nodes.
 #[derive(Default)]
@@ -65,7 +65,7 @@ impl NetworkState {
 
 /// Returns once the sender notices that a message was lost.
 async fn lost(deadline: Deadline) -> TransportError {
-    let noticed = deadline.earlier(Deadline::within(LOSS_NOTICED_WITHIN));
+    let noticed = deadline.earlier(Deadline::within(LOSS_DETECTION_TIMEOUT));
     tokio::time::sleep_until(noticed.instant()).await;
     TransportError::NoAnswer("the message was lost".to_owned())
 }

@@ -166,15 +166,15 @@ async fn no_snapshot_is_begun_of_a_state_whose_position_is_not_known_yet() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let (machine, _views) = StateMachine::open(&store).unwrap();
-    assert!(machine.behold().1.is_ok());
+    assert!(machine.begin_snapshot().1.is_ok());
     let installation = store.replicated_state().install().unwrap();
     let position = troupe_protocol::wire::encode(&Some(log_id(41))).unwrap();
     installation.finish(LogIndex(42), position).await.unwrap();
-    let (meta, state) = machine.behold();
+    let (meta, state) = machine.begin_snapshot();
     assert_eq!(meta.last_log_id, None);
     assert!(matches!(state.map(drop), Err(StoreError::Overtaken { .. })));
     let (machine, _views) = StateMachine::open(&store).unwrap();
-    let (meta, state) = machine.behold();
+    let (meta, state) = machine.begin_snapshot();
     assert!(state.is_ok());
     assert_eq!(meta.last_log_id, Some(log_id(41)));
 }

@@ -10,13 +10,13 @@ use troupe_runtime::clock;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
 };
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, WriteError};
 
 use crate::Removals;
 
 /// Without a change of the records: a server may have moved here with a copy of its homes, or a member may have been removed.
-const LOOK_EVERY: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
 const AGAIN_AFTER_FAILURE: Duration = Duration::from_secs(5);
 
@@ -54,7 +54,7 @@ async fn follow(removals: Arc<Removals>) {
     let mut changes = removals.store.follow(&[erasure::TREE]);
     loop {
         let pause = match Box::pin(follow_all(&removals)).await {
-            Ok(true) => LOOK_EVERY,
+            Ok(true) => POLL_INTERVAL,
             Ok(false) => AGAIN_AFTER,
             Err(error) => {
                 tracing::warn!(error = %error.detail, "cannot erase a user's data on this node yet");
@@ -74,7 +74,7 @@ async fn follow_all(removals: &Removals) -> Result<bool, ServiceError> {
         return Ok(true);
     }
     // A node that returns must know the present users and servers first.
-    let caught_up = removals.registry.linearized_view(Deadline::within(WRITE_WITHIN));
+    let caught_up = removals.registry.linearized_view(Deadline::within(WRITE_TIMEOUT));
     if caught_up.await.is_err() {
         return Ok(false);
     }
@@ -157,7 +157,7 @@ async fn acknowledge(removals: &Removals, key: &str, followed: &Erasure) -> Resu
             break;
         }
         match removals.store.write_whole(batch).await {
-            Err(WriteError::Conflict(_)) => erasures.linearize(Deadline::within(WRITE_WITHIN)).await?,
+            Err(WriteError::Conflict(_)) => erasures.linearize(Deadline::within(WRITE_TIMEOUT)).await?,
             written => return written,
         }
     }

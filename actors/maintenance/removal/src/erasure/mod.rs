@@ -14,15 +14,15 @@ use troupe_protocol::access::ErasedUser;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::life_cycle::PersonalData;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, StoreError};
 
 pub use subject::ErasureSubject;
 
 use crate::Removals;
 
-const NODES_FINISH_WITHIN: Duration = Duration::from_secs(120);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const NODES_FINISH_TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Removals {
     /// The present or removed user with this name or ID.
@@ -32,7 +32,7 @@ impl Removals {
     #[boxed_future]
     pub async fn subject(&self, given: &str) -> Result<ErasureSubject, ServiceError> {
         self.store
-            .linearize(Deadline::within(WRITE_WITHIN))
+            .linearize(Deadline::within(WRITE_TIMEOUT))
             .await
             .map_err(failed)?;
         self.access.refresh().await;
@@ -61,7 +61,7 @@ impl Removals {
         let mut batch = self.removal_of_records(&erasure).map_err(failed)?;
         let accounts =
             self.registry
-                .set_aside()
+                .soft_deleted()
                 .erase_users(&mut batch, &erasure.users(), &erasure.identities());
         erased.accounts = accounts.map_err(failed)?;
         if !batch.is_empty() {
@@ -100,7 +100,7 @@ impl Removals {
 
 /// Waits for the nodes that are up. Returns the names of the nodes that still have local data.
 async fn wait_for_nodes(removals: &Removals, key: &str) -> Result<Vec<String>, ServiceError> {
-    let deadline = Deadline::within(NODES_FINISH_WITHIN);
+    let deadline = Deadline::within(NODES_FINISH_TIMEOUT);
     while let Some(erasure) = erasure::open_trees(&removals.store).get(key).map_err(failed)? {
         let membership = removals.cluster.membership();
         let mut missing: Vec<_> = membership.members.keys().copied().collect();
@@ -111,7 +111,7 @@ async fn wait_for_nodes(removals: &Removals, key: &str) -> Result<Vec<String>, S
                 .map(|node| removals.cluster.name_of(node))
                 .collect());
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(Vec::new())
 }

@@ -22,7 +22,7 @@ pub(super) async fn find(removals: &Removals, given: &str) -> Result<ErasureSubj
     let mut past = removals.audit_log.past_users().await.map_err(failed)?;
     let present = removals.access.users();
     let mut known = present.clone();
-    let set_aside = removals.registry.set_aside().all().map_err(failed)?;
+    let set_aside = removals.registry.soft_deleted().all().map_err(failed)?;
     known.extend(set_aside.into_iter().filter_map(|summary| summary.user));
     let created: HashSet<UserId> = past.created.iter().copied().collect();
     for user in &known {

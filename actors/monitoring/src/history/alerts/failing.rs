@@ -3,7 +3,7 @@
 //! | Failures | Begin a warning | Which ends with |
 //! | --- | --- | --- |
 //! | faults of the server | 5 in a row | one response |
-//! | | 5 among the last 20 calls, within five minutes | a whole trail without one |
+//! | | 5 among the last 20 calls, within five minutes | a whole list of recent calls without one |
 //! | errors of a tool | 20 in a row, or 5 in a row from 3 callers | one success |
 //! | cancellations | 5 in a row, while the tool answers no caller | one response |
 
@@ -18,7 +18,7 @@ use super::{
     ActiveServer, Alert, AlertState, Alerts, BAD_CALLS_MIN, DAY_US, HealthEvaluator, MINUTE_US, RECENT_US,
 };
 use crate::history::cause::{CallClass, RowCause};
-use crate::history::counting::TRAIL_CALLS_MAX;
+use crate::history::counting::RECENT_CALLS_MAX;
 use crate::history::offer::ServerKind;
 use crate::history::recent_calls::{AlertSubject, CallSample, SECOND_US, SubjectKind, ranked, total};
 
@@ -36,7 +36,7 @@ pub struct FailureAlert {
     pub is_run: bool,
     /// The outcome, a space and the text of the main [`RowCause`].
     pub cause: String,
-    /// The failures in a row, or else the trail.
+    /// The failures in a row, or else the list of recent calls.
     pub calls: Vec<CallSample>,
 }
 
@@ -68,13 +68,13 @@ impl HealthEvaluator<'_> {
             offer.to_mut().outage_ended_us = 0;
         }
         let offer = offer.as_ref();
-        let trail = self
+        let recent_calls = self
             .seen(tool, before, offer.since_us, |call| is_relevant(call, offer))
-            .trail;
-        let run = faults_in_a_row(&trail)
-            .or_else(|| errors_in_a_row(&trail, offer))
-            .or_else(|| unanswered_calls(&trail));
-        self.of_failures(tool, before, offer, &trail, run)
+            .recent_calls;
+        let run = faults_in_a_row(&recent_calls)
+            .or_else(|| errors_in_a_row(&recent_calls, offer))
+            .or_else(|| unanswered_calls(&recent_calls));
+        self.of_failures(tool, before, offer, &recent_calls, run)
     }
 
     /// A server answers for its faults that no warning of a tool explains, or has explained.
@@ -94,14 +94,20 @@ impl HealthEvaluator<'_> {
             call.is_bad() && tool.is_some_and(|tool| tool.is_open() || call.at_us <= tool.ended_us)
         };
         let counts = |call: &CallSample| is_relevant(call, offer) && !is_explained(call);
-        let trail = self.seen(server, before, offer.since_us, counts).trail;
-        let failed_tools = ranked(&of_class(&trail, CallClass::ServerFault), |call| {
+        let recent_calls = self.seen(server, before, offer.since_us, counts).recent_calls;
+        let failed_tools = ranked(&of_class(&recent_calls, CallClass::ServerFault), |call| {
             call.series.tool.clone()
         });
         if !before.is_open() && matches!(failed_tools.as_slice(), [(tool, _)] if offer.has_tool(tool)) {
             return before.with(AlertState::Calm);
         }
-        self.of_failures(server, before, offer, &trail, faults_in_a_row(&trail))
+        self.of_failures(
+            server,
+            before,
+            offer,
+            &recent_calls,
+            faults_in_a_row(&recent_calls),
+        )
     }
 
     fn of_failures(
@@ -109,26 +115,26 @@ impl HealthEvaluator<'_> {
         subject: &AlertSubject,
         before: &Alert,
         offer: &ActiveServer,
-        trail: &[CallSample],
+        recent_calls: &[CallSample],
         run: Option<Vec<CallSample>>,
     ) -> Alert {
         let open = match &before.state {
             AlertState::Failing(failing) => Some(failing),
             _ => None,
         };
-        let last_success = trail.iter().rfind(|call| !call.is_bad());
+        let last_success = recent_calls.iter().rfind(|call| !call.is_bad());
         let is_settled = last_success.is_none_or(|call| self.now_us - call.at_us >= SETTLED_US);
         let is_intermittent = match open {
             Some(failing) => {
                 !failing.is_run
-                    && (1..TRAIL_CALLS_MAX).contains(&of_class(trail, CallClass::ServerFault).len())
+                    && (1..RECENT_CALLS_MAX).contains(&of_class(recent_calls, CallClass::ServerFault).len())
             }
-            None => run.is_none() && self.has_intermittent_faults(trail),
+            None => run.is_none() && self.has_intermittent_faults(recent_calls),
         };
         let calls = match run {
-            _ if is_intermittent => trail.to_vec(),
+            _ if is_intermittent => recent_calls.to_vec(),
             Some(run) if open.is_some() || is_settled => run,
-            _ => return ended(before, trail, offer),
+            _ => return ended(before, recent_calls, offer),
         };
         let mut failing = FailureAlert {
             since_us: self.now_us,
@@ -156,21 +162,21 @@ impl HealthEvaluator<'_> {
             return true;
         }
         let is_crash = |call: &CallSample| call.series.code() == died && call.at_us > before.ended_us;
-        [self.trails, self.steps]
+        [self.recent_by_subject, self.steps]
             .iter()
             .any(|calls| total(&those(&calls.of(tool), is_crash)) >= CRASHES_MIN)
     }
 
     /// Faults without a response between them are one outage, which that response has ended.
-    fn has_intermittent_faults(&self, trail: &[CallSample]) -> bool {
-        let recent = those(trail, |call| self.now_us - call.at_us < RECENT_US);
+    fn has_intermittent_faults(&self, recent_calls: &[CallSample]) -> bool {
+        let recent = those(recent_calls, |call| self.now_us - call.at_us < RECENT_US);
         let outages = recent
             .split(is_response)
             .filter(|calls| !of_class(calls, CallClass::ServerFault).is_empty());
         outages.count() > 1 && total(&of_class(&recent, CallClass::ServerFault)) >= BAD_CALLS_MIN
     }
 
-    /// An open circuit, or a process that waits for its restart, is only the effect of earlier faults, which may have left the trail.
+    /// An open circuit, or a process that waits for its restart, is only the effect of earlier faults, which may have left the list of recent calls.
     fn cause_of(
         &self,
         subject: &AlertSubject,
@@ -198,11 +204,11 @@ impl HealthEvaluator<'_> {
 }
 
 /// The end is stored, because a node forgets a server's outages when it restarts.
-fn ended(before: &Alert, trail: &[CallSample], offer: &ActiveServer) -> Alert {
+fn ended(before: &Alert, recent_calls: &[CallSample], offer: &ActiveServer) -> Alert {
     if !before.is_open() {
         return before.with(AlertState::Calm);
     }
-    let response_us = trail
+    let response_us = recent_calls
         .iter()
         .rfind(|call| is_response(call))
         .map_or(0, |call| call.at_us);
@@ -235,30 +241,30 @@ fn of_class(calls: &[CallSample], class: CallClass) -> Vec<CallSample> {
     those(calls, |call| call.class() == class)
 }
 
-fn since_last(trail: &[CallSample], is_wanted: impl Fn(&CallSample) -> bool) -> &[CallSample] {
-    trail.rsplit(is_wanted).next().unwrap_or_default()
+fn since_last(recent_calls: &[CallSample], is_wanted: impl Fn(&CallSample) -> bool) -> &[CallSample] {
+    recent_calls.rsplit(is_wanted).next().unwrap_or_default()
 }
 
-fn faults_in_a_row(trail: &[CallSample]) -> Option<Vec<CallSample>> {
-    let faults = of_class(since_last(trail, is_response), CallClass::ServerFault);
+fn faults_in_a_row(recent_calls: &[CallSample]) -> Option<Vec<CallSample>> {
+    let faults = of_class(since_last(recent_calls, is_response), CallClass::ServerFault);
     (total(&faults) >= BAD_CALLS_MIN).then_some(faults)
 }
 
-fn errors_in_a_row(trail: &[CallSample], offer: &ActiveServer) -> Option<Vec<CallSample>> {
-    let run = since_last(trail, |call| !call.is_bad());
+fn errors_in_a_row(recent_calls: &[CallSample], offer: &ActiveServer) -> Option<Vec<CallSample>> {
+    let run = since_last(recent_calls, |call| !call.is_bad());
     let errors = of_class(run, CallClass::ToolError);
     let callers = ranked(&errors, |call| call.series.client.clone()).len();
     // With personal accounts, the errors of one caller may be those of one login.
-    let is_long = run.len() >= TRAIL_CALLS_MAX && (callers > 1 || !offer.has_personal_accounts);
+    let is_long = run.len() >= RECENT_CALLS_MAX && (callers > 1 || !offer.has_personal_accounts);
     let accuses_tool = total(&errors) >= BAD_CALLS_MIN && (is_long || callers >= CALLERS_MIN);
     accuses_tool.then(|| run.to_vec())
 }
 
 /// A caller that waits less than responses take, or gives up right after another has got one, is only impatient.
-fn unanswered_calls(trail: &[CallSample]) -> Option<Vec<CallSample>> {
-    let responses = those(trail, is_response);
+fn unanswered_calls(recent_calls: &[CallSample]) -> Option<Vec<CallSample>> {
+    let responses = those(recent_calls, is_response);
     let longest_ms = responses.iter().map(|call| call.duration_ms).max().unwrap_or(0);
-    let patient = those(since_last(trail, is_response), |call| {
+    let patient = those(since_last(recent_calls, is_response), |call| {
         call.duration_ms >= longest_ms
     });
     let last_us = patient.last()?.at_us;

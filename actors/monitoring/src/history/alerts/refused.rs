@@ -8,7 +8,7 @@ use troupe_protocol::error::Code;
 
 use super::seen::those;
 use super::{Alert, AlertState, BAD_CALLS_MIN, DAY_US, HealthEvaluator, MINUTE_US};
-use crate::history::counting::TRAIL_CALLS_MAX;
+use crate::history::counting::RECENT_CALLS_MAX;
 use crate::history::recent_calls::{AlertSubject, CallSample, has_share, total};
 
 const REFUSED_PERCENT_MIN: u64 = 50;
@@ -42,7 +42,7 @@ impl RefusalAlert {
                 | Code::GuardRefused
                 | Code::ApprovalRejected
                 | Code::TooManyLongCalls,
-            ) => gets_nothing_else && self.refused >= TRAIL_CALLS_MAX as u64,
+            ) => gets_nothing_else && self.refused >= RECENT_CALLS_MAX as u64,
             _ => gets_nothing_else || self.last.series.fault() == Some(Fault::Troupe),
         }
     }
@@ -50,7 +50,7 @@ impl RefusalAlert {
 
 impl HealthEvaluator<'_> {
     pub(super) fn of_client(&self, client: &AlertSubject, before: &Alert) -> Alert {
-        let trouble = match self.refusals(client, before) {
+        let alert = match self.refusals(client, before) {
             Some(refused) if self.now_us - refused.last.at_us < DAY_US => {
                 before.with(AlertState::Refused(refused))
             }
@@ -58,15 +58,15 @@ impl HealthEvaluator<'_> {
             _ => return before.with(AlertState::Calm),
         };
         match self.recovered_us(client) {
-            Some(at_us) if at_us > trouble.last_us() => Alert::ended(at_us),
-            _ => trouble,
+            Some(at_us) if at_us > alert.last_us() => Alert::ended(at_us),
+            _ => alert,
         }
     }
 
     /// Since when the client is served again.
     fn recovered_us(&self, client: &AlertSubject) -> Option<i64> {
-        let trail = self.trails.of(client);
-        let mut runs = trail.chunk_by(|a, b| a.is_bad() == b.is_bad()).rev();
+        let recent_calls = self.recent_by_subject.of(client);
+        let mut runs = recent_calls.chunk_by(|a, b| a.is_bad() == b.is_bad()).rev();
         let served = runs.next().filter(|run| !run[0].is_bad())?;
         let was_refused_throughout = runs.next().is_some_and(|run| total(run) >= BAD_CALLS_MIN);
         (was_refused_throughout || served.len() >= RECOVERED_REQUESTS_MIN).then_some(served[0].at_us)
@@ -83,15 +83,15 @@ impl HealthEvaluator<'_> {
         let minutes = seen.last_minutes(self.now_us);
         let run = seen.run();
         let lasts = matches!(run, [first, .., last] if last.at_us - first.at_us > MINUTE_US);
-        // The trail must agree, because a crowded step loses the names of successes first.
+        // The list of recent calls must agree, because a crowded step loses the names of successes first.
         let requests = if are_many(run) && lasts {
             run
-        } else if are_many(&minutes) && is_half(&minutes) && is_half(&seen.trail) {
+        } else if are_many(&minutes) && is_half(&minutes) && is_half(&seen.recent_calls) {
             minutes.as_slice()
         } else {
             return None;
         };
-        let refusals = with_cause(&seen.trail);
+        let refusals = with_cause(&seen.recent_calls);
         Some(RefusalAlert {
             since_us: before.since_us().unwrap_or(refusals.first()?.at_us),
             requests: total(requests),

@@ -1,17 +1,17 @@
 //! The calls that count for one subject.
 
-use super::{Alert, HealthEvaluator, KEPT_US, RECENT_US};
-use crate::history::counting::{STEPS_S, TRAIL_CALLS_MAX};
+use super::{Alert, HealthEvaluator, RECENT_US, RETENTION_US};
+use crate::history::counting::{RECENT_CALLS_MAX, STEPS_S};
 use crate::history::recent_calls::{AlertSubject, CallSample, SECOND_US, in_order, keep_latest, total};
 
 const STEP_US: i64 = STEPS_S[0].0 * SECOND_US;
 /// A step also has calls that ended so long before it.
-const COUNTED_WITHIN_US: i64 = 2 * SECOND_US;
+const COUNTING_DELAY_US: i64 = 2 * SECOND_US;
 
 pub struct ObservedCalls {
     /// The last calls, one by one.
-    pub trail: Vec<CallSample>,
-    /// Empty if the trail has all calls.
+    pub recent_calls: Vec<CallSample>,
+    /// Empty if the list of recent calls has all calls.
     pub steps: Vec<CallSample>,
 }
 
@@ -24,45 +24,48 @@ impl HealthEvaluator<'_> {
         since_us: i64,
         counts: impl Fn(&CallSample) -> bool,
     ) -> ObservedCalls {
-        let mut trail = self.trails.of(subject);
+        let mut recent_calls = self.recent_by_subject.of(subject);
         let mut steps = Vec::new();
-        trail.retain(|call| self.now_us - call.at_us < KEPT_US);
-        trail.extend_from_slice(before.evidence());
-        trail.retain(|call| call.at_us > before.ended_us.max(since_us));
-        in_order(&mut trail);
-        if trail.len() >= TRAIL_CALLS_MAX {
-            let after_us = (before.ended_us + COUNTED_WITHIN_US).max(since_us - STEP_US);
+        recent_calls.retain(|call| self.now_us - call.at_us < RETENTION_US);
+        recent_calls.extend_from_slice(before.evidence());
+        recent_calls.retain(|call| call.at_us > before.ended_us.max(since_us));
+        in_order(&mut recent_calls);
+        if recent_calls.len() >= RECENT_CALLS_MAX {
+            let after_us = (before.ended_us + COUNTING_DELAY_US).max(since_us - STEP_US);
             steps = self.steps.of(subject);
             steps.retain(|calls| calls.at_us > after_us && counts(calls));
         }
-        trail.retain(counts);
-        keep_latest(&mut trail);
-        ObservedCalls { trail, steps }
+        recent_calls.retain(counts);
+        keep_latest(&mut recent_calls);
+        ObservedCalls { recent_calls, steps }
     }
 }
 
 impl ObservedCalls {
-    /// From the trail, which is exact, unless the steps have more.
+    /// From the list of recent calls, which is exact, unless the steps have more.
     fn after(&self, at_us: i64) -> Vec<CallSample> {
-        let [trail, steps] =
-            [&self.trail, &self.steps].map(|calls| those(calls, |calls| calls.at_us > at_us));
-        if total(&steps) > total(&trail) {
+        let [recent_calls, steps] =
+            [&self.recent_calls, &self.steps].map(|calls| those(calls, |calls| calls.at_us > at_us));
+        if total(&steps) > total(&recent_calls) {
             steps
         } else {
-            trail
+            recent_calls
         }
     }
 
     /// The minutes up to the last call, so that silence does not change a share. Empty unless that call is recent.
     pub fn last_minutes(&self, now_us: i64) -> Vec<CallSample> {
-        let last = self.trail.last().filter(|last| now_us - last.at_us < RECENT_US);
+        let last = self
+            .recent_calls
+            .last()
+            .filter(|last| now_us - last.at_us < RECENT_US);
         last.map_or_else(Vec::new, |last| self.after(last.at_us - RECENT_US))
     }
 
     /// The bad calls since the last success.
     pub fn run(&self) -> &[CallSample] {
-        let success = self.trail.iter().rposition(|call| !call.is_bad());
-        &self.trail[success.map_or(0, |at| at + 1)..]
+        let success = self.recent_calls.iter().rposition(|call| !call.is_bad());
+        &self.recent_calls[success.map_or(0, |at| at + 1)..]
     }
 }
 

@@ -1,6 +1,6 @@
 //! When a tool is slow: the median of its answers in five minutes, and its last answer, took three times as long as usual.
 //!
-//! The warning ends with one answer at the usual speed. If it keeps coming back, it needs a whole trail of them.
+//! The warning ends with one answer at the usual speed. If it keeps coming back, it needs a whole list of recent calls of them.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use troupe_protocol::call_record::CallRecordOutcome;
 
 use super::seen::those;
 use super::{ActiveServer, Alert, AlertState, HealthEvaluator, RECENT_US};
-use crate::history::counting::{DurationHistogram, HOUR_S, HistoryRow, KEPT_S};
+use crate::history::counting::{DurationHistogram, HOUR_S, HistoryRow, RETENTION_S};
 use crate::history::recent_calls::{AlertSubject, CallSample, median_ms, total};
 use crate::history::report::ReportPeriod;
 
@@ -29,7 +29,7 @@ pub struct LatencyAlert {
     pub since_us: i64,
     /// As at the start, so that the slow calls do not become usual.
     pub usual_ms: Option<u64>,
-    /// The slow calls of the trail.
+    /// The slow calls of the list of recent calls.
     pub calls: Vec<CallSample>,
 }
 
@@ -39,11 +39,11 @@ impl Alert {
     }
 
     fn opened(&self, state: AlertState, now_us: i64) -> Self {
-        let mut trouble = self.with(state);
+        let mut alert = self.with(state);
         if now_us - self.ended_us >= RECENT_US {
-            trouble.relapses = 0;
+            alert.relapses = 0;
         }
-        trouble
+        alert
     }
 
     fn ended_by(&self, good_call: Option<&CallSample>) -> Self {
@@ -71,8 +71,8 @@ impl HealthEvaluator<'_> {
             None => SLOW_MS_DEFAULT,
         };
         let is_slow = |call: &CallSample| call.duration_ms >= slow_ms;
-        let calls = those(&seen.trail, is_slow);
-        let is_last_slow = seen.trail.last().is_some_and(is_slow);
+        let calls = those(&seen.recent_calls, is_slow);
+        let is_last_slow = seen.recent_calls.last().is_some_and(is_slow);
         let first_us = calls.first().map_or(self.now_us, |call| call.at_us);
         let goes_on = is_last_slow || (before.flaps() && !calls.is_empty());
         let begins = is_last_slow && total(&minutes) >= SLOW_CALLS_MIN && median_ms(&minutes) >= slow_ms;
@@ -83,7 +83,7 @@ impl HealthEvaluator<'_> {
         });
         match before.is_open() {
             true if goes_on => before.with(slow),
-            true => before.ended_by(seen.trail.last()),
+            true => before.ended_by(seen.recent_calls.last()),
             false if begins => before.opened(slow, self.now_us),
             false => before.clone(),
         }
@@ -102,7 +102,7 @@ impl UsualDurations {
     /// Empty durations for a later period, if these are out of date.
     pub fn successor(&self, now_s: i64) -> Option<Self> {
         let hour_s = now_s - now_s % HOUR_S;
-        let period = ReportPeriod::between(hour_s - KEPT_S, hour_s - HOUR_S, now_s);
+        let period = ReportPeriod::between(hour_s - RETENTION_S, hour_s - HOUR_S, now_s);
         (period != self.period || self.tools.is_empty()).then(|| Self {
             period,
             ..Self::default()

@@ -8,7 +8,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
 use super::*;
-use crate::history::counting::{DurationHistogram, HistoryRow, Series, TRAIL_CALLS_MAX};
+use crate::history::counting::{DurationHistogram, HistoryRow, RECENT_CALLS_MAX, Series};
 use crate::history::offer::ServerKind;
 use crate::history::recent_calls::OwnRecentCalls;
 use crate::history::wording::{self, GroupWarning};
@@ -22,7 +22,7 @@ struct Cluster {
     now_us: i64,
     own: [OwnRecentCalls; 3],
     calls_made: usize,
-    trails: CallsBySubject,
+    recent_by_subject: CallsBySubject,
     steps: HashMap<(i64, Series), DurationHistogram>,
     offers: ActiveServers,
     usual: UsualDurations,
@@ -65,7 +65,7 @@ impl Cluster {
             now_us: START_US,
             own: [(); 3].map(|()| OwnRecentCalls::new(node())),
             calls_made: 0,
-            trails: CallsBySubject::default(),
+            recent_by_subject: CallsBySubject::default(),
             steps: HashMap::new(),
             offers: ActiveServers::from([("shop".to_owned(), ActiveServer::default())]),
             usual: UsualDurations::default(),
@@ -83,7 +83,7 @@ impl Cluster {
         let now_s = self.now_us / SECOND_US;
         let ends = VecDeque::from([(self.now_us, duration_ms)]);
         for row in self.own[self.calls_made % 3].add([(series, &ends)].into_iter(), now_s) {
-            self.trails.add_trail(&row);
+            self.recent_by_subject.add_recent_calls(&row);
         }
         let durations = self
             .steps
@@ -149,26 +149,24 @@ impl Cluster {
         let judge = HealthEvaluator {
             now_us: self.now_us,
             stored: &self.stored,
-            trails: &self.trails,
+            recent_by_subject: &self.recent_by_subject,
             steps: &steps,
             offers: &self.offers,
             usual: &self.usual,
             expected_ms: &|_, _| self.expected_ms,
         };
-        let troubles = judge.troubles();
+        let alerts = judge.alerts();
         let before = self.stored.clone();
         if self.can_write {
-            for (subject, trouble) in changes(&before, &troubles, self.now_us) {
+            for (subject, alert) in changes(&before, &alerts, self.now_us) {
                 self.writes += 1;
                 self.stored.remove(subject);
-                let read =
-                    |trouble: &Alert| serde_json::from_value::<Alert>(serde_json::json!(trouble)).unwrap();
-                self.stored.extend(
-                    trouble.map(|trouble| (AlertSubject::of_key(&subject.key()).unwrap(), read(trouble))),
-                );
+                let read = |alert: &Alert| serde_json::from_value::<Alert>(serde_json::json!(alert)).unwrap();
+                self.stored
+                    .extend(alert.map(|alert| (AlertSubject::of_key(&subject.key()).unwrap(), read(alert))));
             }
         }
-        wording::warnings(&troubles, &self.offers, true)
+        wording::warnings(&alerts, &self.offers, true)
     }
 
     fn warnings(&mut self) -> Vec<Attention> {
@@ -372,7 +370,7 @@ fn after_a_remedy_a_warning_says_what_it_waits_for() {
 fn a_stored_false_alarm_of_the_last_release_ends() {
     let mut cluster = Cluster::new();
     let tool = AlertSubject::new(SubjectKind::Tool, "shop", "read");
-    let calls = cluster.calls("read", "eeeee").trails.of(&tool);
+    let calls = cluster.calls("read", "eeeee").recent_by_subject.of(&tool);
     let failing = FailureAlert {
         since_us: START_US,
         is_run: true,
@@ -407,7 +405,7 @@ fn silence_neither_ends_a_warning_nor_begins_one() {
         assert_eq!(ids(cluster.wait(seconds)), first);
     }
     // A new node leads, and has no history.
-    cluster.trails = CallsBySubject::default();
+    cluster.recent_by_subject = CallsBySubject::default();
     assert_eq!(ids(&mut cluster), first);
     assert_eq!(cluster.calls("order", ".").calls("report", ".").count(), 1);
 }
@@ -682,10 +680,10 @@ fn a_healthy_busy_cluster_has_no_warning_and_writes_nothing() {
     assert_eq!(cluster.writes, 0);
     assert!(
         cluster
-            .trails
+            .recent_by_subject
             .0
             .values()
-            .all(|trail| trail.len() <= TRAIL_CALLS_MAX)
+            .all(|recent_calls| recent_calls.len() <= RECENT_CALLS_MAX)
     );
 }
 

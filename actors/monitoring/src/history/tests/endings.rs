@@ -44,7 +44,7 @@ fn end_calls(history: &HistoryHandle, tool: &str, code: Code) {
             tool,
             outcome: CallOutcome::early(code),
         });
-        // A trail takes calls that end in the same microsecond for one.
+        // A list of recent calls takes calls that end in the same microsecond for one.
         let ended_us = now_us();
         while now_us() == ended_us {
             std::hint::spin_loop();

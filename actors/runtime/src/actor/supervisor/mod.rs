@@ -347,13 +347,13 @@ async fn end(child: &ChildSpec, RunningChild { life, mut ended }: RunningChild) 
     if tokio::time::timeout(child.stop_within, &mut ended).await.is_err() {
         tracing::warn!(actor = %child.path(), "actor did not stop in time; killing it");
         life.kill();
-        let _ = tokio::time::timeout(KILLED_WITHIN, ended).await;
+        let _ = tokio::time::timeout(KILL_TIMEOUT, ended).await;
     }
     child.record().exited();
 }
 
 /// How long a killed child may take to be gone: it may be inside code that does not yield.
-const KILLED_WITHIN: Duration = Duration::from_secs(1);
+const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ChildSpec {
     fn pause_for_restart(&self) {

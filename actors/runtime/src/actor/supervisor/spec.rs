@@ -20,7 +20,7 @@ use crate::actor::system::System;
 use crate::actor::{Actor, ActorError};
 
 /// Default time for a child to finish its current message when it is stopped.
-const STOP_WITHIN: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A life that has begun.
 pub(crate) struct SpawnedActor {
@@ -58,7 +58,7 @@ impl ChildSpec {
             port: channel,
             system,
             restart: RestartPolicy::Permanent,
-            stop_within: STOP_WITHIN,
+            stop_within: STOP_TIMEOUT,
             kind: (A::KIND, A::SUPERVISES),
             cell: ActorAdapter::new(mailbox, factory),
         }
@@ -68,7 +68,7 @@ impl ChildSpec {
     pub fn supervisor(spec: SupervisorSpec) -> Self {
         let SupervisorSpec { mailbox, shared } = spec;
         // It may have many children to stop, one after the other.
-        Self::actor(mailbox, move || Supervisor::new(Arc::clone(&shared))).stop_within(STOP_WITHIN * 6)
+        Self::actor(mailbox, move || Supervisor::new(Arc::clone(&shared))).stop_within(STOP_TIMEOUT * 6)
     }
 
     /// When it is started again.

@@ -32,7 +32,7 @@ pub(super) use proxy::variables as proxy_variables;
 pub(super) const DNS_PORT: u16 = 53;
 /// Maximum number of open connections at one port; further ones wait.
 const CONNECTIONS_MAX: usize = 512;
-const CONNECT_WITHIN: Duration = Duration::from_secs(30);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause after a failure to accept, such as a lack of file descriptors.
 const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// Maximum number of refusals whose last time is kept.
@@ -141,7 +141,7 @@ impl NetworkFilter {
                 None => TcpStream::connect(accepted?.as_slice()).await,
             }
         };
-        let stream = tokio::time::timeout(CONNECT_WITHIN, connecting).await??;
+        let stream = tokio::time::timeout(CONNECT_TIMEOUT, connecting).await??;
         stream.set_nodelay(true)?;
         Ok(stream)
     }

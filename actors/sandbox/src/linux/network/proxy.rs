@@ -12,7 +12,7 @@ use crate::hosts::is_name;
 
 const HEAD_BYTES_MAX: usize = 64 * 1024;
 const HEADERS_MAX: usize = 128;
-const HEAD_WITHIN: Duration = Duration::from_secs(30);
+const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The environment variables that lead programs to the proxy.
 pub(in crate::linux) fn variables(port: u16) -> Vec<(String, String)> {
@@ -33,7 +33,7 @@ struct ProxyTarget {
 }
 
 pub(super) async fn serve(gate: &NetworkFilter, mut inside: TcpStream) -> io::Result<()> {
-    let wanted = tokio::time::timeout(HEAD_WITHIN, read_request(&mut inside)).await??;
+    let wanted = tokio::time::timeout(HEAD_TIMEOUT, read_request(&mut inside)).await??;
     let mut outside = match gate.connect(&wanted.host, wanted.port).await {
         Ok(outside) => outside,
         Err(error) => {

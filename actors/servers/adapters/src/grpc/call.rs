@@ -13,7 +13,7 @@ use super::channel::GrpcService;
 use super::codec::DynamicCodec;
 use super::foreign_types::ForeignTypes;
 use super::method::Method;
-use super::status::{in_words, is_from_service};
+use super::status::{describe, is_from_service};
 use crate::openapi::{failed, text_block};
 
 /// Messages of one stream.
@@ -85,7 +85,7 @@ pub(super) async fn stream(
             Ok(Some(message)) => message,
             Ok(None) => break None,
             Err(status) if is_from_service(&status) && !messages.is_empty() => {
-                let mut result = result_of_stream(&messages, Some(&in_words(&status)));
+                let mut result = result_of_stream(&messages, Some(&describe(&status)));
                 result["isError"] = Value::Bool(true);
                 return Ok(result);
             }

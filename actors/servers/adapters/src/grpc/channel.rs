@@ -80,10 +80,10 @@ impl GrpcService {
     ) -> Result<Self, String> {
         let url = checked_url(&access.url).map_err(|why| format!("the URL {why}"))?;
         let address = url.as_str().trim_end_matches('/').to_owned();
-        let in_words = |error: tonic::transport::Error| innermost(&error).to_string();
+        let describe = |error: tonic::transport::Error| innermost(&error).to_string();
         let mut endpoint = Endpoint::from_shared(address)
             .and_then(|endpoint| endpoint.user_agent(AGENT))
-            .map_err(in_words)?
+            .map_err(describe)?
             .connect_timeout(CONNECT_TIMEOUT)
             .tcp_keepalive(Some(TCP_KEEPALIVE))
             .tcp_nodelay(true);
@@ -92,7 +92,7 @@ impl GrpcService {
                 Some(pem) => endpoint.tls_config_with_verifier(ClientTlsConfig::new(), trust::verifier(pem)?),
                 None => endpoint.tls_config(ClientTlsConfig::new().with_native_roots()),
             };
-            endpoint = encrypted.map_err(in_words)?;
+            endpoint = encrypted.map_err(describe)?;
         }
         Ok(Self {
             origin: endpoint.uri().clone(),

@@ -18,7 +18,7 @@ use super::reflection::files_of_types;
 const DEPTH_MAX: usize = 8;
 /// Types that are added during one call.
 const TYPES_MAX: usize = 256;
-const REFLECTED_WITHIN: Duration = Duration::from_secs(2);
+const REFLECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The types that one call has met.
 pub(super) struct ForeignTypes<'a> {
@@ -65,7 +65,7 @@ impl<'a> ForeignTypes<'a> {
 
     /// A type that cannot be added stays unknown, and the conversion names it.
     async fn add(&mut self, names: &[String]) {
-        let reflected = tokio::time::timeout(REFLECTED_WITHIN, files_of_types(self.service, names)).await;
+        let reflected = tokio::time::timeout(REFLECTION_TIMEOUT, files_of_types(self.service, names)).await;
         let reflected = reflected.ok().and_then(|files| files.ok()?.pool().ok());
         for pool in reflected.into_iter().chain([DescriptorPool::global()]) {
             let _ = self

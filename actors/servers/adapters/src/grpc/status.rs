@@ -64,7 +64,7 @@ pub(super) fn is_not_connected(status: &Status) -> bool {
 }
 
 /// The status in words, such as `NOT_FOUND: no order 7`.
-pub(super) fn in_words(status: &Status) -> String {
+pub(super) fn describe(status: &Status) -> String {
     match status.source() {
         Some(source) if is_not_connected(status) => connection_cause(innermost(source)),
         Some(source) => innermost(source).to_string(),
@@ -77,7 +77,7 @@ pub(super) fn in_words(status: &Status) -> String {
 pub(super) fn as_cause(status: &Status) -> String {
     match status.source() {
         None if !status.message().is_empty() => format!("{} ({})", name_of(status.code()), status.message()),
-        _ => in_words(status),
+        _ => describe(status),
     }
 }
 
@@ -90,11 +90,11 @@ pub(super) fn text_for_caller(status: &Status, pool: &DescriptorPool) -> Result<
     if !is_from_service(status) || status.code() == Code::Unavailable {
         return Err(BuiltinError::Lost(as_cause(status)));
     }
-    let mut text = in_words(status);
+    let mut text = describe(status);
     let details = StatusDetails::decode(status.details()).unwrap_or_default();
     for detail in details.details.iter().take(DETAILS_MAX) {
         text.push('\n');
-        text.push_str(&detail_in_words(detail, pool));
+        text.push_str(&describe_detail(detail, pool));
     }
     Ok(text)
 }
@@ -114,7 +114,7 @@ pub fn error_status(text: &str) -> Option<u16> {
     Some(status)
 }
 
-fn detail_in_words(detail: &Any, pool: &DescriptorPool) -> String {
+fn describe_detail(detail: &Any, pool: &DescriptorPool) -> String {
     let name = detail.type_url.rsplit('/').next().unwrap_or_default();
     let known = pool
         .get_message_by_name(name)
@@ -152,7 +152,7 @@ mod tests {
             (Status::internal("no database"), Some(500)),
             (Status::not_found("UNAUTHENTICATED"), None),
         ] {
-            assert_eq!(error_status(&in_words(&status)), expected, "{status}");
+            assert_eq!(error_status(&describe(&status)), expected, "{status}");
         }
     }
 }

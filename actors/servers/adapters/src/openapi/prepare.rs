@@ -8,7 +8,7 @@ use reqwest::header::{CONTENT_TYPE, HeaderMap};
 use secrecy::SecretString;
 use serde_json::Value;
 use troupe_outbound::caller_name;
-use troupe_outbound::http_client::{self, NotFetched, in_words};
+use troupe_outbound::http_client::{self, NotFetched, describe};
 use troupe_protocol::server::OpenApiSource;
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
@@ -21,7 +21,7 @@ use super::security::{Credentials, takes_credential};
 use super::server::{OpenApiAccess, OpenApiServer};
 
 /// Time to fetch a document with all its files.
-const FETCH_WITHIN: Duration = Duration::from_secs(60);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters of a title and of a description in a manifest.
 const WORDS_CHARS_MAX: usize = 100;
 /// Larger documents are stored with the parts alone that tools need.
@@ -56,7 +56,7 @@ pub async fn prepare(
     source: &mut OpenApiSource,
     fetching: &FetchOptions,
 ) -> Result<ServiceSummary, DocumentError> {
-    let deadline = Deadline::within(FETCH_WITHIN);
+    let deadline = Deadline::within(FETCH_TIMEOUT);
     let mut document_url = source.url.as_deref().and_then(|url| Url::parse(url).ok());
     // Without a base URL, the document's host decides anyway where the credentials go.
     let service = source
@@ -307,7 +307,7 @@ impl DocumentFetcher<'_> {
         }
         let client = http_client::for_server(&url, self.ca_certificate).map_err(NotFetched::Unreachable)?;
         let get = || client.get(url.clone()).timeout(self.deadline.remaining());
-        let failed = |error| NotFetched::Unreachable(http_client::with_remedy(in_words(&error)));
+        let failed = |error| NotFetched::Unreachable(http_client::with_remedy(describe(&error)));
         // A public document may be on a foreign host, so the first request has no credentials.
         let mut response = get().send().await.map_err(failed)?;
         let is_refused = matches!(response.status().as_u16(), 401 | 403);

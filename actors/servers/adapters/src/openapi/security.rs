@@ -123,8 +123,8 @@ impl Credentials {
     pub fn new(document: &Document, given: &BTreeMap<String, SecretString>) -> (Self, Vec<String>) {
         let mut credentials = BTreeMap::new();
         for (name, scheme) in document.security_schemes() {
-            if let (Some(value), Some(carrier)) = (given.get(name), CredentialLocation::read(scheme)) {
-                credentials.insert(name.to_owned(), carrier.carry(value));
+            if let (Some(value), Some(location)) = (given.get(name), CredentialLocation::read(scheme)) {
+                credentials.insert(name.to_owned(), location.carry(value));
             }
         }
         let unknown = given.keys().filter(|name| !credentials.contains_key(*name));

@@ -8,7 +8,7 @@ use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 use reqwest::{Client, StatusCode};
 use secrecy::SecretString;
 use serde_json::{Value, json};
-use troupe_outbound::http_client::{self, in_words};
+use troupe_outbound::http_client::{self, describe};
 use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall, caller_name};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::MESSAGE_BYTES_MAX;
@@ -235,7 +235,7 @@ impl OpenApiServer {
             Err(error) => {
                 return Ok(failed(&format!(
                     "the service did not respond: {}",
-                    in_words(&error)
+                    describe(&error)
                 )));
             }
         };
@@ -305,7 +305,7 @@ impl BuiltinServer for OpenApiServer {
             let asked = self.target.client.head(self.target.base_url.clone()).send().await;
             asked
                 .map(|_| ())
-                .map_err(|error| http_client::with_remedy(in_words(&error)))
+                .map_err(|error| http_client::with_remedy(describe(&error)))
         })
     }
 }

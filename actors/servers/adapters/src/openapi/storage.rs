@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError};
 
 use super::document::DocumentError;
@@ -112,7 +112,7 @@ impl DescriptionStore {
             return Ok(());
         }
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 }
@@ -156,7 +156,7 @@ mod tests {
                 entries
                     .put_into(&mut batch, "pets", &"refers".to_owned())
                     .unwrap();
-                store.write_records(batch, Deadline::within(WRITE_WITHIN)).await
+                store.write_records(batch, Deadline::within(WRITE_TIMEOUT)).await
             }
         };
         let guards = documents.put(&server, &text).await.unwrap();

@@ -1,4 +1,4 @@
-//! Messages to probers and their keeper, and the handle for reading the health of servers.
+//! Messages to probers and their reconciler, and the handle for reading the health of servers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,7 +65,7 @@ pub(super) enum ProberMessage {
     Reconfigured,
 }
 
-/// Messages to the keeper of the probers.
+/// Messages to the reconciler of the probers.
 #[derive(Debug, strum::IntoStaticStr)]
 pub(super) enum ReconcilerMessage {
     /// The registry has changed.
@@ -117,7 +117,7 @@ impl Coded for HealthError {
 /// Tells how servers fare. Cheap to clone.
 #[derive(Clone)]
 pub struct HealthHandle {
-    pub(super) keeper: Mailbox<ReconcilerMessage>,
+    pub(super) reconciler: Mailbox<ReconcilerMessage>,
     pub(super) board: Arc<HealthTable>,
     pub(super) upstreams: UpstreamsHandle,
     pub(super) cluster: ClusterHandle,
@@ -126,19 +126,19 @@ pub struct HealthHandle {
 
 impl std::fmt::Debug for HealthHandle {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "HealthHandle({})", self.keeper.path())
+        write!(f, "HealthHandle({})", self.reconciler.path())
     }
 }
 
 impl HealthHandle {
     pub(super) fn new(
-        keeper: Mailbox<ReconcilerMessage>,
+        reconciler: Mailbox<ReconcilerMessage>,
         board: Arc<HealthTable>,
         upstreams: UpstreamsHandle,
         cluster: ClusterHandle,
     ) -> Self {
         Self {
-            keeper,
+            reconciler,
             board,
             upstreams,
             cluster,
@@ -198,7 +198,7 @@ impl HealthHandle {
         if !placed::is_here(&self.cluster, name) {
             return placed::probe_elsewhere(&self.cluster, name, deadline).await;
         }
-        placed::probe_here(&self.keeper, name.clone(), deadline).await
+        placed::probe_here(&self.reconciler, name.clone(), deadline).await
     }
 
     /// Connects to a server that is not registered (yet), asks what it offers, and disconnects. Without a start timeout, the

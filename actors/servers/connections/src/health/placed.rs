@@ -25,8 +25,8 @@ use troupe_runtime::{AskError, Deadline, Mailbox};
 
 /// Under which other nodes are asked for their reports.
 pub(super) const RPC: StatusRpc = StatusRpc::new("health");
-/// How long the keeper may take to stop probers that belong to other nodes.
-const SETTLE_WITHIN: std::time::Duration = std::time::Duration::from_secs(5);
+/// How long the reconciler may take to stop probers that belong to other nodes.
+const SETTLE_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
 /// Bytes of tool names that are sent to other nodes.
 const TOOL_NAMES_BYTES_MAX: usize = 16 * 1024;
 
@@ -164,7 +164,7 @@ fn elsewhere(code: Code, detail: String) -> HealthError {
 
 /// This node's part in probing the cluster's servers.
 pub(super) struct ProbersHost {
-    pub keeper: Mailbox<ReconcilerMessage>,
+    pub reconciler: Mailbox<ReconcilerMessage>,
     pub running: RunningProbers,
 }
 
@@ -177,11 +177,11 @@ impl EntityHost for ProbersHost {
         ProbeRequest::Probe: ProbeRequest,
         context: EntityContext,
     ) -> BoxFuture<'static, Result<ProbeResponse, ServiceError>> {
-        let keeper = self.keeper.clone();
+        let reconciler = self.reconciler.clone();
         Box::pin(async move {
             let name = ServerName::new(&key)
                 .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
-            let answered: ProbeResponse = match probe_here(&keeper, name, context.deadline).await {
+            let answered: ProbeResponse = match probe_here(&reconciler, name, context.deadline).await {
                 Ok(report) => Ok(AsJson(HealthReport::clone(&report))),
                 Err(error) => Err((error.code(), error.to_string())),
             };
@@ -190,11 +190,11 @@ impl EntityHost for ProbersHost {
     }
 
     fn settle(&self, _: Epoch, _: OwnershipCheck) -> BoxFuture<'static, ()> {
-        let keeper = self.keeper.clone();
+        let reconciler = self.reconciler.clone();
         Box::pin(async move {
-            let settled = keeper.ask(ReconcilerMessage::Settle, Deadline::within(SETTLE_WITHIN));
+            let settled = reconciler.ask(ReconcilerMessage::Settle, Deadline::within(SETTLE_TIMEOUT));
             match settled.await {
-                // A keeper that has stopped has no probers.
+                // A reconciler that has stopped has no probers.
                 Ok(_) | Err(AskError::Stopped { .. }) => {}
                 Err(error) => {
                     tracing::warn!(%error, "health checks for servers of other nodes may still run on this node");
@@ -210,11 +210,11 @@ impl EntityHost for ProbersHost {
 
 /// Has this node's own prober probe a server at once.
 pub(super) async fn probe_here(
-    keeper: &Mailbox<ReconcilerMessage>,
+    reconciler: &Mailbox<ReconcilerMessage>,
     name: ServerName,
     deadline: Deadline,
 ) -> Result<Arc<HealthReport>, HealthError> {
-    let prober = keeper
+    let prober = reconciler
         .ask(|reply| ReconcilerMessage::FindProber { name, reply }, deadline)
         .await??;
     Ok(prober

@@ -19,7 +19,7 @@ use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 /// How soon a server that is well is looked at when it says that something has changed.
 const STIRRED_AFTER: Duration = Duration::from_millis(500);
 /// Interval at which the progress of a server's start is read during a probe.
-const START_PROGRESS_EVERY: Duration = Duration::from_secs(1);
+const START_PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// The most names of tools that are kept for searching.
 const TOOL_NAMES_MAX: usize = 2_000;
 /// How many callers may wait for one probe.
@@ -176,7 +176,7 @@ impl Prober {
                 tokio::select! {
                     biased;
                     outcome = &mut probing => break outcome,
-                    () = tokio::time::sleep(START_PROGRESS_EVERY) => {
+                    () = tokio::time::sleep(START_PROGRESS_INTERVAL) => {
                         let step = ground.show_start_progress(&name);
                         if step.is_some_and(|step| step != StartStep::Starting) {
                             // An installation takes long, and other servers have to be probed meanwhile.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::{BoxFuture, TryFutureExt};
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::error_in_words;
+use troupe_outbound::http_error::describe_error;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code};
 use troupe_protocol::mcp::{Era, ListKind, method};
@@ -244,7 +244,7 @@ fn rejection_in(method: &str, reply: &RawReply) -> Option<ProbeRejection> {
     };
     let code = ErrorObject::read(error).map_or(jsonrpc_code::INTERNAL_ERROR, |error| error.code);
     (code != jsonrpc_code::METHOD_NOT_FOUND).then(|| ProbeRejection {
-        reason: format!("{method} failed: {}", error_in_words(error)),
+        reason: format!("{method} failed: {}", describe_error(error)),
         code: Code::UpstreamProtocol,
     })
 }

@@ -32,20 +32,20 @@ use super::prober::{Prober, ProberContext};
 use super::reach::ProbeTransport;
 use crate::upstream::{UpstreamEvent, UpstreamsHandle};
 
-/// How many messages wait for the keeper, and for a prober.
-const KEEPER_MESSAGES_MAX: u32 = 4_096;
+/// How many messages wait for the reconciler, and for a prober.
+const RECONCILER_MESSAGES_MAX: u32 = 4_096;
 const PROBER_MESSAGES_MAX: u32 = 128;
 /// How many servers are probed at once.
 const PROBES_AT_ONCE_MAX: usize = 16;
 /// Over how long the first probes are spread, for each enabled server.
 const SPREAD_PER_SERVER: Duration = Duration::from_millis(20);
 /// How long the start or stop of a prober may take.
-const CHILD_WITHIN: Duration = Duration::from_secs(5);
+const CHILD_TIMEOUT: Duration = Duration::from_secs(5);
 /// Even without a word from the registry it is compared with what runs this often.
-const RECONCILE_EVERY: Duration = Duration::from_secs(60);
+const RECONCILE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How long a changed secret may take to reach the node that runs the server.
-const SECRET_EVERYWHERE_WITHIN: Duration = Duration::from_secs(1);
+const SECRET_PROPAGATION_DELAY: Duration = Duration::from_secs(1);
 
 /// Yields an item for each change of a secret.
 pub(super) type SecretChanges = Arc<dyn Fn() -> BoxStream<'static, ()> + Send + Sync>;
@@ -53,7 +53,7 @@ pub(super) type SecretChanges = Arc<dyn Fn() -> BoxStream<'static, ()> + Send + 
 /// The enabled servers and their transports.
 pub(super) type EnabledServers = BTreeMap<ServerName, Option<Transport>>;
 
-/// The keeper's source of registered servers. A trait, so that tests need no store.
+/// The reconciler's source of registered servers. A trait, so that tests need no store.
 pub(super) trait ProbedServers: Send + Sync + 'static {
     fn enabled(&self) -> EnabledServers;
     /// Whether a server is registered, enabled or not.
@@ -113,8 +113,8 @@ pub fn child(
         now: || clock::now(),
         cluster: cluster.clone(),
     };
-    let (spec, keeper, board) = build(system, path, parts);
-    (spec, HealthHandle::new(keeper, board, upstreams, cluster))
+    let (spec, reconciler, board) = build(system, path, parts);
+    (spec, HealthHandle::new(reconciler, board, upstreams, cluster))
 }
 
 /// What the family is made of.
@@ -134,7 +134,7 @@ pub(super) fn build(
     parts: HealthDependencies,
 ) -> (ChildSpec, Mailbox<ReconcilerMessage>, Arc<HealthTable>) {
     let board = Arc::new(HealthTable::new(parts.now));
-    let mailbox = Mailbox::new(system, path.child(".keeper"), KEEPER_MESSAGES_MAX);
+    let mailbox = Mailbox::new(system, path.child(".keeper"), RECONCILER_MESSAGES_MAX);
     // Misfortunes of a prober say nothing about the node.
     let probers = SupervisorSpec::new(system, path.child("probers")).intensity(RestartIntensity::UNLIMITED);
     let ground = Arc::new(ProberContext {
@@ -151,14 +151,14 @@ pub(super) fn build(
     let cluster = parts.cluster;
     let secrets = parts.secrets;
     let host = ProbersHost {
-        keeper: mailbox.clone(),
+        reconciler: mailbox.clone(),
         running: Arc::clone(&running),
     };
     cluster.host(EntityKind::Prober, Arc::new(host));
     board.news.serve(&cluster, placed::RPC);
-    let of_keeper = system.clone();
+    let of_reconciler = system.clone();
     let factory = move || ProberReconciler {
-        system: of_keeper.clone(),
+        system: of_reconciler.clone(),
         supervisor: supervisor.clone(),
         ground: Arc::clone(&ground),
         servers: Arc::clone(&servers),
@@ -191,7 +191,7 @@ pub(super) struct ProberReconciler {
     servers: Arc<dyn ProbedServers>,
     connections: Arc<dyn Fn() -> broadcast::Receiver<UpstreamEvent> + Send + Sync>,
     secrets: SecretChanges,
-    /// Outlives the keeper, as the probers do.
+    /// Outlives the reconciler, as the probers do.
     running: RunningProbers,
     cluster: ClusterHandle,
 }
@@ -205,10 +205,10 @@ impl Actor for ProberReconciler {
         let mut changes = self.servers.changes();
         ctx.spawn("follow the registry", async move {
             loop {
-                let _ = tokio::time::timeout(RECONCILE_EVERY, changes.next()).await;
+                let _ = tokio::time::timeout(RECONCILE_INTERVAL, changes.next()).await;
                 if mailbox.tell(ReconcilerMessage::RegistryChanged).is_err() {
-                    // The keeper reads the registry again after the pause.
-                    tokio::time::sleep(CHILD_WITHIN).await;
+                    // The reconciler reads the registry again after the pause.
+                    tokio::time::sleep(CHILD_TIMEOUT).await;
                 }
             }
         });
@@ -269,7 +269,7 @@ impl Actor for ProberReconciler {
             }
             ReconcilerMessage::SecretsChanged => {
                 self.probe_offline_with_secrets();
-                ctx.send_after(SECRET_EVERYWHERE_WITHIN, ReconcilerMessage::SecretsSettled);
+                ctx.send_after(SECRET_PROPAGATION_DELAY, ReconcilerMessage::SecretsSettled);
             }
             ReconcilerMessage::SecretsSettled => self.probe_offline_with_secrets(),
             ReconcilerMessage::FindProber { name, reply } => reply.send(self.find_prober(name).await),
@@ -354,7 +354,7 @@ impl ProberReconciler {
         });
         match self
             .supervisor
-            .start_child(spec, Deadline::within(CHILD_WITHIN))
+            .start_child(spec, Deadline::within(CHILD_TIMEOUT))
             .await
         {
             Ok(()) => {
@@ -370,7 +370,7 @@ impl ProberReconciler {
                 let path = self.supervisor.path().child(name);
                 let _ = self
                     .supervisor
-                    .stop_child(&path, Deadline::within(CHILD_WITHIN))
+                    .stop_child(&path, Deadline::within(CHILD_TIMEOUT))
                     .await;
             }
             Err(error) => {
@@ -383,7 +383,7 @@ impl ProberReconciler {
         let path = self.supervisor.path().child(name);
         match self
             .supervisor
-            .stop_child(&path, Deadline::within(CHILD_WITHIN))
+            .stop_child(&path, Deadline::within(CHILD_TIMEOUT))
             .await
         {
             Ok(_) => {

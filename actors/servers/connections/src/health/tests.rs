@@ -52,10 +52,10 @@ async fn health_of(bed: &Bed, servers: &[&str]) -> (HealthHandle, Root) {
         now: || clock::now(),
         cluster: alone(),
     };
-    let (spec, keeper, board) = build(&system, ActorPath::new("node/health"), parts);
+    let (spec, reconciler, board) = build(&system, ActorPath::new("node/health"), parts);
     let root = testkit::start(&system, vec![spec]).await.unwrap();
     (
-        HealthHandle::new(keeper, board, bed.upstreams.clone(), alone()),
+        HealthHandle::new(reconciler, board, bed.upstreams.clone(), alone()),
         root,
     )
 }

@@ -114,7 +114,7 @@ impl TransportFailure {
                 server,
                 retryable: retry::is_harmless(&method),
                 method,
-                reason: refusal_in_words(status, &body),
+                reason: describe_refusal(status, &body),
             },
             Self::Refused {
                 status: status @ (429 | 503),
@@ -147,12 +147,12 @@ impl TransportFailure {
             }
             Self::NeedsLogin => "the server requires a login".to_owned(),
             Self::NeedsScopes(scopes) => format!("the server requires a login with the scopes {scopes}"),
-            Self::Refused { status, body, .. } => refusal_in_words(*status, body),
+            Self::Refused { status, body, .. } => describe_refusal(*status, body),
         }
     }
 }
 
-fn refusal_in_words(status: u16, body: &str) -> String {
+fn describe_refusal(status: u16, body: &str) -> String {
     format!("the server returned {}", http_error(status, body))
 }
 

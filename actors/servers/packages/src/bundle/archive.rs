@@ -19,7 +19,7 @@ const ARCHIVE_BYTES_MAX: u64 = 512 * 1024 * 1024;
 const UNPACKED_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
 const FILES_MAX: usize = 100_000;
 /// How long a bundle that no server has started is kept.
-const KEPT_FOR: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+const RETENTION: Duration = Duration::from_secs(90 * 24 * 60 * 60);
 /// How long a faulty bundle is not downloaded again.
 const FAULTY_FOR: Duration = Duration::from_secs(10 * 60);
 
@@ -75,7 +75,7 @@ pub(super) async fn unpacked(source: &BundleSource<'_>, bundles: &Path) -> Resul
 pub fn remove_unused(bundles: &Path) {
     for entry in fs::read_dir(bundles).into_iter().flatten().flatten() {
         let is_bundle = !entry.file_name().to_string_lossy().contains('.');
-        if is_bundle && age_of(&entry.path()).is_none_or(|age| age < KEPT_FOR) {
+        if is_bundle && age_of(&entry.path()).is_none_or(|age| age < RETENTION) {
             continue;
         }
         let path = entry.path();
@@ -120,7 +120,7 @@ async fn download(url: Url, file: &Path) -> Result<String, String> {
     let failed = |error: reqwest::Error| {
         format!(
             "the bundle cannot be downloaded ({})",
-            http_client::in_words(&error)
+            http_client::describe(&error)
         )
     };
     let mut response = http_client::for_download(&url)?

@@ -15,7 +15,7 @@ use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use super::transfer::open_archive;
 use crate::context::PlacementContext;
@@ -173,7 +173,7 @@ impl PlacementContext {
             let _ = self
                 .release_at(moving.from, name, self.cluster.membership().epoch)
                 .await;
-            self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
+            self.files.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         }
         let (needs, _) = self.placed(name)?;
         match needs.bound_to().filter(|node| *node != self.own) {
@@ -246,13 +246,12 @@ impl PlacementContext {
     ) -> Result<Option<HomeSource>, PlacementError> {
         let name = &needs.name;
         // It may have run there a moment ago: as a stateless server, or with release 0.3.
-        if let Some(moving) = placement.moving.as_ref().filter(|moving| moving.to == self.own) {
-            if let Some(last) = self
+        if let Some(moving) = placement.moving.as_ref().filter(|moving| moving.to == self.own)
+            && let Some(last) = self
                 .release_at(moving.from, name, self.cluster.membership().epoch)
                 .await?
-            {
-                return Ok(Some(HomeSource::Replaced(Some(last), None)));
-            }
+        {
+            return Ok(Some(HomeSource::Replaced(Some(last), None)));
         }
         let has_never_run = needs.stays_with_files && !self.folders(name)?.homes().exists();
         // It does not start here. Without a claim it is free to go to a node that can run it.
@@ -274,10 +273,12 @@ impl PlacementContext {
         if files.is_held_by(self.own) && self.folders(name)?.homes().exists() {
             return Ok(HomeSource::Own);
         }
-        if !files.is_restored && files.holder != self.own && membership.is_alive(files.holder) {
-            if let Some(last) = self.release_at(files.holder, name, membership.epoch).await? {
-                return Ok(HomeSource::Replaced(Some(last), None));
-            }
+        if !files.is_restored
+            && files.holder != self.own
+            && membership.is_alive(files.holder)
+            && let Some(last) = self.release_at(files.holder, name, membership.epoch).await?
+        {
+            return Ok(HomeSource::Replaced(Some(last), None));
         }
         if needs.home_out_of_reach(&membership).is_some() && placement.forced_to != Some(self.own) {
             return Err(self.files_away(name, files.holder));
@@ -346,7 +347,7 @@ impl PlacementContext {
 
     /// Their unread results tell of files that the server no longer has.
     pub(super) async fn outdate_long_calls(&self, name: &ServerName) {
-        if let Some(kept) = self.upstreams.gate().kept() {
+        if let Some(kept) = self.upstreams.gate().stored_results() {
             kept.note_replaced_files(name).await;
         }
     }

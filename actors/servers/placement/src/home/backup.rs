@@ -23,7 +23,7 @@ use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, key_of};
 
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What a backup says about the files of a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -230,7 +230,7 @@ impl PlacementContext {
             if deadline.is_over() {
                 return Err(PlacementError::NotRestored(server));
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }

@@ -25,15 +25,15 @@ use crate::needs::ServerRequirements;
 use crate::record::{CopyLayout, CopyProblem, FilesRecord, HomeCopy};
 
 /// The shortest time between two copies of a home.
-const COPY_EVERY: Duration = Duration::from_secs(2);
+const COPY_INTERVAL: Duration = Duration::from_secs(2);
 /// What the changes of a home may take of the disks and the network on average.
 const COPIED_BYTES_PER_S: f64 = 4e6;
 /// Looking for changes takes at most one in this many parts of the time.
-const LOOK_SHARE: u32 = 20;
+const POLL_SHARE: u32 = 20;
 /// The same for the pauses of its processes.
 const PAUSE_SHARE: u32 = 10;
 /// The time between two looks at a home that is not copied, or that no process uses.
-const LOOK_AT_LEAST_EVERY: Duration = Duration::from_secs(30);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(30);
 const PATIENCE: CaptureWait = CaptureWait {
     wait: Duration::from_secs(1),
     hold: Duration::from_millis(100),
@@ -103,7 +103,7 @@ impl PlacementContext {
             };
             look.needs_repeat |= processes.may_use_home(home);
             Instant::now() >= look.next_not_before
-                && (look.needs_repeat || look.began.elapsed() > LOOK_AT_LEAST_EVERY)
+                && (look.needs_repeat || look.began.elapsed() > POLL_INTERVAL_MAX)
         });
         homes.into_keys().collect()
     }
@@ -127,7 +127,7 @@ impl PlacementContext {
         let rest = match &copied {
             Ok(rest) => *rest,
             Err(PlacementError::PauseTooLong) => PAUSE_MAX * PAUSE_SHARE,
-            Err(_) => began.elapsed().clamp(COPY_EVERY, LOOK_AT_LEAST_EVERY),
+            Err(_) => began.elapsed().clamp(COPY_INTERVAL, POLL_INTERVAL_MAX),
         };
         status.last_look = Some(ChangeCheck {
             began,
@@ -164,7 +164,7 @@ impl PlacementContext {
         let began = Instant::now();
         let looked_at = clock::now();
         let listing = self.list_home(name, home).await?;
-        let rest = began.elapsed() * LOOK_SHARE;
+        let rest = began.elapsed() * POLL_SHARE;
         state.status.lock().bytes = listing.bytes;
         let is_too_large = held.state.bytes() > self.home_bytes_max;
         let (Some(second), false) = (held.second, is_too_large) else {
@@ -172,7 +172,7 @@ impl PlacementContext {
             let mut status = state.status.lock();
             status.versions = HomeVersions::default();
             status.stamp = None;
-            return Ok(LOOK_AT_LEAST_EVERY);
+            return Ok(POLL_INTERVAL_MAX);
         };
         let known = state.status.lock().versions.clone();
         let is_unchanged = state.status.lock().stamp == Some(listing.stamp());
@@ -197,7 +197,7 @@ impl PlacementContext {
             status.stamp = *stamp;
             status.current_at = Some(looked_at);
             if known.during_call.is_none() {
-                return Ok((began.elapsed() * LOOK_SHARE).min(LOOK_AT_LEAST_EVERY));
+                return Ok((began.elapsed() * POLL_SHARE).min(POLL_INTERVAL_MAX));
             }
         }
         // A version made during a call is replaced as soon as the calls have ended. Release 0.4 knows no such versions.
@@ -215,7 +215,7 @@ impl PlacementContext {
             .max(capture.pause * PAUSE_SHARE)
             .max(time_to_send(changed_bytes));
         capture.note_in(state);
-        Ok(rest.max(COPY_EVERY))
+        Ok(rest.max(COPY_INTERVAL))
     }
 
     pub(super) async fn list_home(
@@ -297,7 +297,7 @@ impl PlacementContext {
                 CopyFailure::note(&mut publishing.failure, &renewed);
                 if let Err(error) = renewed {
                     tracing::debug!(server = %name, %error, "cannot renew the copy of a server's files yet");
-                    publishing.not_before = Some(Instant::now() + COPY_EVERY);
+                    publishing.not_before = Some(Instant::now() + COPY_INTERVAL);
                     // The next looks store the chunks again that this node may have lost.
                     for home in homes.values() {
                         home.status.lock().stamp = None;

@@ -7,17 +7,17 @@ use troupe_runtime::Deadline;
 use troupe_runtime::Ticker;
 use troupe_runtime::blocking;
 use troupe_store::files::remove_foreign_folder;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use super::snapshot;
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
 
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Never returns.
 pub(crate) async fn run(shared: Arc<PlacementContext>) {
-    let mut ticker = Ticker::new(LOOK_EVERY);
+    let mut ticker = Ticker::new(POLL_INTERVAL);
     loop {
         ticker.tick().await;
         if let Err(error) = delete_expired(&shared).await {
@@ -29,7 +29,7 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
 pub(crate) async fn delete_expired(shared: &PlacementContext) -> Result<(), PlacementError> {
     shared.upstreams.remove_outdated_homes();
     let registry = &shared.registry;
-    for summary in registry.set_aside().all()? {
+    for summary in registry.soft_deleted().all()? {
         let Some(name) = summary.folder.as_deref() else {
             continue;
         };
@@ -44,14 +44,14 @@ pub(crate) async fn delete_expired(shared: &PlacementContext) -> Result<(), Plac
             continue;
         };
         // This node may have missed a restore.
-        registry.linearized_view(Deadline::within(WRITE_WITHIN)).await?;
+        registry.linearized_view(Deadline::within(WRITE_TIMEOUT)).await?;
         if !registry.keeps_folder(name) {
             blocking(move || remove_foreign_folder(&folder)).await??;
             shared.blobs.sweep_soon();
         }
     }
     if shared.cluster.leads() {
-        registry.set_aside().delete_expired().await?;
+        registry.soft_deleted().delete_expired().await?;
     }
     if let Some(all) = shared.upstreams.folder_named(snapshot::SNAPSHOTS) {
         blocking(move || snapshot::delete_expired(&all)).await??;

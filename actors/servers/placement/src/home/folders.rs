@@ -27,7 +27,7 @@ pub(super) const SET_ASIDE: &str = ".set-aside";
 const COPIES: &str = "copies";
 const INDEX_ENDING: &str = ".index";
 /// How long a copy stays that the record does not name: another node may be reading it, or its record may be on its way.
-const UNUSED_COPY_KEPT: Duration = Duration::from_secs(30);
+const UNUSED_COPY_RETENTION: Duration = Duration::from_secs(30);
 
 /// The folder of one server on this node.
 #[derive(Debug, Clone)]
@@ -170,7 +170,7 @@ impl ServerFolders {
         let mut has_removed = false;
         for path in self.copies_except(needed) {
             let written = fs::symlink_metadata(&path).and_then(|metadata| metadata.modified());
-            if written.is_ok_and(|written| written.elapsed().is_ok_and(|age| age > UNUSED_COPY_KEPT)) {
+            if written.is_ok_and(|written| written.elapsed().is_ok_and(|age| age > UNUSED_COPY_RETENTION)) {
                 // The next round tries again.
                 let removed = fs::remove_file(&path).or_else(|_| remove_foreign_folder(&path));
                 has_removed |= removed.is_ok();

@@ -24,7 +24,7 @@ const PATIENCE: CaptureWait = CaptureWait {
 /// The regular copies go on between two attempts.
 const ATTEMPTS_MAX: usize = 4;
 const HOMES_AT_ONCE_MAX: usize = 16;
-const PROCESS_CHECK_EVERY: Duration = Duration::from_millis(10);
+const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A home between calls.
 struct QuietHome {
@@ -60,7 +60,7 @@ impl PlacementContext {
                 .is_some_and(|needs| self.runs_under_former_name(&needs))
         {
             check_has_left()?;
-            tokio::time::sleep(PROCESS_CHECK_EVERY).await;
+            tokio::time::sleep(PROCESS_CHECK_INTERVAL).await;
         }
         let _folders = local.folders.write().await;
         // The node that asks knows better who the holder is: this one may not have applied its own claim yet.

@@ -7,7 +7,7 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use crate::context::PlacementContext;
 use crate::copies::archive;
@@ -62,12 +62,12 @@ impl PlacementContext {
 
     /// See [`PlacementHandle::revert_files`](crate::PlacementHandle::revert_files).
     pub async fn revert_files(&self, name: &ServerName) -> Result<(), PlacementError> {
-        self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        self.files.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         let files = self.needs(name).and_then(|needs| needs.files);
         let files = files.filter(|files| files.revertible_to().is_some());
         let files = files.ok_or_else(|| PlacementError::NothingToRevert(name.clone()))?;
         self.revert_at(files.holder, name).await?;
-        self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        self.files.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         Ok(())
     }
 

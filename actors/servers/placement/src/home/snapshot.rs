@@ -21,7 +21,7 @@ use crate::context::PlacementContext;
 use crate::error::PlacementError;
 
 pub(super) const SNAPSHOTS: &str = ".upgrades";
-const KEPT_FOR: Duration = Duration::from_hours(7 * 24);
+const RETENTION: Duration = Duration::from_hours(7 * 24);
 
 /// The homes of one server on this node, and their snapshots.
 pub struct HomeSnapshots {
@@ -111,7 +111,7 @@ impl HomeSnapshots {
 pub(super) fn delete_expired(all: &Path) -> io::Result<()> {
     for snapshot in entries(all)? {
         let taken_at_ms = snapshot.extension().and_then(|time| time.to_str()?.parse().ok());
-        if taken_at_ms.is_some_and(|ms| Timestamp::from_unix_ms(ms).plus(KEPT_FOR) < clock::now()) {
+        if taken_at_ms.is_some_and(|ms| Timestamp::from_unix_ms(ms).plus(RETENTION) < clock::now()) {
             remove_foreign_folder(&snapshot)?;
         }
     }

@@ -23,7 +23,7 @@ const LATER_AWAITED: Duration = Duration::from_millis(200);
 const LATE_AFTER: Duration = Duration::from_secs(2);
 /// While a check takes longer, the node counts as unable to run the server.
 const FAILED_AFTER: Duration = Duration::from_secs(60);
-const LOGGED_AT_MOST_EVERY: Duration = Duration::from_secs(60);
+const LOG_INTERVAL_MIN: Duration = Duration::from_secs(60);
 const NAMES_LOGGED_MAX: usize = 5;
 
 /// The result of a check.
@@ -88,7 +88,7 @@ impl ServerChecks {
 
     pub fn log_late_ones(&self) {
         let mut logged_at = self.logged_at.lock();
-        if logged_at.is_some_and(|at| at.elapsed() < LOGGED_AT_MOST_EVERY) {
+        if logged_at.is_some_and(|at| at.elapsed() < LOG_INTERVAL_MIN) {
             return;
         }
         let latest = self.latest.lock();

@@ -11,7 +11,7 @@ use troupe_protocol::server::ServerName;
 use crate::needs::ServerRequirements;
 
 /// Programs and paths come and go without notice.
-const ALL_ASKED_EVERY: Duration = Duration::from_secs(30);
+const ALL_ASKED_INTERVAL: Duration = Duration::from_secs(30);
 
 pub(super) struct RestingServers {
     all_asked_at: Instant,
@@ -46,7 +46,7 @@ impl RestingServers {
 
     /// The time until all servers are asked about again.
     pub fn remaining(&self) -> Duration {
-        ALL_ASKED_EVERY.saturating_sub(self.all_asked_at.elapsed())
+        ALL_ASKED_INTERVAL.saturating_sub(self.all_asked_at.elapsed())
     }
 
     /// For a placement that the plan has left as it is, with the reports of all nodes.

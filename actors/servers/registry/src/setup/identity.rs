@@ -1,4 +1,4 @@
-//! Changes in which a server or a user keeps its belongings: renames, removals and restores.
+//! Changes in which a server or a user keeps its dependent records: renames, removals and restores.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ const FORMER_NAMES_MAX: usize = 8;
 impl RegistryDraft {
     /// What the changes so far take from servers and users.
     pub fn taken(&self) -> &[SoftDeleted] {
-        &self.belongings.taken
+        &self.dependents.taken
     }
 
     /// Gives a server another name, before any other change of it. Its own secrets `server/OLD/…` become `server/NEW/…`.
@@ -52,7 +52,7 @@ impl RegistryDraft {
             removal.forgets = Vec::new();
         }
         for part in self
-            .kept
+            .storage
             .parts(&self.state, &removal, BTreeMap::new())
             .map_err(failed)?
         {
@@ -91,14 +91,14 @@ impl RegistryDraft {
         self.take(new.as_str(), change)?;
 
         for (from, to) in &secrets {
-            if self.belongings.secret(from).map_err(failed)?.is_some() {
+            if self.dependents.secret(from).map_err(failed)?.is_some() {
                 self.copy_secret(from, to)?;
             }
             if !shared.contains(from) {
                 self.batch.append(self.sealer.forget(from));
             }
         }
-        self.move_belongings(old, new)?;
+        self.move_dependents(old, new)?;
         self.descriptions.insert(old.clone(), None);
         self.descriptions.insert(new.clone(), description);
         Ok(())
@@ -118,9 +118,9 @@ impl RegistryDraft {
         Ok(())
     }
 
-    fn move_belongings(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
+    fn move_dependents(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
         for mut record in self
-            .belongings
+            .dependents
             .take(
                 old,
                 &[
@@ -142,10 +142,10 @@ impl RegistryDraft {
             if let Some(server) = record.value.get_mut("server") {
                 *server = new.as_str().into();
             }
-            self.belongings.put(record).map_err(failed)?;
+            self.dependents.put(record).map_err(failed)?;
         }
-        self.belongings.require_all_accounts();
-        self.take_belongings();
+        self.dependents.require_all_accounts();
+        self.take_dependents();
         Ok(())
     }
 
@@ -154,13 +154,13 @@ impl RegistryDraft {
         // A token that is renewed meanwhile makes the copy worthless.
         self.batch.guards.extend(copy.guards);
         for record in copy.changes.into_iter().filter_map(RawRecord::of) {
-            self.belongings.put(record).map_err(failed)?;
+            self.dependents.put(record).map_err(failed)?;
         }
         Ok(())
     }
 
-    fn take_belongings(&mut self) {
-        self.batch.append(std::mem::take(&mut self.belongings.batch));
+    fn take_dependents(&mut self) {
+        self.batch.append(std::mem::take(&mut self.dependents.batch));
     }
 
     /// Sets the record and the accounts of a removed user aside.
@@ -168,8 +168,8 @@ impl RegistryDraft {
     /// # Errors
     /// When the store cannot read.
     pub fn set_user_aside(&mut self, user: &User) -> Result<(), RegistryError> {
-        self.belongings.remove_user(&self.state, user).map_err(failed)?;
-        self.take_belongings();
+        self.dependents.remove_user(&self.state, user).map_err(failed)?;
+        self.take_dependents();
         Ok(())
     }
 
@@ -178,7 +178,7 @@ impl RegistryDraft {
     /// # Errors
     /// When the store cannot read.
     pub fn offers(&self) -> Result<Vec<SoftDeleted>, RegistryError> {
-        let mut all = self.belongings.aside.all().map_err(failed)?;
+        let mut all = self.dependents.aside.all().map_err(failed)?;
         all.retain(|summary| {
             let server = self.state.servers().get(summary.name.as_str());
             let is_offered = match summary.reason {
@@ -201,7 +201,7 @@ impl RegistryDraft {
         if let Some(registered_at) = offer.registered_at {
             let name = ServerName::new(offer.name.as_str())?;
             let mut record = ServerRecord::clone(self.state.get(&name)?);
-            if self.belongings.has_accounts_at(&name).map_err(failed)?
+            if self.dependents.has_accounts_at(&name).map_err(failed)?
                 || self.sealer.contains(&seal::login_secret(&name)?)
             {
                 let detail =
@@ -211,14 +211,16 @@ impl RegistryDraft {
             let displaced = summary_of(DeletionReason::Superseded, &record);
             record.created_at = registered_at;
             if offer.folder.is_some() {
-                self.belongings.set_aside(displaced, Vec::new()).map_err(failed)?;
-                self.take_belongings();
+                self.dependents
+                    .soft_delete(displaced, Vec::new())
+                    .map_err(failed)?;
+                self.take_dependents();
                 record.operation.folder.clone_from(&offer.folder);
             }
             request_restart(&mut record.operation, clock::now());
             self.take(name.as_str(), updated(record, clock::now()))?;
         }
-        let left = self.belongings.bring_back(&self.state, offer).map_err(failed)?;
+        let left = self.dependents.bring_back(&self.state, offer).map_err(failed)?;
         if !left.is_empty() {
             self.notes.push(format!(
                 "{}: some personal accounts are not restored, because their server is gone or has another origin",
@@ -231,12 +233,12 @@ impl RegistryDraft {
                 folder: None,
                 ..offer.clone()
             };
-            self.belongings
+            self.dependents
                 .aside
-                .put(&mut self.belongings.batch, &waiting, left)
+                .put(&mut self.dependents.batch, &waiting, left)
                 .map_err(failed)?;
         }
-        self.take_belongings();
+        self.take_dependents();
         Ok(())
     }
 }

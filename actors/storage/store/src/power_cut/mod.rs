@@ -62,7 +62,7 @@ impl Recording {
     /// Runs a test of this program that is ignored otherwise, with `variable` set to `folder`, until it has written so many
     /// lines; then kills it.
     pub fn of(folder: &Path, test: &str, variable: &str, lines: usize) -> Self {
-        const WITHIN: Duration = Duration::from_secs(120);
+        const TIMEOUT: Duration = Duration::from_secs(120);
         let before = Disk::read(folder);
         let tools = tempfile::tempdir().unwrap();
         let library = recorder(tools.path());
@@ -91,8 +91,8 @@ impl Recording {
         {
             assert_eq!(child.try_wait().unwrap(), None, "{test} ended by itself");
             assert!(
-                began.elapsed() < WITHIN,
-                "{test} did not write {lines} lines in {WITHIN:?}"
+                began.elapsed() < TIMEOUT,
+                "{test} did not write {lines} lines in {TIMEOUT:?}"
             );
             std::thread::park_timeout(Duration::from_millis(5));
         }

@@ -69,7 +69,7 @@ pub(crate) struct ReplicatedCore {
 #[derive(Default)]
 pub(super) struct AppliedState {
     /// Snapshots that are being read.
-    pub(super) beheld: Vec<std::sync::Weak<Mutex<SnapshotReader>>>,
+    pub(super) reader: Vec<std::sync::Weak<Mutex<SnapshotReader>>>,
     /// By the names of their trees.
     pub(super) indexers: HashMap<&'static str, Arc<Indexer>>,
 }

@@ -7,7 +7,7 @@ use troupe_protocol::record::TreeScope;
 use troupe_runtime::Deadline;
 
 use super::batch::{RECORD_BATCH_BYTES_MAX, RecordBatch, RecordBytes, RecordChange, WriteError};
-use super::tree::WRITE_WITHIN;
+use super::tree::WRITE_TIMEOUT;
 use crate::engine::{RawChange, Tree};
 use crate::envelope::{self, RecordAddress};
 use crate::{Store, StoreError};
@@ -62,7 +62,7 @@ impl Store {
             }
             if !removals.is_empty() {
                 moved += removals.len() as u64;
-                self.write_records(batch, Deadline::within(WRITE_WITHIN)).await?;
+                self.write_records(batch, Deadline::within(WRITE_TIMEOUT)).await?;
                 self.committer().write(Arc::clone(raw), removals).await?;
             }
             if is_end {

@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use troupe_runtime::Deadline;
 
 use super::batch::{RecordBatch, RecordBytes, RecordChange, RecordGuard, RecordVersion, WriteError};
-use super::tree::WRITE_WITHIN;
+use super::tree::WRITE_TIMEOUT;
 use crate::Store;
 
 /// Adds to each batch that changes certain records.
@@ -75,7 +75,7 @@ impl Store {
                 let addition = prepare(&batch)?;
                 let mut whole = batch.clone();
                 whole.append(addition.batch);
-                let within = deadline.earlier(Deadline::within(WRITE_WITHIN));
+                let within = deadline.earlier(Deadline::within(WRITE_TIMEOUT));
                 let conflict = match self.write_any_size(whole, within).await {
                     Ok(()) => {
                         if let Some(written) = addition.written {

@@ -44,7 +44,7 @@ pub use raw_record::RawRecord;
 pub use snapshot::{Installation, ReplicatedSnapshot, SNAPSHOT_CHUNK_BYTES_MAX, records_of_chunk};
 pub use staged::staged_tree;
 pub use state::{Entries, ReplicatedState};
-pub use tree::{ReplicatedTree, Versioned, WRITE_WITHIN};
+pub use tree::{ReplicatedTree, Versioned, WRITE_TIMEOUT};
 pub use value::chunk_of_records;
 
 #[cfg(any(test, feature = "testkit"))]

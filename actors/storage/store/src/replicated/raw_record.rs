@@ -69,7 +69,7 @@ impl Store {
         pointer: &str,
         texts: &[String],
     ) -> Result<Vec<RawRecord>, StoreError> {
-        let mut records = self.loose_records(tree, "")?;
+        let mut records = self.raw_records(tree, "")?;
         records.retain(|record| {
             let found = record.value.pointer(pointer).and_then(|found| found.as_str());
             texts.iter().any(|text| Some(text.as_str()) == found)
@@ -81,7 +81,7 @@ impl Store {
     ///
     /// # Errors
     /// When the engine cannot read.
-    pub fn loose_records(&self, tree: &'static str, prefix: &str) -> Result<Vec<RawRecord>, StoreError> {
+    pub fn raw_records(&self, tree: &'static str, prefix: &str) -> Result<Vec<RawRecord>, StoreError> {
         let from = Bound::Included(prefix.as_bytes().to_vec());
         let mut records = Vec::new();
         for record in self.core().range(tree, from, end_of_prefix(prefix)) {

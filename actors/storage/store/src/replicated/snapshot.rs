@@ -76,7 +76,7 @@ fn bytes_of(key: &[u8], record: Option<&[u8]>) -> usize {
 impl AppliedState {
     /// Ends the snapshots that are being read: the raw tree that they read is about to be emptied.
     pub(super) fn void_snapshots(&mut self) {
-        for snapshot in self.beheld.drain(..).filter_map(|snapshot| snapshot.upgrade()) {
+        for snapshot in self.reader.drain(..).filter_map(|snapshot| snapshot.upgrade()) {
             snapshot
                 .lock()
                 .give_up("a snapshot from another node was installed");
@@ -89,13 +89,13 @@ impl AppliedState {
         raw: &dyn Tree,
         keys: impl Iterator<Item = &'a Vec<u8>>,
     ) -> Result<(), EngineError> {
-        self.beheld.retain(|snapshot| snapshot.strong_count() > 0);
-        if self.beheld.is_empty() {
+        self.reader.retain(|snapshot| snapshot.strong_count() > 0);
+        if self.reader.is_empty() {
             return Ok(());
         }
         for key in keys {
             let before = raw.get(key)?;
-            for snapshot in self.beheld.iter().filter_map(Weak::upgrade) {
+            for snapshot in self.reader.iter().filter_map(Weak::upgrade) {
                 snapshot.lock().remember(key, before.as_deref());
             }
         }
@@ -109,26 +109,26 @@ pub struct ReplicatedSnapshot {
     core: Arc<ReplicatedCore>,
     raw: Arc<dyn Tree>,
     position: Option<Vec<u8>>,
-    beheld: Arc<Mutex<SnapshotReader>>,
+    reader: Arc<Mutex<SnapshotReader>>,
     is_over: bool,
 }
 
 impl ReplicatedSnapshot {
     pub(super) fn of(core: &Arc<ReplicatedCore>) -> Result<Self, StoreError> {
         let mut applied = core.lock();
-        let beheld = Arc::new(Mutex::new(SnapshotReader {
+        let reader = Arc::new(Mutex::new(SnapshotReader {
             read: None,
             before: BTreeMap::new(),
             before_bytes: 0,
             bytes_max: REMEMBERED_BYTES_MAX,
             void: None,
         }));
-        applied.beheld.push(Arc::downgrade(&beheld));
+        applied.reader.push(Arc::downgrade(&reader));
         Ok(Self {
             core: Arc::clone(core),
             raw: core.raw(),
             position: core.applied()?,
-            beheld,
+            reader,
             is_over: false,
         })
     }
@@ -141,7 +141,7 @@ impl ReplicatedSnapshot {
     /// As when so many bytes of what changes are too much.
     #[cfg(test)]
     pub(super) fn remembering_at_most(self, bytes_max: usize) -> Self {
-        self.beheld.lock().bytes_max = bytes_max;
+        self.reader.lock().bytes_max = bytes_max;
         self
     }
 
@@ -155,12 +155,12 @@ impl ReplicatedSnapshot {
             return Ok(None);
         }
         let _applied = self.core.lock(); // nothing changes while this page is read
-        let mut beheld = self.beheld.lock();
-        if let Some(reason) = beheld.void {
+        let mut reader = self.reader.lock();
+        if let Some(reason) = reader.void {
             return Err(StoreError::Overtaken { reason });
         }
         let mut chunk = SnapshotChunk::default();
-        let from = match &beheld.read {
+        let from = match &reader.read {
             Some(read) => Bound::Excluded(read.clone()),
             // The keys of the store's own records begin with a zero byte.
             None => Bound::Included(vec![1]),
@@ -172,7 +172,7 @@ impl ReplicatedSnapshot {
                 Some(Err(error)) => return Err(self.core.failed(error)),
                 None => None,
             };
-            let changed = beheld.before.first_key_value().map(|(key, _)| key.clone());
+            let changed = reader.before.first_key_value().map(|(key, _)| key.clone());
             // Of a record that was changed, what it was counts, whether it is still there or not.
             let (key, record) = match (in_tree, changed) {
                 (None, None) => {
@@ -187,7 +187,7 @@ impl ReplicatedSnapshot {
                     (in_tree, record.map(|(_, record)| record))
                 }
                 (in_tree, _) => {
-                    let Some((key, before)) = beheld.take_first() else {
+                    let Some((key, before)) = reader.take_first() else {
                         break;
                     };
                     if in_tree.as_ref() == Some(&key) {
@@ -200,7 +200,7 @@ impl ReplicatedSnapshot {
             if !is_own && let Some(record) = record {
                 chunk.push(&key, &record);
             }
-            beheld.read = Some(key);
+            reader.read = Some(key);
             if chunk.0.len() >= CHUNK_BYTES {
                 break;
             }

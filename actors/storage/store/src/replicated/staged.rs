@@ -12,7 +12,7 @@ use troupe_runtime::{Deadline, boxed_future};
 
 use super::batch::{RecordBatch, RecordBytes, RecordChange, RecordGuard, RecordVersion, WriteError};
 use super::core::ApplyTransaction;
-use super::tree::{ReplicatedTree, WRITE_WITHIN};
+use super::tree::{ReplicatedTree, WRITE_TIMEOUT};
 use crate::engine::EngineError;
 use crate::envelope::{self, RecordAddress};
 use crate::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
@@ -22,7 +22,7 @@ const TREE: &str = "staged_batch";
 /// Two pieces fit into an entry.
 const PIECE_BYTES_MAX: usize = 90 * 1024;
 /// How long a batch of any size waits for its turn, and is repeated after conflicts of its addition.
-const REPEATED_WITHIN: Duration = Duration::from_secs(60);
+const REPEAT_WINDOW: Duration = Duration::from_secs(60);
 
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
@@ -67,9 +67,9 @@ impl Store {
     /// As [`write_records`](Self::write_records).
     pub async fn write_whole(&self, batch: RecordBatch) -> Result<(), WriteError> {
         let Some(hook) = self.hook_for(&batch) else {
-            return self.write_any_size(batch, Deadline::within(WRITE_WITHIN)).await;
+            return self.write_any_size(batch, Deadline::within(WRITE_TIMEOUT)).await;
         };
-        self.write_hooked(hook, batch, Deadline::within(REPEATED_WITHIN))
+        self.write_hooked(hook, batch, Deadline::within(REPEAT_WINDOW))
             .await
     }
 
@@ -85,7 +85,7 @@ impl Store {
         if before.is_empty() {
             return Ok(());
         }
-        tokio::time::sleep(WRITE_WITHIN).await;
+        tokio::time::sleep(WRITE_TIMEOUT).await;
         if pieces()? != before {
             return Ok(());
         }
@@ -104,7 +104,7 @@ impl Store {
         if batch.check().is_ok() {
             return self.write_entry(batch, deadline).await;
         }
-        let write = |batch| self.write_entry(batch, Deadline::within(WRITE_WITHIN));
+        let write = |batch| self.write_entry(batch, Deadline::within(WRITE_TIMEOUT));
         let tree = staged_tree(self);
         let mut last = RecordBatch::default();
         let changes = batch.changes.into_iter();

@@ -16,7 +16,7 @@ use crate::tree::{Change, end_of_prefix};
 use crate::{Store, StoreError, UNREADABLE_RECORDS_MAX};
 
 /// Default timeout of a write: long enough for the election of a leader.
-pub const WRITE_WITHIN: Duration = Duration::from_secs(8);
+pub const WRITE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A value and the version of the record that holds it, to guard a write with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -175,7 +175,7 @@ where
         let mut batch = RecordBatch::default();
         self.put_into(&mut batch, key, value)?;
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 
@@ -187,7 +187,7 @@ where
         let mut batch = RecordBatch::default();
         self.remove_into(&mut batch, key);
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 
@@ -204,7 +204,7 @@ where
             }
         }
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 

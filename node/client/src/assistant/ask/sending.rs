@@ -13,7 +13,7 @@ use crate::error::CliError;
 use crate::output::Output;
 
 /// Interval at which a turn is polled after the timeout of its request.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// As [`send`], with the time zone of this machine if the node accepts it.
 pub async fn send_with_time_zone(client: &Client, body: &Value, output: Output) -> Result<Value, CliError> {
@@ -53,6 +53,6 @@ pub async fn send(client: &Client, body: &Value, output: Output) -> Result<Value
             answer["conversation_id"] = json!(id);
             return Ok(answer);
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }

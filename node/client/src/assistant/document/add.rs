@@ -12,7 +12,7 @@ use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
 
 use super::folder::{LocalFolder, composed};
 use super::upload::{self, fails_for_all};
-use super::words::{in_words, label, owner};
+use super::words::{describe, label, owner};
 use crate::assistant::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;
@@ -108,7 +108,7 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
         answer["failures"] = listed.collect();
     }
     if output.json || !added.is_empty() {
-        output.show(answer, in_words)?;
+        output.show(answer, describe)?;
     }
     added
         .iter()

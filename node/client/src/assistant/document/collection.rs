@@ -52,7 +52,7 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
         Some(name) if patch != CollectionPatch::default() => {
             let changed = client.patch(&["collections", &name], &patch).await?;
             output.show(changed, |collection: Collection| {
-                rights_in_words(&collection, &patch)
+                describe_rights(&collection, &patch)
             })
         }
         name => output.show(
@@ -60,13 +60,13 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
             |mut list: CollectionList| {
                 list.collections
                     .retain(|known| name.as_ref().is_none_or(|name| known.name.as_str() == name));
-                collections_in_words(&list)
+                describe_collections(&list)
             },
         ),
     }
 }
 
-fn rights_in_words(collection: &Collection, patch: &CollectionPatch) -> String {
+fn describe_rights(collection: &Collection, patch: &CollectionPatch) -> String {
     let name = &collection.name;
     let mut lines = Vec::new();
     if collection.shared {
@@ -87,7 +87,7 @@ fn rights_in_words(collection: &Collection, patch: &CollectionPatch) -> String {
     lines.join("\n")
 }
 
-pub(super) fn collections_in_words(list: &CollectionList) -> String {
+pub(super) fn describe_collections(list: &CollectionList) -> String {
     let mut table = Table::new(&["name", "owner", "documents", "readable by", "writable by"]);
     for collection in &list.collections {
         // Only those who manage a collection see the rights of others.

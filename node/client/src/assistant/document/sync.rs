@@ -25,11 +25,11 @@ use crate::output::Output;
 
 /// So many files of the default maximum size fit into the node's memory for requests.
 const UPLOADS_AT_ONCE: usize = 3;
-const PROGRESS_EVERY: Duration = Duration::from_secs(2);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval at which `--watch` lists the folder.
-const POLL_EVERY: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval at which `--watch` syncs in any case, for failed uploads and for changes that others made to the collection.
-const SYNC_EVERY: Duration = Duration::from_secs(60);
+const SYNC_INTERVAL: Duration = Duration::from_secs(60);
 const STAYS: &str = "the earlier version stays in the collection";
 
 #[derive(Debug, Args)]
@@ -130,9 +130,9 @@ impl FolderMirror<'_> {
 
     /// Polls the folder until it has changed and come to rest: a program that saves a file may delete it for a moment.
     async fn wait_until_due(&self, folder: &mut LocalFolder, mut is_due: bool) -> Result<(), CliError> {
-        let until = Instant::now() + SYNC_EVERY;
+        let until = Instant::now() + SYNC_INTERVAL;
         loop {
-            sleep(POLL_EVERY).await;
+            sleep(POLL_INTERVAL).await;
             let now = LocalFolder::read(&self.args.folder)?;
             let is_at_rest = now == *folder;
             // A folder that is being emptied or refilled lacks files of the last sync, and its paths change.
@@ -353,7 +353,7 @@ impl FolderMirror<'_> {
     }
 
     fn progress(&mut self, verb: &str, done: usize, total: usize) {
-        if done > 0 && self.progress_at.elapsed() >= PROGRESS_EVERY {
+        if done > 0 && self.progress_at.elapsed() >= PROGRESS_INTERVAL {
             self.progress_at = Instant::now();
             self.output.note(&format!("{verb} {done} of {total}"));
         }

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use super::collection::collections_in_words;
+use super::collection::describe_collections;
 use super::*;
 
 fn document(number: u8, name: &str) -> Document {
@@ -25,7 +25,7 @@ fn owners_are_users_or_keys_without_a_user() {
     let collections = json!({ "collections": [
         { "name": "wiki", "owner": "laptop", "user": "Ada", "shared": true, "documents": 2 },
     ] });
-    let shown = collections_in_words(&serde_json::from_value(collections).unwrap());
+    let shown = describe_collections(&serde_json::from_value(collections).unwrap());
     assert!(shown.contains("Ada") && !shown.contains("laptop"), "{shown}");
 }
 

@@ -13,9 +13,9 @@ use crate::error::CliError;
 use crate::output::Output;
 
 /// Interval at which the status of a document is polled.
-const LOOK_EVERY: Duration = Duration::from_millis(150);
+const POLL_INTERVAL: Duration = Duration::from_millis(150);
 /// Timeout for reading a document.
-const READ_WITHIN: Duration = Duration::from_secs(3_600);
+const READ_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// Prints a guessed encoding that may be wrong, and the notes.
 pub fn print_notes(document: &Document, output: Output) {
@@ -66,7 +66,7 @@ pub async fn add(client: &Client, file: &Path, options: &[(&str, String)]) -> Re
 
 /// Waits until a document is ready or has failed.
 pub async fn read(client: &Client, id: DocumentId, output: Output) -> Result<Document, CliError> {
-    let until = Instant::now() + READ_WITHIN;
+    let until = Instant::now() + READ_TIMEOUT;
     let mut printed = 0;
     loop {
         let document = document_of(client.get(&["documents", &id.to_string()], &[]).await?)?;
@@ -78,7 +78,7 @@ pub async fn read(client: &Client, id: DocumentId, output: Output) -> Result<Doc
             printed = tenths;
             output.note(&format!("{}: {} %", label(&document), tenths * 10));
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

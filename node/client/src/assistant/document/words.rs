@@ -17,7 +17,7 @@ pub(super) fn label(document: &Document) -> &str {
     document.path.as_deref().unwrap_or(&document.name)
 }
 
-pub(super) fn in_words(list: DocumentList) -> String {
+pub(super) fn describe(list: DocumentList) -> String {
     table(&list, false)
 }
 
@@ -50,7 +50,7 @@ pub(super) fn owner(user: Option<&String>, key: &str) -> String {
     user.map_or(key, String::as_str).to_owned()
 }
 
-pub(super) fn found_in_words(found: FoundPassages) -> String {
+pub(super) fn describe_found(found: FoundPassages) -> String {
     let mut text = String::new();
     for found in &found.passages {
         let passage = &found.passage;
@@ -74,7 +74,7 @@ pub(super) fn found_in_words(found: FoundPassages) -> String {
     text
 }
 
-pub(super) fn similar_in_words(similar: SimilarPictures) -> String {
+pub(super) fn describe_similar(similar: SimilarPictures) -> String {
     let mut table = Table::new(&["similarity", "id", "name", "collection"]);
     for SimilarPicture { document, likeness } in &similar.pictures {
         table.row([
@@ -87,7 +87,7 @@ pub(super) fn similar_in_words(similar: SimilarPictures) -> String {
     table.or("no similar images")
 }
 
-pub(super) fn one_in_words(shown: &Value) -> String {
+pub(super) fn describe_one(shown: &Value) -> String {
     let document = serde_json::from_value::<Document>(shown["document"].clone());
     let passages = serde_json::from_value::<PassageList>(json!({ "passages": shown["passages"] }));
     let Ok(document) = document else {
@@ -109,7 +109,7 @@ pub(super) fn one_in_words(shown: &Value) -> String {
         .chain(encoding)
         .chain(document.notes.clone())
         .collect();
-    let mut text = in_words(DocumentList {
+    let mut text = describe(DocumentList {
         documents: vec![document],
     });
     if !notes.is_empty() {

@@ -41,7 +41,7 @@ const BACKOFF: Backoff = Backoff {
     max: Duration::from_secs(10),
 };
 /// Timeout for ending the session.
-const END_WITHIN: Duration = Duration::from_secs(5);
+const END_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The address of the node, and the key.
 #[derive(Debug)]
@@ -175,7 +175,7 @@ impl Bridge {
         };
         let Ok(way) = self.way() else { return };
         let request = in_session(self.request(Method::DELETE, &way), &session);
-        let _ = request.timeout(END_WITHIN).send().await; // it expires anyway
+        let _ = request.timeout(END_TIMEOUT).send().await; // it expires anyway
     }
 
     async fn try_ask(&self, line: &ClientLine) -> Result<(), String> {

@@ -33,7 +33,7 @@ pub const LEGACY_URLS_FLAG: &str = "--legacy-urls";
 /// Maximum number of lines that wait to be written.
 const LINES_MAX: usize = 256;
 /// Time for running requests to finish after the client has closed its end.
-const FINISH_WITHIN: Duration = Duration::from_secs(60);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Args)]
 pub struct ConnectArgs {
@@ -88,7 +88,7 @@ async fn serve(bridge: Arc<Bridge>) -> Result<(), CliError> {
         }
     }
     let all_finished = async { while requests.tasks.join_next().await.is_some() {} };
-    let _ = tokio::time::timeout(FINISH_WITHIN, all_finished).await; // the rest ends with the session
+    let _ = tokio::time::timeout(FINISH_TIMEOUT, all_finished).await; // the rest ends with the session
     Ok(())
 }
 

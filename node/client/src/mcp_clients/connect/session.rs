@@ -18,7 +18,7 @@ pub struct Session {
 /// The session, and the messages that started it.
 #[derive(Debug, Default)]
 pub struct Sessions {
-    kept: Mutex<SessionState>,
+    stored: Mutex<SessionState>,
     /// Held while a session is created again, so that concurrent requests create only one.
     pub renewal: tokio::sync::Mutex<()>,
 }
@@ -32,28 +32,28 @@ struct SessionState {
 
 impl Sessions {
     pub fn current(&self) -> Option<Arc<Session>> {
-        self.kept.lock().current.clone()
+        self.stored.lock().current.clone()
     }
 
     /// A node created a session in response to this line.
     pub fn begin(&self, initialize: &ClientLine, session: Session) {
-        let mut kept = self.kept.lock();
-        kept.current = Some(Arc::new(session));
-        kept.initialize = Some(initialize.clone());
+        let mut stored = self.stored.lock();
+        stored.current = Some(Arc::new(session));
+        stored.initialize = Some(initialize.clone());
     }
 
     /// The client has sent its first message in the session.
     pub fn note_initialized(&self, line: &ClientLine) {
-        self.kept.lock().initialized = Some(line.clone());
+        self.stored.lock().initialized = Some(line.clone());
     }
 
     /// The lines that started the session.
     pub fn beginning(&self) -> Option<(ClientLine, Option<ClientLine>)> {
-        let kept = self.kept.lock();
-        Some((kept.initialize.clone()?, kept.initialized.clone()))
+        let stored = self.stored.lock();
+        Some((stored.initialize.clone()?, stored.initialized.clone()))
     }
 
     pub fn end(&self) -> Option<Arc<Session>> {
-        self.kept.lock().current.take()
+        self.stored.lock().current.take()
     }
 }

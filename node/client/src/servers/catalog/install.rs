@@ -15,7 +15,7 @@ use troupe_protocol::{
     time::Timestamp,
 };
 
-use super::{ENTRIES, SLOW_WITHIN, VersionArgs, words};
+use super::{ENTRIES, SLOW_TIMEOUT, VersionArgs, words};
 use crate::access;
 use crate::assistant::ask;
 use crate::client::Client;
@@ -145,7 +145,7 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     // Several catalogues can have the full name.
     query.retain(|(name, _)| *name != "catalog");
     query.push(("catalog", entry.catalog.to_string()));
-    let installing = client.send_within(Method::POST, &path, &query, &request, SLOW_WITHIN);
+    let installing = client.send_within(Method::POST, &path, &query, &request, SLOW_TIMEOUT);
     let server = wait_for_test(&entry.name, installing, output).await?;
     let name = server["name"].as_str().unwrap_or_default().to_owned();
     let proposal = server["proposed_permissions"].clone();
@@ -188,7 +188,7 @@ pub async fn upgrade(client: &Client, args: UpgradeArgs, output: Output) -> Resu
     let send = async |request: &Upgrade| {
         wait_for_test(
             name,
-            client.post_within(&["servers", name, "upgrade"], request, SLOW_WITHIN),
+            client.post_within(&["servers", name, "upgrade"], request, SLOW_TIMEOUT),
             output,
         )
         .await

@@ -18,7 +18,7 @@ use crate::header_option::header_value;
 use crate::output::Output;
 
 /// Longer than the node takes to read a registry, or to install packages.
-const SLOW_WITHIN: Duration = Duration::from_secs(1_900);
+const SLOW_TIMEOUT: Duration = Duration::from_secs(1_900);
 const ENTRIES: &str = "catalog-entries";
 const UNPACKED_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
@@ -186,14 +186,14 @@ async fn execute(client: &Client, command: CatalogCommand, output: Output) -> Re
             }
             output.note(&format!("reading {name} …"));
             let added = client
-                .send_within(Method::PUT, &["catalogs", &name], &[], &new, SLOW_WITHIN)
+                .send_within(Method::PUT, &["catalogs", &name], &[], &new, SLOW_TIMEOUT)
                 .await?;
             output.show(added, |catalog: Catalog| words::catalog(&catalog))?;
         }
         CatalogCommand::List => output.show(client.get(&["catalogs"], &[]).await?, words::catalogs)?,
         CatalogCommand::Refresh { name } => {
             let refreshed = client
-                .post_within(&["catalogs", &name, "refresh"], &json!({}), SLOW_WITHIN)
+                .post_within(&["catalogs", &name, "refresh"], &json!({}), SLOW_TIMEOUT)
                 .await?;
             output.show(refreshed, |catalog: Catalog| words::catalog(&catalog))?;
         }

@@ -43,7 +43,7 @@ fn tool_and_ms(text: &str) -> Result<(Option<String>, u32), String> {
 }
 
 /// The setting for `troupe server show`; empty if it is off.
-pub fn in_words(operation: &Operation) -> String {
+pub fn describe(operation: &Operation) -> String {
     let seconds = |ms: u32| format!("{} s", f64::from(ms) / 1_000.0);
     let mut parts = Vec::new();
     parts.extend(operation.answer_within_ms.map(seconds));

@@ -118,7 +118,7 @@ pub async fn run(
     }
     let [names, disabled]: [Vec<String>; 2] = ["names", "disabled_names"]
         .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
-    output.show(answer, |report| import_in_words(report, args.dry_run))?;
+    output.show(answer, |report| describe_import(report, args.dry_run))?;
     if !args.dry_run && args.wait_ms > 0 {
         let started = names.iter().filter(|name| !disabled.contains(name));
         start::note_not_online(client, started, Duration::from_millis(args.wait_ms), output).await;
@@ -150,7 +150,7 @@ fn has_failed(report: &Value) -> bool {
     report["imported"] == 0 && report["skipped_names"].as_array().is_none_or(Vec::is_empty)
 }
 
-fn import_in_words(report: ImportReport, is_dry_run: bool) -> String {
+fn describe_import(report: ImportReport, is_dry_run: bool) -> String {
     if report == ImportReport::default() {
         return "the file contains no servers".to_owned();
     }
@@ -264,7 +264,7 @@ mod tests {
     }
 
     fn said(members: Value) -> String {
-        import_in_words(serde_json::from_value(report(members)).unwrap(), false)
+        describe_import(serde_json::from_value(report(members)).unwrap(), false)
     }
 
     #[test]
@@ -288,7 +288,7 @@ mod tests {
         let rejected = json!([{"index": 4, "name": "typo", "reason": "no command"}]);
         assert!(said(json!({ "rejected": rejected })).contains("rejected entry 5 typo: no command"));
         let planned = serde_json::from_value(report(json!({ "imported": 5 }))).unwrap();
-        assert!(import_in_words(planned, true).starts_with("5 to import,"));
+        assert!(describe_import(planned, true).starts_with("5 to import,"));
     }
 
     #[test]

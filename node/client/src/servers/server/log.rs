@@ -35,7 +35,7 @@ pub async fn run(client: &Client, part: &str, args: LogArgs, output: Output) -> 
     if !args.follow {
         let page = client.get(&path, &query).await?;
         output.show(page, |page: Page<LogLine>| {
-            let lines: Vec<String> = page.items.iter().map(in_words).collect();
+            let lines: Vec<String> = page.items.iter().map(describe).collect();
             lines.join("\n")
         })?;
         return Ok(ExitCode::SUCCESS);
@@ -52,7 +52,7 @@ pub async fn run(client: &Client, part: &str, args: LogArgs, output: Output) -> 
             .collect();
         let first = last.as_ref().map_or(0, |last| first_after(&lines, last));
         for line in &lines[first..] {
-            if output.line(line, in_words).is_err() {
+            if output.line(line, describe).is_err() {
                 return Ok(ExitCode::SUCCESS); // the reader has closed the pipe
             }
         }
@@ -72,7 +72,7 @@ fn first_after(lines: &[LogLine], printed: &LogLine) -> usize {
         .map_or(0, |at| at + 1)
 }
 
-fn in_words(line: &LogLine) -> String {
+fn describe(line: &LogLine) -> String {
     let source = match line.source {
         LogSource::Stderr => "stderr",
         LogSource::Message => "message",
@@ -127,7 +127,7 @@ mod tests {
     #[test]
     fn lines_have_time_source_and_plain_text() {
         assert_eq!(
-            in_words(&line(0, "\u{1b}[1;31mERROR\u{1b}[0m no key")),
+            describe(&line(0, "\u{1b}[1;31mERROR\u{1b}[0m no key")),
             "1970-01-01T00:00:00.000Z stderr  ERROR no key"
         );
         assert_eq!(without_colours("a\u{1b}[2Jb"), "a\u{1b}[2Jb");

@@ -15,9 +15,9 @@ use crate::output::{Output, ago};
 use crate::prompt::{ask_yes, has_terminal};
 
 /// Timeout of a move at the node, and some time for the response.
-const MOVE_WITHIN: Duration = Duration::from_secs(330);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(330);
 /// Timeout of work on a server's files at the node, and some time for the response.
-const REVERT_WITHIN: Duration = Duration::from_secs(3_660);
+const REVERT_TIMEOUT: Duration = Duration::from_secs(3_660);
 
 #[derive(Debug, Args)]
 pub struct PlacementArgs {
@@ -71,7 +71,7 @@ pub async fn move_server(client: &Client, args: MoveArgs, output: Output) -> Res
         leave_files: args.leave_files,
     };
     let path = ["servers", name.as_str(), "move"];
-    let moved = client.post_within(&path, &request, MOVE_WITHIN).await?;
+    let moved = client.post_within(&path, &request, MOVE_TIMEOUT).await?;
     output.show(moved, |placement: ServerPlacement| {
         format!("{name} is on {}", escaped(&placement.nodes.join(", ")))
     })?;
@@ -95,7 +95,7 @@ pub async fn revert_files(
         ))?;
     }
     let path = ["servers", name.as_str(), "revert-files"];
-    let answer = client.post_within(&path, &json!({}), REVERT_WITHIN).await?;
+    let answer = client.post_within(&path, &json!({}), REVERT_TIMEOUT).await?;
     output.show(answer, |_: Value| {
         format!("{name} has the files of the last copy that was made between calls; the replaced files are set aside")
     })?;
@@ -163,7 +163,7 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
         lines.push(("  reason", placement.reason.clone()));
         lines.extend(placement.moving_to.clone().map(|node| ("  moving to", node)));
         lines.extend(placement.home.clone().map(|node| ("  home", node)));
-        lines.extend(second_in_words(placement).map(|text| ("  second node", text)));
+        lines.extend(describe_second(placement).map(|text| ("  second node", text)));
         if let Some(at) = placement.revertible_to {
             let text = format!(
                 "made between calls {}; see `troupe server revert-files --help`",
@@ -182,7 +182,7 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
     lines
 }
 
-fn second_in_words(placement: &ServerPlacement) -> Option<String> {
+fn describe_second(placement: &ServerPlacement) -> Option<String> {
     let node = placement.second.as_ref()?;
     Some(match placement.copied_at {
         Some(at) => format!("{node} (files copied {})", ago(at)),

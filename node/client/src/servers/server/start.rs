@@ -10,7 +10,7 @@ use troupe_protocol::{
     server::ServerDetail,
 };
 
-use super::{openapi_document, probed_in_words, status_name};
+use super::{describe_probed, openapi_document, status_name};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -21,7 +21,7 @@ const PROGRESS_POLL: Duration = Duration::from_millis(500);
 /// Interval at which a step that has not changed is printed again.
 const REPEAT_AFTER: Duration = Duration::from_secs(10);
 /// Longest time until all nodes know a new server.
-const KNOWN_WITHIN: Duration = Duration::from_secs(5);
+const KNOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Response time that makes a server slow.
 const SLOW_FROM_MS: f64 = 1_000.0;
 
@@ -65,7 +65,7 @@ pub async fn show_server(
     }
     let is_online = matches!(detail["status"].as_str(), Some("online" | "degraded"));
     output.show(detail, |detail: ServerDetail| {
-        openapi_document::with_notes(probed_in_words(&detail), &detail)
+        openapi_document::with_notes(describe_probed(&detail), &detail)
     })?;
     held_tools::note(client, Some(name), output).await;
     Ok(if wait.require_online && !is_online {
@@ -108,7 +108,7 @@ pub async fn note_not_online(
             .ok()
             .and_then(|report| serde_json::from_value::<HealthReport>(report).ok());
         if let Some(report) = report.filter(|report| report.status != HealthStatus::Online) {
-            output.note(&format!("{name} is {}", status_in_words(&report)));
+            output.note(&format!("{name} is {}", describe_status(&report)));
         }
     }
 }
@@ -123,7 +123,7 @@ async fn wait_for_new_server(
     let began = Instant::now();
     loop {
         match wait_for_start(client, name, timeout.saturating_sub(began.elapsed()), output).await {
-            Err(CliError::Problem(_)) if began.elapsed() < KNOWN_WITHIN.min(timeout) => {
+            Err(CliError::Problem(_)) if began.elapsed() < KNOWN_TIMEOUT.min(timeout) => {
                 sleep(PROGRESS_POLL).await
             }
             outcome => return outcome,
@@ -217,7 +217,7 @@ impl<'a> ProgressPrinter<'a> {
 }
 
 /// A server's status, with the reason if it is not online.
-pub fn status_in_words(report: &HealthReport) -> String {
+pub fn describe_status(report: &HealthReport) -> String {
     if report.status == HealthStatus::Testing {
         let progress = report
             .starting
@@ -274,7 +274,7 @@ mod tests {
             ),
             (report(HealthStatus::Testing, 0, None, None), "still starting"),
         ] {
-            assert_eq!(status_in_words(&report), text);
+            assert_eq!(describe_status(&report), text);
         }
     }
 }

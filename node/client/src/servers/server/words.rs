@@ -29,7 +29,7 @@ fn status_of(server: &ServerSummary) -> String {
     }
 }
 
-pub fn list_in_words(page: ServerPage) -> String {
+pub fn describe_list(page: ServerPage) -> String {
     let mut table = Table::new(&["name", "status", "transport", "tools", "latency", "endpoint"]);
     let shown = page.items.len();
     for server in page.items {
@@ -53,7 +53,7 @@ pub fn list_in_words(page: ServerPage) -> String {
     }
 }
 
-pub fn detail_in_words(detail: ServerDetail) -> String {
+pub fn describe_detail(detail: ServerDetail) -> String {
     let server = &detail.summary;
     let mut text = format!("{}: {}\n", server.name, state_of(server));
     let mut line = |label: &str, value: String| {
@@ -93,7 +93,7 @@ pub fn detail_in_words(detail: ServerDetail) -> String {
                 .map(|ms| format!("after {}{state}", duration(ms))),
         ),
     );
-    line("answer within", answer_within::in_words(operation));
+    line("answer within", answer_within::describe(operation));
     line(
         "catalogue",
         or_dash(operation.origin.as_ref().map(|origin| &origin.catalog)),

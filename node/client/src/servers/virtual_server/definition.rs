@@ -25,7 +25,7 @@ pub fn read(file: &Path, text: &str) -> Result<VirtualDefinition, CliError> {
         CliError::Usage(match unknown_field(&error) {
             Some(path) => {
                 let place = if is_json { None } else { place_of(text, path) };
-                format!("{file}{}: {}", place.unwrap_or_default(), unknown_in_words(path))
+                format!("{file}{}: {}", place.unwrap_or_default(), describe_unknown(path))
             }
             None => format!("cannot read {file}: {error}"),
         })
@@ -38,7 +38,7 @@ fn unknown_field(error: &str) -> Option<&str> {
 }
 
 /// Names the field that is meant, or all fields.
-fn unknown_in_words(path: &str) -> String {
+fn describe_unknown(path: &str) -> String {
     let (known, section) = if path.starts_with("items.") {
         (field_names::<VirtualItem>(), " in [[items]]")
     } else {

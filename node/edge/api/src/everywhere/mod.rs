@@ -7,7 +7,7 @@
 //! # Layout
 //! - here: the scope of a request, and requests to the other nodes;
 //! - `merge`: merging responses, without I/O;
-//! - `history`: copying the audit log, call records and kept results of a node that leaves.
+//! - `history`: copying the audit log, call records and stored results of a node that leaves.
 
 mod history;
 mod merge;

@@ -19,7 +19,7 @@ use crate::owners;
 use crate::state::ApiState;
 
 /// Minimum interval between two events, which show the current state.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 struct DocumentFollower {
     state: ApiState,
@@ -52,7 +52,7 @@ pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Eve
                 changed = follower.changes.changed() => changed.ok()?,
                 changed = follower.policy_changes.changed() => changed.ok()?,
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             follower.changes.mark_unchanged();
             follower.policy_changes.mark_unchanged();
             follower.look();

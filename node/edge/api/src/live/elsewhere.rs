@@ -18,7 +18,7 @@ use troupe_runtime::Ticker;
 use crate::state::ApiState;
 
 /// Interval at which subscribers and members are checked; also the pause before reconnecting to a lost node.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Timeout for opening a feed.
 const FEED_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum size of an event of another node.
@@ -29,7 +29,7 @@ pub async fn listen(state: &ApiState) {
     let mut followed: BTreeSet<NodeId> = BTreeSet::new();
     let mut topics = Vec::new();
     let mut following = JoinSet::new();
-    let mut ticker = Ticker::new(LOOK_INTERVAL);
+    let mut ticker = Ticker::new(POLL_INTERVAL);
     loop {
         let watched = state.live.elsewhere.watched();
         if watched != topics {

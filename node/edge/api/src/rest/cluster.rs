@@ -152,11 +152,11 @@ async fn command_member(
 
 /// Servers wait for their long calls, and carry their files.
 fn drain_deadline(state: &ApiState, node: NodeId) -> Deadline {
-    const MOVES_WITHIN: Duration = Duration::from_secs(15 * 60);
+    const MOVES_TIMEOUT: Duration = Duration::from_secs(15 * 60);
     if state.cluster.membership().servers_on(node).is_empty() {
         state.work_deadline()
     } else {
-        Deadline::within(MOVES_WITHIN.max(state.work_deadline().remaining()))
+        Deadline::within(MOVES_TIMEOUT.max(state.work_deadline().remaining()))
     }
 }
 

@@ -20,7 +20,7 @@ use crate::state::ApiState;
 /// The request is the ID of a node, and the response is that node's warning, if it has withdrawn.
 const RPC: Rpc<NodeId, AsJson<Option<Warning>>> = Rpc::new("withdrawal");
 /// The status waits meanwhile.
-const ANSWERED_WITHIN: Duration = Duration::from_millis(500);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(crate) const LINK_DOWN: &str = "link_down";
 pub(crate) const DISK_FAILED: &str = "disk_failed";
@@ -99,7 +99,7 @@ pub fn serve_withdrawals(state: &ApiState) {
 
 /// Sends nothing while all members are up.
 pub(crate) async fn of_members(state: &ApiState, cluster: &ClusterStatus) -> WithdrawnNodes {
-    let deadline = Deadline::within(ANSWERED_WITHIN);
+    let deadline = Deadline::within(RESPONSE_TIMEOUT);
     let members = || cluster.members.iter().map(|known| &known.member);
     let mut requests = Vec::new();
     for down in members().filter(|member| member.state == MemberState::Down) {

@@ -16,7 +16,7 @@ use tokio::time::{Sleep, sleep_until};
 
 /// Added once to a timeout that has ended. After a stall of the process, timers fire before the runtime has polled the sockets, and
 /// closing a connection with an unread request resets it.
-const LAST_READ_WITHIN: Duration = Duration::from_millis(100);
+const LAST_READ_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The timer of one connection.
 #[derive(Default)]
@@ -72,7 +72,7 @@ impl Future for ConnectionTimeout {
                     return Poll::Ready(());
                 }
                 this.is_extended = true;
-                this.deadline = tokio::time::Instant::now() + LAST_READ_WITHIN;
+                this.deadline = tokio::time::Instant::now() + LAST_READ_TIMEOUT;
             }
             alarm.as_mut().reset(this.deadline);
         }
@@ -106,6 +106,6 @@ mod tests {
         tokio::time::advance(Duration::from_secs(5)).await;
         let resumed = tokio::time::Instant::now();
         timeout.as_mut().await;
-        assert_eq!(resumed.elapsed(), LAST_READ_WITHIN);
+        assert_eq!(resumed.elapsed(), LAST_READ_TIMEOUT);
     }
 }

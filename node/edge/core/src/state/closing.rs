@@ -15,9 +15,9 @@ use crate::{EdgeState, state::EdgeContext};
 
 const RPC: Rpc<(), ()> = Rpc::new("close");
 /// Longest wait for running calls.
-const CALLS_END_WITHIN: Duration = Duration::from_secs(10);
-const CLOSED_WITHIN: Duration = Duration::from_secs(15);
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const CALLS_END_TIMEOUT: Duration = Duration::from_secs(10);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Whether this node was closed.
 #[derive(Default)]
@@ -47,10 +47,10 @@ pub fn serve_closing(state: &EdgeState) {
         async move {
             let state = state.ok_or_else(ServiceError::stopping)?;
             state.closed.0.store(true, Ordering::Relaxed);
-            let calls_end = Deadline::within(CALLS_END_WITHIN);
+            let calls_end = Deadline::within(CALLS_END_TIMEOUT);
             loop {
                 // Before the first look, too: a request that was just admitted has not begun its call.
-                tokio::time::sleep(LOOK_INTERVAL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
                 if state.upstreams.calls_in_flight() == 0 || calls_end.is_over() {
                     break;
                 }
@@ -64,7 +64,7 @@ pub fn serve_closing(state: &EdgeState) {
 
 /// Closes a drained node, and waits until its history is complete.
 pub async fn close(state: &EdgeState, node: NodeId) {
-    let deadline = Deadline::within(CLOSED_WITHIN);
+    let deadline = Deadline::within(CLOSE_TIMEOUT);
     if let Err(error) = state.cluster.ask_node(node, RPC, &(), deadline).await {
         // The node is down.
         tracing::debug!(%node, %error, "removing a node that may still take requests");

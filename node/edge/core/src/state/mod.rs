@@ -48,7 +48,7 @@ use closing::{ClosedFlag, serve_closing};
 
 /// How long a request waits for the start of this node.
 const START_WAIT_MAX: Duration = Duration::from_secs(10);
-const START_LOOK: Duration = Duration::from_millis(10);
+const START_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum number of failed sign-ins that are logged per minute: anyone can cause them, and the log deletes its oldest events.
 const FAILED_SIGN_INS_MAX: usize = 10;
 /// Maximum number of OAuth clients that register at this node per minute, in total and from one address.
@@ -241,7 +241,7 @@ impl EdgeState {
                 Some(found) => return Ok(found),
                 None if has_started => return Err(MissingReason::Unknown),
                 None if deadline.is_over() => return Err(MissingReason::NotReadYet),
-                None => tokio::time::sleep(START_LOOK).await,
+                None => tokio::time::sleep(START_POLL_INTERVAL).await,
             }
         }
     }

@@ -52,10 +52,10 @@ impl AudioInput {
         let mut samples = Vec::new();
         let resampled = self.resampler.push(&samples_of("audio", audio)?, &mut samples);
         resampled.map_err(|reason| OpenAiRefusal::new(Code::Internal, reason))?;
-        let samples_kept = self.listener.kept_samples() + samples.len();
+        let samples_kept = self.listener.buffered_samples() + samples.len();
         hold(&mut self.held, samples_kept, &self.budget)?;
         let Some(detection) = detection else {
-            if self.listener.kept_seconds() >= KEPT_SECONDS_MAX {
+            if self.listener.buffered_seconds() >= KEPT_SECONDS_MAX {
                 let detail =
                     format!("the audio buffer is full ({KEPT_SECONDS_MAX} s); commit or clear the buffer");
                 return Err(OpenAiRefusal::new(Code::SoundTooLong, detail));
@@ -81,7 +81,7 @@ impl AudioInput {
             silence_ms: detection.silence_duration_ms,
         };
         let mut heard = self.listener.heard(&frames, &probabilities, &hearing);
-        if self.listener.kept_seconds() >= KEPT_SECONDS_MAX {
+        if self.listener.buffered_seconds() >= KEPT_SECONDS_MAX {
             heard.push(self.listener.stop());
         }
         self.give_back();
@@ -111,7 +111,7 @@ impl AudioInput {
 
     fn give_back(&mut self) {
         self.held
-            .shrink_to(self.listener.kept_samples() * size_of::<f32>());
+            .shrink_to(self.listener.buffered_samples() * size_of::<f32>());
     }
 }
 

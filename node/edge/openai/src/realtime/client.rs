@@ -46,7 +46,7 @@ pub struct RealtimeClient {
     caller: Caller,
     talk: VoiceSession,
     /// Present after the first audio.
-    ears: Option<AudioInput>,
+    audio_input: Option<AudioInput>,
     /// The ID of the next recording.
     next_item: String,
     understanding: FuturesOrdered<BoxFuture<'static, TranscribedSpeech>>,
@@ -98,7 +98,7 @@ impl RealtimeClient {
         let mute = (voice.state != ModelState::Ready).then_some(voice.detail);
         Self {
             talk: VoiceSession::new(model, mute),
-            ears: None,
+            audio_input: None,
             next_item: new_id("item"),
             next_trace: new_correlation_id(),
             understanding: FuturesOrdered::new(),
@@ -201,11 +201,11 @@ impl RealtimeClient {
             ClientEvent::ResponseCancel { response_id } => self.cancel(response_id.as_deref()),
             ClientEvent::AudioAppend { audio } => self.hear(&audio).await,
             ClientEvent::AudioCommit {} => {
-                let sound = self.ears()?.take()?;
+                let sound = self.audio_input()?.take()?;
                 self.commit(sound, false)
             }
             ClientEvent::AudioClear {} => {
-                self.ears()?.clear();
+                self.audio_input()?.clear();
                 Ok(vec![EventBody::AudioCleared {}])
             }
             ClientEvent::ItemCreate { item, .. } if sound_in(&item).is_some() => {
@@ -226,15 +226,15 @@ impl RealtimeClient {
         }
     }
 
-    fn ears(&mut self) -> HandlerResult<&mut AudioInput> {
-        if self.ears.is_none() {
+    fn audio_input(&mut self) -> HandlerResult<&mut AudioInput> {
+        if self.audio_input.is_none() {
             let hearing = self.state.speech.hears(self.talk.spoken());
             if hearing.state != ModelState::Ready {
                 return Err(OpenAiRefusal::new(Code::ModelMissing, hearing.detail));
             }
         }
-        match &mut self.ears {
-            Some(ears) => Ok(ears),
+        match &mut self.audio_input {
+            Some(audio_input) => Ok(audio_input),
             none => {
                 let speech = self.state.speech.clone();
                 let budget = self.state.budgets.sound.clone();
@@ -245,7 +245,7 @@ impl RealtimeClient {
 
     async fn hear(&mut self, audio: &str) -> HandlerResult<Vec<EventBody>> {
         let detection = self.talk.session.audio.input.turn_detection.clone();
-        let heard = self.ears()?.hear(audio, detection.as_ref()).await?;
+        let heard = self.audio_input()?.hear(audio, detection.as_ref()).await?;
         let detection = detection.unwrap_or_default();
         let mut events = Vec::new();
         for heard in heard {
@@ -364,7 +364,7 @@ impl RealtimeClient {
         }
         match self.pending.take() {
             None => Vec::new(),
-            Some(wish) => match self.answer(wish).await {
+            Some(options) => match self.answer(options).await {
                 Ok(events) => events,
                 Err(refusal) => vec![refused(&refusal, None)],
             },
@@ -372,16 +372,22 @@ impl RealtimeClient {
     }
 
     /// Starts the response to the last message.
-    async fn answer(&mut self, wish: ResponseOptions) -> HandlerResult<Vec<EventBody>> {
-        let modality = self.talk.modality(&wish)?;
-        let said = self.talk.said(&wish)?;
+    async fn answer(&mut self, options: ResponseOptions) -> HandlerResult<Vec<EventBody>> {
+        let modality = self.talk.modality(&options)?;
+        let said = self.talk.said(&options)?;
         let bytes = said.bytes;
         let model = &self.talk.session.model;
         let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
         let begun = InHand::begin(&self.state, &self.caller.principal, model, said);
         let turn = traced(&self.state, "response.create", trace, begun).await?;
         let conversation = turn.conversation_id().to_string();
-        let spoken = SpokenResponse::new(modality, conversation, wish.metadata, bytes, self.talk.last_id());
+        let spoken = SpokenResponse::new(
+            modality,
+            conversation,
+            options.metadata,
+            bytes,
+            self.talk.last_id(),
+        );
         let events = spoken.opening();
         self.answering = Some(RunningResponse {
             turn: Some(turn),

@@ -43,16 +43,16 @@ pub struct SessionQuery {
 pub async fn open(
     State(state): State<OpenAiState>,
     caller: Caller,
-    ApiQuery(wish): ApiQuery<SessionQuery>,
+    ApiQuery(options): ApiQuery<SessionQuery>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> HandlerResult<Response> {
-    if wish.intent.is_some() {
+    if options.intent.is_some() {
         return Err(OpenAiRefusal::at(
             "intent",
             "is not supported; use `model` instead",
         ));
     }
-    let model = wish.model.unwrap_or_else(|| models::ROUTER.to_owned());
+    let model = options.model.unwrap_or_else(|| models::ROUTER.to_owned());
     models::select(&state, &model)?;
     let upgrade = upgrade.map_err(|refused| {
         let detail = format!("this path requires a WebSocket upgrade: {}", refused.body_text());

@@ -14,8 +14,8 @@ pub struct PendingAnswer {
 
 impl PendingAnswer {
     /// The client requests a response.
-    pub fn ask(&mut self, wish: ResponseOptions) {
-        self.wanted = Some(wish);
+    pub fn ask(&mut self, options: ResponseOptions) {
+        self.wanted = Some(options);
     }
 
     /// A recording waits for its transcript.

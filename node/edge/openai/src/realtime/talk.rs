@@ -159,16 +159,16 @@ impl VoiceSession {
     }
 
     /// The format of the response.
-    pub fn modality(&self, wish: &ResponseOptions) -> HandlerResult<Modality> {
-        let wanted = wish.output_modalities.as_deref();
+    pub fn modality(&self, options: &ResponseOptions) -> HandlerResult<Modality> {
+        let wanted = options.output_modalities.as_deref();
         wanted.map_or(Ok(self.session.output_modalities[0]), |wanted| {
             self.able("response.output_modalities", wanted)
         })
     }
 
     /// The question, which counts as asked from now on, and the messages before it.
-    pub fn said(&mut self, wish: &ResponseOptions) -> HandlerResult<ChatQuestion> {
-        if wish.conversation.as_deref() == Some("none") || wish.input.is_some() {
+    pub fn said(&mut self, options: &ResponseOptions) -> HandlerResult<ChatQuestion> {
+        if options.conversation.as_deref() == Some("none") || options.input.is_some() {
             let reason = "must be \"auto\", and `response.input` must be left out";
             return Err(OpenAiRefusal::at("response.conversation", reason));
         }

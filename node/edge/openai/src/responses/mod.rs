@@ -67,13 +67,13 @@ pub async fn create(
         conversation_id: turn.conversation_id(),
         turn_id: turn.turn_id(),
     };
-    let mut teller = encoder::ResponseEncoder::new(place, head(&request, prompt_bytes));
+    let mut encoder = encoder::ResponseEncoder::new(place, head(&request, prompt_bytes));
     if request.streams() {
-        return Ok(pieces::response(turn, teller));
+        return Ok(pieces::response(turn, encoder));
     }
     let turn = turn.until_ended().await.map_err(OpenAiRefusal::after_beginning)?;
-    teller.on(&ConversationEvent::TurnEnded { turn });
-    Ok(Json(teller.into_response()).into_response())
+    encoder.on(&ConversationEvent::TurnEnded { turn });
+    Ok(Json(encoder.into_response()).into_response())
 }
 
 /// The response that a request continues.
@@ -134,17 +134,17 @@ pub async fn show(
         prompt_bytes: turn.question.len() as u64,
         options: ResponseOptions::default(),
     };
-    let mut teller = encoder::ResponseEncoder::new(place, head);
+    let mut encoder = encoder::ResponseEncoder::new(place, head);
     let is_cancelled = turn.status == TurnStatus::Cancelled;
-    teller.on(&if turn.status.is_final() && !is_cancelled {
+    encoder.on(&if turn.status.is_final() && !is_cancelled {
         ConversationEvent::TurnEnded { turn }
     } else {
         ConversationEvent::TurnChanged { turn }
     });
     if is_cancelled {
-        teller.fail("the question was cancelled".to_owned(), false);
+        encoder.fail("the question was cancelled".to_owned(), false);
     }
-    Ok(Json(teller.into_response()))
+    Ok(Json(encoder.into_response()))
 }
 
 /// Returns the question of a response.
@@ -262,13 +262,13 @@ fn without_turn(request: &ResponseRequest, answer: &str, usage: Option<&ModelUsa
     };
     let mut head = head(request, request.input.to_string().len() as u64);
     head.options.store = false;
-    let mut teller = encoder::ResponseEncoder::new(place, head);
-    let mut events = teller.opening();
-    events.extend(teller.answer(answer, usage));
+    let mut encoder = encoder::ResponseEncoder::new(place, head);
+    let mut events = encoder.opening();
+    events.extend(encoder.answer(answer, usage));
     if request.streams() {
         pieces::whole(frames(&events))
     } else {
-        Json(teller.into_response()).into_response()
+        Json(encoder.into_response()).into_response()
     }
 }
 

@@ -47,15 +47,15 @@ fn to_json(chunks: Vec<Chunk>) -> Vec<Value> {
 }
 
 /// All chunks of a turn, as JSON lines.
-fn everything(mut teller: ChunkEncoder) -> String {
-    let mut chunks = teller.opening();
-    chunks.extend(teller.on(&ConversationEvent::TurnStarted { turn: turn(1) }));
+fn everything(mut encoder: ChunkEncoder) -> String {
+    let mut chunks = encoder.opening();
+    chunks.extend(encoder.on(&ConversationEvent::TurnStarted { turn: turn(1) }));
     for steps in 2..=4 {
-        chunks.extend(teller.on(&ConversationEvent::TurnChanged { turn: turn(steps) }));
+        chunks.extend(encoder.on(&ConversationEvent::TurnChanged { turn: turn(steps) }));
     }
-    chunks.extend(teller.on(&piece(0, "It is 21:30 ")));
-    chunks.extend(teller.on(&piece(12, "in 東京 😀.")));
-    chunks.extend(teller.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
+    chunks.extend(encoder.on(&piece(0, "It is 21:30 ")));
+    chunks.extend(encoder.on(&piece(12, "in 東京 😀.")));
+    chunks.extend(encoder.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
     let lines = chunks.iter().map(|chunk| serde_json::to_string(chunk).unwrap());
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -114,11 +114,11 @@ fn usage_is_null_until_the_last_chunk() {
 
 #[test]
 fn repeated_and_missed_chunks_do_not_change_the_answer() {
-    let mut teller = ChunkEncoder::new(head(0), false);
-    let mut chunks = teller.on(&piece(0, "It is "));
-    chunks.extend(teller.on(&piece(0, "It is ")));
-    chunks.extend(teller.on(&piece(18, "😀.")));
-    chunks.extend(teller.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
+    let mut encoder = ChunkEncoder::new(head(0), false);
+    let mut chunks = encoder.on(&piece(0, "It is "));
+    chunks.extend(encoder.on(&piece(0, "It is ")));
+    chunks.extend(encoder.on(&piece(18, "😀.")));
+    chunks.extend(encoder.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
     let contents = to_json(chunks);
     let contents: String = contents
         .iter()
@@ -135,9 +135,9 @@ fn an_answer_that_was_sent_after_thoughts_is_not_repeated() {
 
 #[test]
 fn missed_steps_are_sent_at_the_end() {
-    let mut teller = ChunkEncoder::new(head(2), false);
-    assert_eq!(teller.opening().len(), 2, "a note about the client's functions");
-    let chunks = to_json(teller.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
+    let mut encoder = ChunkEncoder::new(head(2), false);
+    assert_eq!(encoder.opening().len(), 2, "a note about the client's functions");
+    let chunks = to_json(encoder.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
     let activities: Vec<&str> = chunks
         .iter()
         .filter_map(|chunk| chunk["troupe"]["activity"].as_str())
@@ -167,9 +167,9 @@ fn a_completion_matches_its_chunks() {
 
 #[test]
 fn a_different_text_of_another_node_is_sent_from_the_beginning() {
-    let mut teller = ChunkEncoder::new(head(0), false);
-    let mut chunks = teller.on(&piece(0, "The time is"));
-    chunks.extend(teller.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
+    let mut encoder = ChunkEncoder::new(head(0), false);
+    let mut chunks = encoder.on(&piece(0, "The time is"));
+    chunks.extend(encoder.on(&ConversationEvent::TurnEnded { turn: turn(5) }));
     let contents: String = to_json(chunks)
         .iter()
         .filter_map(|chunk| {

@@ -11,7 +11,7 @@ use super::{AccountStatement, DirectoryMessage, ProofTerms};
 use crate::access::{AccessActor, AccessError, AccessHandle};
 
 /// How long a request with a token waits until its statement is stored. Tokens also work at a node that cannot write.
-const STORED_WITHIN: Duration = Duration::from_secs(2);
+const STORE_TIMEOUT: Duration = Duration::from_secs(2);
 /// A statement that was not stored is reported again after this time.
 const REPORTED_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
@@ -62,14 +62,14 @@ impl AccessActor {
             let Some(mut met) = directory.met(statement, report.terms, clock::now()) else {
                 return Ok(StatementOutcome::Nothing);
             };
-            if directory.user(met.user.id).is_none() && access.kept.directory.is_barred(met.user.id)? {
+            if directory.user(met.user.id).is_none() && access.trees.directory.is_barred(met.user.id)? {
                 return Ok(StatementOutcome::Nothing);
             }
             if report.is_of_scim_provider {
                 access.meet_provisioned(batch, &mut met, &report.name)?;
             }
             let before = directory.user(met.user.id);
-            access.kept.directory.put_met(batch, &met, before)?;
+            access.trees.directory.put_met(batch, &met, before)?;
             Ok(StatementOutcome::Stored)
         })
         .await
@@ -110,7 +110,7 @@ impl AccessHandle {
         if statement.is_sign_in {
             return storing.await.map(drop);
         }
-        let stored = tokio::time::timeout(STORED_WITHIN, storing).await;
+        let stored = tokio::time::timeout(STORE_TIMEOUT, storing).await;
         if matches!(stored, Ok(Ok(StatementOutcome::Stored))) {
             self.reported.lock().0.remove(&id);
         }
@@ -160,7 +160,7 @@ impl AccessHandle {
         } else {
             None
         };
-        account.is_some_and(|account| self.kept.directory.is_barred(account).unwrap_or(true))
+        account.is_some_and(|account| self.trees.directory.is_barred(account).unwrap_or(true))
     }
 
     /// Whether the authorization server has not lowered the role of this principal's account since. Reads local state.

@@ -104,7 +104,7 @@ impl AccessActor {
             let user = access.state.directory().new_user(&new, &by.name, clock::now())?;
             let id = account.unwrap_or(user.id);
             access
-                .kept
+                .trees
                 .add_user(&access.state, batch, User { id, ..user }, None)
         })
         .await
@@ -114,16 +114,16 @@ impl AccessActor {
         self.change(|access, batch| {
             let user = access.state.directory().changed_user(name, patch)?;
             if patch.is_deactivated == Some(true) {
-                access.kept.directory.provisioned.hold(batch, &user)?;
+                access.trees.directory.provisioned.hold(batch, &user)?;
             }
-            access.kept.replace_user(&access.state, batch, &user)?;
+            access.trees.replace_user(&access.state, batch, &user)?;
             Ok(user)
         })
         .await
     }
 
     async fn remove_user(&mut self, name: &str) -> Result<User, AccessError> {
-        self.change(|access, batch| access.kept.remove_user(&access.state, batch, name))
+        self.change(|access, batch| access.trees.remove_user(&access.state, batch, name))
             .await
     }
 
@@ -135,22 +135,22 @@ impl AccessActor {
             for known in directory.rules.values() {
                 match directory.rule_after_erasure(known, user, clock::now()) {
                     None => {
-                        access.kept.directory.remove_rule(batch, known.id);
+                        access.trees.directory.remove_rule(batch, known.id);
                         changed.push(format!("{} is removed", known.id));
                     }
                     Some(rule) if rule != *known => {
-                        access.kept.directory.put_rule(batch, &rule)?;
+                        access.trees.directory.put_rule(batch, &rule)?;
                         changed.push(format!(
                             "{} {}",
                             rule.id,
-                            owner_rules::change_in_words(&known.definition, &rule.definition)
+                            owner_rules::describe_change(&known.definition, &rule.definition)
                         ));
                     }
                     Some(_) => {}
                 }
             }
             access
-                .kept
+                .trees
                 .remove_unnamed_user(&access.state, batch, user.clone())?;
             Ok(changed)
         })
@@ -171,14 +171,14 @@ impl AccessActor {
                 user_id: user.id,
                 created_at: clock::now(),
             };
-            access.kept.directory.require_user(batch, user.id)?;
-            access.kept.directory.put_invitation(batch, &invitation)?;
+            access.trees.directory.require_user(batch, user.id)?;
+            access.trees.directory.put_invitation(batch, &invitation)?;
             for hash in access
                 .state
                 .directory()
                 .outdated_invitations(user.id, clock::now())
             {
-                access.kept.directory.remove_invitation(batch, hash);
+                access.trees.directory.remove_invitation(batch, hash);
             }
             Ok(())
         })
@@ -192,11 +192,11 @@ impl AccessActor {
             let (mut user, linked) = access.state.directory().linked(name, account)?;
             access.link_provisioned(&mut user, &linked)?;
             if user.role != Role::Admin {
-                access.kept.keep_an_admin(&access.state, batch, &linked)?;
+                access.trees.keep_an_admin(&access.state, batch, &linked)?;
             }
-            access.kept.directory.require_user(batch, linked.id)?;
-            access.kept.directory.remove_user(batch, &linked);
-            access.kept.directory.replace_user(batch, &user)?;
+            access.trees.directory.require_user(batch, linked.id)?;
+            access.trees.directory.remove_user(batch, &linked);
+            access.trees.directory.replace_user(batch, &user)?;
             Ok(user)
         })
         .await
@@ -205,7 +205,7 @@ impl AccessActor {
     async fn unlink_account(&mut self, name: &str, account: &str) -> Result<User, AccessError> {
         self.change(|access, batch| {
             let user = access.state.directory().without_account(name, account)?;
-            access.kept.directory.replace_user(batch, &user)?;
+            access.trees.directory.replace_user(batch, &user)?;
             Ok(user)
         })
         .await
@@ -214,14 +214,14 @@ impl AccessActor {
     async fn put_group(&mut self, new: NewGroup, by: &Principal) -> Result<Group, AccessError> {
         self.change(|access, batch| {
             let group = access.state.directory().group(&new, &by.name, clock::now())?;
-            access.kept.directory.put_group(batch, &group)?;
+            access.trees.directory.put_group(batch, &group)?;
             Ok(group)
         })
         .await
     }
 
     async fn remove_group(&mut self, name: &str) -> Result<(), AccessError> {
-        self.change(|access, batch| access.kept.remove_group(&access.state, batch, name).map(drop))
+        self.change(|access, batch| access.trees.remove_group(&access.state, batch, name).map(drop))
             .await
     }
 
@@ -257,7 +257,7 @@ impl AccessActor {
             let is_repeated = known.is_some_and(|known| known.definition.is_same_as(&rule.definition));
             rule.is_of_owner = !by.may(Role::Admin) && (rule.is_of_owner || !is_repeated);
             if !is_dry_run {
-                access.kept.directory.put_rule(batch, &rule)?;
+                access.trees.directory.put_rule(batch, &rule)?;
             }
             Ok(rule)
         })
@@ -267,7 +267,7 @@ impl AccessActor {
     async fn remove_rule(&mut self, id: RuleId) -> Result<AccessRule, AccessError> {
         self.change(|access, batch| {
             let rule = access.state.directory().rule(id)?.clone();
-            access.kept.directory.remove_rule(batch, id);
+            access.trees.directory.remove_rule(batch, id);
             Ok(rule)
         })
         .await
@@ -279,7 +279,7 @@ impl AccessActor {
             if current.closed == new.closed {
                 return Ok(current.clone());
             }
-            access.kept.directory.put_default(batch, &new)?;
+            access.trees.directory.put_default(batch, &new)?;
             Ok(new.clone())
         })
         .await
@@ -290,10 +290,10 @@ impl AccessActor {
             let mut default = access.state.directory().default.clone();
             if let Some(at) = default.open_servers.iter().position(|open| open == name) {
                 default.open_servers.remove(at);
-                access.kept.directory.put_default(batch, &default)?;
+                access.trees.directory.put_default(batch, &default)?;
             }
             for group in access.state.directory().without_server(name) {
-                access.kept.directory.put_group(batch, &group)?;
+                access.trees.directory.put_group(batch, &group)?;
             }
             Ok(())
         })
@@ -348,7 +348,7 @@ impl AccessTrees {
         }
         if user.is_deactivated {
             // For good: an activation must not sign in a browser that is in other hands.
-            let (_, sessions, _) = state.belongings(user.id);
+            let (_, sessions, _) = state.dependents(user.id);
             for hash in sessions {
                 self.remove_session(batch, hash);
             }
@@ -374,7 +374,7 @@ impl AccessTrees {
 
     /// Removes a user's keys, grants, sessions, login codes and invitations.
     fn revoke_credentials(&self, state: &AccessState, batch: &mut RecordBatch, user: UserId) {
-        let (keys, sessions, codes) = state.belongings(user);
+        let (keys, sessions, codes) = state.dependents(user);
         for key in &keys {
             self.remove_key(batch, key);
         }

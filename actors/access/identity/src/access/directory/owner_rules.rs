@@ -114,11 +114,11 @@ fn left_operand(text: &str) -> Option<&str> {
 }
 
 /// What an erasure has done to a rule.
-pub(super) fn change_in_words(before: &NewAccessRule, after: &NewAccessRule) -> String {
+pub(super) fn describe_change(before: &NewAccessRule, after: &NewAccessRule) -> String {
     if before.condition.is_some() && after.condition.is_none() {
         "has lost its condition, so other users can lose access; write the rule again".to_owned()
     } else if before.expires_at == after.expires_at {
-        format!("is now: {}", after.in_words())
+        format!("is now: {}", after.describe())
     } else {
         "has ended, and keeps its servers closed".to_owned()
     }

@@ -20,7 +20,7 @@ const DERIVED_NAME_CHARS_MAX: usize = 56;
 
 /// The users, groups and rules as they are after the changes in `batch`.
 pub struct DirectoryDraft {
-    kept: AccessTrees,
+    trees: AccessTrees,
     state: AccessState,
     /// A rule without a name has one that is derived from its definition.
     rule_ids: BTreeMap<String, RuleId>,
@@ -39,7 +39,7 @@ impl DirectoryDraft {
     /// # Errors
     /// When the store cannot read them.
     pub fn read(access: &AccessHandle, providers_state_roles: bool) -> Result<Self, AccessError> {
-        let state = access.kept.read()?;
+        let state = access.trees.read()?;
         let mut rule_ids = BTreeMap::new();
         let mut rules = Vec::from_iter(state.directory().rules.values());
         rules.sort_by_key(|rule| rule.definition.name.is_none());
@@ -54,11 +54,11 @@ impl DirectoryDraft {
             rule_ids.insert(name, rule.id);
         }
         Ok(Self {
-            kept: access.kept.clone(),
+            trees: access.trees.clone(),
             state,
             rule_ids,
             providers_state_roles,
-            provisioned_groups: access.kept.directory.provisioned.group_names()?,
+            provisioned_groups: access.trees.directory.provisioned.group_names()?,
             batch: RecordBatch::default(),
             notes: Vec::new(),
         })
@@ -131,7 +131,7 @@ impl DirectoryDraft {
             ids.insert(("groups".to_owned(), name.clone()));
         }
         for user in self.state.directory().users.values() {
-            if self.kept.directory.provisioned.is_inactive(user)?.is_some() {
+            if self.trees.directory.provisioned.is_inactive(user)?.is_some() {
                 ids.insert(("users".to_owned(), user.name.clone()));
             }
         }
@@ -147,7 +147,7 @@ impl DirectoryDraft {
             AccessDefault::default()
         };
         if self.state.directory().default != new {
-            self.kept.directory.put_default(&mut self.batch, &new)?;
+            self.trees.directory.put_default(&mut self.batch, &new)?;
             self.state.directory_mut().default = new;
         }
         Ok(())
@@ -163,7 +163,7 @@ impl DirectoryDraft {
         };
         let group = self.state.directory().group(&new, by, clock::now())?;
         if self.state.directory().groups.get(name) != Some(&group) {
-            self.kept.directory.put_group(&mut self.batch, &group)?;
+            self.trees.directory.put_group(&mut self.batch, &group)?;
             self.state.directory_mut().groups.insert(new.name, group);
         }
         Ok(())
@@ -211,7 +211,7 @@ impl DirectoryDraft {
             ..directory.changed_user(name, &patch)?
         };
         if user != *known {
-            self.kept.replace_user(&self.state, &mut self.batch, &user)?;
+            self.trees.replace_user(&self.state, &mut self.batch, &user)?;
             self.state.directory_mut().take_user(user);
         }
         Ok(())
@@ -255,7 +255,7 @@ impl DirectoryDraft {
         if let Some(known) = known
             && known.is_deactivated
             && wanted.is_deactivated == Some(false)
-            && self.kept.directory.provisioned.is_inactive(known)? == Some(true)
+            && self.trees.directory.provisioned.is_inactive(known)? == Some(true)
         {
             wanted.is_deactivated = None;
             self.notes.push(format!(
@@ -264,28 +264,28 @@ impl DirectoryDraft {
             ));
         }
         let current = known.map(|known| known.groups.clone()).unwrap_or_default();
-        let mut kept = Vec::new();
+        let mut trees = Vec::new();
         for group in current.iter().chain(&wanted.groups) {
             if self.provisioned_groups.contains(group)
                 && current.contains(group) != wanted.groups.contains(group)
             {
-                kept.push(group.clone());
+                trees.push(group.clone());
             }
         }
-        if kept.is_empty() {
+        if trees.is_empty() {
             return Ok(wanted);
         }
         self.notes.push(format!(
             "users.{name}: the membership in {} stays as it is, because the identity provider manages the members; \
              change it there",
-            kept.join(", ")
+            trees.join(", ")
         ));
         // In the current order, because another order would count as a change.
         let mut groups = current.clone();
-        groups.retain(|group| kept.contains(group) || wanted.groups.contains(group));
+        groups.retain(|group| trees.contains(group) || wanted.groups.contains(group));
         wanted
             .groups
-            .retain(|group| !kept.contains(group) && !current.contains(group));
+            .retain(|group| !trees.contains(group) && !current.contains(group));
         groups.append(&mut wanted.groups);
         Ok(UserSetup { groups, ..wanted })
     }
@@ -303,7 +303,7 @@ impl DirectoryDraft {
 
     fn add_user(&mut self, user: User, wanted: &UserSetup) -> Result<(), AccessError> {
         let user = self
-            .kept
+            .trees
             .add_user(&self.state, &mut self.batch, user, wanted.is_deactivated)?;
         if user.is_deactivated && wanted.is_deactivated.is_none() {
             self.notes.push(format!(
@@ -324,8 +324,8 @@ impl DirectoryDraft {
             return Err(AccessError::UserExists { name });
         }
         let user = directory.user_named(old)?.clone();
-        self.kept.directory.free_name(&mut self.batch, old);
-        self.kept
+        self.trees.directory.free_name(&mut self.batch, old);
+        self.trees
             .directory
             .rename_user(&mut self.batch, &user, name.clone())?;
         self.state.directory_mut().take_user(User { name, ..user });
@@ -348,18 +348,18 @@ impl DirectoryDraft {
         };
         if self.provisioned_groups.remove(old) {
             self.provisioned_groups.insert(new.to_owned());
-            self.kept
+            self.trees
                 .directory
                 .provisioned
                 .follow_group(&mut self.batch, old, Some(new))?;
         }
-        self.kept.directory.remove_group(&mut self.batch, old);
-        self.kept.directory.put_group(&mut self.batch, &group)?;
+        self.trees.directory.remove_group(&mut self.batch, old);
+        self.trees.directory.put_group(&mut self.batch, &group)?;
         directory.groups.insert(group.name.clone(), group);
         for proof in directory.proofs.values_mut() {
             if let Some(at) = proof.removed_from.remove(old) {
                 proof.removed_from.insert(new.to_owned(), at);
-                self.kept.directory.put_proof(&mut self.batch, proof)?;
+                self.trees.directory.put_proof(&mut self.batch, proof)?;
             }
         }
         for user in directory.users.values_mut() {
@@ -367,7 +367,7 @@ impl DirectoryDraft {
                 for group in user.groups.iter_mut().filter(|group| group.as_str() == old) {
                     new.clone_into(group);
                 }
-                self.kept.directory.replace_user(&mut self.batch, user)?;
+                self.trees.directory.replace_user(&mut self.batch, user)?;
             }
         }
         Ok(())
@@ -412,7 +412,7 @@ impl DirectoryDraft {
         // A name alone must not open anything.
         let is_same = known.is_some_and(|known| known.definition.is_same_as(&wanted));
         let rule = opening(rule, if is_same { &[] } else { opens });
-        self.kept.directory.put_rule(&mut self.batch, &rule)?;
+        self.trees.directory.put_rule(&mut self.batch, &rule)?;
         self.rule_ids.insert(name.to_owned(), rule.id);
         self.state.directory_mut().rules.insert(rule.id, rule);
         Ok(())
@@ -420,7 +420,7 @@ impl DirectoryDraft {
 
     pub fn forget_server(&mut self, name: &str) -> Result<(), AccessError> {
         for group in self.state.directory().without_server(name) {
-            self.kept.directory.put_group(&mut self.batch, &group)?;
+            self.trees.directory.put_group(&mut self.batch, &group)?;
             self.state
                 .directory_mut()
                 .groups
@@ -438,7 +438,7 @@ impl DirectoryDraft {
             let former = key.scope.clone();
             rewrite(&key.name, &mut key.scope);
             if key.scope != former {
-                self.kept.replace_key(&mut self.batch, &key)?;
+                self.trees.replace_key(&mut self.batch, &key)?;
                 self.state.take_key(key);
             }
         }
@@ -472,7 +472,7 @@ impl DirectoryDraft {
                 }
             }
             rule.definition = definition;
-            self.kept.directory.put_rule(&mut self.batch, rule)?;
+            self.trees.directory.put_rule(&mut self.batch, rule)?;
         }
         for (name, group) in &export.groups {
             self.put_group(name, group, by)?;
@@ -485,13 +485,13 @@ impl DirectoryDraft {
 
     pub fn remove_rule(&mut self, name: &str) {
         if let Some(id) = self.rule_ids.remove(name) {
-            self.kept.directory.remove_rule(&mut self.batch, id);
+            self.trees.directory.remove_rule(&mut self.batch, id);
             self.state.directory_mut().rules.remove(&id);
         }
     }
 
     pub fn remove_user(&mut self, name: &str) -> Result<User, AccessError> {
-        let user = self.kept.remove_user(&self.state, &mut self.batch, name)?;
+        let user = self.trees.remove_user(&self.state, &mut self.batch, name)?;
         self.follow_owner_rules(&RuleCaller::User(name.to_owned()));
         self.state.directory_mut().drop_user(user.id);
         if !user.is_deactivated && !user.account_ids().is_empty() {
@@ -504,7 +504,7 @@ impl DirectoryDraft {
     }
 
     pub fn remove_group(&mut self, name: &str) -> Result<(), AccessError> {
-        let members = self.kept.remove_group(&self.state, &mut self.batch, name)?;
+        let members = self.trees.remove_group(&self.state, &mut self.batch, name)?;
         self.follow_owner_rules(&RuleCaller::Group(name.to_owned()));
         let directory = self.state.directory_mut();
         members.into_iter().for_each(|user| directory.take_user(user));

@@ -171,7 +171,7 @@ impl AccessHandle {
         } else {
             None
         };
-        let _turn = self.kept.clients.registering.lock().await;
+        let _turn = self.trees.clients.registering.lock().await;
         let id = Ulid::generate().to_string();
         let client = RegisteredClient {
             metadata,
@@ -179,8 +179,10 @@ impl AccessHandle {
             used_at: clock::now(),
         };
         let mut batch = RecordBatch::default();
-        self.kept.clients.add(&mut batch, &id, &client, NEW_CLIENTS_MAX)?;
-        self.kept.write(batch).await?;
+        self.trees
+            .clients
+            .add(&mut batch, &id, &client, NEW_CLIENTS_MAX)?;
+        self.trees.write(batch).await?;
         Ok((id, secret.map(Token::into_secret)))
     }
 
@@ -192,11 +194,11 @@ impl AccessHandle {
         if !is_of_registration(id) {
             return Ok(None);
         }
-        if let Some(client) = self.kept.clients.get(id, clock::now())? {
+        if let Some(client) = self.trees.clients.get(id, clock::now())? {
             return Ok(Some(client));
         }
         self.await_records().await?;
-        Ok(self.kept.clients.get(id, clock::now())?)
+        Ok(self.trees.clients.get(id, clock::now())?)
     }
 }
 

@@ -47,7 +47,7 @@ impl AccessState {
         };
         let user = by.user.and_then(|id| self.directory().user(id));
         let held = match user {
-            Some(user) => self.belongings(user.id).0.len(),
+            Some(user) => self.dependents(user.id).0.len(),
             None => {
                 let sharing = self.keys().filter(|key| key.acts_for.is_some());
                 sharing.filter(|key| key.acts_for == by.owning_key()).count()

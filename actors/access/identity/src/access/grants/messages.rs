@@ -185,7 +185,7 @@ impl AccessHandle {
         let Some((key, _)) = self.find_grant(code_or_token).await? else {
             return Ok(None);
         };
-        let tokens = self.kept.tokens.get(&key.id.to_string())?;
+        let tokens = self.trees.tokens.get(&key.id.to_string())?;
         Ok(tokens.and_then(|tokens| tokens.terms.document))
     }
 
@@ -214,7 +214,7 @@ impl AccessHandle {
         let exchanged = self.change(message).await;
         // A refusal that has ended the grant holds at all nodes, too.
         if exchanged.is_err() && !self.has_key(id) {
-            self.kept.show_everywhere().await;
+            self.trees.show_everywhere().await;
         }
         exchanged?;
         Ok(GrantTokens {

@@ -92,9 +92,12 @@ impl AccessActor {
             .change(|access, batch| {
                 let key = access.key_of_grant(by, new)?;
                 let tokens = TokensRecord::new(key.hash, code.hash(), terms.clone(), clock::now());
-                access.kept.tokens.put_into(batch, &key.id.to_string(), &tokens)?;
                 access
-                    .kept
+                    .trees
+                    .tokens
+                    .put_into(batch, &key.id.to_string(), &tokens)?;
+                access
+                    .trees
                     .clients
                     .note_use(batch, &new.grant.client_id, clock::now())?;
                 access.put_new_key(batch, &key)
@@ -108,7 +111,7 @@ impl AccessActor {
         let client_id = exchange.client.id.as_str();
         let ending = self
             .change(|access, batch| {
-                let key = access.kept.read_key(batch, id)?;
+                let key = access.trees.read_key(batch, id)?;
                 let (Some(mut key), Some(mut tokens)) = (key, access.read_tokens(batch, id)?) else {
                     return Err(TokenRefusal::Unknown.into());
                 };
@@ -124,13 +127,13 @@ impl AccessActor {
                 }
                 match tokens.exchange(exchange, clock::now()) {
                     Ok(()) => {
-                        access.kept.tokens.put_into(batch, &id.to_string(), &tokens)?;
-                        access.kept.clients.note_use(batch, client_id, clock::now())?;
+                        access.trees.tokens.put_into(batch, &id.to_string(), &tokens)?;
+                        access.trees.clients.note_use(batch, client_id, clock::now())?;
                         if exchange.verifies_client()
                             && let Some(consent) = &mut key.consent
                         {
                             consent.is_verified = true;
-                            access.kept.replace_key(batch, &key)?;
+                            access.trees.replace_key(batch, &key)?;
                         }
                         Ok(None)
                     }
@@ -150,7 +153,7 @@ impl AccessActor {
 
     async fn end_grant(&mut self, id: KeyId) -> Result<(), AccessError> {
         self.change(|access, batch| {
-            if let Some(key) = access.kept.read_key(batch, id)? {
+            if let Some(key) = access.trees.read_key(batch, id)? {
                 access.remove_grant(batch, &key, GrantEnd::ByClient);
             }
             Ok(())
@@ -159,7 +162,7 @@ impl AccessActor {
     }
 
     /// Removes the grants that can no longer be used, and tokens without a key.
-    pub(super) async fn tidy_grants(&mut self) -> Result<(), AccessError> {
+    pub(super) async fn clean_up_grants(&mut self) -> Result<(), AccessError> {
         for id in self
             .state
             .lapsed_grants(clock::now())
@@ -168,8 +171,8 @@ impl AccessActor {
         {
             let removal = self.change(|access, batch| {
                 let tokens = access.read_tokens(batch, id)?;
-                let Some(key) = access.kept.read_key(batch, id)? else {
-                    access.kept.tokens.remove_into(batch, &id.to_string());
+                let Some(key) = access.trees.read_key(batch, id)? else {
+                    access.trees.tokens.remove_into(batch, &id.to_string());
                     return Ok(());
                 };
                 // Another node may have renewed the tokens meanwhile.
@@ -186,9 +189,9 @@ impl AccessActor {
     /// The tokens of a grant. The batch fails if they change meanwhile, so that a code works once in the whole cluster.
     fn read_tokens(&self, batch: &mut RecordBatch, id: KeyId) -> Result<Option<TokensRecord>, StoreError> {
         let id = id.to_string();
-        let known = self.kept.tokens.get_versioned(&id)?;
+        let known = self.trees.tokens.get_versioned(&id)?;
         if let Some(known) = &known {
-            self.kept.tokens.guard_into(batch, &id, Some(known.version));
+            self.trees.tokens.guard_into(batch, &id, Some(known.version));
         }
         Ok(known.map(|known| known.value))
     }
@@ -203,6 +206,6 @@ impl AccessActor {
             _ => Principal::node(),
         };
         AuditedAction::begin(NewAuditEvent::new(&by, "key.revoke", &key.name).detail(ending));
-        self.kept.remove_key(batch, key);
+        self.trees.remove_key(batch, key);
     }
 }

@@ -13,7 +13,7 @@ use crate::issuer::ProviderKind;
 use crate::issuer::claims::is_same_issuer;
 use crate::signing_keys;
 
-const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const DOCUMENT_BYTES_MAX: usize = 256 * 1024;
 
 /// Why a fetch failed.
@@ -152,7 +152,7 @@ pub(super) async fn fetch(issuer: &str, provider: &ProviderKind) -> Result<Keys,
 }
 
 async fn get<T: DeserializeOwned>(address: &Url) -> Result<T, DiscoveryFailure> {
-    let fetched = http_client::fetch(address.clone(), ANSWERED_WITHIN, DOCUMENT_BYTES_MAX).await;
+    let fetched = http_client::fetch(address.clone(), RESPONSE_TIMEOUT, DOCUMENT_BYTES_MAX).await;
     let (body, _) = fetched.map_err(|error| match error {
         NotFetched::Unreachable(reason) => format!("the request to {address} failed ({reason})").into(),
         NotFetched::Status(_, requested) => DiscoveryFailure {

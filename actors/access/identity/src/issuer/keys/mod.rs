@@ -19,12 +19,12 @@ use super::{ProviderKind, TokenError};
 use crate::signing_keys;
 use troupe_runtime::{Actor, ActorError, Context, Mailbox, TimerHandle};
 
-const FETCHED_WITHIN: Duration = Duration::from_secs(10);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval of fetches. A key that the server withdraws is accepted for at most this long.
-const RENEWED_EVERY: Duration = Duration::from_secs(300);
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(300);
 const BACKOFF: Backoff = Backoff {
     first: Duration::from_secs(10),
-    max: RENEWED_EVERY,
+    max: RENEWAL_INTERVAL,
 };
 /// Shortest pause between two fetches: tokens with unknown keys cause fetches, and anyone can send such tokens.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -162,7 +162,7 @@ impl IssuerKeys {
         ctx.spawn_to_self("fetch the keys", async move {
             // The actor waits for the message, also after a panic.
             let fetching = AssertUnwindSafe(fetch(&issuer, &provider)).catch_unwind();
-            let fetched = match tokio::time::timeout(FETCHED_WITHIN, fetching).await {
+            let fetched = match tokio::time::timeout(FETCH_TIMEOUT, fetching).await {
                 Ok(fetched) => fetched.unwrap_or_else(|_| {
                     Err(
                         "an internal error occurred while the keys were read; report this error"
@@ -229,7 +229,9 @@ impl Actor for IssuerKeys {
             KeysMessage::Rested if self.is_wanted => self.fetch(ctx),
             KeysMessage::Rested => {
                 let retries = self.failures.checked_sub(1);
-                let pause = retries.map_or(RENEWED_EVERY, |retries| BACKOFF.pause(retries, fastrand::f64()));
+                let pause = retries.map_or(RENEWAL_INTERVAL, |retries| {
+                    BACKOFF.pause(retries, fastrand::f64())
+                });
                 self.phase = RefreshPhase::Idle(ctx.send_after(pause, KeysMessage::Renew));
             }
         }

@@ -9,7 +9,7 @@ use reqwest::{Certificate, Client, redirect};
 use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
 use troupe_outbound::http_client;
-use troupe_outbound::http_client::{body_of, in_words};
+use troupe_outbound::http_client::{body_of, describe};
 use troupe_protocol::retry::{Backoff, retry_after};
 use troupe_runtime::Deadline;
 use zeroize::Zeroizing;
@@ -127,7 +127,7 @@ impl VaultClient {
         Ok(Self {
             http: builder
                 .build()
-                .map_err(|error| format!("cannot create the HTTP client ({})", in_words(&error)))?,
+                .map_err(|error| format!("cannot create the HTTP client ({})", describe(&error)))?,
             base: format!("{}/v1", settings.url.as_str().trim_end_matches('/')),
             namespace,
         })
@@ -187,7 +187,7 @@ impl VaultClient {
         }
         let response = request.send().await;
         let lost = |reason: String| unavailable(&format!("the source did not respond ({reason})"));
-        let response = response.map_err(|error| lost(with_advice(in_words(&error))))?;
+        let response = response.map_err(|error| lost(with_advice(describe(&error))))?;
         let status = response.status();
         let headers = response.headers().clone();
         if status.is_redirection() {

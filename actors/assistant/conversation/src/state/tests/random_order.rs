@@ -145,7 +145,7 @@ impl World {
         let is_idle = self.played.state.running_turn().is_none();
         match *action {
             Action::Request { in_script } if is_idle => {
-                self.requests = self.requests + 1;
+                self.requests += 1;
                 self.in_script = in_script;
                 self.played.say(&format!("mail {}", self.requests))
             }

@@ -272,7 +272,7 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
         [] if count == 0 => format!("There are none: {scope}."),
         [row] => format!(
             "{}\n\nBased on {scope}.",
-            row_in_words(table, &places, asked, row)
+            describe_row(table, &places, asked, row)
         ),
         rows => {
             let header: Vec<_> = columns.iter().map(|column| column.said()).collect();
@@ -296,7 +296,7 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
 }
 
 /// One row, whose values are those of the columns at `places`. Values that are not asked for follow in brackets.
-fn row_in_words(table: &Table<'_>, places: &[usize], asked: &[usize], row: &[Value]) -> String {
+fn describe_row(table: &Table<'_>, places: &[usize], asked: &[usize], row: &[Value]) -> String {
     let mut first = Vec::new();
     let mut others = Vec::new();
     for (at, value) in places.iter().zip(row).take(COLUMNS_MAX) {

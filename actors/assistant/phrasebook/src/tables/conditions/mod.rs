@@ -141,20 +141,7 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
         tokens[noun].is_title = true;
     }
     // In "the most bronze medals", the noun behind the column says what the column counts.
-    for at in 2..tokens.len() {
-        let [extreme, column, noun] = &tokens[at - 2..=at] else {
-            continue;
-        };
-        let is_measure =
-            column.is("column") && column.columns.iter().all(|at| table.columns[*at].is_measure());
-        let word = sentence.written(noun.words.clone());
-        let is_noun = noun.is("unknown")
-            && (word.ends_with('s') || word == "amount")
-            && column.words.end == noun.words.start;
-        if extreme.is("most least sum count") && is_measure && is_noun {
-            tokens[at].tag = "label";
-        }
-    }
+    tag_counted_nouns(&mut tokens, table, sentence);
     let is_won = |at: &usize| {
         FORMS
             .longest("winning", sentence, tokens[*at].words.start)
@@ -229,6 +216,23 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
         .flat_map(|token| token.columns.clone())
         .collect();
     Ok(selection)
+}
+
+fn tag_counted_nouns(tokens: &mut [Token], table: &Table<'_>, sentence: &Sentence) {
+    for at in 2..tokens.len() {
+        let [extreme, column, noun] = &tokens[at - 2..=at] else {
+            continue;
+        };
+        let is_measure =
+            column.is("column") && column.columns.iter().all(|at| table.columns[*at].is_measure());
+        let word = sentence.written(noun.words.clone());
+        let is_noun = noun.is("unknown")
+            && (word.ends_with('s') || word == "amount")
+            && column.words.end == noun.words.start;
+        if extreme.is("most least sum count") && is_measure && is_noun {
+            tokens[at].tag = "label";
+        }
+    }
 }
 
 /// Whether an unknown word is the verb between a subject and a value: "who *bakes* the bread?", "how much gas did we *burn*?"

@@ -82,13 +82,7 @@ impl Reader<'_> {
                     .iter()
                     .any(|at| has_unit(at) || self.table.columns[*at].unit.is_empty())
         });
-        let is_other = self.named(before, |_, column| {
-            column.kind == Kind::Text
-                && column
-                    .values
-                    .iter()
-                    .all(|value| value.starts_with(char::is_numeric))
-        });
+        let is_other = self.named(before, |_, column| is_numeric_text(column));
         let mut columns = match (named, unit.map(|unit| with_unit(self.table, unit))) {
             (Some(named), _) => self.take(named),
             _ if is_other.is_some() => return Err(Miss::Unfit),
@@ -181,6 +175,14 @@ impl Reader<'_> {
             _ => among(self.table, at, &values(column)),
         })
     }
+}
+
+fn is_numeric_text(column: &Column) -> bool {
+    column.kind == Kind::Text
+        && column
+            .values
+            .iter()
+            .all(|value| value.starts_with(char::is_numeric))
 }
 
 fn is_in_range(column: &Column, number: f64) -> bool {

@@ -215,7 +215,7 @@ impl<'s> Scope<'s> {
         let table = self.table;
         let now = &self.sentence.now;
         if matches!(role, "title" | "about") {
-            let names = if role == "about" { table.visible() } else { None };
+            let names = table.visible().filter(|_| role == "about");
             let names = names.map(|(_, column)| &column.name).chain([&table.title]);
             let is_there = (names.flat_map(|name| names::keys(name))).any(|word| roles::is(rule, &word, now));
             return (is_there == is_wanted).then(|| part("", "", None));

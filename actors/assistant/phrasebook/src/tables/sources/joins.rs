@@ -120,8 +120,8 @@ pub fn joined<'a>(
                 from += &format!(" LEFT JOIN {name} {alias} ON {alias}.{key} = {sql}");
                 let gained = all_words(parent) & !own;
                 let mut role = field.role();
-                covered = covered | gained;
-                joins = joins + usize::from(gained != 0);
+                covered |= gained;
+                joins += usize::from(gained != 0);
                 if asked.has(&parent.name) && !asked.has(&role) {
                     role = singular(&parent.name);
                 }

@@ -156,7 +156,7 @@ struct Bed {
     system: System,
     world: Arc<World>,
     board: Arc<HealthTable>,
-    keeper: Mailbox<ReconcilerMessage>,
+    reconciler: Mailbox<ReconcilerMessage>,
     connections: broadcast::Sender<UpstreamEvent>,
     secrets: Arc<tokio::sync::Notify>,
     _root: Root,
@@ -201,13 +201,13 @@ async fn bed_of(cluster: ClusterHandle, servers: &[(&str, &[Fate])]) -> Bed {
         now: paused_now,
         cluster,
     };
-    let (spec, keeper, board) = build(&system, ActorPath::new("node/health"), parts);
+    let (spec, reconciler, board) = build(&system, ActorPath::new("node/health"), parts);
     let root = testkit::start(&system, vec![spec]).await.unwrap();
     Bed {
         system,
         world,
         board,
-        keeper,
+        reconciler,
         connections,
         secrets,
         _root: root,
@@ -219,7 +219,7 @@ impl Bed {
         let deadline = Deadline::within(Duration::from_secs(60));
         let name = server(name);
         let prober = self
-            .keeper
+            .reconciler
             .ask(|reply| ReconcilerMessage::FindProber { name, reply }, deadline)
             .await??;
         Ok(prober
@@ -520,7 +520,7 @@ async fn a_probe_is_made_on_demand_and_has_an_end() {
         bed.probe("a").await.unwrap_err(),
         HealthError::Disabled(server("a"))
     );
-    // Enabled and probed at the same moment: the keeper reads the registry first.
+    // Enabled and probed at the same moment: the reconciler reads the registry first.
     bed.world.set("c", &[Fate::Answers(1)]);
     bed.world.enabled.lock().insert(server("c"), None);
     assert_eq!(bed.probe("c").await.unwrap().status, Online);

@@ -20,7 +20,7 @@ use troupe_processes::single_process::SingleProcess;
 
 /// Number of calls of a process that are each checked.
 const CALLS_CHECKED_EACH: u32 = 100;
-const CHECK_EVERY: Duration = Duration::from_millis(50);
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// A server may save after its answer.
 const WATCHED_AFTER_CALL: Duration = Duration::from_secs(5);
 /// How long a list of descendants is used. One that ends meanwhile adds its bytes to those of its parent.
@@ -99,7 +99,7 @@ impl DiskWrites {
     pub fn call_ends(&mut self, output: &SingleProcess) -> bool {
         self.calls_running = self.calls_running.saturating_sub(1);
         self.call_ended_at = Some(Instant::now());
-        let is_recent = self.checked_at.is_some_and(|at| at.elapsed() < CHECK_EVERY);
+        let is_recent = self.checked_at.is_some_and(|at| at.elapsed() < CHECK_INTERVAL);
         (self.checks < CALLS_CHECKED_EACH || !is_recent) && self.check(output).is_some()
     }
 

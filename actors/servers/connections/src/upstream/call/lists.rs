@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::error_in_words;
+use troupe_outbound::http_error::describe_error;
 use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
@@ -85,7 +85,7 @@ impl AnnouncedListChanges {
 /// The cached lists of one server.
 #[derive(Default)]
 pub(in crate::upstream) struct ListCache {
-    kept: Mutex<HashMap<ListKind, CachedList>>,
+    cached: Mutex<HashMap<ListKind, CachedList>>,
     /// Number of changes per list, so that a list that changed while it was read is not cached.
     epoch: Mutex<HashMap<ListKind, u64>>,
     /// Whether each list was private to its recipient when it was last read.
@@ -109,7 +109,7 @@ impl ListCache {
             self.read_only.store(None);
         }
         *self.epoch.lock().entry(kind).or_default() += 1;
-        self.kept.lock().remove(&kind);
+        self.cached.lock().remove(&kind);
     }
 
     pub fn forget_all(&self) {
@@ -199,16 +199,16 @@ impl ListCache {
 
     /// Number of items of each cached list.
     pub fn sizes(&self) -> Vec<(ListKind, usize)> {
-        self.kept
+        self.cached
             .lock()
             .iter()
-            .map(|(kind, kept)| (*kind, kept.items.len()))
+            .map(|(kind, cached)| (*kind, cached.items.len()))
             .collect()
     }
 
     pub fn get(&self, kind: ListKind) -> Option<Arc<Vec<Descriptor>>> {
-        let kept = self.kept.lock();
-        let list = kept.get(&kind)?;
+        let cached = self.cached.lock();
+        let list = cached.get(&kind)?;
         list.until
             .is_none_or(|until| until > Instant::now())
             .then(|| Arc::clone(&list.items))
@@ -226,7 +226,7 @@ impl ListCache {
 
     /// Remaining lifetime of a cached list; `None` if it is not cached, or valid until a change is announced.
     pub fn ttl(&self, kind: ListKind) -> Option<Duration> {
-        let until = self.kept.lock().get(&kind)?.until?;
+        let until = self.cached.lock().get(&kind)?.until?;
         Some(until.saturating_duration_since(Instant::now()))
     }
 
@@ -241,11 +241,11 @@ impl ListCache {
         self.keep(kind, epoch, CachedList { items, until });
     }
 
-    fn keep(&self, kind: ListKind, epoch: u64, kept: CachedList) {
+    fn keep(&self, kind: ListKind, epoch: u64, cached: CachedList) {
         // Locked until the list is cached, so that a change at this moment removes it.
         let epochs = self.epoch.lock();
         if epochs.get(&kind).copied().unwrap_or_default() == epoch {
-            self.kept.lock().insert(kind, kept);
+            self.cached.lock().insert(kind, cached);
         }
     }
 }
@@ -286,7 +286,7 @@ pub(in crate::upstream) async fn read_list(
         return Ok(items);
     }
     let epoch = pooled_server.lists.epoch(kind);
-    let store = list_storer(&pooled_server, kind);
+    let store = list_storer(pooled_server, kind);
     // Tools are requested regardless of the declared capabilities: early servers declared none.
     if kind != ListKind::Tools && !info.offers(kind) {
         let items: Arc<Vec<Descriptor>> = Arc::default();
@@ -305,7 +305,7 @@ pub(in crate::upstream) async fn read_list(
         mut items,
         ttl_ms,
         is_private,
-    } = match read_pages(&pooled_server, kind, deadline).await {
+    } = match read_pages(pooled_server, kind, deadline).await {
         Ok(read) => read,
         Err(error) => {
             if is_refusal(&error) {
@@ -329,12 +329,12 @@ pub(in crate::upstream) async fn read_list(
         items: Arc::clone(&items),
         is_private,
     }));
-    let kept_for = ttl_ms.map(Duration::from_millis).or_else(|| {
+    let retention = ttl_ms.map(Duration::from_millis).or_else(|| {
         // Over HTTP, an announcement may be missed while the stream is reopened.
         let may_be_missed = pooled_server.config.transport.lock().kind() != "stdio" || !announces(info, kind);
         may_be_missed.then(|| Duration::from_millis(pooled_server.settings.list_age_ms_max))
     });
-    let until = kept_for.map(|time| Instant::now() + time);
+    let until = retention.map(|time| Instant::now() + time);
     pooled_server.lists.keep(
         kind,
         epoch,
@@ -349,7 +349,7 @@ pub(in crate::upstream) async fn read_list(
 /// What stores the list that this connection is about to read. The origin is fixed now, because it may change meanwhile.
 fn list_storer(pooled_server: &PooledServer, kind: ListKind) -> impl FnOnce(Option<GivenList>) + Send + '_ {
     let stored = pooled_server.settings.stored_lists.as_ref();
-    let target = stored.zip(list_key(&pooled_server, kind)).map(|(stored, key)| {
+    let target = stored.zip(list_key(pooled_server, kind)).map(|(stored, key)| {
         let transport = pooled_server.config.transport.lock().clone();
         let origin = stored.origin(&pooled_server.name, &transport, key.owner.as_deref());
         (stored, key, origin)
@@ -410,7 +410,7 @@ async fn read_pages(
             // The server declared a list that it does not have, or lists resources but no templates.
             RawReply::Error(error) if is_method_not_found(&error) => break,
             RawReply::Error(error) => {
-                let words = error_in_words(&error);
+                let words = describe_error(&error);
                 return Err(UpstreamError::Rejected {
                     server: pooled_server.name.clone(),
                     method: kind.method().to_owned(),

@@ -70,9 +70,9 @@ pub(in crate::upstream) use requests::{outcome_of, traced};
 use subscriptions::Resubscriber;
 
 /// Maximum time for calls over a replaced connection: the longest call timeout that can be set.
-const RETIRE_WITHIN: Duration = Duration::from_secs(3_600);
+const RETIRE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Timeout for the end of a server's processes. Package tools clean up first.
-const PROCESSES_END_WITHIN: Duration = Duration::from_secs(20);
+const PROCESSES_END_TIMEOUT: Duration = Duration::from_secs(20);
 /// Interval at which a replaced connection is checked for calls in flight.
 const RETIRE_POLL: Duration = Duration::from_millis(50);
 /// Short, because health checks use a process, too.
@@ -344,7 +344,7 @@ impl PooledServer {
         if self.is_placed() && !self.placement.cluster.holds_lease() {
             self.single_process.kill();
         }
-        if tokio::time::timeout(PROCESSES_END_WITHIN, self.single_process.ended())
+        if tokio::time::timeout(PROCESSES_END_TIMEOUT, self.single_process.ended())
             .await
             .is_err()
         {
@@ -355,7 +355,7 @@ impl PooledServer {
     /// Closes a connection that was replaced, once its calls have ended. Without a lease a process is killed at once,
     /// because another node may run the server.
     pub async fn retire(&self, connection: &Connection) {
-        let until = Instant::now() + RETIRE_WITHIN;
+        let until = Instant::now() + RETIRE_TIMEOUT;
         loop {
             // Callers that have just received the connection start their calls in this time.
             tokio::time::sleep(RETIRE_POLL).await;

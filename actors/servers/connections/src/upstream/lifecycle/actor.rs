@@ -32,7 +32,7 @@ use troupe_logins::BearerTokens;
 use troupe_outbound::sources::SecretSource;
 
 /// Time to wait for the shared connection to announce a changed list.
-const OTHERS_TELL_WITHIN: Duration = Duration::from_millis(100);
+const NOTIFICATION_WINDOW: Duration = Duration::from_millis(100);
 const RECORD_AGAIN_AFTER: Duration = Duration::from_secs(300);
 
 /// The actor of one connection: connects, reconnects after a loss, and disconnects when it stops.
@@ -364,7 +364,7 @@ impl UpstreamActor {
             self.announce_list_changed(kind);
         } else {
             let message = UpstreamMessage::ListStillToTell(kind, Instant::now());
-            ctx.send_after(OTHERS_TELL_WITHIN, message);
+            ctx.send_after(NOTIFICATION_WINDOW, message);
         }
     }
 
@@ -519,7 +519,7 @@ impl Actor for UpstreamActor {
         // Operators can read snapshots, too.
         let pooled_server = &self.pooled_server;
         let last_error = self.last_error.clone();
-        let last_error = last_error.map(|error| disclosure::for_others(&pooled_server, error).to_string());
+        let last_error = last_error.map(|error| disclosure::for_others(pooled_server, error).to_string());
         let lists = pooled_server
             .lists
             .sizes()
@@ -530,7 +530,7 @@ impl Actor for UpstreamActor {
             "for": pooled_server.connection_key.identity.to_string(),
             "clients_can": pooled_server.connection_key.profile.to_string(),
             "transport": pooled_server.config.transport.lock().kind(),
-            "connection": pooled_server.state_with(|error| disclosure::for_others(&pooled_server, error)),
+            "connection": pooled_server.state_with(|error| disclosure::for_others(pooled_server, error)),
             "info": if pooled_server.is_private() { None } else { pooled_server.handshake.info.load_full() },
             "calls_in_flight": pooled_server.calls.len(),
             "calls": pooled_server.calls.begun(),

@@ -69,9 +69,9 @@ pub(super) async fn run(
         }
     };
     *pooled_server.config.secrets_in_use.lock() = Some(endpoint.fingerprint());
-    if is_first && let Some(recording) = idle_stop::recorded(&pooled_server).await {
+    if is_first && let Some(recording) = idle_stop::recorded(pooled_server).await {
         return Ok(idle_stop::dormant(
-            &pooled_server,
+            pooled_server,
             recording,
             dependencies.on_notice,
         ));
@@ -91,6 +91,6 @@ pub(super) async fn run(
             .set_rejects_clients(connected.as_ref().is_err_and(rejects));
     }
     connected
-        .map_err(|failure| as_login_to_connect(&pooled_server, failure))
+        .map_err(|failure| as_login_to_connect(pooled_server, failure))
         .map_err(|failure| pooled_server.on_this_node(connect_error(&server, failure)))
 }

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::Value;
-use troupe_outbound::http_error::error_in_words;
+use troupe_outbound::http_error::describe_error;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{self, Era, ProtocolVersion, meta};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
@@ -116,7 +116,7 @@ pub(in crate::upstream) fn judge_initialize(
     let result = match reply {
         RawReply::Result(result) => result,
         RawReply::Error(error) => {
-            let words = error_in_words(error);
+            let words = describe_error(error);
             return Err(TransportFailure::Protocol(format!(
                 "the server rejected `initialize` ({words})"
             )));

@@ -29,18 +29,18 @@ use troupe_packages::package_locks;
 /// Timeout of the supervisor for starting or stopping a child.
 const SUPERVISOR_PATIENCE: Duration = Duration::from_secs(20);
 /// Timeout of a server's actor for ending its process.
-const STOP_WITHIN: Duration = Duration::from_secs(10);
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval at which the starter checks whether a server that moves to this node can start.
 const TAKE_OVER_AGAIN_AFTER: Duration = Duration::from_millis(50);
 /// Longest interval between two checks for idle connections.
-const IDLE_CHECK_EVERY_MAX: Duration = Duration::from_secs(60);
+const IDLE_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// Maximum number of dedicated connections from this node to one server, for clients with different capabilities.
 /// Each may be a process.
 const DEDICATED_OF_SERVER_MAX: usize = 6;
 /// Time for calls that began just before their connection was closed.
 const DRAIN_TIME_MAX: Duration = Duration::from_secs(60);
 /// Interval at which these calls are checked.
-const DRAIN_CHECK_EVERY: Duration = Duration::from_millis(20);
+const DRAIN_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Capacity of the mailbox of a server's actor.
 const MESSAGES_MAX: u32 = 256;
 
@@ -195,7 +195,7 @@ impl ConnectionStarter {
             let (pooled_server, secrets, bearers, events) = of_actor.clone();
             UpstreamActor::new(pooled_server, secrets, bearers, events)
         });
-        let started = self.start(child.stop_within(STOP_WITHIN)).await;
+        let started = self.start(child.stop_within(STOP_TIMEOUT)).await;
         started.map_err(|error| UpstreamError::Unreachable {
             server: name.clone(),
             reason: error.to_string(),
@@ -400,7 +400,7 @@ impl ConnectionStarter {
         for pooled_server in self.connection_pool.shared.load().values() {
             pooled_server.activity.is_used_by(&open_sessions);
         }
-        let check_every = (idle_max / 2).min(IDLE_CHECK_EVERY_MAX);
+        let check_every = (idle_max / 2).min(IDLE_CHECK_INTERVAL_MAX);
         ctx.send_after(check_every, StarterMessage::EndIdle);
     }
 
@@ -420,7 +420,7 @@ impl ConnectionStarter {
         ctx.spawn("end a dedicated connection", async move {
             let until = Instant::now() + DRAIN_TIME_MAX;
             while pooled_server.calls.len() > 0 && Instant::now() < until {
-                tokio::time::sleep(DRAIN_CHECK_EVERY).await;
+                tokio::time::sleep(DRAIN_CHECK_INTERVAL).await;
             }
             stop(&connection_pool, &pooled_server).await;
         });

@@ -20,7 +20,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::runner::dispatch;
-use super::{LongCallRequest, READ_WITHIN, RunnerEnd, TIMEOUT, denied, questions};
+use super::{LongCallRequest, READ_TIMEOUT, RunnerEnd, TIMEOUT, denied, questions};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::{CallTarget, UpstreamHandle, UpstreamsHandle};
@@ -53,9 +53,9 @@ impl UpstreamHandle {
         options: CallOptions,
         answer_within: Duration,
     ) -> Result<RawReply, UpstreamError> {
-        let (Some((pool, connection_key)), Some(kept), Some(principal), Some(given)) = (
+        let (Some((pool, connection_key)), Some(results), Some(principal), Some(given)) = (
             self.connection(),
-            self.gate().kept(),
+            self.gate().stored_results(),
             options.principal.as_deref(),
             params.as_deref(),
         ) else {
@@ -67,7 +67,7 @@ impl UpstreamHandle {
             upstream: self,
             pool,
             connection_key,
-            kept,
+            results,
             request: CallContext {
                 began: options.began,
                 ..CallContext::with_envelope(
@@ -106,7 +106,7 @@ struct LongCallClient<'a> {
     upstream: &'a UpstreamHandle,
     pool: &'a OpaqueArc<UpstreamConnectionPool>,
     connection_key: &'a ConnectionKey,
-    kept: &'a ResultsHandle,
+    results: &'a ResultsHandle,
     request: CallContext<'a>,
     params: &'a RawValue,
     options: &'a CallOptions,
@@ -144,7 +144,7 @@ impl LongCallClient<'_> {
             early::set_counted(true);
             let id = waiter.id();
             let has_joined = !knows_id && !waiter.is_original();
-            let is_earlier = has_joined && self.kept.get(id, None).await?.has_ended();
+            let is_earlier = has_joined && self.results.get(id, None).await?.has_ended();
             // The first caller gets its questions directly from the runner.
             let client = if waiter.is_original() {
                 None
@@ -155,9 +155,9 @@ impl LongCallClient<'_> {
                 biased;
                 ended = self.ended(id) => ended?,
                 () = self.time_to_answer(id) => RunnerEnd::Done,
-                never = questions::put_to_client(self.kept, id, client) => match never {},
+                never = questions::put_to_client(self.results, id, client) => match never {},
             };
-            let call = self.kept.get(id, None).await?;
+            let call = self.results.get(id, None).await?;
             if let Some(outdated) = waiter.outdated()
                 && has_or_awaits_reply(&call)
             {
@@ -168,7 +168,7 @@ impl LongCallClient<'_> {
                 let shown = self.shown(&call).await;
                 // Clients do not fetch the result of a failed task, so every repeat would get the same task.
                 if is_earlier && call.state() != LongCallState::Succeeded {
-                    self.kept.deliver(id);
+                    self.results.deliver(id);
                 }
                 return Err(UpstreamError::StillRunning(Box::new(shown.into())));
             }
@@ -176,7 +176,7 @@ impl LongCallClient<'_> {
             if !is_lost || losses >= RETRIES_MAX || !self.is_repeatable(&call.tool).await {
                 let reply = self.deliver(id).await;
                 if is_refused && call.state() == LongCallState::Failed && waiter.is_original() && !knows_id {
-                    self.kept.discard(id).await;
+                    self.results.discard(id).await;
                 }
                 if has_joined {
                     return reply.map(|reply| with_notice(reply, earlier_call_notice(&call)));
@@ -184,7 +184,7 @@ impl LongCallClient<'_> {
                 return reply;
             }
             losses += 1;
-            self.kept.deliver(id);
+            self.results.deliver(id);
         }
     }
 
@@ -194,7 +194,7 @@ impl LongCallClient<'_> {
         registered_at: Option<Timestamp>,
         id: Option<LongCallId>,
     ) -> Result<Waiter, UpstreamError> {
-        let waiter = self.kept.begin(&self.request, registered_at, id).await?;
+        let waiter = self.results.begin(&self.request, registered_at, id).await?;
         if waiter.outdated().is_none() || !self.upstream.is_read_only(&self.request.subject()).await {
             return Ok(waiter);
         }
@@ -203,7 +203,7 @@ impl LongCallClient<'_> {
             annotations: ToolAnnotations::READ,
             ..self.request
         };
-        self.kept.begin(&read, registered_at, id).await
+        self.results.begin(&read, registered_at, id).await
     }
 
     async fn shown(&self, call: &LongCallRecord) -> LongCall {
@@ -212,7 +212,7 @@ impl LongCallClient<'_> {
             source: self.options.source.clone(),
         };
         upstreams
-            .show_long_call(self.kept, call, self.request.principal)
+            .show_long_call(self.results, call, self.request.principal)
             .await
     }
 
@@ -221,7 +221,7 @@ impl LongCallClient<'_> {
     async fn refuse_outdated(&self, call: &LongCallRecord, outdated: OutdatedReason) -> UpstreamError {
         let shown = self.shown(call).await;
         if call.has_ended() {
-            self.kept.deliver(call.id);
+            self.results.deliver(call.id);
         }
         UpstreamError::EarlierCall(Box::new(EarlierCall {
             id: shown.id,
@@ -243,7 +243,7 @@ impl LongCallClient<'_> {
         let mut has_dispatched = false;
         loop {
             let call = self
-                .kept
+                .results
                 .wait(id, |call| call.has_ended() || is_to_start(call))
                 .await?;
             if call.has_ended() {
@@ -257,9 +257,9 @@ impl LongCallClient<'_> {
             let order = self.order(id);
             match dispatch(self.pool, &order, self.params, self.options).await {
                 Ok(end) => (runner_end, has_dispatched) = (end, true),
-                Err(error) if is_to_start(&self.kept.get(id, None).await?) => {
+                Err(error) if is_to_start(&self.results.get(id, None).await?) => {
                     // Another caller may have given the call to a runner, which this node does not know yet.
-                    if self.kept.withdraw(id).await? {
+                    if self.results.withdraw(id).await? {
                         order.record_unsent(self.pool, self.params, &error);
                         return Err(error);
                     }
@@ -274,7 +274,7 @@ impl LongCallClient<'_> {
         let early = async {
             if self.options.answers_at_once {
                 let _ = self
-                    .kept
+                    .results
                     .wait(id, |call| call.stage != LongCallStage::Pending)
                     .await;
             } else if self.options.answers_early {
@@ -286,7 +286,7 @@ impl LongCallClient<'_> {
         let _ = timeout_at(self.options.deadline.instant(), early).await;
         // A call that no runner has received would not continue.
         let _ = self
-            .kept
+            .results
             .wait(id, |call| !call.needs_runner() || call.approval().is_some())
             .await;
     }
@@ -306,8 +306,8 @@ impl LongCallClient<'_> {
     }
 
     async fn deliver(&self, id: LongCallId) -> Result<RawReply, UpstreamError> {
-        let deadline = Deadline::within(READ_WITHIN);
-        let outcome = self.kept.outcome(id, deadline).await;
+        let deadline = Deadline::within(READ_TIMEOUT);
+        let outcome = self.results.outcome(id, deadline).await;
         // The call has its record, but its caller gets no result.
         let client = &self.request.principal.name;
         let server = self.request.server.as_str();
@@ -323,7 +323,7 @@ impl LongCallClient<'_> {
             })?;
             self.pool.gate.mark_result(&self.request).await?;
         }
-        self.kept.deliver(id);
+        self.results.deliver(id);
         self.in_own_era(outcome)
     }
 
@@ -355,7 +355,7 @@ impl LongCallClient<'_> {
     async fn is_repeatable(&self, tool: &str) -> bool {
         let listing = self
             .upstream
-            .list_as_given(ListKind::Tools, Deadline::within(READ_WITHIN));
+            .list_as_given(ListKind::Tools, Deadline::within(READ_TIMEOUT));
         let tools = listing.await.unwrap_or_default();
         tools
             .iter()

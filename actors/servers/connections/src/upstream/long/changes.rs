@@ -12,7 +12,7 @@ use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
 
 /// How long a call waits for the list of tools, which is usually cached.
-const LISTED_WITHIN: Duration = Duration::from_secs(2);
+const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl UpstreamHandle {
     /// The other long calls that this request makes out of date if it changes something. Reads only memory.
@@ -24,29 +24,29 @@ impl UpstreamHandle {
         if requested != method::TOOLS_CALL {
             return Vec::new();
         }
-        let Some(kept) = self.gate().kept() else {
+        let Some(results) = self.gate().stored_results() else {
             return Vec::new();
         };
         let Some(principal) = &options.principal else {
             return Vec::new();
         };
-        let mut open = kept.open_calls(self.name(), principal);
+        let mut open = results.open_calls(self.name(), principal);
         open.retain(|id| Some(*id) != options.long_call);
         open
     }
 
     /// Marks these [open calls](Self::open_long_calls), unless the called tool is read-only. Precedes the sending of the call.
     pub(in crate::upstream) async fn note_change(&self, envelope: Envelope<'_>, open: Vec<LongCallId>) {
-        if let Some(kept) = self.gate().kept()
+        if let Some(results) = self.gate().stored_results()
             && !self.is_read_only(&envelope.name().unwrap_or_default()).await
         {
-            kept.note_change(&open).await;
+            results.note_change(&open).await;
         }
     }
 
     /// Whether the server lists the tool as read-only. Without a list, no tool is.
     pub(super) async fn is_read_only(&self, tool: &str) -> bool {
-        let listing = self.list_as_given(ListKind::Tools, Deadline::within(LISTED_WITHIN));
+        let listing = self.list_as_given(ListKind::Tools, Deadline::within(LIST_TIMEOUT));
         let tools = listing.await.unwrap_or_default();
         let listed = tools.iter().find(|listed| listed.name == tool);
         listed.is_some_and(|listed| ToolAnnotations::of_tool(&listed.raw).has(ToolAnnotation::ReadOnly))

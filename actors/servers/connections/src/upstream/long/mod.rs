@@ -36,7 +36,7 @@ pub(super) use runner::{LongCallRunner, LongCallRunners, RunnersMessage, Waiting
 /// The timeout of a long call whose server and tool have none.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Timeout for reading an outcome, or for checking the rights of its reader.
-const READ_WITHIN: Duration = Duration::from_secs(30);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How the connection between a caller and the runner has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,9 @@ impl UpstreamsHandle {
 
     /// Whether this node has the record of a long call.
     pub fn has_long_call(&self, id: LongCallId) -> bool {
-        self.gate().kept().is_some_and(|kept| kept.contains(id))
+        self.gate()
+            .stored_results()
+            .is_some_and(|results| results.contains(id))
     }
 
     /// [Looks at](Self::look_at_long_call) a long call, and [delivers](Self::deliver_long_call) a returned outcome.
@@ -79,18 +81,21 @@ impl UpstreamsHandle {
 
     /// Notes that a client receives the outcome as the call's result, or that the caller discards it. An equal call then runs again.
     pub fn deliver_long_call(&self, id: LongCallId) {
-        if let Some(kept) = self.gate().kept() {
-            kept.deliver(id);
+        if let Some(results) = self.gate().stored_results() {
+            results.deliver(id);
         }
     }
 
     /// The notice for a principal who reads the result of this long call now, if that result may be out of date. Ask before the delivery.
     #[boxed_future]
     pub async fn outdated_notice(&self, id: LongCallId, principal: &Principal) -> Option<String> {
-        let kept = self.gate().kept().filter(|kept| kept.contains(id))?;
-        let call = kept.get(id, Some(principal)).await.ok()?;
+        let results = self
+            .gate()
+            .stored_results()
+            .filter(|results| results.contains(id))?;
+        let call = results.get(id, Some(principal)).await.ok()?;
         let ended_at = call.shown().ended_at?;
-        if !caller::has_or_awaits_reply(&call) || !kept.may_be_outdated(id).await {
+        if !caller::has_or_awaits_reply(&call) || !results.may_be_outdated(id).await {
             return None;
         }
         let began_at = call.began_at;
@@ -111,10 +116,10 @@ impl UpstreamsHandle {
         principal: &Principal,
         wait: Deadline,
     ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
-        let kept = self.kept_for(id)?;
-        let mut call = kept.get(id, Some(principal)).await?;
+        let results = self.retention(id)?;
+        let mut call = results.get(id, Some(principal)).await?;
         if let Ok(ended) =
-            tokio::time::timeout_at(wait.instant(), kept.wait(id, LongCallRecord::has_ended)).await
+            tokio::time::timeout_at(wait.instant(), results.wait(id, LongCallRecord::has_ended)).await
         {
             call = ended?;
         }
@@ -122,11 +127,11 @@ impl UpstreamsHandle {
         if !is_removed {
             self.check_reader(&call, principal).await?;
         }
-        let shown = self.show_long_call(kept, &call, principal).await;
+        let shown = self.show_long_call(results, &call, principal).await;
         if !call.has_ended() {
             return Ok((shown, None));
         }
-        let mut outcome = kept.outcome(id, Deadline::within(READ_WITHIN)).await?;
+        let mut outcome = results.outcome(id, Deadline::within(READ_TIMEOUT)).await?;
         if is_removed && outcome.reply.is_ok() {
             outcome.reply = Err(UpstreamError::Withheld {
                 server: call.server,
@@ -144,21 +149,21 @@ impl UpstreamsHandle {
     /// If the store cannot read them.
     #[boxed_future]
     pub async fn long_calls(&self, of: Option<&Principal>) -> Result<Vec<LongCall>, UpstreamError> {
-        let Some(kept) = self.gate().kept() else {
+        let Some(results) = self.gate().stored_results() else {
             return Ok(Vec::new());
         };
-        let calls = kept.list(of)?;
-        Ok(self.show_long_calls(kept, &calls, of).await)
+        let calls = results.list(of)?;
+        Ok(self.show_long_calls(results, &calls, of).await)
     }
 
     /// Each call as the API shows it. A principal sees the progress only of tools that it may still call.
     async fn show_long_calls(
         &self,
-        kept: &ResultsHandle,
+        results: &ResultsHandle,
         calls: &[LongCallRecord],
         of: Option<&Principal>,
     ) -> Vec<LongCall> {
-        let mut progress = kept.progress(calls).await;
+        let mut progress = results.progress(calls).await;
         let mut all = Vec::new();
         for call in calls {
             let mut shown = call.shown();
@@ -176,12 +181,14 @@ impl UpstreamsHandle {
 
     async fn show_long_call(
         &self,
-        kept: &ResultsHandle,
+        results: &ResultsHandle,
         call: &LongCallRecord,
         principal: &Principal,
     ) -> LongCall {
         let calls = std::slice::from_ref(call);
-        self.show_long_calls(kept, calls, Some(principal)).await.remove(0)
+        self.show_long_calls(results, calls, Some(principal))
+            .await
+            .remove(0)
     }
 
     /// Cancels a long call, unless it has ended, and withdraws its request for approval. `None` stands for an operator.
@@ -194,9 +201,9 @@ impl UpstreamsHandle {
         id: LongCallId,
         of: Option<&Principal>,
     ) -> Result<LongCall, UpstreamError> {
-        let kept = self.kept_for(id)?;
-        let approval = kept.get(id, of).await?.approval();
-        let cancelled = kept.cancel(id, of).await?;
+        let results = self.retention(id)?;
+        let approval = results.get(id, of).await?.approval();
+        let cancelled = results.cancel(id, of).await?;
         if let Some((approvals, approval)) = self.gate().asking().zip(approval)
             && let Err(error) = approvals.withdraw(approval).await
         {
@@ -205,9 +212,9 @@ impl UpstreamsHandle {
         Ok(cancelled.shown())
     }
 
-    fn kept_for(&self, id: LongCallId) -> Result<&ResultsHandle, UpstreamError> {
+    fn retention(&self, id: LongCallId) -> Result<&ResultsHandle, UpstreamError> {
         self.gate()
-            .kept()
+            .stored_results()
             .ok_or_else(|| ResultsError::NotFound(id).into())
     }
 
@@ -225,7 +232,7 @@ impl UpstreamsHandle {
         };
         let decided = if self.gate().needs_annotations(&request) {
             let on_behalf_of = OnBehalfOf::principal(principal);
-            let deadline = Deadline::within(READ_WITHIN);
+            let deadline = Deadline::within(READ_TIMEOUT);
             let upstream = self.get_for(&call.server, &on_behalf_of, deadline).await?;
             upstream.decide_again(&request, deadline).await
         } else {

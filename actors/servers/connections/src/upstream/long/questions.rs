@@ -49,7 +49,7 @@ async fn hold_one(run: &CallClaim, question: ServerQuestion) {
 
 /// The side of a caller that has joined. If the future is dropped, its question stays open for the next caller.
 pub(super) async fn put_to_client(
-    kept: &ResultsHandle,
+    results: &ResultsHandle,
     id: LongCallId,
     client: Option<&QuestionsTo>,
 ) -> Infallible {
@@ -58,10 +58,10 @@ pub(super) async fn put_to_client(
     };
     let mut asked = Vec::new();
     loop {
-        for question in kept.next_questions(id, client.profile(), &asked).await {
+        for question in results.next_questions(id, client.profile(), &asked).await {
             asked.push(question.number);
             if let Some(reply) = ask(client, &question).await {
-                kept.answer(id, &question, &reply).await;
+                results.answer(id, &question, &reply).await;
             }
         }
     }

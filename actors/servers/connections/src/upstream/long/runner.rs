@@ -33,7 +33,7 @@ use troupe_protocol::mcp::frame;
 /// Capacity of the queue of one call's notifications.
 const NOTIFICATIONS_MAX: usize = 1_024;
 /// Timeout for giving a call whose runner is gone to another node. The leader repeats the attempt.
-const RESUME_WITHIN: Duration = Duration::from_secs(5);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(5);
 /// A call that has waited for approval also waits for its server, for five to ten minutes.
 const CONNECT_RETRIES_MAX: u32 = 25;
 const CONNECT_BACKOFF: Backoff = Backoff {
@@ -72,9 +72,9 @@ impl Actor for LongCallRunners {
     const KIND: &'static str = "long_calls";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        if let Some(kept) = self.0.gate.kept() {
+        if let Some(results) = self.0.gate.stored_results() {
             let mailbox = ctx.mailbox().clone();
-            kept.on_orphan(Box::new(move |call: &LongCallRecord| {
+            results.on_orphan(Box::new(move |call: &LongCallRecord| {
                 // The leader repeats it.
                 let _ = mailbox.tell(RunnersMessage::Orphaned(Box::new(call.clone())));
             }));
@@ -90,7 +90,7 @@ impl Actor for LongCallRunners {
                 let _ = done.send(run(&pool, *job).await);
             }),
             RunnersMessage::Orphaned(call) => ctx.spawn("resume a long call", async move {
-                if let Ok(Err(error)) = tokio::time::timeout(RESUME_WITHIN, resume(&pool, &call)).await {
+                if let Ok(Err(error)) = tokio::time::timeout(RESUME_TIMEOUT, resume(&pool, &call)).await {
                     tracing::debug!(call = %call.id, %error, "cannot resume a long call yet");
                 }
             }),
@@ -150,15 +150,18 @@ pub(in crate::upstream) async fn run_here(
 }
 
 async fn resume(pool: &Pool, call: &LongCallRecord) -> Result<(), UpstreamError> {
-    let kept = pool.gate.kept().ok_or(ResultsError::NotFound(call.id))?;
-    match kept.unseal::<(LongCallRequest, Box<RawValue>)>(call) {
+    let results = pool
+        .gate
+        .stored_results()
+        .ok_or(ResultsError::NotFound(call.id))?;
+    match results.unseal::<(LongCallRequest, Box<RawValue>)>(call) {
         Ok((order, params)) => {
-            let options = CallOptions::own(Deadline::within(RESUME_WITHIN));
+            let options = CallOptions::own(Deadline::within(RESUME_TIMEOUT));
             dispatch(pool, &order, &params, &options).await?;
         }
         Err(error) => {
             tracing::warn!(call = %call.id, %error, "a call that waits for approval is cancelled");
-            kept.cancel(call.id, None).await?;
+            results.cancel(call.id, None).await?;
         }
     }
     Ok(())
@@ -166,9 +169,9 @@ async fn resume(pool: &Pool, call: &LongCallRecord) -> Result<(), UpstreamError>
 
 async fn run(pool: &Pool, job: LongCallJob) -> Result<(), ResultsError> {
     let id = job.order.id;
-    let kept = pool.gate.kept().ok_or(ResultsError::NotFound(id))?;
-    let run = kept.claim(id).await?;
-    let claimed = kept.get(id, None).await?;
+    let results = pool.gate.stored_results().ok_or(ResultsError::NotFound(id))?;
+    let run = results.claim(id).await?;
+    let claimed = results.get(id, None).await?;
     let runner = LongCallRunner {
         approval: Mutex::new(claimed.approval()),
         claimed,
@@ -191,7 +194,7 @@ async fn run(pool: &Pool, job: LongCallJob) -> Result<(), ResultsError> {
     };
     if let Some(outcome) = outcome {
         runner.run.end(&outcome).await;
-    } else if runner.has_approval() && kept.get(id, None).await.is_ok_and(|call| call.has_ended()) {
+    } else if runner.has_approval() && results.get(id, None).await.is_ok_and(|call| call.has_ended()) {
         // Cancelled while it waited. A call that has not ended has moved to another node.
         let order = &runner.job.order;
         pool.gate
@@ -257,8 +260,10 @@ impl LongCallRunner {
 
     /// Whether the server no longer has the name under which the call is made.
     fn is_server_renamed(&self, pool: &Pool) -> bool {
-        let kept = pool.gate.kept();
-        kept.is_some_and(|kept| kept.is_renamed(&self.job.order.server, self.claimed.server_registered_at))
+        let results = pool.gate.stored_results();
+        results.is_some_and(|results| {
+            results.is_renamed(&self.job.order.server, self.claimed.server_registered_at)
+        })
     }
 
     /// Also withdraws the approval, which a new server with the same name must not inherit.
@@ -386,8 +391,8 @@ impl LongCallRunner {
         if !self.is_sent.load(Relaxed) || error.is_some_and(UpstreamError::is_certainly_not_executed) {
             return false;
         }
-        if let (Some(UpstreamError::Withdrawn { .. }), Some(kept)) = (error, pool.gate.kept()) {
-            kept.refresh_renames().await;
+        if let (Some(UpstreamError::Withdrawn { .. }), Some(results)) = (error, pool.gate.stored_results()) {
+            results.refresh_renames().await;
         }
         self.is_server_renamed(pool)
     }

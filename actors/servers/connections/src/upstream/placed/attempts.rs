@@ -23,7 +23,7 @@ const MOVE_WAIT_MAX: Duration = Duration::from_secs(60);
 /// Pause between two attempts while a server is about to move. The new owner ends the pause.
 const MOVE_PAUSE: Duration = Duration::from_millis(500);
 /// Timeout for reading the annotations of a tool whose call was lost. The server may be starting on its next node.
-const ANNOTATIONS_WITHIN: Duration = Duration::from_secs(10);
+const ANNOTATIONS_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl RemoteCallError {
     pub(super) fn error(&self) -> &UpstreamError {
@@ -134,7 +134,7 @@ pub(super) async fn is_repeatable(
     if let Some(is_repeatable) = remote.lists.knows_repeatable(&tool) {
         return is_repeatable;
     }
-    let deadline = deadline.earlier(Deadline::within(ANNOTATIONS_WITHIN));
+    let deadline = deadline.earlier(Deadline::within(ANNOTATIONS_TIMEOUT));
     let tools = server.list(ListKind::Tools, deadline).await;
     tools.is_ok_and(|tools| {
         let mut tools = tools.iter();

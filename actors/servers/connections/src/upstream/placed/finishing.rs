@@ -16,7 +16,7 @@ use troupe_outbound::sources::ServerSource;
 use troupe_runtime::{Deadline, SupervisorHandle};
 
 /// Interval at which the running calls are checked.
-const CHECK_EVERY: Duration = Duration::from_millis(50);
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// Timeout for ending a server's process.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -85,7 +85,7 @@ struct FinishingServer {
 impl FinishingServer {
     async fn run(self) {
         while self.pooled_server.calls.len() > 0 && self.may_go_on() {
-            tokio::time::sleep(CHECK_EVERY).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
         }
         // Otherwise the server has returned to this node.
         if self.pooled_server.phase.is_finishing() && remove_from(&self.servers, &self.pooled_server) {

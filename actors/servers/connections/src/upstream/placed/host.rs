@@ -44,7 +44,7 @@ use crate::upstream::to_client::watch::watch_for_node;
 /// How long a server's next node waits for running calls. Everything else that moves waits as long.
 const HAND_OVER_DELAY_MAX: Duration = Duration::from_secs(4);
 /// Interval at which the calls in flight are checked.
-const DRAIN_CHECK_EVERY: Duration = Duration::from_millis(5);
+const DRAIN_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Time for the starter to finish its current work when servers are handed over.
 const STARTER_TIME_MAX: Duration = Duration::from_secs(2);
 /// Capacity of the queue of notifications that one request sends to the node that made it.
@@ -256,11 +256,8 @@ async fn answer(
     let pooled_server = connection_pool.server_for(server, &key, deadline).await?;
     match question {
         UpstreamRequest::NewerEra => {
-            as_json(
-                &*newer_era::use_newer_era(&pooled_server, deadline).await?,
-                &context.parts,
-            )
-            .await
+            let info = newer_era::use_newer_era(&pooled_server, deadline).await?;
+            as_json(&*info, &context.parts).await
         }
         UpstreamRequest::Ready | UpstreamRequest::ReadyFor { .. } => {
             as_json(&*pooled_server.ready(deadline).await?.info, &context.parts).await
@@ -443,7 +440,7 @@ async fn release(connection_pool: &UpstreamConnectionPool, pooled_server: &Arc<P
     let until = Instant::now() + HAND_OVER_DELAY_MAX;
     // Calls that wait for a client's answer may take minutes.
     while may_finish(cluster, pooled_server) && pooled_server.calls.at_work() > 0 && Instant::now() < until {
-        tokio::time::sleep(DRAIN_CHECK_EVERY).await;
+        tokio::time::sleep(DRAIN_CHECK_INTERVAL).await;
     }
     let has_calls = pooled_server.connection().is_some() && pooled_server.calls.len() > 0;
     if has_calls && may_finish(cluster, pooled_server) {

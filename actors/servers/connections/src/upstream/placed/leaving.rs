@@ -16,9 +16,9 @@ use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 
 /// Interval at which the running calls are checked.
-const CHECK_EVERY: Duration = Duration::from_millis(5);
+const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Time for the hand-over to begin after the running calls have ended. After that, the node accepts calls again.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(5);
+const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whether this node is about to give its servers away.
 #[derive(Debug)]
@@ -71,7 +71,7 @@ pub(super) fn moving_away(server: &ServerName) -> UpstreamError {
 /// wait for a client's answer may take minutes, so they do not count.
 pub(super) async fn finish_calls(connection_pool: &UpstreamConnectionPool, deadline: Deadline) {
     let leaving = &connection_pool.leaving;
-    leaving.hold_until(deadline.instant() + HAND_OVER_WITHIN);
+    leaving.hold_until(deadline.instant() + HAND_OVER_TIMEOUT);
     // From here on, a call is either in its table already, or notices that it has to wait.
     let all = connection_pool
         .all()
@@ -93,9 +93,9 @@ pub(super) async fn finish_calls(connection_pool: &UpstreamConnectionPool, deadl
         running.any(|(pooled_server, calls)| !pooled_server.calls.ids_at_work().is_disjoint(calls))
     };
     while is_running() && !deadline.is_over() && connection_pool.cluster.holds_lease() {
-        tokio::time::sleep(CHECK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
     }
-    leaving.hold_until(Instant::now() + HAND_OVER_WITHIN);
+    leaving.hold_until(Instant::now() + HAND_OVER_TIMEOUT);
 }
 
 #[cfg(test)]
@@ -106,10 +106,10 @@ mod tests {
     async fn calls_are_accepted_again_if_no_hand_over_follows() {
         let leaving = DrainState::default();
         assert!(!leaving.holds_back(method::TOOLS_CALL));
-        leaving.hold_until(Instant::now() + HAND_OVER_WITHIN);
+        leaving.hold_until(Instant::now() + HAND_OVER_TIMEOUT);
         assert!(leaving.holds_back(method::TOOLS_CALL));
         assert!(!leaving.holds_back(method::TOOLS_LIST), "lists are still read");
-        tokio::time::advance(HAND_OVER_WITHIN).await;
+        tokio::time::advance(HAND_OVER_TIMEOUT).await;
         assert!(!leaving.holds_back(method::TOOLS_CALL));
     }
 }

@@ -26,7 +26,7 @@ use troupe_runtime::OpaqueArc;
 /// The topic of the news.
 pub(super) const RPC: StatusRpc = StatusRpc::new("upstreams");
 /// Interval at which new log lines are sent to the other nodes.
-const LOGS_SHARED_EVERY: Duration = Duration::from_secs(2);
+const LOGS_SHARED_INTERVAL: Duration = Duration::from_secs(2);
 /// The information of a server is published up to this length, in bytes.
 const INSTRUCTIONS_BYTES_MAX: usize = 16 * 1024;
 
@@ -207,7 +207,7 @@ impl RemoteServerStatus {
 /// Sends the last lines of all logs to the other nodes, which keep them when this node ends. Never returns.
 pub(in crate::upstream) async fn share_logs(connection_pool: &UpstreamConnectionPool) {
     let mut sizes = HashMap::new();
-    let mut ticker = Ticker::new(LOGS_SHARED_EVERY);
+    let mut ticker = Ticker::new(LOGS_SHARED_INTERVAL);
     loop {
         ticker.tick().await;
         let membership = connection_pool.cluster.membership();

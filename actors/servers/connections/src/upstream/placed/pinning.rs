@@ -13,8 +13,8 @@ use troupe_runtime::Ticker;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use troupe_runtime::Deadline;
 
-const LOOK_EVERY: Duration = Duration::from_millis(250);
-const WRITE_WITHIN: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Decides which processes this node keeps. Pure.
 struct PinReconciler {
@@ -57,10 +57,10 @@ impl PinReconciler {
             self.movable_since.insert(address.key.clone(), since);
             !is_idle || now < since + self.move_back_after
         };
-        let kept = running
+        let pinned = running
             .iter()
             .filter(|(address, is_idle)| keeps(address, *is_idle));
-        kept.map(|(address, _)| address.key.clone()).collect()
+        pinned.map(|(address, _)| address.key.clone()).collect()
     }
 }
 
@@ -74,20 +74,20 @@ pub(in crate::upstream) async fn keep_processes(connection_pool: &UpstreamConnec
         movable_since: BTreeMap::new(),
     };
     let mut written = None;
-    let mut ticker = Ticker::new(LOOK_EVERY);
+    let mut ticker = Ticker::new(POLL_INTERVAL);
     loop {
         ticker.tick().await;
         let membership = cluster.membership();
-        let kept = membership.kept.get(&keeper.own).cloned().unwrap_or_default();
+        let pinned = membership.pinned.get(&keeper.own).cloned().unwrap_or_default();
         let is_complete = keeper.expected(&membership).len() == membership.eligible().count();
-        if (is_complete && kept.is_empty()) || !cluster.holds_lease() {
+        if (is_complete && pinned.is_empty()) || !cluster.holds_lease() {
             continue;
         }
         let keys = keeper.keys(&membership, &running(connection_pool), Instant::now());
         // The cluster may keep less than it is asked to.
         let wish = Some((membership.epoch, keys.clone()));
-        if keys != kept && wish != written {
-            match cluster.keep(keys, Deadline::within(WRITE_WITHIN)).await {
+        if keys != pinned && wish != written {
+            match cluster.keep(keys, Deadline::within(WRITE_TIMEOUT)).await {
                 Ok(()) => written = wish,
                 Err(error) => tracing::debug!(%error, "cannot store which servers stay on this node"),
             }

@@ -20,10 +20,10 @@ use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey, C
 use troupe_outbound::sources::ServerSource;
 
 /// How long an unused session is resumed. After that, the next call begins a new one without a notice.
-const UNUSED_KEPT_MS: i64 = 7 * 24 * 3_600_000;
-const REMOVE_UNUSED_EVERY: Duration = Duration::from_secs(3_600);
+const UNUSED_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
+const REMOVE_UNUSED_INTERVAL: Duration = Duration::from_secs(3_600);
 /// Short, because the answer of a call waits for the write.
-const WRITE_WITHIN: Duration = Duration::from_secs(2);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longer instructions are left out of a record; clients get those of the shared connection.
 const INSTRUCTIONS_BYTES_MAX: usize = 4 * 1024;
 /// Records of one person's clients at one server. The oldest makes room, and its client then counts as a new one.
@@ -255,7 +255,7 @@ impl StoredSessions {
         }
         Ok(self
             .store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await?)
     }
 }
@@ -264,13 +264,13 @@ impl StoredSessions {
 pub(in crate::upstream) async fn remove_unused(sessions: Option<Arc<StoredSessions>>) {
     let Some(sessions) = sessions else { return };
     loop {
-        tokio::time::sleep(REMOVE_UNUSED_EVERY).await;
+        tokio::time::sleep(REMOVE_UNUSED_INTERVAL).await;
         if !sessions.cluster.leads() {
             continue;
         }
         let records = sessions.tree.scan_versioned("").flatten();
         let unused: Vec<_> = records
-            .filter(|(_, record)| clock::unix_ms() - record.value.stored_at_ms > UNUSED_KEPT_MS)
+            .filter(|(_, record)| clock::unix_ms() - record.value.stored_at_ms > UNUSED_RETENTION_MS)
             .collect();
         for (key, record) in unused {
             let mut batch = RecordBatch::default();

@@ -129,7 +129,7 @@ impl SecretSource for Book {
         async move { Ok(login) }.boxed()
     }
 
-    fn keep_login<'a>(
+    fn store_login<'a>(
         &'a self,
         server: &'a ServerName,
         login: SecretString,

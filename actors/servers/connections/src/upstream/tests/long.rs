@@ -66,7 +66,7 @@ impl LongBed {
         let (vault, _) = vault::actor(system, ActorPath::new("node/vault"), &store, key, usize::MAX).unwrap();
         let settings = ResultsSettings {
             calls_per_caller_max: 8,
-            kept_for: Duration::from_secs(600),
+            retention: Duration::from_secs(600),
         };
         let path = ActorPath::new("node/kept_results");
         let cluster = alone();
@@ -78,8 +78,9 @@ impl LongBed {
             policy: policy.clone(),
             settings,
         };
-        let (kept, _) = stored_results::actor(system, path, parts).unwrap();
-        let (guards, _) = guards::actor(system, ActorPath::new("node/guards"), &store, vault, kept).unwrap();
+        let (results, _) = stored_results::actor(system, path, parts).unwrap();
+        let (guards, _) =
+            guards::actor(system, ActorPath::new("node/guards"), &store, vault, results).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards.clone(), |_| false);
         let gate = bed.upstreams.gate();
         gate.follow(policy.clone());
@@ -215,9 +216,9 @@ async fn only_a_caller_with_the_right_sees_progress() {
         method::TOOLS_CALL,
         params.as_deref(),
     );
-    let kept = upstreams.gate().kept().unwrap();
-    let id = kept.begin(&request, None, None).await.unwrap().id();
-    let run = kept.claim(id).await.unwrap();
+    let results = upstreams.gate().stored_results().unwrap();
+    let id = results.begin(&request, None, None).await.unwrap().id();
+    let run = results.claim(id).await.unwrap();
     run.progress(CallProgress {
         progress: 1.0,
         total: None,
@@ -309,8 +310,8 @@ async fn a_cancellation_withdraws_the_request_for_approval() {
 async fn a_result_says_that_it_is_of_an_earlier_call() {
     let long = LongBed::new().await;
     let id = long.running("pid", true).await.id;
-    let kept = long.bed.upstreams.gate().kept().unwrap();
-    let call = kept
+    let results = long.bed.upstreams.gate().stored_results().unwrap();
+    let call = results
         .wait(id, stored_results::LongCallRecord::has_ended)
         .await
         .unwrap();

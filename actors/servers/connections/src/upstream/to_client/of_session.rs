@@ -15,7 +15,7 @@ use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::messages::StarterMessage;
 
 /// Timeout for informing another node. Connections that it does not end then are closed when they have been idle.
-const HEARD_WITHIN: Duration = Duration::from_secs(5);
+const HEARD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A change of a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +56,7 @@ impl UpstreamsHandle {
             .values()
             .filter(|remote| connection_pool.servers.sharing(&remote.name) == Sharing::PerSession);
         let telling = may_have_some.map(|remote| {
-            let within = Deadline::within(HEARD_WITHIN);
+            let within = Deadline::within(HEARD_TIMEOUT);
             remote.announce_session_change(identity.clone(), news, within)
         });
         join_all(telling).await;

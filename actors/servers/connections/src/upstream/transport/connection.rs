@@ -31,7 +31,7 @@ use troupe_protocol::mcp::frame;
 use troupe_protocol::mcp::frame::Dialect;
 
 /// Timeout for the acknowledgement of subscriptions by a modern server.
-const ACKNOWLEDGED_WITHIN: Duration = Duration::from_secs(5);
+const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The transport of a connection.
 pub(in crate::upstream) enum TransportLink {
@@ -399,7 +399,7 @@ impl Connection {
                 return Some(BTreeSet::new());
             }
         };
-        let within = deadline.remaining().min(ACKNOWLEDGED_WITHIN);
+        let within = deadline.remaining().min(ACKNOWLEDGE_TIMEOUT);
         let agreed = if is_asked {
             tokio::time::timeout(within, acknowledged).await
         } else {

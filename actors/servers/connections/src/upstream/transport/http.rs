@@ -50,7 +50,7 @@ pub(in crate::upstream) use sse::SseLink;
 use transport::HttpTarget;
 
 /// Time to wait for the server's notification stream before the first call.
-const LISTENS_WITHIN: Duration = Duration::from_secs(2);
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for closing a session and for cancellations.
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of cancellations in flight to one server; further ones are not sent.
@@ -209,7 +209,7 @@ impl HttpLink {
 
     /// Waits until that stream is open or has failed, or for a maximum time.
     pub async fn has_listened(&self) {
-        let _ = tokio::time::timeout(LISTENS_WITHIN, self.link_state.has_listened.wait()).await;
+        let _ = tokio::time::timeout(LISTEN_TIMEOUT, self.link_state.has_listened.wait()).await;
     }
 
     /// Opens the stream for resource updates of a modern server. Returns the previous stream, which ends when it is

@@ -288,9 +288,10 @@ impl<'a> PackageTarget<'a> {
                 continue;
             }
             let has_value = !joined.is_empty() || matches!(arg, Arg::Flag(_, Some(_)));
-            let next = match known.selectors.contains(&flag) || known.valued.contains(&flag) {
-                true if !has_value => args.next_if(|(_, next)| next.option().is_none()),
-                _ => None,
+            let next = if (known.selectors.contains(&flag) || known.valued.contains(&flag)) && !has_value {
+                args.next_if(|(_, next)| next.option().is_none())
+            } else {
+                None
             };
             let next = next.map(|(_, next)| next.words().concat());
             if !known.selectors.contains(&flag) {

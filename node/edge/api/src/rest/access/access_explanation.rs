@@ -169,7 +169,9 @@ async fn explained(
         }
         _ => {}
     }
+    let mut refusal = None;
     if decision.allowed {
+        refusal = refusal_at_entry(state, &caller, server);
         reason.extend(
             policy
                 .rules_after_reads(&caller, server.as_str(), &action)
@@ -177,11 +179,7 @@ async fn explained(
                 .map(after_read),
         );
     }
-    let refusal = if decision.allowed {
-        refusal_at_entry(state, &caller, server)
-    } else {
-        None
-    };
+
     if let Some(refusal) = &refusal {
         reason = format!("{reason}. But {refusal}");
     }

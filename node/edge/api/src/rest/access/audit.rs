@@ -17,7 +17,7 @@ use crate::everywhere::{self, RequestScope, as_it_is, located};
 use crate::state::ApiState;
 
 /// Longest wait for entries that are being written. Shorter than the time that other nodes wait for the response.
-const WRITTEN_WITHIN: Duration = Duration::from_millis(500);
+const WRITE_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -42,7 +42,7 @@ async fn list_audit(
 ) -> ApiResult<Json<AuditPage>> {
     let limit = query.limit.unwrap_or(PAGE_ITEMS_DEFAULT) as usize;
     // The log stays readable while it cannot be written.
-    let _ = state.audit_log.flush(Deadline::within(WRITTEN_WITHIN)).await;
+    let _ = state.audit_log.flush(Deadline::within(WRITE_TIMEOUT)).await;
     let mut here = state.audit_log.list(query).await?;
     here.items = located(here.items, state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
@@ -68,6 +68,6 @@ async fn verify_audit(
     ApiQuery(query): ApiQuery<VerifyQuery>,
 ) -> ApiResult<Json<AuditVerification>> {
     // A node without a majority checks the entries that it has.
-    let _ = state.store.linearize(Deadline::within(WRITTEN_WITHIN)).await;
+    let _ = state.store.linearize(Deadline::within(WRITE_TIMEOUT)).await;
     Ok(Json(state.audit_log.verify(query.contains).await?))
 }

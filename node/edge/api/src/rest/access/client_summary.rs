@@ -140,7 +140,7 @@ fn summary_of(state: &ApiState, asked: &str) -> Option<ClientSummary> {
     Some(ClientSummary {
         name: name.clone(),
         description: match (user, key) {
-            (Some(user), _) => user_in_words(state, user),
+            (Some(user), _) => describe_user(state, user),
             (None, Some(key)) => format!("An API key without a user, with the role {}.", key.role),
             (None, None) if is_user => {
                 "No user has this name. The calls of a removed user remain for a while.".to_owned()
@@ -165,7 +165,7 @@ fn summary_of(state: &ApiState, asked: &str) -> Option<ClientSummary> {
     })
 }
 
-fn user_in_words(state: &ApiState, user: &User) -> String {
+fn describe_user(state: &ApiState, user: &User) -> String {
     let policy = state.access.policy().load_full();
     let principal = Principal::of_user(user.name.clone(), user.role, user.id);
     let mut groups: Vec<&str> = policy.caller(&principal).groups().collect();

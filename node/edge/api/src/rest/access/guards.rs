@@ -22,7 +22,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::state::ApiState;
 
 /// Timeout for the tool lists of servers when a guard is set.
-const LISTED_WITHIN: Duration = Duration::from_secs(15);
+const LIST_TIMEOUT: Duration = Duration::from_secs(15);
 /// Maximum number of concurrent requests to servers.
 const LISTED_AT_ONCE_MAX: usize = 16;
 
@@ -91,7 +91,7 @@ pub(crate) async fn accept_current_tools(
     state: &ApiState,
     guard: &GuardDefinition,
 ) -> Result<(), GuardError> {
-    let deadline = state.work_deadline().earlier(Deadline::within(LISTED_WITHIN));
+    let deadline = state.work_deadline().earlier(Deadline::within(LIST_TIMEOUT));
     let servers = newly_held(state, guard).into_iter();
     let accepting: Vec<_> = servers
         .map(|server| {

@@ -335,7 +335,7 @@ async fn add_rule(
     state.check_manages(&caller.principal, &new)?;
     access_changes::check_after(&state, &new)?;
     let opens = access_changes::virtual_names(&state, &new);
-    let audited = state.auditing(&caller, "access.add", &new.in_words());
+    let audited = state.auditing(&caller, "access.add", &new.describe());
     let added = state.access.add_rule(new, opens, false, &caller.principal).await;
     audited.ended(&added);
     Ok((StatusCode::CREATED, Json(added?)))
@@ -364,7 +364,7 @@ async fn remove_rule(
     let audited = state.auditing(
         &caller,
         "access.remove",
-        &known.map_or(id, |rule| rule.definition.in_words()),
+        &known.map_or(id, |rule| rule.definition.describe()),
     );
     let removed = state.access.remove_rule(rule).await;
     audited.ended(&removed);

@@ -16,7 +16,7 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 }
 
 /// Erases a user for good, also one that was removed earlier: keys, chats, documents, accounts at servers, private home folders
-/// and kept results. Audit entries, call records and the documents in collections that other people use stay under a pseudonym.
+/// and stored results. Audit entries, call records and the documents in collections that other people use stay under a pseudonym.
 /// If several users have had the name, the path must have the ID. Repeat an interrupted request.
 #[utoipa::path(
     post, path = "/api/v1/users/{name}/erasure", tag = "access", params(("name" = String, Path)),

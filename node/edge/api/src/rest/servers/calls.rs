@@ -72,7 +72,7 @@ fn add_long_calls(calls: &mut Vec<CallInFlight>, long_calls: Vec<LongCall>) {
 }
 
 fn listed(call: LongCall) -> CallInFlight {
-    let until = call.ended_at.unwrap_or_else(|| clock::now());
+    let until = call.ended_at.unwrap_or_else(clock::now);
     CallInFlight {
         id: CallId(0),
         node: Some(call.node),

@@ -38,7 +38,7 @@ pub const SLOW_PATHS: [&str; 4] = [
     "/api/v1/catalog-entries/{name}/install",
     "/api/v1/servers/{name}/upgrade",
 ];
-const UPGRADE_WITHIN: Duration = Duration::from_secs(30 * 60);
+const UPGRADE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -298,7 +298,7 @@ async fn upgrade_server(
             owner,
             request,
             &caller.principal,
-            Deadline::within(UPGRADE_WITHIN),
+            Deadline::within(UPGRADE_TIMEOUT),
         )
         .await;
     }

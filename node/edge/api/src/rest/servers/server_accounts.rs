@@ -134,7 +134,7 @@ async fn list_server_accounts(
         .filter(|entry| state.shows_server(&caller.principal, entry.name.as_str()));
     let accounts = personal.filter_map(|entry| {
         let account = AccountKey::new(&identity, &entry.name)?;
-        let mut shown = in_words(entry, &account, &secrets);
+        let mut shown = describe(entry, &account, &secrets);
         let rejected_at = state.upstreams.credentials_rejected_at(&account);
         if shown.is_connected && rejected_at > shown.renewed_at {
             let problem = format!(
@@ -181,7 +181,7 @@ async fn tools_count(state: &ApiState, caller: &Caller, server: &ServerName) -> 
 }
 
 /// The account without its credentials.
-fn in_words(entry: &ServerEntry, account: &AccountKey, secrets: &[SecretInfo]) -> ServerAccount {
+fn describe(entry: &ServerEntry, account: &AccountKey, secrets: &[SecretInfo]) -> ServerAccount {
     let own: Vec<&SecretInfo> = secrets
         .iter()
         .filter(|secret| account.owns(&secret.name))
@@ -238,7 +238,7 @@ async fn put_server_account(
     let audited = state.auditing(&caller, "account.connect", &named);
     let kept = async {
         let transport = entry.operation.transport.as_ref();
-        let mut batch = state.registry.set_aside().connecting(&entry.name, transport)?;
+        let mut batch = state.registry.soft_deleted().connecting(&entry.name, transport)?;
         for (secret, value) in secrets {
             batch.append(state.vault.seal(secret, value).await?);
         }
@@ -250,7 +250,7 @@ async fn put_server_account(
     let kept = kept.await;
     audited.ended(&kept.as_ref().map_err(|error| error.problem().detail.clone()));
     kept?;
-    let mut shown = in_words(entry, account, &state.vault.list());
+    let mut shown = describe(entry, account, &state.vault.list());
     if shown.is_connected {
         let timeout = state.work_deadline().remaining().min(TRIAL_TIMEOUT);
         let tried = state.upstreams.try_account(account, timeout).await;
@@ -258,7 +258,7 @@ async fn put_server_account(
             Ok(()) => first_use(&state, &subject.identity, &entry.name).await,
             Err(UpstreamError::NeedsAccount { .. }) => {
                 state.vault.remove_all(&names).await?;
-                shown = in_words(entry, account, &state.vault.list());
+                shown = describe(entry, account, &state.vault.list());
                 shown.problem = Some(format!("server {} rejected the credentials", entry.name));
             }
             Err(error) => {

@@ -17,13 +17,13 @@ use troupe_protocol::{
 use troupe_runtime::blocking;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox};
 use troupe_setup::{AppliedFolder, SetupError};
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 
 use crate::state::{ApiState, WeakApiState};
 use troupe_runtime::NoMessage;
 
 const SOURCE: &str = "node.setup_folder";
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// After a failure: an OpenAPI document may become reachable.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(15);
 const ERROR_CHARS_MAX: usize = 2_000;
@@ -122,7 +122,7 @@ async fn follow(weak: WeakApiState) {
     let mut agreement = None;
     let mut again_at = None;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let Some(state) = weak.upgrade() else { return };
         let path = PathBuf::from(&state.config.node.setup_folder);
         let Ok(folder) = blocking(move || Folder::read(&path)).await else {
@@ -181,7 +181,7 @@ async fn catch_up(
         return follow_secrets(state, applied).await;
     }
     // A new leader may not have read the last write of the former one.
-    state.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+    state.store.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
     let node = state.node_id.to_string();
     let mut modified_at = folder.modified_at;
     if let Some(applied) = progress.applied()? {

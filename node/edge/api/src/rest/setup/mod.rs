@@ -66,7 +66,7 @@ async fn apply_setup(
     let applied = Box::pin(apply(&state, &request, &caller.principal)).await;
     audited.ended(&applied);
     let mut report = applied?;
-    report.text = report.in_words(request.dry_run);
+    report.text = report.describe(request.dry_run);
     Ok(Json(report))
 }
 
@@ -222,7 +222,7 @@ async fn audit(state: &ApiState, plan: &ApplyPlan, source: &str, by: &Principal)
                 .or(plan.before.rules.get(&change.name));
             let subject = match rule {
                 Some(rule) if change.table == "rules" => {
-                    format!("{}, named {}", rule.in_words(), change.name)
+                    format!("{}, named {}", rule.describe(), change.name)
                 }
                 _ => change.name.clone(),
             };

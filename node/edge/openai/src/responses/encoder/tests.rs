@@ -8,7 +8,7 @@ use super::*;
 
 const ANSWER: &str = "It is 21:30 in 東京 😀.";
 
-fn teller() -> ResponseEncoder {
+fn encoder() -> ResponseEncoder {
     let place = ResponsePlace {
         conversation_id: ConversationId::from_ulid(Ulid(1)),
         turn_id: TurnId::from_ulid(Ulid(2)),
@@ -52,13 +52,13 @@ fn to_json(events: &[StreamEvent]) -> Vec<Value> {
 
 #[test]
 fn a_turn_is_streamed_in_the_order_that_clients_expect() {
-    let mut teller = teller();
-    let mut events = teller.opening();
-    events.extend(teller.on(&ConversationEvent::TurnChanged { turn: turn(1, false) }));
-    events.extend(teller.on(&ConversationEvent::TurnChanged { turn: turn(2, false) }));
-    events.extend(teller.on(&piece(0, "It is ")));
-    events.extend(teller.on(&piece(0, "It is ")));
-    events.extend(teller.on(&ConversationEvent::TurnEnded { turn: turn(3, false) }));
+    let mut encoder = encoder();
+    let mut events = encoder.opening();
+    events.extend(encoder.on(&ConversationEvent::TurnChanged { turn: turn(1, false) }));
+    events.extend(encoder.on(&ConversationEvent::TurnChanged { turn: turn(2, false) }));
+    events.extend(encoder.on(&piece(0, "It is ")));
+    events.extend(encoder.on(&piece(0, "It is ")));
+    events.extend(encoder.on(&ConversationEvent::TurnEnded { turn: turn(3, false) }));
     let sent = to_json(&events);
     let types: Vec<&str> = sent.iter().map(|event| event["type"].as_str().unwrap()).collect();
     let expected = [
@@ -95,13 +95,13 @@ fn a_turn_is_streamed_in_the_order_that_clients_expect() {
     assert_eq!(response["output"][0]["output"], "21:30");
     assert_eq!(response["output"][1]["content"][0]["text"], ANSWER);
     assert_eq!(response["usage"]["total_tokens"], 14);
-    assert_eq!(*response, serde_json::to_value(teller.into_response()).unwrap());
+    assert_eq!(*response, serde_json::to_value(encoder.into_response()).unwrap());
 }
 
 #[test]
 fn a_failed_call_has_an_error_instead_of_an_output() {
-    let mut teller = teller();
-    let events = to_json(&teller.on(&ConversationEvent::TurnEnded { turn: turn(3, true) }));
+    let mut encoder = encoder();
+    let events = to_json(&encoder.on(&ConversationEvent::TurnEnded { turn: turn(3, true) }));
     assert_eq!(events[4]["type"], "response.mcp_call.failed");
     let item = &events[5]["item"];
     assert_eq!(
@@ -116,7 +116,7 @@ fn a_failed_call_has_an_error_instead_of_an_output() {
 
 #[test]
 fn a_response_that_fails_says_why() {
-    let failed = to_json(&teller().fail("the node is stopping".to_owned(), false));
+    let failed = to_json(&encoder().fail("the node is stopping".to_owned(), false));
     assert_eq!(failed[0]["type"], "response.failed");
     assert_eq!(
         failed[0]["response"]["error"],

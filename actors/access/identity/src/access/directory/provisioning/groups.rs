@@ -39,7 +39,7 @@ impl AccessActor {
                 name: record.group.clone(),
                 ..NewGroup::default()
             };
-            self.kept
+            self.trees
                 .directory
                 .put_group(batch, &directory.group(&new, by, clock::now())?)?;
         }
@@ -81,7 +81,7 @@ impl AccessActor {
             } else {
                 user.groups.push(group.to_owned());
             }
-            self.kept.directory.replace_user(batch, &user)?;
+            self.trees.directory.replace_user(batch, &user)?;
         }
         Ok(())
     }
@@ -104,7 +104,7 @@ impl AccessActor {
             for group in groups.clone() {
                 proof.removed_from.insert(group.to_owned(), at);
             }
-            self.kept.directory.put_proof(batch, &proof)?;
+            self.trees.directory.put_proof(batch, &proof)?;
         }
         Ok(())
     }
@@ -123,12 +123,12 @@ impl AccessActor {
         };
         for user in directory.without_group(name)? {
             self.note_removal(batch, &user, [name.as_str()])?;
-            self.kept.directory.replace_user(batch, &user)?;
+            self.trees.directory.replace_user(batch, &user)?;
         }
         let rules = rules_naming(directory.rules.values(), &RuleCaller::Group(name.clone()));
         let has_settings = !group.claims.is_empty() || group.delegation != Delegation::default();
         if rules.is_empty() && !limited_groups.contains(name) && !has_settings {
-            self.kept.directory.remove_group(batch, name);
+            self.trees.directory.remove_group(batch, name);
         }
         Ok(())
     }

@@ -91,7 +91,7 @@ impl AccessActor {
     }
 
     fn provisioned(&self) -> &ProvisionedTrees {
-        &self.kept.directory.provisioned
+        &self.trees.directory.provisioned
     }
 }
 
@@ -103,8 +103,8 @@ impl AccessHandle {
         kind: ProvisionedKind,
         id: &str,
     ) -> Result<Option<ProvisionedResource>, AccessError> {
-        self.kept.linearize_for_write().await?;
-        let record = self.kept.directory.provisioned.get(kind, id)?;
+        self.trees.linearize_for_write().await?;
+        let record = self.trees.directory.provisioned.get(kind, id)?;
         Ok(self.with_related(kind, Vec::from_iter(record)).await?.pop())
     }
 
@@ -114,8 +114,8 @@ impl AccessHandle {
         kind: ProvisionedKind,
         name: &str,
     ) -> Result<Option<ProvisionedResource>, AccessError> {
-        self.kept.linearize_for_write().await?;
-        let record = self.kept.directory.provisioned.named(kind, name)?;
+        self.trees.linearize_for_write().await?;
+        let record = self.trees.directory.provisioned.named(kind, name)?;
         Ok(self.with_related(kind, Vec::from_iter(record)).await?.pop())
     }
 
@@ -125,9 +125,9 @@ impl AccessHandle {
         kind: ProvisionedKind,
         mut keep: impl FnMut(&Map<String, Value>) -> bool,
     ) -> Result<Vec<ProvisionedResource>, AccessError> {
-        self.kept.linearize_for_write().await?;
+        self.trees.linearize_for_write().await?;
         let mut records = Vec::new();
-        for record in self.kept.directory.provisioned.all(kind) {
+        for record in self.trees.directory.provisioned.all(kind) {
             let record = record?;
             if keep(&record.attributes) {
                 records.push(record);
@@ -149,11 +149,11 @@ impl AccessHandle {
         let kind = change.kind;
         let by = by.name.clone();
         let change = Box::new(change);
-        self.kept.linearize_for_write().await?;
+        self.trees.linearize_for_write().await?;
         let id = self
             .change_directory(|reply| DirectoryMessage::Provision { change, by, reply })
             .await?;
-        let record = self.kept.directory.provisioned.get(kind, &id)?;
+        let record = self.trees.directory.provisioned.get(kind, &id)?;
         let mut shown = self.with_related(kind, Vec::from_iter(record)).await?;
         shown.pop().ok_or(AccessError::Outdated)
     }
@@ -167,7 +167,7 @@ impl AccessHandle {
         limited_groups: Vec<String>,
     ) -> Result<bool, AccessError> {
         let id = id.to_owned();
-        self.kept.linearize_for_write().await?;
+        self.trees.linearize_for_write().await?;
         self.change_directory(|reply| DirectoryMessage::Deprovision {
             kind,
             id,
@@ -180,7 +180,7 @@ impl AccessHandle {
     /// The active users who have signed in with an account, and whom no deactivation by SCIM reaches. Empty unless SCIM is in use. Reads
     /// local state.
     pub fn unprovisioned_users(&self) -> Result<Vec<User>, AccessError> {
-        let provisioned = self.kept.directory.provisioned.user_ids()?;
+        let provisioned = self.trees.directory.provisioned.user_ids()?;
         if provisioned.is_empty() {
             return Ok(Vec::new());
         }
@@ -195,17 +195,17 @@ impl AccessHandle {
 
     /// Whether SCIM manages the user. Reads local state, as do the next four methods.
     pub fn is_provisioned(&self, user: &User) -> Result<bool, AccessError> {
-        Ok(self.kept.directory.provisioned.of_user(user)?.is_some())
+        Ok(self.trees.directory.provisioned.of_user(user)?.is_some())
     }
 
     /// Whether the user is active, although the provider has deactivated or deleted the user.
     pub fn overrides_provider(&self, user: &User) -> Result<bool, AccessError> {
-        Ok(!user.is_deactivated && self.kept.directory.provisioned.is_inactive(user)? == Some(true))
+        Ok(!user.is_deactivated && self.trees.directory.provisioned.is_inactive(user)? == Some(true))
     }
 
     /// The names of the groups that SCIM manages.
     pub fn provisioned_groups(&self) -> Result<HashSet<String>, AccessError> {
-        Ok(self.kept.directory.provisioned.group_names()?)
+        Ok(self.trees.directory.provisioned.group_names()?)
     }
 
     /// The subject with which a user has signed in.
@@ -219,7 +219,7 @@ impl AccessHandle {
         if self.view.load().standings.contains_key(&user.id) {
             return None;
         }
-        let record = self.kept.directory.provisioned.of_user(user).ok()??;
+        let record = self.trees.directory.provisioned.of_user(user).ok()??;
         record.external_id().map(str::to_owned)
     }
 
@@ -242,7 +242,7 @@ impl AccessHandle {
 
     fn with_groups(&self, users: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
         let mut groups = HashMap::new();
-        for group in self.kept.directory.provisioned.all(ProvisionedKind::Group) {
+        for group in self.trees.directory.provisioned.all(ProvisionedKind::Group) {
             let group = group?;
             let display = group.name(ProvisionedKind::Group).to_owned();
             groups.insert(group.group, (group.id.to_string(), display));
@@ -259,12 +259,12 @@ impl AccessHandle {
 
     /// Reads the store, not the view: members that are older than their group's version would be written back by a PATCH.
     fn with_members(&self, groups: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
-        let provisioned = self.kept.directory.provisioned.user_ids()?;
+        let provisioned = self.trees.directory.provisioned.user_ids()?;
         let mut members = HashMap::new();
         for group in &groups {
             members.insert(group.group.clone(), Vec::new());
         }
-        for user in self.kept.directory.all_users() {
+        for user in self.trees.directory.all_users() {
             let user = user?;
             let Some(id) = id_among(&user, &provisioned) else {
                 continue;

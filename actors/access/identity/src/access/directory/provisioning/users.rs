@@ -49,9 +49,9 @@ impl AccessActor {
         for user in self.users_of(&record) {
             let changed = record.apply_to(user);
             if changed == *user {
-                self.kept.directory.require_user(batch, user.id)?;
+                self.trees.directory.require_user(batch, user.id)?;
             } else {
-                self.kept.replace_user(&self.state, batch, &changed)?;
+                self.trees.replace_user(&self.state, batch, &changed)?;
             }
         }
         self.provisioned().put(batch, KIND, former.as_ref(), &record)?;
@@ -73,11 +73,11 @@ impl AccessActor {
                 .filter(|group| provisioned_groups.contains(*group));
             self.note_removal(batch, &user, left.map(String::as_str))?;
             user.groups.retain(|group| !provisioned_groups.contains(group));
-            self.kept.replace_user(&self.state, batch, &user)?;
-            self.kept.revoke_credentials(&self.state, batch, user.id);
+            self.trees.replace_user(&self.state, batch, &user)?;
+            self.trees.revoke_credentials(&self.state, batch, user.id);
             for key in self.state.sponsored_by(user.id) {
-                self.kept.keep_key(batch, key.id)?;
-                self.kept.replace_key(batch, &key.orphaned())?;
+                self.trees.keep_key(batch, key.id)?;
+                self.trees.replace_key(batch, &key.orphaned())?;
             }
         }
         // After an unlink, the account would otherwise get a new, active user.
@@ -238,10 +238,10 @@ impl AccessActor {
             id: record.id,
             ..directory.new_user(&new, by, clock::now())?
         };
-        if record.is_inactive && !self.kept.directory.is_barred(user.id)? {
+        if record.is_inactive && !self.trees.directory.is_barred(user.id)? {
             record.suspended.push(user.id);
         }
-        self.kept
+        self.trees
             .add_user(&self.state, batch, user, record.is_inactive.then_some(true))?;
         Ok(())
     }

@@ -20,7 +20,7 @@ const NOTIFICATIONS_BYTES_MAX: usize = 1024 * 1024;
 /// Maximum number of tasks whose tokens are stored; the oldest are removed first.
 const TASKS_MAX: usize = 256;
 /// Time after its last call in which a message may still belong to a caller.
-const LATE_WITHIN_MS: u64 = 2_000;
+const LATE_WINDOW_MS: u64 = 2_000;
 /// Minimum time since the last call of any other caller ended.
 const OTHERS_QUIET_MS: u64 = 250;
 /// Value in place of a caller's id when there were several callers.
@@ -60,7 +60,7 @@ impl EndedCalls {
     /// The current time in milliseconds. It starts high enough that 0 never counts as recent.
     fn now_ms(&self) -> u64 {
         let since = u64::try_from(self.since.elapsed().as_millis()).unwrap_or(u64::MAX / 2);
-        since + LATE_WITHIN_MS + 1
+        since + LATE_WINDOW_MS + 1
     }
 
     fn note(&self, caller: CallerId) {
@@ -75,7 +75,7 @@ impl EndedCalls {
     fn only_recent_caller(&self) -> Option<CallerId> {
         let ago_ms = |at_ms: &AtomicU64| self.now_ms().saturating_sub(at_ms.load(Ordering::Relaxed));
         let is_certain =
-            ago_ms(&self.at_ms) <= LATE_WITHIN_MS && ago_ms(&self.others_at_ms) >= OTHERS_QUIET_MS;
+            ago_ms(&self.at_ms) <= LATE_WINDOW_MS && ago_ms(&self.others_at_ms) >= OTHERS_QUIET_MS;
         is_certain.then(|| CallerId(self.caller.load(Ordering::Relaxed)))
     }
 }
@@ -146,7 +146,7 @@ impl DeferredMessages {
         } else {
             &ended.at_ms
         };
-        let since_ms = since.duration_since(ended.since).as_millis() + u128::from(LATE_WITHIN_MS);
+        let since_ms = since.duration_since(ended.since).as_millis() + u128::from(LATE_WINDOW_MS);
         u128::from(at_ms.load(Ordering::Relaxed)) > since_ms
     }
 

@@ -12,7 +12,7 @@ use troupe_runtime::blocking;
 
 const PAGE_BYTES: u64 = 4_096;
 /// The counters do not add up while a file is being written, or output is on its way.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const LOOKS_MAX: usize = 20;
 
 /// Why a process has written to a disk.
@@ -38,7 +38,7 @@ impl WriteBaseline {
                 return cause;
             }
             earlier = Some(counters);
-            tokio::time::sleep(LOOK_AGAIN_AFTER).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         WriteCause::Unknown
     }

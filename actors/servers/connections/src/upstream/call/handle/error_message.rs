@@ -28,7 +28,7 @@ const SEARCHED_CHARS_MAX: usize = 4_000;
 /// Single letters tell nothing, and occur in most messages.
 const WORD_BYTES_MIN: usize = 2;
 const ARGUMENT: &str = "[argument]";
-const SECRETS_WITHIN: Duration = Duration::from_secs(1);
+const SECRETS_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl UpstreamHandle {
     /// Without a message if the server's output is private: that of a person's own connection, or about a person's documents.
@@ -71,7 +71,7 @@ impl UpstreamHandle {
         let log = pool.logs.of(name);
         if pool.pooled_server(name).is_none() {
             // Another node runs the server, so the log does not know its secrets yet.
-            let deadline = Deadline::within(SECRETS_WITHIN);
+            let deadline = Deadline::within(SECRETS_TIMEOUT);
             let endpoint =
                 resolution::resolve(name, &transport, &*pool.secrets, &pool.bearers, deadline).await;
             let Ok(endpoint) = endpoint else {

@@ -14,7 +14,7 @@ use troupe_policy::approvals::form::{self, FormAnswer};
 use troupe_policy::approvals::{
     ApprovalError, ApprovalGrant, ApprovalsHandle, PendingApproval as Approval, wait_deadline,
 };
-use troupe_policy::guards::{CheckOutcome, no_kept_result};
+use troupe_policy::guards::{CheckOutcome, no_stored_result};
 use troupe_policy::{CallContext, CallPermit, CallRefused};
 use troupe_protocol::access::Principal;
 use troupe_protocol::call_approval::{ApprovalId, CallApproval};
@@ -63,8 +63,13 @@ impl ApprovalClient<'_> {
 
 impl UpstreamsHandle {
     /// The result behind a link that a guard gave to this principal, as JSON. It is read as the link is, with the same checks.
-    pub async fn kept_result(&self, link: &str, principal: &Principal, deadline: Deadline) -> Option<String> {
-        let (server, uri) = self.gate().guards()?.origin_of_kept(link, principal)?;
+    pub async fn stored_result(
+        &self,
+        link: &str,
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Option<String> {
+        let (server, uri) = self.gate().guards()?.origin_of_result(link, principal)?;
         let on_behalf_of = OnBehalfOf::principal(principal);
         let upstream = self.get_for(&server, &on_behalf_of, deadline).await.ok()?;
         let params = to_raw_value(&json!({ "uri": uri })).ok();
@@ -115,7 +120,7 @@ impl UpstreamHandle {
             envelope: Envelope::of(params.as_ref()),
             ..base
         };
-        if let Some(reply) = self.read_kept(&request, deadline).await {
+        if let Some(reply) = self.read_stored_result(&request, deadline).await {
             gate.mark_result(&request).await?;
             return Ok(reply);
         }
@@ -297,19 +302,19 @@ impl UpstreamHandle {
 
     /// The response to a request for a result that a guard has stored; `None` for all other requests. It requires the
     /// right to call the tool, not the right to read the server's resources.
-    async fn read_kept(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
+    async fn read_stored_result(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
         if request.method != method::RESOURCES_READ {
             return None;
         }
         let guards = self.gate().guards()?;
-        let (uri, kept) = guards.kept_at(request)?;
-        let missing = || Some(RawReply::Error(no_kept_result(&uri)));
-        let Some(kept) = kept else {
+        let (uri, stored) = guards.result_at(request)?;
+        let missing = || Some(RawReply::Error(no_stored_result(&uri)));
+        let Some(stored) = stored else {
             return missing();
         };
         let of_tool = CallContext {
             method: method::TASKS_RESULT,
-            task_tool: Some(&kept.tool),
+            task_tool: Some(&stored.tool),
             envelope: Envelope::default(),
             ..*request
         };
@@ -317,7 +322,7 @@ impl UpstreamHandle {
             return missing();
         }
         let era = self.era();
-        match guards.read_kept(&uri, &kept, era, deadline).await {
+        match guards.read_stored_result(&uri, &stored, era, deadline).await {
             Some(contents) => Some(RawReply::Result(contents)),
             None => missing(),
         }

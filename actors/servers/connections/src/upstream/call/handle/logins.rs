@@ -16,9 +16,9 @@ use troupe_logins::{CompletedLogin, LoginError, LoginOwner, LoginTarget, Logins}
 use troupe_outbound::inline_secrets::TextResolver;
 
 /// Timeout for closing the old connection.
-const RECONNECT_WITHIN: Duration = Duration::from_secs(5);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for the starter, which may be ending another server's process.
-const STARTER_FOLLOWS_WITHIN: Duration = Duration::from_secs(20);
+const STARTER_FOLLOWS_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl UpstreamsHandle {
     /// Starts an OAuth login at a server. With client credentials, the login is complete when this returns.
@@ -91,7 +91,7 @@ impl UpstreamsHandle {
             return Err(LoginError::NotHttp(name.clone()));
         };
         let secrets = &*self.connection_pool.secrets;
-        let mut texts = TextResolver::new(secrets, Deadline::within(RECONNECT_WITHIN));
+        let mut texts = TextResolver::new(secrets, Deadline::within(RECONNECT_TIMEOUT));
         texts.url(url).await.map_err(|failure| LoginError::Refused {
             server: name.clone(),
             reason: failure.reason,
@@ -171,7 +171,7 @@ impl UpstreamsHandle {
         // After a refusal or a timeout, the registry's own message has the same effect later.
         let _ = starter.tell(StarterMessage::ServerChanged(name.clone()));
         let _ = starter
-            .ask(StarterMessage::Settled, Deadline::within(STARTER_FOLLOWS_WITHIN))
+            .ask(StarterMessage::Settled, Deadline::within(STARTER_FOLLOWS_TIMEOUT))
             .await;
         if let Some(pooled_server) = self.connection_pool.pooled_server(name) {
             settled(&pooled_server).await;
@@ -194,7 +194,7 @@ async fn reconnect(connections: Vec<Arc<PooledServer>>) {
 /// Waits until the server's actor has closed its old connection, so that later calls use neither that connection nor
 /// its last error.
 async fn settled(pooled_server: &PooledServer) {
-    let within = Deadline::within(RECONNECT_WITHIN);
+    let within = Deadline::within(RECONNECT_TIMEOUT);
     // After the timeout, calls wait for the new connection.
     let _ = pooled_server.mailbox.ask(UpstreamMessage::Settled, within).await;
 }

@@ -10,7 +10,7 @@ use troupe_protocol::mcp::ListKind;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
-use super::server::{LISTED_WITHIN, UpstreamHandle};
+use super::server::{LIST_TIMEOUT, UpstreamHandle};
 use crate::upstream::call::connection_key::OnBehalfOf;
 
 /// Whether the reply is a result with a notice. Reads only its beginning.
@@ -33,7 +33,7 @@ impl UpstreamsHandle {
         }
         let on_behalf_of = OnBehalfOf::principal(principal);
         let connected = self
-            .get_for(&call.server, &on_behalf_of, Deadline::within(LISTED_WITHIN))
+            .get_for(&call.server, &on_behalf_of, Deadline::within(LIST_TIMEOUT))
             .await;
         outcome.reply = match (outcome.reply, connected) {
             (Ok(reply), Ok(upstream)) => Ok(upstream
@@ -61,7 +61,7 @@ impl UpstreamHandle {
         }
         // As given: a client may have listed the tools before a guard removed the schema.
         let tools = self
-            .list_as_given(ListKind::Tools, Deadline::within(LISTED_WITHIN))
+            .list_as_given(ListKind::Tools, Deadline::within(LIST_TIMEOUT))
             .await
             .unwrap_or_default();
         let Some(listed) = tools.iter().find(|listed| listed.name == tool) else {

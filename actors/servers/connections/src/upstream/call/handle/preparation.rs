@@ -16,8 +16,8 @@ use troupe_processes::environment::inherited_passwords;
 use troupe_processes::process::SpawnError;
 use troupe_server_log::LogRing;
 
-const SECRETS_WITHIN: Duration = Duration::from_secs(30);
-const INSTALLED_WITHIN: Duration = Duration::from_secs(600);
+const SECRETS_TIMEOUT: Duration = Duration::from_secs(30);
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 
 impl UpstreamsHandle {
     /// Installs on this node what a start of the server would install, without starting it. Cancel-safe.
@@ -37,7 +37,7 @@ impl UpstreamsHandle {
         else {
             return Ok(());
         };
-        let deadline = Deadline::within(SECRETS_WITHIN);
+        let deadline = Deadline::within(SECRETS_TIMEOUT);
         let resolved = resolution::resolve(name, &transport, &*pool.secrets, &pool.bearers, deadline).await;
         let endpoint = resolved.map_err(|failure| UpstreamError::Secret {
             server: name.clone(),
@@ -54,10 +54,10 @@ impl UpstreamsHandle {
             &pool.settings,
             &log,
         ));
-        let error = match tokio::time::timeout(INSTALLED_WITHIN, installing).await {
+        let error = match tokio::time::timeout(INSTALL_TIMEOUT, installing).await {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(error)) => error,
-            Err(_) => SpawnError::Packages(format!("not finished within {} s", INSTALLED_WITHIN.as_secs())),
+            Err(_) => SpawnError::Packages(format!("not finished within {} s", INSTALL_TIMEOUT.as_secs())),
         };
         Err(UpstreamError::Unreachable {
             server: name.clone(),

@@ -28,7 +28,7 @@ use crate::upstream::transport::builtin::BuiltinConnection;
 use crate::upstream::transport::http::{self, ParamHeaders};
 
 /// How long a server's error or a notice waits for the list of the server's tools, which is usually cached.
-pub(super) const LISTED_WITHIN: Duration = Duration::from_secs(1);
+pub(super) const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Handle of one server, valid across restarts of the server. Cheap to clone.
 #[derive(Clone)]
@@ -239,7 +239,7 @@ impl UpstreamHandle {
             return false;
         }
         let tools = self
-            .list_as_given(ListKind::Tools, Deadline::within(LISTED_WITHIN))
+            .list_as_given(ListKind::Tools, Deadline::within(LIST_TIMEOUT))
             .await;
         let name = request.name().unwrap_or_default();
         tools.is_ok_and(|tools| tools.iter().all(|tool| tool.name != name))

@@ -115,7 +115,7 @@ impl UpstreamsHandle {
             return self.attempt(&plan).await;
         };
         if !matches!(
-            plan.options.kept_files,
+            plan.options.file_persistence,
             FilePersistence::Nothing | FilePersistence::Packages
         ) {
             return self.attempt(&plan).await;

@@ -25,8 +25,8 @@ pub const FOR_LISTS: &str = "lists";
 
 /// Tells another node a [`ListNews`].
 const RPC: Rpc<ListNews, bool> = Rpc::new("list_news");
-const TOLD_WITHIN: Duration = Duration::from_secs(1);
-const RENEWED_WITHIN: Duration = Duration::from_secs(5);
+const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Serialize, Deserialize)]
 enum ListNews {
@@ -119,7 +119,7 @@ impl UpstreamsHandle {
             }
         }
         self.tell_all(ListNews::Outdated(server.clone())).await;
-        let deadline = Deadline::within(RENEWED_WITHIN);
+        let deadline = Deadline::within(RENEWAL_TIMEOUT);
         // The health check reports a server that does not answer.
         let Ok(upstream) = self.get(server, deadline).await else {
             return;
@@ -145,7 +145,7 @@ impl UpstreamsHandle {
         if membership.format() < ClusterFormat::V5 {
             return;
         }
-        let deadline = Deadline::within(cluster.with_stall(TOLD_WITHIN));
+        let deadline = Deadline::within(cluster.with_stall(NOTIFY_TIMEOUT));
         let mut told = Vec::new();
         for node in membership.members.keys().copied() {
             if node != cluster.node_id() && membership.is_alive(node) {

@@ -21,7 +21,7 @@ use troupe_protocol::server::{Accounts, ServerName, Transport};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_secrets::vault::VaultHandle;
-use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use super::KINDS;
@@ -33,14 +33,14 @@ use troupe_outbound::sources::ServerSource;
 /// Maximum number of stored lists of one server, besides its shared ones.
 const DEDICATED_LISTS_MAX: usize = 1_000;
 /// How long such a list stays after it was written: its owner may have left.
-const DEDICATED_KEPT_MS: i64 = 30 * 24 * 3_600_000;
+const DEDICATED_RETENTION_MS: i64 = 30 * 24 * 3_600_000;
 /// Number of queued lists from which only shared ones are added.
 const QUEUED_LISTS_MAX: usize = 4_096;
 /// The shortest time between two writes of one list, because some lists differ at each reading.
 const WRITE_PAUSE: Duration = Duration::from_secs(2);
 /// How long an unchanged shared list is not compared with its record again.
 const COMPARE_PAUSE: Duration = Duration::from_secs(60);
-const REMOVE_OUTDATED_EVERY: Duration = Duration::from_secs(600);
+const REMOVE_OUTDATED_INTERVAL: Duration = Duration::from_secs(600);
 /// How long a record of another origin stays: this node's view of the registry may be older than the record.
 const OUTDATED_AFTER_MS: i64 = 60_000;
 
@@ -278,7 +278,7 @@ impl StoredLists {
     /// Writes the queued lists, and removes outdated ones from time to time. Never returns.
     pub(super) async fn keep_writing(&self, logs: &ServerLogs) {
         let mut written_at: HashMap<String, Instant> = HashMap::new();
-        let mut remove_at = Instant::now() + REMOVE_OUTDATED_EVERY;
+        let mut remove_at = Instant::now() + REMOVE_OUTDATED_INTERVAL;
         loop {
             let mut wake_at = remove_at;
             if !self.queued.lock().is_empty() {
@@ -311,7 +311,7 @@ impl StoredLists {
                 if let Err(error) = self.remove_outdated().await {
                     tracing::debug!(%error, "cannot remove outdated lists yet");
                 }
-                remove_at = Instant::now() + REMOVE_OUTDATED_EVERY;
+                remove_at = Instant::now() + REMOVE_OUTDATED_INTERVAL;
             }
         }
     }
@@ -393,7 +393,7 @@ impl StoredLists {
             let origin = self.current_origin(&record.server, record.owner.as_deref());
             let is_dedicated = key.starts_with(&record::prefix_of_dedicated(&record.server));
             if (origin != Some(record.origin) && age_ms > OUTDATED_AFTER_MS)
-                || (is_dedicated && age_ms > DEDICATED_KEPT_MS)
+                || (is_dedicated && age_ms > DEDICATED_RETENTION_MS)
             {
                 let mut batch = RecordBatch::default();
                 self.tree.guard_into(&mut batch, &key, Some(found.version));
@@ -412,7 +412,7 @@ impl StoredLists {
 
     async fn write_batch(&self, batch: RecordBatch) -> Result<(), WriteError> {
         self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await
     }
 }

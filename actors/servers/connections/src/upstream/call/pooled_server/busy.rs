@@ -15,7 +15,7 @@ use crate::upstream::params::Envelope;
 /// The result of a health check that the node has answered for a busy process.
 pub(crate) const BUSY_RESULT: &str = r#"{"_meta":{"troupe/busy":true}}"#;
 /// How long a process has to answer itself.
-const ANSWERED_WITHIN: Duration = Duration::from_millis(500);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Makes Troupe's own `ping` or `server/discover`.
 pub(super) async fn probe(
@@ -24,7 +24,7 @@ pub(super) async fn probe(
     params: Option<&RawValue>,
     options: CallOptions,
 ) -> Result<RawReply, UpstreamError> {
-    let pause = ANSWERED_WITHIN.min(options.deadline.remaining() / 4);
+    let pause = RESPONSE_TIMEOUT.min(options.deadline.remaining() / 4);
     let busy = async {
         loop {
             tokio::time::sleep(pause).await;

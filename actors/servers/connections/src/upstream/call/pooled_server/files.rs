@@ -17,8 +17,8 @@ use crate::upstream::call::running_calls::RunningCall;
 use crate::upstream::call::running_calls::RunningCalls;
 
 /// How long after a change a process keeps running. Callers wait as long when its server moves or restarts.
-const SAVES_WITHIN: Duration = Duration::from_secs(2);
-const LEASE_CHECK_EVERY: Duration = Duration::from_millis(20);
+const LATE_SAVE_WINDOW: Duration = Duration::from_secs(2);
+const LEASE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(in crate::upstream) struct ProcessFiles {
     single_process: Arc<SingleProcess>,
@@ -106,11 +106,11 @@ impl ProcessFiles {
         };
         // Without a lease, another node may run the server.
         while cluster.holds_lease() && !self.single_process.ids().is_empty() {
-            if changed_at.elapsed() >= SAVES_WITHIN {
+            if changed_at.elapsed() >= LATE_SAVE_WINDOW {
                 // Only a process that still runs shows its writes. They may bind the server, and so stop its move.
                 return self.check_writes().await;
             }
-            tokio::time::sleep(LEASE_CHECK_EVERY).await;
+            tokio::time::sleep(LEASE_CHECK_INTERVAL).await;
         }
     }
 

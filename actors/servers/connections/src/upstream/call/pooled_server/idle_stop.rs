@@ -18,8 +18,8 @@ use crate::upstream::transport::dormant::RecordedHandshake;
 use troupe_protocol::mcp::frame::Dialect;
 
 /// The time for which a process runs without any call, and after which a busy one is looked at again.
-const LOOK_AFTER_MAX: Duration = Duration::from_secs(5);
-const RECORD_WITHIN: Duration = Duration::from_secs(30);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(5);
+const RECORD_TIMEOUT: Duration = Duration::from_secs(30);
 const FILE: &str = "handshake.json";
 
 /// The time after its start at which a process may stop; `None` if it keeps running.
@@ -29,13 +29,13 @@ pub(in crate::upstream) fn first_idle_check(pooled_server: &PooledServer) -> Opt
         .options
         .lock()
         .idle_stop
-        .map(|idle_stop| idle_stop.min(LOOK_AFTER_MAX))
+        .map(|idle_stop| idle_stop.min(POLL_INTERVAL_MAX))
 }
 
 /// The time until the process may stop.
 pub(in crate::upstream) fn idle_stop_in(pooled_server: &PooledServer) -> Option<Duration> {
     if pooled_server.is_busy() || pooled_server.phase.is_suspended() {
-        return first_idle_check(&pooled_server);
+        return first_idle_check(pooled_server);
     }
     let idle_stop = pooled_server.config.options.lock().idle_stop?;
     let idle = pooled_server.activity.since_last_call();
@@ -47,7 +47,7 @@ pub(in crate::upstream) async fn record(
     pooled_server: &Arc<PooledServer>,
     connection: &Connection,
 ) -> Option<RecordedHandshake> {
-    let recording = match read_recording(&pooled_server, connection).await {
+    let recording = match read_recording(pooled_server, connection).await {
         Ok(recording) => recording,
         Err(error) => {
             pooled_server.log.note(&format!(
@@ -56,7 +56,7 @@ pub(in crate::upstream) async fn record(
             return None;
         }
     };
-    if let Some(file) = handshake_file(&pooled_server)
+    if let Some(file) = handshake_file(pooled_server)
         && let Err(error) = recording.write(&file).await
     {
         tracing::debug!(server = %pooled_server.name, %error, "cannot keep the handshake of an idle server");
@@ -68,7 +68,7 @@ async fn read_recording(
     pooled_server: &Arc<PooledServer>,
     connection: &Connection,
 ) -> Result<RecordedHandshake, UpstreamError> {
-    let deadline = Deadline::within(RECORD_WITHIN);
+    let deadline = Deadline::within(RECORD_TIMEOUT);
     let recording = RecordedHandshake::of(
         connection,
         &pooled_server.calls,
@@ -97,10 +97,10 @@ async fn read_recording(
 
 /// The handshake in the file with the stored lists, if the server's settings are unchanged and all its lists are stored.
 pub(in crate::upstream) async fn recorded(pooled_server: &PooledServer) -> Option<RecordedHandshake> {
-    first_idle_check(&pooled_server)?;
+    first_idle_check(pooled_server)?;
     let stored = pooled_server.settings.stored_lists.as_ref()?;
     let mut recording = RecordedHandshake::read(
-        &handshake_file(&pooled_server)?,
+        &handshake_file(pooled_server)?,
         &pooled_server.config.settings_digest(),
     )
     .await?;

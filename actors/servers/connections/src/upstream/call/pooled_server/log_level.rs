@@ -28,7 +28,7 @@ pub(super) struct LogLevelState {
 
 /// The lowest level that a caller gets; `None` if it gets all messages.
 pub(super) fn log_level_for(pooled_server: &PooledServer, wanted: Option<LogLevel>) -> Option<LogLevel> {
-    wanted.or_else(|| server_log_level(&pooled_server).map(|_| USUAL))
+    wanted.or_else(|| server_log_level(pooled_server).map(|_| USUAL))
 }
 
 /// A client has set its level: the server gets it if it logs less than that.
@@ -52,7 +52,7 @@ pub(super) async fn set_log_level(
     let Ok(_one_at_a_time) = locked else {
         return Err(pooled_server.timeout_error(method::LOGGING_SET_LEVEL, began.elapsed()));
     };
-    if server_log_level(&pooled_server).is_some_and(|set| set <= level)
+    if server_log_level(pooled_server).is_some_and(|set| set <= level)
         && let Ok(done) = RawValue::from_string("{}".to_owned())
     {
         return Ok(RawReply::Result(done));
@@ -63,7 +63,7 @@ pub(super) async fn set_log_level(
         .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
         .await?;
     if matches!(reply, RawReply::Result(_)) {
-        *pooled_server.log_level.current.lock() = session_now(&pooled_server).map(|session| (session, level));
+        *pooled_server.log_level.current.lock() = session_now(pooled_server).map(|session| (session, level));
     }
     Ok(reply)
 }
@@ -71,7 +71,7 @@ pub(super) async fn set_log_level(
 /// The level that was set at the server, if its session is still the same.
 fn server_log_level(pooled_server: &PooledServer) -> Option<LogLevel> {
     let (session, level) = (*pooled_server.log_level.current.lock())?;
-    (session_now(&pooled_server) == Some(session)).then_some(level)
+    (session_now(pooled_server) == Some(session)).then_some(level)
 }
 
 fn session_now(pooled_server: &PooledServer) -> Option<(u64, u64)> {

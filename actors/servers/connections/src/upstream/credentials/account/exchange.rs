@@ -31,7 +31,7 @@ const TOKEN_VALUE: &str = "token";
 /// Replaces the server name for the secret with the access token that a caller last presented to Troupe.
 const PRESENTED: &str = "-/token";
 /// Timeout of the authorization server for one answer.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const ANSWER_BYTES_MAX: usize = 256 * 1024;
 /// How long before their expiry tokens are exchanged again.
 const EXCHANGE_BEFORE: Duration = Duration::from_secs(60);
@@ -134,7 +134,7 @@ impl UpstreamsHandle {
             return;
         };
         let secrets = &self.connection_pool.secrets;
-        match secrets.keep_for_account(&secret, token.into(), None).await {
+        match secrets.store_for_account(&secret, token.into(), None).await {
             Ok(()) => exchanges.presented.lock().insert(identity, digest),
             Err(failure) => tracing::warn!(reason = failure.reason, "cannot store an access token"),
         }
@@ -191,7 +191,7 @@ impl UpstreamConnectionPool {
         let value = account.value(TOKEN_VALUE).map_err(|error| error.to_string())?;
         let kept = self
             .secrets
-            .keep_for_account(&value, exchanged.access_token.into(), None);
+            .store_for_account(&value, exchanged.access_token.into(), None);
         kept.await.map_err(|failure| failure.reason)?;
         let lifetime = exchanged.expires_in.map_or(LIFETIME_DEFAULT, Duration::from_secs);
         Ok(Some(lifetime.saturating_sub(EXCHANGE_BEFORE.min(lifetime / 4))))
@@ -219,7 +219,7 @@ async fn token_endpoint(issuer: &str) -> Result<Url, String> {
     let issuer = issuer.trim_end_matches('/');
     let url = Url::parse(&format!("{issuer}/.well-known/openid-configuration"));
     let url = url.map_err(|error| format!("oauth.issuer is not a valid URL ({error})"))?;
-    let fetched = http_client::fetch(url, ANSWERED_WITHIN, ANSWER_BYTES_MAX).await;
+    let fetched = http_client::fetch(url, RESPONSE_TIMEOUT, ANSWER_BYTES_MAX).await;
     let (text, _) =
         fetched.map_err(|error| format!("cannot fetch the metadata of oauth.issuer ({error})"))?;
     let metadata: ExchangeMetadata = serde_json::from_slice(&text)
@@ -236,7 +236,7 @@ async fn request(
     let form = form_of(settings, token, audience);
     let mut request = http_client::for_address(endpoint)?
         .post(endpoint.clone())
-        .timeout(ANSWERED_WITHIN)
+        .timeout(RESPONSE_TIMEOUT)
         .header(
             CONTENT_TYPE,
             HeaderValue::from_static("application/x-www-form-urlencoded"),
@@ -250,7 +250,7 @@ async fn request(
         );
     }
     let response = request.body(form).send().await;
-    let response = response.map_err(|error| http_client::in_words(&error))?;
+    let response = response.map_err(|error| http_client::describe(&error))?;
     let is_success = response.status().is_success();
     let body = http_client::body_of(response, ANSWER_BYTES_MAX).await;
     let body = body.map_err(|error| error.to_string())?;

@@ -191,7 +191,7 @@ pub(in crate::upstream) fn as_login_to_connect(
     failure: ConnectFailure,
 ) -> ConnectFailure {
     match failure {
-        ConnectFailure::Other(failure) => ConnectFailure::Other(as_login(&pooled_server, failure)),
+        ConnectFailure::Other(failure) => ConnectFailure::Other(as_login(pooled_server, failure)),
         failure @ ConnectFailure::CommandNotFound { .. } => failure,
     }
 }

@@ -15,7 +15,7 @@ use super::AccountKey;
 use troupe_outbound::sources::{SecretChange, SecretFailure, SecretSource};
 
 /// Timeout of the vault for reading the login of an account.
-const LOGIN_READ_WITHIN: Duration = Duration::from_secs(10);
+const LOGIN_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Resolves references to the caller's values, and the login at the server, for one account.
 pub(in crate::upstream) struct AccountSecrets {
@@ -58,7 +58,7 @@ impl SecretSource for AccountSecrets {
                 return Ok(None);
             }
             let template = SecretTemplate::of_secret(&name);
-            let deadline = Deadline::within(LOGIN_READ_WITHIN);
+            let deadline = Deadline::within(LOGIN_READ_TIMEOUT);
             self.secrets
                 .resolve_for_account(&template, deadline)
                 .await
@@ -66,7 +66,7 @@ impl SecretSource for AccountSecrets {
         })
     }
 
-    fn keep_login<'a>(
+    fn store_login<'a>(
         &'a self,
         _server: &'a ServerName,
         login: SecretString,
@@ -74,7 +74,7 @@ impl SecretSource for AccountSecrets {
     ) -> BoxFuture<'a, Result<(), SecretFailure>> {
         Box::pin(async move {
             let name = self.account.login().map_err(|error| invalid(&error))?;
-            self.secrets.keep_for_account(&name, login, in_place_of).await
+            self.secrets.store_for_account(&name, login, in_place_of).await
         })
     }
 

@@ -37,7 +37,7 @@ use troupe_protocol::mcp::frame::Dialect;
 /// returns the link to connect one.
 pub const CONNECT_TOOL: &str = "connect_account";
 /// Timeout for checking whether a server answers.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The secrets of accounts that were set while this node ran. The vault bounds their number.
 pub(in crate::upstream) type KnownAccountSecrets = Mutex<HashSet<SecretName>>;
@@ -226,8 +226,8 @@ impl BuiltinServer for AccountNeeded {
         Box::pin(async move {
             let Some(url) = &self.url else { return Ok(()) };
             let request = http_client::for_server(url, self.ca_certificate.as_deref())?.get(url.clone());
-            let answered = request.timeout(ANSWERED_WITHIN).send().await;
-            answered.map(drop).map_err(|error| http_client::in_words(&error))
+            let answered = request.timeout(RESPONSE_TIMEOUT).send().await;
+            answered.map(drop).map_err(|error| http_client::describe(&error))
         })
     }
 }

@@ -32,13 +32,13 @@ use crate::upstream::failure::TransportFailure;
 use choice::{ADDRESSES_MAX, AddressHealth};
 
 /// Interval at which the name is resolved, and addresses that do not respond are checked.
-const LOOK_EVERY: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_secs(15);
 /// Minimum pause between two such rounds, however many calls are abandoned.
-const LOOK_PAUSE: Duration = Duration::from_secs(1);
+const POLL_PAUSE: Duration = Duration::from_secs(1);
 /// Timeout for a check, and for resolving the name.
-const RESPONDS_WITHIN: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for finding the first home. After it, the clients connect by name.
-const HOME_WITHIN: Duration = Duration::from_secs(3);
+const HOME_TIMEOUT: Duration = Duration::from_secs(3);
 /// Head start of each address before the next one is checked too (RFC 8305).
 const HEAD_START: Duration = Duration::from_millis(250);
 
@@ -142,7 +142,7 @@ impl ServerAddresses {
             url,
             ca_certificate,
             resolver,
-            responds_within: RESPONDS_WITHIN,
+            responds_within: RESPONSE_TIMEOUT,
             listed: ArcSwap::from_pointee(Vec::new()),
             home: ArcSwapOption::empty(),
             is_bound: Mutex::new(false),
@@ -160,7 +160,7 @@ impl ServerAddresses {
                 self.home.store(home);
             }
         };
-        let _ = timeout(HOME_WITHIN, finding).await;
+        let _ = timeout(HOME_TIMEOUT, finding).await;
     }
 
     /// Whether requests go to chosen addresses, and not to the name.
@@ -252,9 +252,9 @@ impl ServerAddresses {
             if let Some(hanging) = self.check_all().await {
                 return format!("the address {hanging} does not respond, so Troupe connects to another one");
             }
-            sleep(LOOK_PAUSE).await;
-            let _ = timeout(LOOK_EVERY, self.doubted.notified()).await;
-            let _ = timeout(RESPONDS_WITHIN, self.look_up()).await;
+            sleep(POLL_PAUSE).await;
+            let _ = timeout(POLL_INTERVAL, self.doubted.notified()).await;
+            let _ = timeout(RESPONSE_TIMEOUT, self.look_up()).await;
         }
     }
 

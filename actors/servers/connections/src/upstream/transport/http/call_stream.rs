@@ -25,9 +25,9 @@ const RESUMPTIONS_MAX: usize = 1_000;
 /// Maximum delay before resuming, regardless of the server's `retry` value.
 const RESUME_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// Interval at which a broken stream is retried before the delay that the server requested is over.
-const BROKEN_LOOK: Duration = Duration::from_millis(100);
+const BROKEN_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum number of these attempts: a restarted server is back in that time.
-const BROKEN_LOOKS_MAX: usize = 50;
+const BROKEN_POLLS_MAX: usize = 50;
 
 impl HttpLinkState {
     /// Reads the stream of one request up to its response. If a legacy server ends the stream early, it is resumed
@@ -76,13 +76,13 @@ impl HttpLinkState {
             answer::body_of(resumed) == BodyKind::Events && resumed.status().is_success()
         };
         let mut rest = pause;
-        let looks_max = if is_broken { BROKEN_LOOKS_MAX } else { 0 };
+        let looks_max = if is_broken { BROKEN_POLLS_MAX } else { 0 };
         for _ in 0..looks_max {
-            if rest <= BROKEN_LOOK {
+            if rest <= BROKEN_POLL_INTERVAL {
                 break;
             }
-            tokio::time::sleep(BROKEN_LOOK).await;
-            rest -= BROKEN_LOOK;
+            tokio::time::sleep(BROKEN_POLL_INTERVAL).await;
+            rest -= BROKEN_POLL_INTERVAL;
             let Some(early) = listen::open(self, Some(last_event_id)).await else {
                 continue;
             };

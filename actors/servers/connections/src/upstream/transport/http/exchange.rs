@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
-use troupe_outbound::http_error::{error_in_words, with_status};
+use troupe_outbound::http_error::{describe_error, with_status};
 use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply};
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, meta, method};
 use troupe_protocol::retry::retry_after;
@@ -371,7 +371,7 @@ impl HttpLinkState {
         let version = self.dialect.read().version;
         let reply = self.initialize(calls::next_call_id(), profile, version).await?;
         if let RawReply::Error(error) = reply {
-            let words = error_in_words(&error);
+            let words = describe_error(&error);
             return Err(TransportFailure::NotSent(format!(
                 "the server rejected a new session ({words})"
             )));

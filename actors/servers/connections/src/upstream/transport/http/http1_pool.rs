@@ -36,11 +36,11 @@ const IDLE_MARGIN: Duration = Duration::from_secs(2);
 /// Balancers drop idle connections after a minute, whatever the server announces.
 const IDLE_TIMEOUT_MAX: Duration = Duration::from_secs(50);
 /// Interval at which old and closed idle connections are removed.
-const SWEEP_EVERY: Duration = Duration::from_secs(10);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum number of idle connections; the oldest are closed.
 const IDLE_MAX: usize = 256;
 /// Time in which a server must end a stream after its last message, for the connection to be reused.
-const ENDED_WITHIN: Duration = Duration::from_secs(1);
+const END_TIMEOUT: Duration = Duration::from_secs(1);
 /// Idle time before the first TCP keepalive probe, and between probes.
 const KEEPALIVE: Duration = Duration::from_secs(15);
 /// Number of unanswered probes after which the connection is closed.
@@ -182,7 +182,7 @@ impl Http1Pool {
 /// Closes connections that have been idle for too long, or that the server has closed.
 async fn sweep(connections: Weak<Http1Pool>) {
     loop {
-        sleep(SWEEP_EVERY).await;
+        sleep(SWEEP_INTERVAL).await;
         let Some(connections) = connections.upgrade() else {
             return;
         };
@@ -199,7 +199,7 @@ impl IdleConnection {
     fn readiness(&mut self, now: Instant) -> Readiness {
         match (self.connection.settle(), now - self.since) {
             (Readiness::Free, age) if age < self.timeout => Readiness::Free,
-            (Readiness::Ending, age) if age < ENDED_WITHIN => Readiness::Ending,
+            (Readiness::Ending, age) if age < END_TIMEOUT => Readiness::Ending,
             _ => Readiness::Unusable,
         }
     }

@@ -12,7 +12,7 @@ use http::header::{HeaderMap, HeaderName, HeaderValue};
 use http_body::Body as _;
 use reqwest::{Body, StatusCode};
 use tokio_util::io::{ReaderStream, StreamReader};
-use troupe_outbound::http_client::{check_decoded, in_words};
+use troupe_outbound::http_client::{check_decoded, describe};
 
 use super::http1_pool::PooledResponse;
 
@@ -106,7 +106,7 @@ impl Stream for Response {
         };
         while let Some(frame) = ready!(Pin::new(&mut *body).poll_frame(context)) {
             // Trailers are ignored.
-            if let Ok(data) = frame.map_err(|error| in_words(&error))?.into_data() {
+            if let Ok(data) = frame.map_err(|error| describe(&error))?.into_data() {
                 return Poll::Ready(Some(Ok(data)));
             }
         }

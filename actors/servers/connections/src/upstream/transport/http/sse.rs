@@ -36,7 +36,7 @@ use crate::upstream::transport::endpoint::ResolvedEndpoint;
 use crate::upstream::transport::incoming::messages_of_batch;
 
 /// Timeout for the event `endpoint` after the stream was opened.
-const ENDPOINT_WITHIN: Duration = Duration::from_secs(10);
+const ENDPOINT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of messages in flight that no caller waits for: responses and cancellations. Further ones are
 /// dropped.
 const BACKGROUND_MAX: usize = 256;
@@ -104,9 +104,9 @@ impl SseLink {
             ));
         }
         let mut events = SseEvents::new(response, message_bytes_max);
-        let endpoint = timeout(ENDPOINT_WITHIN, endpoint_of(&mut events, &base)).await;
+        let endpoint = timeout(ENDPOINT_TIMEOUT, endpoint_of(&mut events, &base)).await;
         let endpoint = endpoint.unwrap_or_else(|_| {
-            let within = ENDPOINT_WITHIN.as_secs();
+            let within = ENDPOINT_TIMEOUT.as_secs();
             Err(TransportFailure::Protocol(format!(
                 "the server did not send the event `endpoint` within {within} s"
             )))

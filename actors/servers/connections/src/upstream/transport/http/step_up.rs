@@ -16,7 +16,7 @@ use super::response::Response;
 use crate::upstream::failure::TransportFailure;
 
 /// Time for which a call waits for a token with more scopes.
-const WIDENED_WITHIN: Duration = Duration::from_secs(45);
+const WIDEN_TIMEOUT: Duration = Duration::from_secs(45);
 /// Maximum length of a challenge.
 const CHALLENGE_BYTES_MAX: usize = 4 * 1024;
 
@@ -40,7 +40,7 @@ impl HttpLinkState {
         else {
             return self.read_answer(outgoing, response).await;
         };
-        if bearer.extended(&scopes, Deadline::within(WIDENED_WITHIN)).await {
+        if bearer.extended(&scopes, Deadline::within(WIDEN_TIMEOUT)).await {
             let again = self.post(outgoing, session).await?;
             if again.status() != StatusCode::FORBIDDEN {
                 return self.read_answer(outgoing, again).await;

@@ -15,7 +15,7 @@ use reqwest::{Method, StatusCode};
 use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::{self, CallerHeaders};
-use troupe_outbound::http_client::{AGENT, check_decoded, for_mcp_server, in_words, with_remedy};
+use troupe_outbound::http_client::{AGENT, check_decoded, describe, for_mcp_server, with_remedy};
 use troupe_protocol::address::is_on_this_machine;
 use troupe_runtime::boxed;
 use url::Url;
@@ -338,7 +338,7 @@ impl HttpTarget {
             .fold(request, |request, (name, value)| request.header(*name, *value));
         let sent = request.body(hop.body.to_owned()).send().await;
         let response = sent.map_err(|error| {
-            let words = in_words(&error);
+            let words = describe(&error);
             if error.is_connect() {
                 SendError::NotConnected(with_remedy(words))
             } else {

@@ -58,7 +58,7 @@ pub(super) async fn spawn(
     let files = dependencies.settings.server_files.as_deref();
     let files = files.ok_or_else(|| refused(NO_FOLDER.to_owned()))?;
     let folder = files.of(dependencies.calls.server());
-    let kept = dependencies.options.kept_files;
+    let kept = dependencies.options.file_persistence;
     let home = match (kept, &dependencies.identity) {
         (FilePersistence::All { registered_at }, user) if !user.is_one_client() => {
             let user = user.home_owner();
@@ -192,7 +192,7 @@ fn destination(
         server: server.clone(),
         packages: files.of(server).join(PACKAGES),
         locks: settings.package_locks.clone(),
-        is_trial: !matches!(options.kept_files, FilePersistence::All { .. }),
+        is_trial: !matches!(options.file_persistence, FilePersistence::All { .. }),
         libraries: options.libraries,
         library_age_min: settings.library_age_min,
         attempt: InstallAttempt::default(),

@@ -244,7 +244,7 @@ async fn idle_connections_are_closed_after_a_while() {
     assert_eq!(server.idle(), 1);
     // Not before: a paused clock jumps to the next timeout while a response is on its way.
     tokio::time::pause();
-    sleep(IDLE_TIMEOUT + 2 * SWEEP_EVERY).await;
+    sleep(IDLE_TIMEOUT + 2 * SWEEP_INTERVAL).await;
     tokio::time::resume();
     assert_eq!(server.idle(), 0);
     server.closed(1).await;
