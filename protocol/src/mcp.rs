@@ -171,6 +171,12 @@ pub mod method {
     pub const NOTIFICATION_RESOURCE_UPDATED: &str = "notifications/resources/updated";
     pub const NOTIFICATION_PROMPTS_CHANGED: &str = "notifications/prompts/list_changed";
     pub const NOTIFICATION_SUBSCRIPTION_ACKNOWLEDGED: &str = "notifications/subscriptions/acknowledged";
+
+    /// Whether operators see what a request with this method names. They see tools and prompts; addresses of resources and
+    /// IDs of tasks are private.
+    pub fn has_public_name(requested: &str) -> bool {
+        matches!(requested, TOOLS_CALL | PROMPTS_GET)
+    }
 }
 
 /// Error codes that MCP adds to those of JSON-RPC.

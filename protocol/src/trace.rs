@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::id::{ActorPath, CorrelationId, NodeId, SpanId};
-use crate::mcp::method;
 use crate::time::Timestamp;
 
 /// The trace context of a message: the request, and the step that sent the message.
@@ -72,12 +71,6 @@ pub const FORWARD_STEP: &str = "forward";
 
 /// The kind of a step that asks a language model. Its message is the name of the model.
 pub const MODEL_STEP: &str = "chat";
-
-/// Whether operators see what a request with this method names. They see tools and prompts; addresses of resources and
-/// IDs of tasks are private.
-pub fn has_public_name(requested: &str) -> bool {
-    matches!(requested, method::TOOLS_CALL | method::PROMPTS_GET)
-}
 
 /// Outcome of a step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -6,8 +6,7 @@
 //! the next actor waits for the outcome.
 //!
 //! # Layout
-//! - [`handle`]: the API for the rest of the node; `asking`: a question and its answer in one call; `choosing`: a conversation's tools
-//!   and model; `instructions`: a user's own instructions
+//! - [`handle`]: the API for the rest of the node
 //! - [`state`]: the state machine. Pure
 //! - `actor`: the actor of one conversation; `receiving`: its messages; `steps`: its steps, stored and published
 //! - `write_failures`: turns whose steps cannot be stored
@@ -25,18 +24,14 @@
 //! - [`messages`], [`error`], [`settings`], [`defaults`]
 
 mod actor;
-mod asking;
 mod calling;
-mod choosing;
 mod context;
-mod data_owner;
 pub mod defaults;
 pub mod ephemeral;
 pub mod error;
 mod eviction;
 pub mod handle;
 mod history;
-mod instructions;
 mod live;
 pub mod messages;
 mod placed;

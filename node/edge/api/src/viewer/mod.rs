@@ -12,20 +12,19 @@ mod outline;
 use std::{borrow::Cow, sync::Arc};
 
 use troupe_outbound::UpstreamError;
-use troupe_protocol::{
-    access::{Principal, Role},
-    call_record::CallRecord,
-    event::FlowEvent,
-    guard::Guard,
-    live::{LiveEvent, LiveTopic},
-    long_call::CallProgress,
-    mcp::{Descriptor, ListKind},
-    sandbox::SandboxRefusal,
-    server::{Audience, Sandbox, ServerName},
-    trace::{Span, has_public_name},
-    upstream::{CallInFlight, LogLine},
-    virtual_server::{VirtualDetail, VirtualSummary},
-};
+use troupe_protocol::access::{Principal, Role};
+use troupe_protocol::call_record::CallRecord;
+use troupe_protocol::event::FlowEvent;
+use troupe_protocol::guard::Guard;
+use troupe_protocol::live::{LiveEvent, LiveTopic};
+use troupe_protocol::long_call::CallProgress;
+use troupe_protocol::mcp::method::has_public_name;
+use troupe_protocol::mcp::{Descriptor, ListKind};
+use troupe_protocol::sandbox::SandboxRefusal;
+use troupe_protocol::server::{Audience, Sandbox, ServerName};
+use troupe_protocol::trace::Span;
+use troupe_protocol::upstream::{CallInFlight, LogLine};
+use troupe_protocol::virtual_server::{VirtualDetail, VirtualSummary};
 use troupe_router::RouterHandle;
 use troupe_runtime::Deadline;
 

@@ -22,8 +22,9 @@ use troupe_outbound::http_error::HttpError;
 use troupe_policy::{CALLS, is_server_error, is_tool_error};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
+use troupe_protocol::mcp::method::has_public_name;
 use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
-use troupe_protocol::trace::{Outcome, SERVER_ERROR, TOOL_ERROR, has_public_name};
+use troupe_protocol::trace::{Outcome, SERVER_ERROR, TOOL_ERROR};
 use troupe_runtime::trace::export::AttributeValue;
 use troupe_runtime::{Deadline, System, boxed, trace};
 

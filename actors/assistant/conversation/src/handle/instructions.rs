@@ -3,8 +3,8 @@
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::OwnInstructions;
 
-use super::error::ConversationError;
-use super::handle::{ConversationsHandle, check_length};
+use super::{ConversationsHandle, check_length};
+use crate::error::ConversationError;
 
 /// Longest instructions of a user, in bytes.
 const OWN_INSTRUCTIONS_BYTES_MAX: usize = 8 * 1024;

@@ -7,8 +7,8 @@ use troupe_protocol::conversation::{ConversationEvent, ConversationSummary};
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::server::ServerName;
 
-use super::error::{ALLOWED_TOOLS_MAX, ConversationError};
-use super::handle::ConversationsHandle;
+use super::ConversationsHandle;
+use crate::error::{ALLOWED_TOOLS_MAX, ConversationError};
 use troupe_providers::models::NotConnected;
 
 /// Longest name of an allowed tool with its server.
@@ -68,11 +68,11 @@ impl ConversationsHandle {
     }
 
     /// The name of the language model that a conversation has chosen.
-    pub(super) fn model_of(&self, id: ConversationId) -> Option<String> {
+    pub(crate) fn model_of(&self, id: ConversationId) -> Option<String> {
         self.shared.record(id)?.summary.model
     }
 
-    pub(super) fn check_model(&self, name: Option<&str>) -> Result<(), ConversationError> {
+    pub(crate) fn check_model(&self, name: Option<&str>) -> Result<(), ConversationError> {
         let models = self.shared.services.router.language_models().all();
         match name {
             Some(name) if models.named(name).is_none() => Err(NotConnected::new(name, models.names()).into()),
@@ -96,7 +96,7 @@ impl ConversationsHandle {
         Ok(summary)
     }
 
-    pub(super) fn check_virtual_server(&self, name: Option<&ServerName>) -> Result<(), ConversationError> {
+    pub(crate) fn check_virtual_server(&self, name: Option<&ServerName>) -> Result<(), ConversationError> {
         match name {
             Some(name) if self.shared.services.virtual_servers.get(name.as_str()).is_none() => {
                 Err(ConversationError::VirtualServerNotFound(name.clone()))

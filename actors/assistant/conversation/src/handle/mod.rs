@@ -1,5 +1,10 @@
 //! The API of conversations for the rest of the node.
 
+mod asking;
+mod choosing;
+mod data_owner;
+mod instructions;
+
 use std::sync::Arc;
 use std::time::Duration;
 

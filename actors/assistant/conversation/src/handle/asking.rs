@@ -9,10 +9,10 @@ use troupe_protocol::conversation::{AskAnswer, ConversationEvent, Scope, Turn, T
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::id::{ConversationId, TurnId};
 
-use super::error::ConversationError;
-use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
-use super::messages::MessageDetails;
-use super::storage::record::EphemeralConversation;
+use super::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
+use crate::error::ConversationError;
+use crate::messages::MessageDetails;
+use crate::storage::record::EphemeralConversation;
 use troupe_runtime::Deadline;
 
 /// Example questions for a new conversation.
@@ -146,7 +146,7 @@ impl ConversationsHandle {
         (ending.status == TurnStatus::Answered).then_some((ending.text, ending.confidence))
     }
 
-    pub(super) async fn ended_turn(
+    pub(crate) async fn ended_turn(
         &self,
         id: ConversationId,
         turn_id: TurnId,
