@@ -25,7 +25,7 @@
     for (let page = 0; page < PAGES_MAX; page++) {
       const next = await get<Page<ChangeByOther>>("/me/audit", { cursor });
       found.push(...next.items.filter(({ action }) => action in WORDS));
-      cursor = next.next_cursor;
+      cursor = next.next_cursor ?? undefined;
       if (cursor === undefined) break;
     }
     changes = found;

@@ -10,7 +10,7 @@ const REVISION = "2026-07-28";
 const PAGES_MAX = 50;
 
 type Params = Record<string, unknown>;
-type Reply = { result?: unknown; error?: { code: number; message: string } };
+type Reply = { result?: Record<string, unknown>; error?: { code: number; message: string } };
 
 export class McpEndpoint {
   constructor(readonly path: string) {}

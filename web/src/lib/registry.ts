@@ -76,12 +76,12 @@ export function descriptionOf({ name, description }: ServerSummary): string {
 }
 
 /** The MCP revisions of a server's era. */
-export function protocolOf(era: Era | null): string {
-  return era === null ? "–" : { legacy: "2025-11-25 or older", modern: "2026-07-28" }[era];
+export function protocolOf(era: Era | null | undefined): string {
+  return era == null ? "–" : { legacy: "2025-11-25 or older", modern: "2026-07-28" }[era];
 }
 
 /** The built-in server of every node cannot be changed or checked. */
-export function isBuiltIn(server: { transport: string | null }): boolean {
+export function isBuiltIn(server: { transport?: string | null }): boolean {
   return server.transport === "builtin";
 }
 

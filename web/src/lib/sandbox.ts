@@ -14,12 +14,12 @@ export const PERMISSION_TEXTS: Record<Kind, string> = { read: "Read", write: "Re
 export const CLOSED: Sandbox = { allow_read: [], allow_write: [], allow_hosts: [] };
 
 export function permissionsOf(sandbox: Sandbox): Permission[] {
-  return KINDS.flatMap((kind) => sandbox[LISTS[kind]].map((value) => ({ kind, value })));
+  return KINDS.flatMap((kind) => (sandbox[LISTS[kind]] ?? []).map((value) => ({ kind, value })));
 }
 
-export function processFormOf(sandbox?: Sandbox, idleStopMs?: number): ProcessForm {
-  const text = (kind: Kind) => sandbox?.[LISTS[kind]].join("\n") ?? "";
-  return { isSandboxed: sandbox !== undefined, permissions: { read: text("read"), write: text("write"), host: text("host") }, idleMinutes: idleStopMs ? idleStopMs / MINUTE_MS : null };
+export function processFormOf(sandbox?: Sandbox | null, idleStopMs?: number | null): ProcessForm {
+  const text = (kind: Kind) => sandbox?.[LISTS[kind]]?.join("\n") ?? "";
+  return { isSandboxed: sandbox != null, permissions: { read: text("read"), write: text("write"), host: text("host") }, idleMinutes: idleStopMs ? idleStopMs / MINUTE_MS : null };
 }
 
 /** The fields of a request that turn the settings of `before` into those of `form`. */
@@ -35,7 +35,7 @@ export function allowing({ kind, value }: Permission): SandboxChange {
   return { [LISTS[kind]]: [value] };
 }
 
-export function packageInWords({ name, version, libraries_as_of, date_source, newer_version }: InstalledPackage): string {
+export function packageInWords({ name, version, libraries_as_of, date_source = "unknown", newer_version }: InstalledPackage): string {
   const date = libraries_as_of?.slice(0, 10);
   const libraries = {
     unknown: "libraries of an unknown date",

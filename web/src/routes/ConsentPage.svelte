@@ -86,7 +86,7 @@
       {:else if !consent.data}
         <Loading label="Checking the request" />
       {:else}
-        {@const { site, redirect_site, is_local, address, servers, refusal, return_url } = consent.data}
+        {@const { site, redirect_site, is_local, address, servers = [], refusal, return_url } = consent.data}
         {@const reached = isChoosing ? chosen : servers}
         {@const isForAllServers = !/\/mcp\/(servers|virtual)\/[^/]+$/.test(address)}
         <dl class="grid grid-cols-[max-content_1fr] gap-x-4 gap-y-2">

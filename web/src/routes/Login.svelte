@@ -74,7 +74,7 @@
       {#if code && busy}
         <Loading label="Signing in" />
       {:else}
-        {#if options?.accounts.length}
+        {#if options?.accounts?.length}
           <div class="space-y-2">
             {#each options.accounts as account, index (account.url)}
               <!-- A person who was refused may have another account. -->

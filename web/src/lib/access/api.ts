@@ -36,7 +36,7 @@ export async function readAll<T>(list: string, options?: CallOptions): Promise<T
   for (let page = 0; page < PAGES_MAX; page++) {
     const next = await get<Page<T>>(list, { limit: PAGE_ITEMS_MAX, cursor }, options);
     items.push(...next.items);
-    cursor = next.next_cursor;
+    cursor = next.next_cursor ?? undefined;
     if (cursor === undefined) break;
   }
   return items;

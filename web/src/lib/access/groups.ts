@@ -3,14 +3,14 @@ import type { Group, User } from "../types";
 
 /** Members by name, and accounts whose groups claim has a value of the group. */
 export function membersOf(group: Group, users: readonly User[]): User[] {
-  return users.filter(({ groups, claims = [] }) => groups.includes(group.name) || claims.some((claim) => group.claims.includes(claim)));
+  return users.filter(({ groups = [], claims = [] }) => groups.includes(group.name) || claims.some((claim) => group.claims?.includes(claim)));
 }
 
 /** The users whose groups change when a group gets exactly these members by name, with all of their groups. */
 export function membershipChanges(group: string, members: readonly string[], users: readonly User[]): { name: string; groups: string[] }[] {
   const changes = users
-    .filter((user) => user.groups.includes(group) !== members.includes(user.name))
-    .map((user) => ({ name: user.name, groups: members.includes(user.name) ? [...user.groups, group] : user.groups.filter((other) => other !== group) }));
+    .filter(({ name, groups = [] }) => groups.includes(group) !== members.includes(name))
+    .map(({ name, groups = [] }) => ({ name, groups: members.includes(name) ? [...groups, group] : groups.filter((other) => other !== group) }));
   const unknown = members.filter((name) => !users.some((user) => user.name === name));
   // The API reports users that do not exist.
   return [...unknown.map((name) => ({ name, groups: [group] })), ...changes];

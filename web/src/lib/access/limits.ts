@@ -99,8 +99,8 @@ export function conditionsText(definition: LimitDefinition): string {
 }
 
 /** A number of calls or tokens, or a cost, if it is known. */
-export function amountText(amount: number | undefined): string {
-  return amount === undefined ? "–" : cost.format(amount);
+export function amountText(amount: number | null | undefined): string {
+  return amount == null ? "–" : cost.format(amount);
 }
 
 /** The used part of a limit in words, such as "480 of 1,000" or "ada: 480 of 1,000". */

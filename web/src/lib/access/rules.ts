@@ -42,8 +42,8 @@ export function readText({ server, tool }: EarlierRead): string {
 }
 
 /** A time as the value of a `datetime-local` field. */
-export function localTime(time: string | undefined): string {
-  if (time === undefined) return "";
+export function localTime(time: string | null | undefined): string {
+  if (time == null) return "";
   const at = new Date(time);
   return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }

@@ -35,7 +35,7 @@ export function isComplete(login: PendingLogin, account: ServerAccount): boolean
 }
 
 /** The warning for a login without a refresh token. */
-export function renewalWarning(login: { cannot_renew?: boolean; ends_at?: string } | undefined): string | null {
+export function renewalWarning(login: { cannot_renew?: boolean; ends_at?: string | null } | undefined): string | null {
   if (!login?.cannot_renew) return null;
   return `The login cannot be renewed. Log in again when it ends${login.ends_at ? ` (${moment(login.ends_at)})` : ""}.`;
 }

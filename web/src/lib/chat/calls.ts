@@ -40,7 +40,7 @@ function durationOf(calls: ToolCall[]): number | null {
 }
 
 /** How much of a call is done, 0 to 1; nothing if the server does not say. */
-export function shareOf(progress: CallProgress | undefined): number | null {
+export function shareOf(progress: CallProgress | null | undefined): number | null {
   if (!progress?.total || progress.total <= 0) return null;
   return Math.min(1, Math.max(0, progress.progress / progress.total));
 }

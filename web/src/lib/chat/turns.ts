@@ -62,12 +62,12 @@ export function openTurn(turns: Turn[]): Turn | undefined {
 
 /** The answer without a request for approval. */
 export function wordsOf(turn: Turn): string {
-  return turn.approval ? turn.approval.said : turn.answer;
+  return turn.approval ? (turn.approval.said ?? "") : turn.answer;
 }
 
 /** The turns that stay when this one and all later ones are replaced. IDs are in the order of time. */
-export function afterReplacing(turns: Turn[], first: string | undefined): Turn[] {
-  if (first === undefined) return turns;
+export function afterReplacing(turns: Turn[], first: string | null | undefined): Turn[] {
+  if (first == null) return turns;
   return turns.flatMap((turn) => {
     if (turn.id < first || turn.is_replaced) return [turn];
     return turn.calls.some((call) => call.may_change) ? [{ ...turn, is_replaced: true }] : [];
@@ -77,7 +77,7 @@ export function afterReplacing(turns: Turn[], first: string | undefined): Turn[]
 function put(turns: Turn[], turn: Turn, choose: (known: Turn, next: Turn) => Turn): Applied {
   const index = turns.findIndex((known) => known.id === turn.id);
   // The node decides which of the replaced turns stay.
-  if (index < 0) return { turns: [...afterReplacing(turns, turn.replaces), turn], gap: turn.replaces !== undefined };
+  if (index < 0) return { turns: [...afterReplacing(turns, turn.replaces), turn], gap: turn.replaces != null };
   return { turns: turns.with(index, choose(turns[index]!, turn)), gap: false };
 }
 

@@ -4,7 +4,7 @@ import type { CallHistory } from "$lib/types";
 /** A shorter part of the current step gives no useful rate. */
 const ELAPSED_MS_MIN = 4_000;
 
-export function withoutResult({ failed, refused, cancelled }: CallHistory["total"]): number {
+export function withoutResult({ failed, refused, cancelled = 0 }: CallHistory["total"]): number {
   return failed + refused + cancelled;
 }
 

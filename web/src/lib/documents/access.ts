@@ -12,7 +12,7 @@ export function readersOf(document: Pick<Document, "collection">, collections: C
   if (!collection) return "Private";
   if (collection.shared) return "Shared with everyone";
   // Only those who manage a collection see its rights.
-  return collection.may_manage && collection.readers.length + collection.writers.length === 0 ? "Private" : "Shared";
+  return collection.may_manage && !collection.readers?.length && !collection.writers?.length ? "Private" : "Shared";
 }
 
 /** The name of its collection; `null` for private documents without one. */
@@ -26,12 +26,12 @@ export function mayRemove(document: Pick<Document, "collection">, collections: C
 }
 
 /** Only the differences, so that changes by others stay. A caller in both lists becomes a writer. */
-export function changeOfRights(before: Rights, { readers, writers }: Rights): Required<Omit<CollectionPatch, "shared">> {
+export function changeOfRights({ readers: oldReaders = [], writers: oldWriters = [] }: Rights, { readers = [], writers = [] }: Rights): Required<Omit<CollectionPatch, "shared">> {
   const without = (callers: string[], ...others: string[][]) => callers.filter((caller) => !others.flat().includes(caller));
   return {
-    add_readers: without(readers, writers, before.readers),
-    add_writers: without(writers, before.writers),
-    remove: without([...before.readers, ...before.writers], readers, writers),
+    add_readers: without(readers, writers, oldReaders),
+    add_writers: without(writers, oldWriters),
+    remove: without([...oldReaders, ...oldWriters], readers, writers),
   };
 }
 

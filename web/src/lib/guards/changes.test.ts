@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { Guard, ToolChange } from "../types";
 import { changedMembers, isHeld, partsOf } from "./changes";
 
-const change = (accepted: unknown, changed: unknown): ToolChange => ({ server: "crm", tool: "find", accepted, changed, digest: "1", seen_at: "2026-12-22T12:00:00Z" });
+const change = (accepted: ToolChange["accepted"], changed: ToolChange["changed"]): ToolChange => ({ server: "crm", tool: "find", accepted, changed, digest: "1", seen_at: "2026-12-22T12:00:00Z" });
 
 it("names only the members that differ", () => {
   const before = { title: "Find", description: "Finds.", inputSchema: { type: "object" } };

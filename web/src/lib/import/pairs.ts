@@ -10,7 +10,7 @@ export function newPair(): Pair {
 }
 
 /** The rows of a server that exists: its values stay as they are unless a new one is typed. */
-export function pairsOf(saved: Record<string, string | undefined>): Pair[] {
+export function pairsOf(saved: Record<string, string | undefined> = {}): Pair[] {
   return Object.keys(saved).map((name) => ({ id: nextId++, name, value: "", kept: true, removed: false }));
 }
 

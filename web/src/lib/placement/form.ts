@@ -4,8 +4,8 @@ import type { Operation } from "../types";
 type Settings = Pick<Operation, "on" | "stateless" | "replicas">;
 export type PlacementForm = { on: string; stateless: boolean; replicas: number | null };
 
-export function placementFormOf({ on = "", stateless = false, replicas }: Settings = {}): PlacementForm {
-  return { on, stateless, replicas: replicas ?? null };
+export function placementFormOf({ on, stateless = false, replicas }: Settings = {}): PlacementForm {
+  return { on: on ?? "", stateless, replicas: replicas ?? null };
 }
 
 /** The fields of a request that turn the saved settings into those of `form`. */

@@ -49,8 +49,8 @@ export function emptyDraft(): Draft {
 }
 
 export function draftOf(name: string, definition: VirtualDefinition): Draft {
-  const { title = "", description = "", instructions = "", items } = definition;
-  return { name, title, description, instructions, items: items.map(itemOf) };
+  const { title, description, instructions, items } = definition;
+  return { name, title: title ?? "", description: description ?? "", instructions: instructions ?? "", items: items.map(itemOf) };
 }
 
 function itemOf(item: VirtualItem): DraftItem {
@@ -87,7 +87,7 @@ export function isEverything(item: VirtualItem): boolean {
   return item.name === WHOLE && item.kind === undefined;
 }
 
-export function exposedName(item: { name: string; as?: string }): string {
+export function exposedName(item: { name: string; as?: string | null }): string {
   return item.as?.trim() || item.name;
 }
 

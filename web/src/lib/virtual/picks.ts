@@ -26,7 +26,7 @@ export function offersKind(server: ServerSummary, kind: VirtualKind): boolean {
 export async function findPicks(kind: VirtualKind, server: string, search: string, servers: ServerSummary[], options: CallOptions): Promise<Picks> {
   if (kind === "tool") {
     const found = await get<Page<ToolListing>>("/tools", { search, server, limit: SHOWN_MAX }, options);
-    const items = found.items.map((tool) => ({ kind, server: tool.server, name: tool.tool, own: { title: tool.title, description: tool.description, schema: tool.input_schema } }));
+    const items = found.items.map((tool) => ({ kind, server: tool.server, name: tool.tool, own: { title: tool.title ?? null, description: tool.description, schema: tool.input_schema } }));
     return { items, total: found.total, silent: [] };
   }
   const asked = servers.filter((other) => (server === "" || other.name === server) && offersKind(other, kind)).slice(0, ASKED_MAX);

@@ -1,9 +1,9 @@
 // Voice input, from the press of the button to the transcript.
-import { Ears } from "./ears";
 import { Microphone } from "./microphone";
 import { voiceSettings } from "./settings.svelte";
 import { Sketch } from "./sketch";
 import { loudness, SAMPLE_RATE_HZ, toPcm } from "./sound";
+import { TranscriptionSession } from "./transcription";
 
 type Stage =
   | "off"
@@ -29,7 +29,7 @@ export class Listening {
   partial = $state("");
   problem = $state<string | null>(null);
 
-  #ears: Ears | null = null;
+  #transcription: TranscriptionSession | null = null;
   #microphone: Microphone | null = null;
   #handsFree = false;
   #samples = 0;
@@ -47,56 +47,56 @@ export class Listening {
     this.stage = "starting";
     this.#samples = 0;
     this.#handsFree = voiceSettings.values.handsFree;
-    const ears = new Ears(this.#handsFree, {
-      ready: () => void this.#open(ears),
+    const transcription = new TranscriptionSession(this.#handsFree, {
+      ready: () => void this.#open(transcription),
       started: () => this.#begin(),
       stopped: () => {
         this.speaking = false;
         this.#sketch.end();
       },
-      words: (text) => this.#understood(text),
+      transcript: (text) => this.#understood(text),
       failed: (message) => this.#fail(message),
     });
-    this.#ears = ears;
+    this.#transcription = transcription;
   }
 
   /** Ends the recording and requests its transcript. */
   finish(): void {
     if (this.#handsFree || this.stage !== "listening") return this.stop();
     this.stage = "understanding";
-    const ears = this.#ears;
+    const transcription = this.#transcription;
     setTimeout(() => {
-      if (this.#ears !== ears) return;
+      if (this.#transcription !== transcription) return;
       this.#closeMicrophone();
       if (this.#samples * 10 < SAMPLE_RATE_HZ) this.stop();
-      else ears?.commit();
+      else transcription?.commit();
     }, TAIL_MS);
   }
 
   /** Discards the recording. */
   stop(): void {
     this.#closeMicrophone();
-    this.#ears?.close();
-    this.#ears = null;
+    this.#transcription?.close();
+    this.#transcription = null;
     this.#sketch.end();
     this.speaking = false;
     this.partial = "";
     this.stage = "off";
   }
 
-  async #open(ears: Ears): Promise<void> {
+  async #open(transcription: TranscriptionSession): Promise<void> {
     try {
       const microphone = await Microphone.open(
         voiceSettings.values.deviceId,
         (samples) => this.#hear(samples),
         () => this.#fail("The microphone was disconnected, or the browser revoked its permission."),
       );
-      if (this.#ears !== ears) return microphone.close(); // stopped meanwhile
+      if (this.#transcription !== transcription) return microphone.close(); // stopped meanwhile
       this.#microphone = microphone;
       this.stage = "listening";
       if (!this.#handsFree) this.#begin();
     } catch (error) {
-      if (this.#ears === ears) this.#fail((error as Error).message);
+      if (this.#transcription === transcription) this.#fail((error as Error).message);
     }
   }
 
@@ -111,7 +111,7 @@ export class Listening {
     const pcm = toPcm(samples);
     this.#samples += pcm.length;
     this.levels = [...this.levels, loudness(samples)].slice(-LEVELS_MAX);
-    this.#ears?.hear(pcm);
+    this.#transcription?.append(pcm);
     this.#sketch.hear(pcm);
     if (!this.#handsFree && this.stage === "listening" && this.#samples > SAMPLES_MAX) this.finish();
   }

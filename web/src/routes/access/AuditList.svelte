@@ -75,7 +75,7 @@
       <p class="text-bad px-4 pt-3">The check failed: {check.data.fault}</p>
     {:else if check.data}
       <p class="px-4 pt-3">The audit log is intact. Entries: {check.data.entries}. Head: <span class="font-mono break-all">{check.data.head ?? "none"}</span></p>
-      {#if check.data.erased_entries > 0}
+      {#if check.data.erased_entries}
         <p class="px-4 pt-1">Entries changed by erasures: {check.data.erased_entries}. The check does not cover their names and values.</p>
       {/if}
     {/if}

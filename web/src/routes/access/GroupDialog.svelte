@@ -14,7 +14,7 @@
   const id = $props.id();
   const before = untrack(() => group);
   let name = $state(before?.name ?? "");
-  let members = $state(untrack(() => known.filter((user) => before && user.groups.includes(before.name)).map((user) => user.name)));
+  let members = $state(untrack(() => known.filter((user) => before && user.groups?.includes(before.name)).map((user) => user.name)));
   let claims = $state(before?.claims ?? []);
   let owns = $state(before?.owns ?? []);
   let audits = $state(before?.audits ?? false);

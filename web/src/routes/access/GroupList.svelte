@@ -61,7 +61,7 @@
                 {#if members.length > NAMES}<span class="text-muted">and {members.length - NAMES} more</span>{/if}
               {/if}
             </td>
-            <td class="text-muted hidden md:table-cell">{group.claims.join(", ") || "–"}</td>
+            <td class="text-muted hidden md:table-cell">{group.claims?.join(", ") || "–"}</td>
             <td class="text-right whitespace-nowrap">
               {#if session.may("admin")}
                 <RowMenu name={group.name} actions={{ Edit: () => (editing = group), Remove: () => (removing = group.name) }} />

@@ -84,7 +84,7 @@
       </thead>
       <tbody>
         {#each found.slice(0, rows) as key (key.id)}
-          {@const isExpired = key.expires_at !== undefined && Date.parse(key.expires_at) <= now()}
+          {@const isExpired = key.expires_at != null && Date.parse(key.expires_at) <= now()}
           <tr {...key.name === client?.key && MARKED}>
             <td class="max-w-64 min-w-28 break-words">
               {#if hasAll}<a class="link font-medium" href={clientHref(`key:${key.name}`)}>{key.name}</a>{:else}<span class="font-medium">{key.name}</span>{/if}
@@ -98,7 +98,7 @@
             <td class="hidden break-words sm:table-cell">{key.user ?? "–"}{key.is_user_deactivated ? " (deactivated)" : ""}</td>
             <td class="hidden sm:table-cell"><span class="chip">{key.role}</span></td>
             <td class="text-muted hidden max-w-72 break-words md:table-cell">{scopeText(key.scope)}</td>
-            <td class="text-muted hidden xl:table-cell" title={SHOWN[key.tools].text}>{SHOWN[key.tools].short}</td>
+            <td class="text-muted hidden xl:table-cell" title={SHOWN[key.tools ?? "full"].text}>{SHOWN[key.tools ?? "full"].short}</td>
             <td class="text-muted hidden font-mono text-xs xl:table-cell">{key.grant ? "–" : key.hint}</td>
             <td class="text-muted whitespace-nowrap">
               {#if isExpired}<StatusBadge status="expired" />{:else}{key.expires_at ? moment(key.expires_at) : key.grant ? "when unused" : "never"}{/if}

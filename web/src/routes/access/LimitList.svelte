@@ -38,7 +38,7 @@
   /** The client with the highest usage, or the only one to which the limit applies. */
   function clientOf({ definition, usage }: ListedLimit): string | undefined {
     const key = definition.each === "key" ? usage?.subject : definition.key;
-    return key && !key.includes(":") ? `key:${key}` : (usage?.subject ?? definition.user);
+    return key && !key.includes(":") ? `key:${key}` : (usage?.subject ?? definition.user ?? undefined);
   }
   function usedPart({ definition, usage }: ListedLimit): number {
     return Math.min(1, (usage?.amount ?? 0) / (amountOf(definition) ?? 1));

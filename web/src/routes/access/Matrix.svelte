@@ -36,7 +36,7 @@
   let known = $state.raw(NOTHING_KNOWN);
   const has = (text: string, search: string) => text.toLowerCase().includes(search.trim().toLowerCase());
   const nameOf = (caller: string) => (caller === "everyone" ? "No group" : caller.replace(/^group:/, ""));
-  const callers = $derived((matrix.data?.rows ?? []).map((row, at) => ({ ...row, rules: matrix.data?.rules[at] ?? [] })).filter((row) => caller !== undefined || has(nameOf(row.caller), groupSearch)));
+  const callers = $derived((matrix.data?.rows ?? []).map((row, at) => ({ ...row, rules: matrix.data?.rules?.[at] ?? [] })).filter((row) => caller !== undefined || has(nameOf(row.caller), groupSearch)));
   const servers = $derived((matrix.data?.servers ?? []).map((name, index) => ({ name, index })).filter(({ name }) => has(name, serverSearch)));
   const columns = $derived(callers.slice(0, COLUMNS_MAX));
   const rows = $derived(servers.slice(0, CELLS_MAX / Math.max(columns.length, 1)));

@@ -141,7 +141,7 @@
     {:else}
       <ul class="divide-line divide-y">
         {#each list.data as account (account.server)}
-          <AccountRow {account} rejection={rejections[account.server] ?? account.problem} onconnect={() => connect(account)} ondisconnect={() => (disconnecting = account)} />
+          <AccountRow {account} rejection={rejections[account.server] ?? account.problem ?? undefined} onconnect={() => connect(account)} ondisconnect={() => (disconnecting = account)} />
         {/each}
       </ul>
     {/if}

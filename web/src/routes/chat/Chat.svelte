@@ -77,7 +77,7 @@
     if (!isContinued && last.question !== askedAloud) return;
     const said = isContinued ? (pausedAloud?.said ?? "") : "";
     askedAloud = null;
-    pausedAloud = approval ? { turnId: id, number: approval.number, said: approval.said } : null;
+    pausedAloud = approval ? { turnId: id, number: approval.number, said: approval.said ?? "" } : null;
     untrack(() => player.play(id, answer.startsWith(said) ? answer.slice(said.length) : answer));
   });
 

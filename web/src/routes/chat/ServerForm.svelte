@@ -14,7 +14,7 @@
   const { schema, url } = untrack(() => form);
   /** A request without fields is a confirmation. */
   const field = isObject(schema) && Object.keys(schema.properties ?? {}).length > 0 ? fieldOf(schema) : null;
-  const page = url !== undefined && /^https?:\/\//i.test(url) && URL.canParse(url) ? new URL(url) : null;
+  const page = url != null && /^https?:\/\//i.test(url) && URL.canParse(url) ? new URL(url) : null;
 
   let value = $state.raw<unknown>(field ? initialValue(field, true) : {});
   let issues = $state.raw<Issue[]>([]);
@@ -46,7 +46,7 @@
   <p class="break-words whitespace-pre-wrap">{visibleText(form.message)}</p>
   {#if page}
     <p class="break-all">The page is on <strong>{page.host}</strong><span class="text-muted block font-mono text-xs">{page.href}</span></p>
-  {:else if url !== undefined}
+  {:else if url != null}
     <p class="text-warn break-words">This address is not a web page, so it cannot be opened: {visibleText(url)}</p>
   {:else if field}
     <SchemaField {field} name="" required bind:value {issues} />
@@ -54,7 +54,7 @@
   <div class="flex flex-wrap gap-2">
     {#if page}
       <a href={page.href} target="_blank" rel="noreferrer" class="btn btn-primary" onclick={() => reply(true)}>Accept and open page<ExternalLink class="size-4" aria-hidden="true" /></a>
-    {:else if url === undefined}
+    {:else if url == null}
       <button type="submit" class="btn btn-primary" disabled={sending}>Accept</button>
     {/if}
     <button type="button" class="btn" disabled={sending} onclick={() => reply(false)}>Decline</button>

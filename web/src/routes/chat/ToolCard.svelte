@@ -21,7 +21,7 @@
   let open = $state(untrack(() => alone));
   const values = $derived(isObject(call.arguments) ? Object.entries(call.arguments).map(([name, value]) => ({ name, value })) : []);
   const code = $derived(codeOf(call));
-  const ofScript = $derived(code === null ? [] : turn.calls.filter(({ script }) => script !== undefined && turn.calls[script] === call));
+  const ofScript = $derived(code === null ? [] : turn.calls.filter(({ script }) => script != null && turn.calls[script] === call));
 
   /** A Markdown block that no backtick of the code can end. */
   function fenced(code: string): string {

@@ -43,7 +43,7 @@
   <p class="panel text-muted flex items-center gap-2 px-4 py-3 text-sm">{#if cluster.isOld}Warnings are unknown, because the node does not respond.{:else}<CircleCheck class="text-ok size-4" aria-hidden="true" />No warnings.{/if}</p>
 {/if}
 {#if opened?.remedy?.action === "set_secret"}
-  <SecretDialog title="{opened.remedy.label} {opened.remedy.target}" name={opened.remedy.target} {onclose} onsaved={cluster.read} />
+  <SecretDialog title="{opened.remedy.label} {opened.remedy.target}" name={opened.remedy.target ?? undefined} {onclose} onsaved={cluster.read} />
 {:else if opened?.remedy?.action === "edit_server"}
   <EditServer name={opened.subject} {onclose} onsaved={cluster.read} />
 {:else if opened}

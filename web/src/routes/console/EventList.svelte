@@ -11,8 +11,8 @@
   function callsAround({ at, kind, subject }: ClusterEvent): string {
     return withQuery("#/console/calls", { ...periodBetween(Date.parse(at) - AROUND_MS, Date.parse(at) + AROUND_MS), server: kind === "server" ? subject : "" });
   }
-  function objectHref({ kind, subject, object = "" }: ClusterEvent): string | undefined {
-    const [noun = "", ...rest] = kind === "server" && subject ? ["server", subject] : object.split("/");
+  function objectHref({ kind, subject, object }: ClusterEvent): string | undefined {
+    const [noun = "", ...rest] = kind === "server" && subject ? ["server", subject] : (object ?? "").split("/");
     const name = rest.join("/");
     const list = { access: "rules", limit: "limits", guard: "guards" }[noun];
     return list ? withQuery(`#/access/${list}`, { show: name }) : { server: serverHref(name), virtual: `#/registry/virtual/${name}` }[noun];

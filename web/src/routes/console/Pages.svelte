@@ -1,7 +1,7 @@
 <script lang="ts">
   import { param, withParams } from "$lib/query";
 
-  let { next }: { next: string | undefined } = $props();
+  let { next }: { next: string | null | undefined } = $props();
 </script>
 
 {#if next || param("cursor")}

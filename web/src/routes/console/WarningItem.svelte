@@ -64,7 +64,7 @@
         {#if cluster.several && node}<span class="chip">{cluster.nameOf(node)}</span>{/if}
         <p class={["text-muted text-xs", remedy && "max-sm:hidden"]}>{facts.join(" · ")}</p>
       </div>
-      <p>{@render withCode(warning.reason)}</p>
+      <p>{@render withCode(warning.reason ?? "")}</p>
       {#if remedy && !control}<p><b class="font-medium">{remedy.label}:</b> {@render withCode(control === false ? "ask an administrator" : remedy.advice)}</p>{/if}
     </div>
   </div>

@@ -21,8 +21,8 @@
         <li class="flex items-center gap-3 px-4 py-2">
           <div class="flex-1 wrap-anywhere">
             <p><bdi>{collection.name}</bdi> <span class="text-muted text-xs">{plural(collection.documents, "document")}</span></p>
-            {#if collection.readers.length > 0}<p class="text-muted text-xs">Readers: {collection.readers.join(", ")}</p>{/if}
-            {#if collection.writers.length > 0}<p class="text-muted text-xs">Writers: {collection.writers.join(", ")}</p>{/if}
+            {#if collection.readers?.length}<p class="text-muted text-xs">Readers: {collection.readers.join(", ")}</p>{/if}
+            {#if collection.writers?.length}<p class="text-muted text-xs">Writers: {collection.writers.join(", ")}</p>{/if}
           </div>
           <button type="button" class="btn btn-small" aria-label="Share {collection.name}" onclick={() => (sharing = collection)}>Share</button>
           <button type="button" class="btn btn-small btn-danger" aria-label="Delete collection {collection.name}" onclick={() => (removing = collection)}>Delete</button>

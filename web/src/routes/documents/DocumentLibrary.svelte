@@ -110,7 +110,7 @@
                 <tr>
                   <td class="max-w-80">
                     <a class="link block truncate" href="/documents/{document.id}" use:link title={name}><bdi>{name}</bdi></a>
-                    {#if document.version > 1}<span class="text-muted block text-xs">Version {document.version}</span>{/if}
+                    {#if (document.version ?? 1) > 1}<span class="text-muted block text-xs">Version {document.version}</span>{/if}
                     {#if document.problem}<span class="text-bad block text-xs">{document.problem.detail}</span>{/if}
                     {#if document.notes}<span class="text-muted block text-xs">{document.notes.join(" ")}</span>{/if}
                   </td>
@@ -149,6 +149,6 @@
       read();
     }}
   >
-    <p>“<bdi>{document.path ?? document.name}</bdi>”{document.version > 1 ? " with all its versions" : ""} is deleted permanently{readersOf(document, list.data?.collections ?? []) === "Private" ? "" : " for everyone"}. Answers that cite the document stay, but their source links stop working.</p>
+    <p>“<bdi>{document.path ?? document.name}</bdi>”{(document.version ?? 1) > 1 ? " with all its versions" : ""} is deleted permanently{readersOf(document, list.data?.collections ?? []) === "Private" ? "" : " for everyone"}. Answers that cite the document stay, but their source links stop working.</p>
   </Confirm>
 {/if}

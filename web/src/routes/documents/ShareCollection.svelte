@@ -10,8 +10,8 @@
 
   let { collection, onchanged, onclose }: { collection: Collection; onchanged: () => void; onclose: () => void } = $props();
 
-  let readers = $derived(collection.readers);
-  let writers = $derived(collection.writers);
+  let readers = $derived(collection.readers ?? []);
+  let writers = $derived(collection.writers ?? []);
   let known = $state.raw(NOTHING_KNOWN);
   void readKnown().then((names) => (known = names));
 

@@ -83,7 +83,7 @@
       toolAnswerTimes = toolTimesOf(detail.operation.tool_answer_within_ms);
       const saved = detail.operation.transport;
       if (saved?.type === "stdio") {
-        command = [saved.command, ...saved.args].map(quote).join(" ");
+        command = [saved.command, ...(saved.args ?? [])].map(quote).join(" ");
         cwd = saved.cwd ?? "";
         pairs = pairsOf(saved.env);
         process = savedProcess(detail);

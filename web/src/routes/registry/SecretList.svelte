@@ -40,7 +40,7 @@
         {#each secrets.data as secret (secret.name)}
           <tr>
             <td class="font-mono text-xs">{secret.name}</td>
-            <td class="text-muted text-xs">{secret.used_by.join(", ") || "–"}</td>
+            <td class="text-muted text-xs">{secret.used_by?.join(", ") || "–"}</td>
             <td class="num text-muted whitespace-nowrap">{moment(secret.updated_at)}</td>
             <td class="num text-muted whitespace-nowrap">{moment(secret.last_used_at, { absent: "never" })}</td>
             <td class="text-right whitespace-nowrap">

@@ -30,7 +30,7 @@
             </td>
             <td class="font-mono text-xs">{source.location ?? "environment variables"}</td>
             <td class="font-mono text-xs">{source.paths.join(", ")}</td>
-            <td class="text-muted text-xs">{source.used_by.join(", ") || "–"}</td>
+            <td class="text-muted text-xs">{source.used_by?.join(", ") || "–"}</td>
           </tr>
         {/each}
       </tbody>

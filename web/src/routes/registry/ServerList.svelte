@@ -62,8 +62,8 @@
   const counts = $derived.by(() => {
     if (!status.data) return undefined;
     const { servers, servers_failing: failing } = status.data;
-    const counts = { ...servers, failing: failing.total };
-    for (const checked of ["online", "degraded", "testing"] as const) counts[checked] = Math.max(0, counts[checked] - failing[checked]);
+    const counts = { ...servers, failing: failing?.total ?? 0 };
+    for (const checked of ["online", "degraded", "testing"] as const) counts[checked] = Math.max(0, counts[checked] - (failing?.[checked] ?? 0));
     return counts;
   });
   const shown = $derived(page.data?.items ?? []);

@@ -60,7 +60,7 @@
     ].flatMap(([name, value]) => (value ? { name: String(name), value } : [])),
   );
   const connection = $derived.by(() => {
-    if (transport?.type === "stdio") return { target: [transport.command, ...transport.args].join(" "), about: transport.cwd && `Working directory: ${transport.cwd}` };
+    if (transport?.type === "stdio") return { target: [transport.command, ...(transport.args ?? [])].join(" "), about: transport.cwd && `Working directory: ${transport.cwd}` };
     if (transport?.type === "openapi") {
       const { url, notes } = transport.document;
       return { target: transport.base_url, about: `HTTP API, described by an OpenAPI document${url ? `, fetched from ${url}` : ""}`, notes, source: "OpenAPI document" };
@@ -70,7 +70,7 @@
     return { target: transport.url, about, notes: transport.descriptors?.notes, source: "gRPC service" };
   });
   const sealed = $derived.by(() => {
-    if (transport?.type === "stdio") return Object.entries(transport.env);
+    if (transport?.type === "stdio") return Object.entries(transport.env ?? {});
     if (transport?.type === "openapi") return Object.entries({ ...transport.headers, ...transport.security });
     return Object.entries(transport?.headers ?? {});
   });

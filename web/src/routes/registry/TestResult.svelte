@@ -17,7 +17,7 @@
   </p>
   {#if report.ok}
     <p class="mt-1">
-      {[report.server_info, report.protocol_version && `MCP ${report.protocol_version}`, report.tools_count !== null && plural(report.tools_count, "tool")].filter(Boolean).join(" · ")}
+      {[report.server_info, report.protocol_version && `MCP ${report.protocol_version}`, report.tools_count != null && plural(report.tools_count, "tool")].filter(Boolean).join(" · ")}
     </p>
   {:else}
     <p class="mt-1 break-words">{report.error}{#if report.error_code} <a class="link text-xs" href={errorHref(report.error_code)} target="_blank" rel="noreferrer">{report.error_code}</a>{/if}</p>

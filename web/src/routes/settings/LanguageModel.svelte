@@ -19,7 +19,7 @@
 
   const models = $derived(status.data?.models ?? []);
   /** A model that takes longer to load than a request may take. */
-  const loading = $derived(status.data?.trial !== undefined && status.data.trial.problem === undefined);
+  const loading = $derived(status.data?.trial != null && status.data.trial.problem == null);
 
   read();
 
@@ -79,7 +79,7 @@
             {#if !model.is_from_file}
               <div class="flex gap-2">
                 <button type="button" class="btn btn-small" aria-label="Edit {model.name}" onclick={() => (form = { edited: model })}>Edit</button>
-                <button type="button" class="btn btn-small btn-danger" aria-label="Disconnect {model.name}" onclick={() => (disconnecting = model.name)}>Disconnect</button>
+                <button type="button" class="btn btn-small btn-danger" aria-label="Disconnect {model.name}" onclick={() => (disconnecting = model.name ?? null)}>Disconnect</button>
               </div>
             {/if}
           </li>

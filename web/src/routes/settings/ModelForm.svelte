@@ -26,7 +26,7 @@
   let error = $state<Error | null>(null);
 
   /** A model that takes longer to load than a request may take. */
-  const loading = $derived(status.trial !== undefined && status.trial.problem === undefined);
+  const loading = $derived(status.trial != null && status.trial.problem == null);
   const busy = $derived(connecting || loading);
   /** Models of the local server whose URL is entered. */
   const models = $derived(local.data?.find((server) => server.url === url)?.models ?? []);

@@ -12,7 +12,7 @@
   let changes = $state<LanguageModelPatch>({});
   let saving = $state(false);
   let error = $state<Error | null>(null);
-  const stored = $derived(status.models.filter((model) => !model.is_from_file));
+  const stored = $derived((status.models ?? []).filter((model) => !model.is_from_file));
 
   async function save(event: SubmitEvent) {
     event.preventDefault();
@@ -33,7 +33,7 @@
 <section class="panel" aria-labelledby="{id}-title">
   <div class="panel-head"><h2 id="{id}-title">All conversations</h2></div>
   <form class="space-y-4 p-4" onsubmit={save}>
-    {#if status.models.length > 1}
+    {#if (status.models ?? []).length > 1}
       <div class="grid gap-4 sm:grid-cols-2">
         <div>
           <label class="label" for="{id}-default">Default model</label>

@@ -51,7 +51,7 @@
           { name: "Queued messages", value: report.mailbox_messages_max > 0 ? `${count(report.mailbox_depth)} / ${count(report.mailbox_messages_max)}` : "–" },
           { name: "Longest wait", value: duration(report.oldest_waiting_ms) },
           { name: "Per second", value: rate(report.per_second) },
-          ...(report.kind === "upstream" ? [{ name: "Calls", value: count(report.calls) }, { name: "Failed calls", value: count(report.calls_failed), bad: report.calls_failed > 0 }] : []),
+          ...(report.kind === "upstream" ? [{ name: "Calls", value: count(report.calls) }, { name: "Failed calls", value: count(report.calls_failed), bad: (report.calls_failed ?? 0) > 0 }] : []),
           { name: "Handled messages", value: count(report.handled) },
           { name: "Failed messages", value: count(report.failed), bad: report.failed > 0 },
           { name: "Refused messages", value: count(report.overloaded), bad: report.overloaded > 0 },
@@ -157,7 +157,7 @@
         {#if below.length > 0}
           <section class="panel" aria-label="Children">
             <div class="panel-head"><h2>Supervises {plural(below.length, "actor")}</h2></div>
-            <div class="p-3"><Branches node={report.node} parent={report.path} /></div>
+            <div class="p-3"><Branches node={report.node ?? undefined} parent={report.path} /></div>
           </section>
         {/if}
         <section class="panel" aria-label="Lifecycle">

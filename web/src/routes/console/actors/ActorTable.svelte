@@ -72,7 +72,7 @@
         </thead>
         <tbody>
           {#each actors as actor (`${actor.node}/${actor.id}`)}
-            {@const failed = actor.failed + actor.calls_failed}
+            {@const failed = actor.failed + (actor.calls_failed ?? 0)}
             <tr>
               <td class="wrap-anywhere">
                 <div class="flex flex-wrap items-center gap-x-3">

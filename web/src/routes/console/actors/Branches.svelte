@@ -36,7 +36,7 @@
             <span class="text-muted min-w-0 flex-1 truncate">{actor.status === "stopped" && actor.last_exit ? exitInWords(actor.last_exit) : actor.supervisor || actor.server ? "" : PURPOSES[actor.kind]}</span>
             {#if actor.restarts > 0}<span class="text-warn shrink-0">{plural(actor.restarts, "restart")}</span>{/if}
             {#if actor.mailbox_depth > 0}<span class="chip">{count(actor.mailbox_depth)} waiting</span>{/if}
-            {#if actor.per_second > 0}<span class="text-muted shrink-0 tabular-nums">{rate(actor.per_second)}/s</span>{/if}
+            {#if (actor.per_second ?? 0) > 0}<span class="text-muted shrink-0 tabular-nums">{rate(actor.per_second)}/s</span>{/if}
             <ActorState {actor} bare />
           </div>
           {#if isOpen}<div class="border-line ml-3 border-l pl-1"><Branches {node} parent={actor.path} /></div>{/if}

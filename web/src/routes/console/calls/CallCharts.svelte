@@ -17,7 +17,7 @@
   const marks = $derived(events.filter(({ kind }) => kind === "failover").map(({ at, subject }) => ({ at: Date.parse(at), text: `${subject} failed` })));
   const line = (label: string, tone: Tone, key: keyof (typeof points)[number], hasBars = false) => ({ label, tone, hasBars, values: points.map((point) => point[key]) });
   const { calls, p50_ms, p95_ms } = $derived(history.total);
-  const causes = $derived((["failed", "refused", "cancelled"] as const).filter((cause) => history.total[cause] > 0).map((cause) => `${count(history.total[cause])} ${cause}`));
+  const causes = $derived((["failed", "refused", "cancelled"] as const).filter((cause) => (history.total[cause] ?? 0) > 0).map((cause) => `${count(history.total[cause])} ${cause}`));
   const charts = $derived([
     { title: "Calls", value: count(calls), note: "", format: rate, series: [line("per minute", "accent", "perMinute", true)] },
     { title: "Without result", value: percent(calls > 0 ? withoutResult(history.total) / calls : null), note: causes.join(", "), format: percent, series: [line("share of calls", "warn", "withoutResult", true)] },

@@ -38,7 +38,7 @@
     if (conditions) return { server: conditions.server, tool: conditions.tool, caller: conditions.client };
     const { client, period_s: _, until, ...others } = filter();
     const range = isWhole && param("period") in LONG_PERIODS ? rangeOf(param("period"), param("from"), param("to"), Date.now()) : { since: since(), until };
-    return { ...others, caller: param("caller") || client, since: range.since, until: range.until };
+    return { ...others, caller: param("caller") || client, since: range.since ?? undefined, until: range.until ?? undefined };
   });
   const everyMs = () => (isFollowing && !cursor ? 3_000 : null);
 

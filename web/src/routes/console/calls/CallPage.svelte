@@ -30,7 +30,7 @@
   }
 </script>
 
-{#snippet fact(label: string, text: string | undefined, href?: string)}
+{#snippet fact(label: string, text: string | null | undefined, href?: string)}
   {#if text}<div><dt class="text-muted text-xs">{label}</dt><dd class="wrap-anywhere">{#if href}<a class="link" {href}>{text}</a>{:else}{text}{/if}</dd></div>{/if}
 {/snippet}
 <Loaded resource={explained}>

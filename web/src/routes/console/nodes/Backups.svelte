@@ -47,11 +47,11 @@
     <p class="text-muted">{last ? `Last scheduled backup: ${moment(last)}.` : "No scheduled backup yet. The section [backup] of cluster.toml sets the schedule."}</p>
     {#if restored}
       <p>The backup of {moment(restored.made_at)} is restored: {plural(restored.put, "record")} written, {restored.removed} removed.</p>
-      {#if restored.secrets_to_set.length > 0}<p class="text-warn">Set these secrets again: {restored.secrets_to_set.join(", ")}.</p>{/if}
-      {#if restored.documents_without_files > 0}<p class="text-warn">The files of {plural(restored.documents_without_files, "document")} are missing.</p>{/if}
-      {#if restored.homes.length > 0}<p>These servers now have the home folders of the backup: {restored.homes.join(", ")}.</p>{/if}
-      {#if restored.homes_incomplete.length > 0}<p class="text-warn">In the backup, the home folders of these servers are missing or outdated: {restored.homes_incomplete.join(", ")}.</p>{/if}
-      {#if restored.keys_of_other_nodes.length > 0}<p class="text-warn">Revoke the keys of the former nodes, unless you need them: {restored.keys_of_other_nodes.join(", ")}.</p>{/if}
+      {#if restored.secrets_to_set?.length}<p class="text-warn">Set these secrets again: {restored.secrets_to_set.join(", ")}.</p>{/if}
+      {#if restored.documents_without_files}<p class="text-warn">The files of {plural(restored.documents_without_files, "document")} are missing.</p>{/if}
+      {#if restored.homes?.length}<p>These servers now have the home folders of the backup: {restored.homes.join(", ")}.</p>{/if}
+      {#if restored.homes_incomplete?.length}<p class="text-warn">In the backup, the home folders of these servers are missing or outdated: {restored.homes_incomplete.join(", ")}.</p>{/if}
+      {#if restored.keys_of_other_nodes?.length}<p class="text-warn">Revoke the keys of the former nodes, unless you need them: {restored.keys_of_other_nodes.join(", ")}.</p>{/if}
       {#each restored.keys_renamed as { from, to } (from)}<p>The key {from} is now named {to}.</p>{/each}
     {/if}
   </div>
