@@ -66,7 +66,7 @@ pub struct LaunchRequest {
     pub provided: Vec<PathBuf>,
     /// For a package tool: the folder in which it installs. The tool needs the network wherever it runs, so an HTTP proxy is
     /// accepted for it.
-    pub installs_in: Option<PathBuf>,
+    pub install_dir: Option<PathBuf>,
     pub allowed: troupe_protocol::server::Sandbox,
 }
 

@@ -299,6 +299,29 @@ mod tests {
     }
 
     #[test]
+    fn module_names_of_version_0_4_still_work() {
+        let assistant = "info,troupe_assistant=debug";
+        assert!(is_logged!(assistant, "troupe_router", Level::DEBUG));
+        assert!(is_logged!(
+            assistant,
+            "troupe_conversation::reconciler",
+            Level::DEBUG
+        ));
+        assert!(!is_logged!(assistant, "troupe_multimodal", Level::DEBUG));
+        let renamed_twice = "info,troupe_policy::kept::upkeep=debug";
+        assert!(is_logged!(
+            renamed_twice,
+            "troupe_policy::stored_results::actor",
+            Level::DEBUG
+        ));
+        assert!(is_logged!(
+            "info,troupe_connections=debug",
+            "troupe_packages::bundle",
+            Level::DEBUG
+        ));
+    }
+
+    #[test]
     fn the_longer_of_two_former_names_wins_in_any_order() {
         let filter = "troupe_gateway::vault=off,troupe_gateway=debug";
         assert!(!is_logged!(filter, "troupe_secrets::vault", Level::ERROR));

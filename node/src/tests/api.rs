@@ -34,7 +34,7 @@ async fn a_panic_fails_only_its_own_request() {
             state,
             troupe_edge::trace::correlate,
         ));
-    bed.port.pages = troupe_edge::port::PageRouter::new(move || router);
+    bed.port.pages = troupe_edge::port::LazyRouter::new(move || router);
     for _ in 0..2 {
         let answer = bed.get("/healthz").await;
         let problem = answer.problem(500, "T1010");

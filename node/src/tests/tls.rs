@@ -41,7 +41,7 @@ async fn bed(folder: &Path) -> Bed {
 
 fn client(bed: &Bed, trusted: &rcgen::Certificate) -> Client {
     let trusted = Certificate::from_der(trusted.der()).unwrap();
-    Client::builder()
+    troupe_outbound::http_client::builder()
         .tls_certs_only([trusted])
         .resolve(NAME, bed.node.state.config.edge.listen)
         .no_proxy()
@@ -102,7 +102,10 @@ async fn plain_http_works_only_within_the_machine() {
     let folder = tempfile::tempdir().unwrap();
     write_pair(folder.path());
     let bed = bed(folder.path()).await;
-    let local = Client::builder().no_proxy().build().unwrap();
+    let local = troupe_outbound::http_client::builder()
+        .no_proxy()
+        .build()
+        .unwrap();
     let local = local
         .get(format!("http://{}/healthz", bed.host))
         .send()

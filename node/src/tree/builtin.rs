@@ -24,7 +24,7 @@ use troupe_runtime::System;
 use super::StartError;
 
 /// The services that the tools of the built-in server use.
-pub struct LookedAt<'a> {
+pub struct BuiltinDependencies<'a> {
     pub registry: &'a RegistryHandle,
     pub virtual_servers: &'a VirtualServersHandle,
     pub router: &'a RouterHandle,
@@ -67,10 +67,10 @@ pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> Toolbo
 /// Registers the built-in server like any other.
 pub fn register(
     system: &System,
-    looked_at: LookedAt<'_>,
+    dependencies: BuiltinDependencies<'_>,
     health: impl Fn() -> Arc<HealthByServer> + Send + Sync + 'static,
 ) -> Result<(), StartError> {
-    let LookedAt {
+    let BuiltinDependencies {
         registry,
         virtual_servers,
         router,
@@ -82,7 +82,7 @@ pub fn register(
         calculator,
         policy,
         history,
-    } = looked_at;
+    } = dependencies;
     let history = history.clone();
     let policy_of_tools = policy.clone();
     let policy = policy.clone();

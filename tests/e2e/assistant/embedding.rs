@@ -66,6 +66,9 @@ async fn an_endpoint_makes_vectors_and_words_are_left_while_it_is_away() {
         .environment("TROUPE_EMBEDDING_MODEL", "wordllama")
         .environment("TROUPE_EMBEDDING_KEY_FILE", &key.path().display().to_string())
         .environment("TROUPE_EMBEDDING_PRICE", "20")
+// Nothing listens there, and an endpoint on this machine is not asked through a proxy.
+.environment("HTTP_PROXY", &format!("http://{}", troupe_tests::node::free_address()))
+.environment("NO_PROXY", "").environment("no_proxy", "")
         .start()
         .await;
     let api = &node.api;

@@ -131,7 +131,7 @@ impl ConversationActor {
                         return self.not_written(error, ctx);
                     }
                 }
-                TurnEffect::Look(glance) => self.look(glance, ctx),
+                TurnEffect::Look(screen_request) => self.look(screen_request, ctx),
                 TurnEffect::Run(submission) => self.run(*submission, ctx),
                 TurnEffect::Think { may_call } => self.think(may_call, ctx),
                 TurnEffect::Judge => self.judge(ctx),

@@ -9,8 +9,8 @@ use ulid::Ulid;
 
 use super::calling::received::store_reads;
 use super::storage::contents::{ContentName, ContentStore};
-use super::thinking::{ResultReader, Transcript, TranscriptEntry, TranscriptReply};
 use super::{ConversationsHandle, TurnPosition};
+use crate::agent_loop::{ModelInput, Transcript, TranscriptEntry, TranscriptReply};
 
 /// The newest messages that are kept of a client's history: more than any model reads.
 const HISTORY_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -30,9 +30,9 @@ impl ConversationsHandle {
             bytes > HISTORY_BYTES_MAX
         });
         let entry = |(speaker, text): &(Speaker, String)| match (speaker, text.clone()) {
-            (Speaker::User, text) => TranscriptEntry::Person(ResultReader {
+            (Speaker::User, text) => TranscriptEntry::Person(ModelInput {
                 text,
-                ..ResultReader::default()
+                ..ModelInput::default()
             }),
             (Speaker::Assistant, text) => TranscriptEntry::Reply(TranscriptReply {
                 text,

@@ -11,7 +11,7 @@
 //! - `actor`: the actor of one conversation; `receiving`: its messages; `steps`: its steps, stored and published
 //! - `write_failures`: turns whose steps cannot be stored
 //! - `responding`: asking a language model or the phrasebook for the next step; `work`: calls and the screen
-//! - `thinking`: a language model as a responder; `history`: messages that a client brings
+//! - `agent_loop`: a language model as a responder; `history`: messages that a client brings
 //! - `results`: whole results, by their names
 //! - `calling`: tools, approvals, scripts and forms
 //! - [`storage`]: the stored records
@@ -24,6 +24,7 @@
 //! - [`messages`], [`error`], [`settings`], [`defaults`]
 
 mod actor;
+mod agent_loop;
 mod calling;
 mod context;
 pub mod defaults;
@@ -46,14 +47,12 @@ pub mod settings;
 pub mod state;
 mod steps;
 pub mod storage;
-mod thinking;
 mod turns_by_id;
 mod watch;
 mod work;
 mod write_failures;
 
-use troupe_protocol::time::Timestamp;
-
+pub use agent_loop::services as model_services;
 pub use calling::approval::ApprovalPolicy;
 pub use calling::toolbox::ToolboxServices;
 pub use context::EventReceiver;
@@ -68,7 +67,6 @@ pub use settings::ConversationSettings;
 pub use state::TurnLimits;
 pub use storage::record::ThreadKey;
 pub use storage::{TREES, record};
-pub use thinking::services as model_services;
 pub use troupe_tool_calls::{CallFailure, ToolCaller};
 pub use turns_by_id::TurnPosition;
 

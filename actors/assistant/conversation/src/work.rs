@@ -20,8 +20,8 @@ use super::calling::script::{ScriptStage, StageHost};
 use super::responding::{check, wait_for_servers};
 use super::state::{CallResult, ScreenRequest};
 use super::storage::contents::{ContentName, ContentStore, PreparedContent};
-use super::thinking::ResultId;
 use super::{ConversationMessage, ConversationsHandle};
+use crate::agent_loop::ResultId;
 use crate::context::ConversationContext;
 use crate::results::writer::{ResultWriter, with_whole_result};
 use troupe_router::responder::PlannedCall;
@@ -73,7 +73,7 @@ enum FinishedCall {
 }
 
 impl ConversationActor {
-    pub(super) fn look(&mut self, glance: ScreenRequest, ctx: &Context<Self>) {
+    pub(super) fn look(&mut self, screen_request: ScreenRequest, ctx: &Context<Self>) {
         let Some(current) = self.current.as_mut() else {
             return;
         };
@@ -89,7 +89,7 @@ impl ConversationActor {
         let work = async move {
             let seen = if may_look {
                 screen_reader
-                    .look(&principal, glance.want, glance.age_max, deadline)
+                    .look(&principal, screen_request.want, screen_request.age_max, deadline)
                     .await
             } else {
                 Err(Problem::new(
@@ -137,7 +137,7 @@ impl ConversationActor {
             turn: turn_id,
             call: number,
         };
-        let keeping = ResultWriter {
+        let result_writer = ResultWriter {
             contents: self.shared.trees.contents.clone(),
             conversation: self.id,
             id,
@@ -160,7 +160,7 @@ impl ConversationActor {
                 ..CallExtras::default()
             },
         };
-        let work = guarded(turn_id, work.run(script, keeping));
+        let work = guarded(turn_id, work.run(script, result_writer));
         current.work.push(ctx.spawn_to_self("call tool", work));
     }
 
@@ -178,7 +178,7 @@ impl ConversationActor {
 }
 
 impl CallWork {
-    async fn run(self, script: Option<ScriptSoFar>, keeping: ResultWriter) -> ConversationMessage {
+    async fn run(self, script: Option<ScriptSoFar>, result_writer: ResultWriter) -> ConversationMessage {
         let turn_id = self.id.turn;
         let number = self.id.call;
         ConversationsHandle::until_here(&self.shared.services.cluster, self.conversation).await;
@@ -202,9 +202,9 @@ impl CallWork {
             }
             Ok(FinishedCall::Result(mut result)) => {
                 let mut files = Vec::new();
-                if let Some(reconciler) = self.shared.services.files.as_deref() {
+                if let Some(file_store) = self.shared.services.files.as_deref() {
                     files = keep_files(
-                        reconciler,
+                        file_store,
                         &mut result,
                         &self.call,
                         self.conversation,
@@ -212,7 +212,7 @@ impl CallWork {
                     )
                     .await;
                 }
-                let (kept, table) = keeping.keep(&result).await;
+                let (kept, table) = result_writer.keep(&result).await;
                 (Ok(Box::new(CallResult { result, files, table })), kept)
             }
             Err(failure) => (Err(*failure), None),

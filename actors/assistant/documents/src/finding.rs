@@ -16,7 +16,7 @@ use super::handle::{DocumentsHandle, FETCH_TIMEOUT};
 use super::index::{IndexSegment, SearchQuery, named, whole};
 use super::meaning::SearchedSegment;
 use super::quoting::{self, QuoteCandidate, SURE_MIN};
-use super::rerank::{self, READ_AGAIN};
+use super::rerank::{self, RERANK_TOP_K};
 use super::view::DocumentEntry;
 use troupe_runtime::Deadline;
 use troupe_words::analysis;
@@ -112,7 +112,7 @@ impl DocumentsHandle {
         let (entries, searched): (Vec<_>, Vec<_>) = entries.into_iter().filter_map(searched).unzip();
         let is_read_again = self.shared.reranker.is_there();
         let candidates = if is_read_again {
-            limit.max(READ_AGAIN)
+            limit.max(RERANK_TOP_K)
         } else {
             limit
         };
@@ -126,10 +126,10 @@ impl DocumentsHandle {
             (ranked, subjects)
         });
         let (mut ranked, subjects) = promoted.await.unwrap_or_default();
-        let mut read_again = READ_AGAIN;
+        let mut read_again = RERANK_TOP_K;
         if is_read_again {
             let segment = |at: usize| entries.get(at)?.segment.as_deref();
-            read_again += whole::add_others(&mut ranked, READ_AGAIN, &question, segment);
+            read_again += whole::add_others(&mut ranked, RERANK_TOP_K, &question, segment);
         }
         let mut passages = Vec::new();
         for found in ranked {

@@ -4,21 +4,21 @@
 use super::quoting::QuoteCandidate;
 
 /// Passages whose statements are judged.
-pub const READ_AGAIN: usize = 12;
+pub const RERANK_TOP_K: usize = 12;
 /// What it counts that a passage answers the question, besides how well it was found.
-const ANSWER_SHARE: f32 = 0.2;
+const RERANK_WEIGHT: f32 = 0.2;
 /// How sure the model ever is, one way or the other.
-const SUREST: f32 = 11.0;
+const LOGIT_MAX: f32 = 11.0;
 
 /// How well a passage fits, from 0 to 1: it was found with this score, and answers the question with this one.
 pub fn score(found: f32, answers: f32) -> f32 {
-    let answers = ((answers + SUREST) / (2.0 * SUREST)).clamp(0.0, 1.0);
-    (1.0 - ANSWER_SHARE) * found + ANSWER_SHARE * answers
+    let answers = ((answers + LOGIT_MAX) / (2.0 * LOGIT_MAX)).clamp(0.0, 1.0);
+    (1.0 - RERANK_WEIGHT) * found + RERANK_WEIGHT * answers
 }
 
 /// The score of a passage that was not read again: it stays behind those that were.
 pub fn unread(found: f32) -> f32 {
-    score(found, -SUREST)
+    score(found, -LOGIT_MAX)
 }
 
 /// The new scores of passages that were found with these scores, in their order. `logits`: how well each candidate answers.

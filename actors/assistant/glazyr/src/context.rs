@@ -104,7 +104,7 @@ pub fn of(seen: Observation, capture: Capture) -> ScreenContext {
         tree.push(element);
     }
     let ocr = seen.ocr.map(|text| {
-        let kept = beginning(text.trim(), OCR_CHARS_MAX);
+        let kept = truncate(text.trim(), OCR_CHARS_MAX);
         truncated |= kept.len() < text.trim().len();
         kept
     });
@@ -113,13 +113,13 @@ pub fn of(seen: Observation, capture: Capture) -> ScreenContext {
         seq: capture.seq,
         captured_at: capture.captured_at,
         latency_measured_ms: capture.latency_measured_ms,
-        url: seen.url.map(|url| beginning(&url, TITLE_CHARS_MAX)),
-        title: beginning(&collapsed(&seen.title), TITLE_CHARS_MAX),
+        url: seen.url.map(|url| truncate(&url, TITLE_CHARS_MAX)),
+        title: truncate(&collapsed(&seen.title), TITLE_CHARS_MAX),
         frame: capture.frame,
         tree,
         text,
         ocr,
-        unread: seen.unread.map(|reason| beginning(&reason, TITLE_CHARS_MAX)),
+        unread: seen.unread.map(|reason| truncate(&reason, TITLE_CHARS_MAX)),
         summary_text: String::new(),
         truncated,
     };
@@ -150,15 +150,15 @@ fn fit(context: &mut ScreenContext) {
     if bytes(context) > CONTEXT_BYTES_MAX
         && let Some(ocr) = &mut context.ocr
     {
-        *ocr = beginning(ocr, OCR_CHARS_MAX / 3);
+        *ocr = truncate(ocr, OCR_CHARS_MAX / 3);
     }
 }
 
 fn element(id: u32, part: ObservedPart, viewport: Option<(i32, i32)>) -> ScreenElement {
-    let name = beginning(&collapsed(&part.name), NAME_CHARS_MAX);
+    let name = truncate(&collapsed(&part.name), NAME_CHARS_MAX);
     let value = part
         .value
-        .map(|value| beginning(&collapsed(&value), NAME_CHARS_MAX));
+        .map(|value| truncate(&collapsed(&value), NAME_CHARS_MAX));
     ScreenElement {
         id,
         actionable: is_actionable(&part.role),
@@ -199,7 +199,7 @@ fn excerpt(seen: &Observation) -> (String, bool) {
             chars += 1;
         }
         if length > room {
-            text.push_str(&beginning(&piece, room));
+            text.push_str(&truncate(&piece, room));
             is_cut = true;
             break;
         }
@@ -210,7 +210,7 @@ fn excerpt(seen: &Observation) -> (String, bool) {
 }
 
 /// At most so many characters, with an ellipsis for what is missing.
-pub fn beginning(text: &str, chars_max: usize) -> String {
+pub fn truncate(text: &str, chars_max: usize) -> String {
     match text.char_indices().nth(chars_max) {
         None => text.to_owned(),
         Some(_) => {

@@ -13,7 +13,7 @@ use troupe_outbound::http_client::{self, describe};
 use troupe_protocol::screen::ScreenRect;
 use url::Url;
 
-use super::context::beginning;
+use super::context::truncate;
 use super::observation::{Observation, ObservedPart, Picture};
 
 /// The runtime's own header for its key.
@@ -163,7 +163,7 @@ impl GlazyrRuntime {
         if !status.is_success() {
             // It says why in a member `error`.
             let reason = answer.as_ref().ok().and_then(|answer| answer["error"].as_str());
-            let reason = beginning(reason.unwrap_or("no reason given"), REASON_CHARS_MAX);
+            let reason = truncate(reason.unwrap_or("no reason given"), REASON_CHARS_MAX);
             return Err(format!("the Glazyr runtime returned HTTP {status} ({reason})"));
         }
         let answer = answer.map_err(|error| format!("the Glazyr runtime sent invalid JSON ({error})"))?;

@@ -66,15 +66,15 @@ impl GlazyrState {
         self.waiting = self.waiting.saturating_sub(1);
         match looked {
             Ok(context) => {
-                let fares = self.sources.entry(context.source.clone()).or_default();
-                fares.seen += 1;
-                fares.last_latency_ms = context.latency_measured_ms;
+                let stats = self.sources.entry(context.source.clone()).or_default();
+                stats.seen += 1;
+                stats.last_latency_ms = context.latency_measured_ms;
                 self.remember(identity, context);
             }
             Err((source, error)) => {
-                let fares = self.sources.entry(source).or_default();
-                fares.failed += 1;
-                fares.last_error = Some(error);
+                let stats = self.sources.entry(source).or_default();
+                stats.failed += 1;
+                stats.last_error = Some(error);
             }
         }
     }
@@ -133,10 +133,10 @@ impl GlazyrState {
         let sources: serde_json::Map<String, Value> = self
             .sources
             .iter()
-            .map(|(name, fares)| {
-                let fares = json!({ "seen": fares.seen, "failed": fares.failed, "last_latency_ms": fares.last_latency_ms,
-                    "last_error": fares.last_error });
-                (name.clone(), fares)
+            .map(|(name, stats)| {
+                let stats = json!({ "seen": stats.seen, "failed": stats.failed, "last_latency_ms": stats.last_latency_ms,
+                    "last_error": stats.last_error });
+                (name.clone(), stats)
             })
             .collect();
         json!({ "waiting": self.waiting, "remembered": self.newest.len(), "sources": sources })

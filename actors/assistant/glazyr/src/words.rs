@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use troupe_protocol::screen::{ScreenContext, ScreenElement, ScreenRect};
 
-use super::context::beginning;
+use super::context::truncate;
 
 /// Longest summary, in characters.
 pub const SUMMARY_CHARS_MAX: usize = 4_000;
@@ -50,12 +50,12 @@ pub fn summary(context: &ScreenContext, viewport: Option<(i32, i32)>) -> String 
         &mut named().filter(|element| !element.actionable),
     );
     if let Some(ocr) = context.ocr.as_ref().filter(|ocr| !ocr.is_empty()) {
-        let _ = write!(text, "\nText in the image: {}", beginning(ocr, OCR_CHARS_MAX));
+        let _ = write!(text, "\nText in the image: {}", truncate(ocr, OCR_CHARS_MAX));
     }
     if let Some(reason) = &context.unread {
         let _ = write!(text, "\nThe text in the image cannot be read: {reason}");
     }
-    beginning(&text, SUMMARY_CHARS_MAX)
+    truncate(&text, SUMMARY_CHARS_MAX)
 }
 
 /// An element in a line: `button "Send order" (bottom middle)`.

@@ -150,7 +150,7 @@ impl ToolSource for NodeServers {
             Ok(UpstreamEvent::ListChanged { .. } | UpstreamEvent::ResourceUpdated { .. }) => Vec::new(),
             Ok(UpstreamEvent::Down { .. }) | Err(_) => vec![ToolChange::Servers],
         });
-        let fares = BroadcastStream::new(self.health.subscribe()).map(|event| match event {
+        let server_health = BroadcastStream::new(self.health.subscribe()).map(|event| match event {
             Ok(event)
                 if is_offline(Some(event.before)) == is_offline(event.now.as_ref().map(|now| now.status)) =>
             {
@@ -158,7 +158,7 @@ impl ToolSource for NodeServers {
             }
             _ => vec![ToolChange::Servers],
         });
-        select_all([registered.boxed(), connected.boxed(), fares.boxed()])
+        select_all([registered.boxed(), connected.boxed(), server_health.boxed()])
             .flat_map(futures::stream::iter)
             .boxed()
     }

@@ -133,7 +133,7 @@ impl ServerDocument {
         format!(
             "{}. {}",
             analysis::spaced(&self.name),
-            beginning(&statements::affirmative(description))
+            truncated(&statements::affirmative(description))
         )
     }
 }
@@ -145,7 +145,7 @@ impl ToolDocument {
             "{}: {}. {}",
             analysis::spaced(&self.server),
             analysis::spaced(&self.name),
-            beginning(&statements::affirmative(&self.description))
+            truncated(&statements::affirmative(&self.description))
         )
     }
 
@@ -171,7 +171,7 @@ impl ToolDocument {
     }
 }
 
-fn beginning(text: &str) -> &str {
+fn truncated(text: &str) -> &str {
     match text.char_indices().nth(EMBEDDED_DESCRIPTION_CHARS_MAX) {
         Some((end, _)) => &text[..end],
         None => text,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use troupe_connections::upstream::is_harmless;
+use troupe_connections::upstream::is_idempotent;
 use troupe_policy::CallCause;
 use troupe_policy::CallContext;
 use troupe_protocol::access::Principal;
@@ -107,7 +107,7 @@ impl Gateway {
         says_so: impl Fn(&ServerName, &str) -> bool,
     ) -> bool {
         if requested != method::TOOLS_CALL {
-            return is_harmless(requested);
+            return is_idempotent(requested);
         }
         let Some(name) = params.and_then(|params| edit::string_member(params, "name")) else {
             return false;

@@ -200,7 +200,7 @@ impl Launcher {
             .map_err(|fault| format!("--allow-host {fault}"))?;
         let mut proxy = None;
         if !support.has_namespaces && !hosts.is_empty() {
-            if request.installs_in.is_none() {
+            if request.install_dir.is_none() {
                 self.check_proxy(support)?;
             }
             proxy = Some(TcpListener::bind("127.0.0.1:0").await.doing("start the proxy")?);

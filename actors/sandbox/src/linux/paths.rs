@@ -99,7 +99,7 @@ impl SandboxPaths {
         }
         // Not the private folder itself, in which the program could replace the home or the layer by a link.
         paths.grant(&request.private.join("home"), PathAccess::Own);
-        if let Some(folder) = &request.installs_in {
+        if let Some(folder) = &request.install_dir {
             paths.grant(folder, PathAccess::Own);
             paths.grant(&request.private, PathAccess::Own);
         }
@@ -304,7 +304,7 @@ fn unwanted_installers(request: &LaunchRequest, search_path: &str) -> Vec<PathBu
         .flatten();
     found
         .filter_map(folder_of)
-        .filter(|folder| request.installs_in.is_none() && !is_wanted(folder))
+        .filter(|folder| request.install_dir.is_none() && !is_wanted(folder))
         .collect()
 }
 

@@ -48,7 +48,7 @@ pub(super) fn provide(
     }
     // A package tool has only the node's value.
     if let Some(own) = request.env.get(VARIABLE)
-        && request.installs_in.is_none()
+        && request.install_dir.is_none()
     {
         let real = Path::new(own).canonicalize().unwrap_or_else(|_| own.into());
         if paths.temporary.contains_key(&real) || paths.access(&real) >= Some(PathAccess::Write) {

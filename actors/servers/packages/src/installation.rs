@@ -30,9 +30,9 @@ pub use dates::{LibraryDate, VersionResolution};
 pub use interpreter::{Interpreter, python_folder};
 use settings::{InstallerSettings, Variables, all_of, hosts_in, link};
 use troupe_processes::CommandLine;
-use troupe_processes::confined::start;
 use troupe_processes::environment::certificate_files;
 use troupe_processes::process::{SpawnError, find};
+use troupe_processes::sandboxed::start;
 use troupe_processes::server_files::ServerFiles;
 use troupe_server_log::{LOG_LINE_BYTES_MAX, LogRing};
 
@@ -148,7 +148,7 @@ impl<'a> Installation<'a> {
                 .cloned()
                 .collect(),
             provided: [certificate_files(), settings.readable.clone()].concat(),
-            installs_in: Some(self.folder.0.clone()),
+            install_dir: Some(self.folder.0.clone()),
             allowed,
             ..LaunchRequest::default()
         };

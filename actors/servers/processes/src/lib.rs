@@ -1,14 +1,14 @@
 //! The child processes of servers and of their installations.
 //!
 //! # Layout
-//! - [`process`]: starts and signals a process with its descendants; [`confined`]: the same in a sandbox
+//! - [`process`]: starts and signals a process with its descendants; [`sandboxed`]: the same in a sandbox
 //! - [`environment`]: the variables that it inherits; [`server_files`]: its folders
 //! - [`single_process`]: one process at a time; [`orphans`]: ends processes that outlive their node
 
-pub mod confined;
 pub mod environment;
 pub mod orphans;
 pub mod process;
+pub mod sandboxed;
 pub mod server_files;
 pub mod single_process;
 

@@ -94,7 +94,7 @@ pub fn spawn(
         )));
     }
     let program = find(command, cwd, env)?;
-    let spawned = spawn_bare(&program, |process| {
+    let spawned = spawn_with_empty_env(&program, |process| {
         process.envs(inherited(installs_packages(command, args), std::env::vars_os()));
         process.envs(env.iter().map(|(name, value)| (name, value.expose_secret())));
         if let Some(cwd) = cwd {
@@ -106,7 +106,7 @@ pub fn spawn(
 }
 
 /// Starts a program with pipes, and without any variable but those that `configure` sets.
-pub fn spawn_bare(
+pub fn spawn_with_empty_env(
     program: &Path,
     configure: impl FnOnce(&mut Command) -> &mut Command,
 ) -> Result<(ProcessTree, Pipes), String> {

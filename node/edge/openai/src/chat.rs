@@ -21,7 +21,7 @@ use super::{
     housekeeping::{self, Housekeeping, Prompt},
     models, pieces,
     stream::{ChunkEncoder, ChunkHead, completion, text_completion},
-    turn::InHand,
+    turn::RunningTurn,
 };
 use crate::state::OpenAiState;
 
@@ -48,7 +48,7 @@ pub async fn complete(
     }
     let said = request.said().map_err(OpenAiRefusal::unsupported)?;
     let head = head(&request, said.bytes, said.functions);
-    let mut turn = InHand::begin(&state, &caller.principal, &request.model, said).await?;
+    let mut turn = RunningTurn::begin(&state, &caller.principal, &request.model, said).await?;
     if request.streams() {
         return Ok(pieces::response(
             turn,

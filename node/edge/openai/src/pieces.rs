@@ -12,7 +12,7 @@ use troupe_runtime::Ticker;
 
 use super::{
     error::{HandlerResult, OpenAiRefusal},
-    turn::InHand,
+    turn::RunningTurn,
 };
 
 /// Writes the events of a stream.
@@ -26,7 +26,7 @@ pub trait StreamEncoder: Send + 'static {
 }
 
 struct EncodedStream<T> {
-    turn: InHand,
+    turn: RunningTurn,
     encoder: T,
     /// Events that are not sent yet.
     ready: String,
@@ -35,7 +35,7 @@ struct EncodedStream<T> {
 }
 
 /// Streams a turn.
-pub fn response(turn: InHand, mut encoder: impl StreamEncoder) -> Response {
+pub fn response(turn: RunningTurn, mut encoder: impl StreamEncoder) -> Response {
     let pieces = EncodedStream {
         turn,
         ready: encoder.begin(),

@@ -35,7 +35,7 @@ pub struct Continuation {
 }
 
 /// A turn in progress. Dropping it before its end cancels the turn.
-pub struct InHand {
+pub struct RunningTurn {
     stream: TurnStream,
     turn_id: TurnId,
     model: String,
@@ -46,7 +46,7 @@ pub struct InHand {
     state: OpenAiState,
 }
 
-impl InHand {
+impl RunningTurn {
     /// Asks the question in the conversation that the earlier messages identify, else in a new one.
     pub async fn begin(
         state: &OpenAiState,

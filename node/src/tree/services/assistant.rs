@@ -105,8 +105,8 @@ pub(super) fn build(
     };
     let (conversations, conversations_child) =
         ConversationsHandle::build(system, top.child("conversations"), services)?;
-    let fares = health.clone();
-    let looked_at = builtin::LookedAt {
+    let server_health = health.clone();
+    let dependencies = builtin::BuiltinDependencies {
         registry,
         virtual_servers: &records.virtual_servers,
         router: &router,
@@ -119,7 +119,7 @@ pub(super) fn build(
         history: &records.history,
         policy: access.policy(),
     };
-    builtin::register(system, looked_at, move || fares.view())?;
+    builtin::register(system, dependencies, move || server_health.view())?;
     children.in_order.extend([
         glazyr_child,
         health_child,

@@ -12,7 +12,7 @@ use troupe_compaction::CompactionHandle;
 use troupe_config::{Config, ConfigError};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
-use troupe_edge::port::{PageRouter, Port, actor::ListenerActor, listener::ConnectionLimits, peers};
+use troupe_edge::port::{LazyRouter, Port, actor::ListenerActor, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::EdgeHandles};
 use troupe_edge_api::rest::setup;
 use troupe_edge_api::status::{offer_to_history, own_warnings, serve_withdrawals, unencrypted_warning};
@@ -133,7 +133,7 @@ pub fn port(api: &ApiState) -> Port {
     });
     let api = api.clone();
     let routed_mcp = mcp.clone();
-    let pages = PageRouter::new(move || {
+    let pages = LazyRouter::new(move || {
         let routes = troupe_edge_api::routes(api.clone())
             .merge(troupe_edge_mcp::routes(routed_mcp))
             .merge(troupe_edge_openai::routes(openai));

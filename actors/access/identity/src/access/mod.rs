@@ -21,7 +21,6 @@ use serde_json::json;
 use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::NodeName;
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
 use troupe_policy::{Policy, PolicyHandle};

@@ -9,7 +9,7 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, StoreError};
 
-use super::definitions::{NO_TOOL, ToolDefinition, ToolRecord, key_of};
+use super::tool_pinning::{EMPTY_LIST_MARKER, ToolDefinition, ToolRecord, key_of};
 use super::{GuardError, GuardsContext, GuardsHandle, TOOLS_AT_ONCE_MAX, definition};
 
 impl GuardsHandle {
@@ -24,11 +24,11 @@ impl GuardsHandle {
     /// When the store fails or the write is not taken.
     pub async fn accept_listed(&self, server: &ServerName, tools: &[Descriptor]) -> Result<(), GuardError> {
         if tools.is_empty() {
-            let record = ToolRecord::new(server, NO_TOOL, ToolDefinition::none());
+            let record = ToolRecord::new(server, EMPTY_LIST_MARKER, ToolDefinition::none());
             self.context
                 .trees
                 .tools
-                .put(&key_of(server, NO_TOOL), &record)
+                .put(&key_of(server, EMPTY_LIST_MARKER), &record)
                 .await?;
         }
         for tools in tools.chunks(TOOLS_AT_ONCE_MAX) {

@@ -25,7 +25,7 @@ impl LargeResult<'_> {
         let bytes = self.result.get().len();
         let text = format!(
             "{}\n\n[The result is shortened. The linked resource contains all {bytes} bytes until {expires_at}.]",
-            beginning(self.result)
+            truncated(self.result)
         );
         let link = json!({
             "type": "resource_link",
@@ -47,7 +47,7 @@ impl LargeResult<'_> {
 }
 
 /// The beginning of the texts in a result, or else of its structured content.
-fn beginning(result: &RawValue) -> String {
+fn truncated(result: &RawValue) -> String {
     let content = edit::member(result, "content").map_or("[]", RawValue::get);
     let items: Vec<&RawValue> = serde_json::from_str(content).unwrap_or_default();
     let texts = items
@@ -115,7 +115,7 @@ mod tests {
     fn a_result_without_text_begins_with_its_structured_content() {
         let result = r#"{"content":[],"structuredContent":{"rows":[1]}}"#;
         assert_eq!(
-            beginning(serde_json::from_str(result).unwrap()),
+            truncated(serde_json::from_str(result).unwrap()),
             r#"{"rows":[1]}"#
         );
     }

@@ -16,8 +16,9 @@ use troupe_store::apply_changes::{apply_everywhere, apply_here};
 use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree};
 
-use super::definitions::{self, ComparedList, ToolDefinition};
 use super::large::{self, RESULT_SCHEME};
+use super::tool_pinning;
+use super::tool_pinning::{ToolDefinition, ToolListDiff};
 use super::{GuardError, GuardsContext};
 use crate::CallContext;
 use crate::stored_results::{ResultsHandle, StoredResult};
@@ -134,7 +135,7 @@ impl GuardsHandle {
         tool: &str,
         digest: &str,
     ) -> Result<ToolChange, GuardError> {
-        let key = definitions::key_of(server, tool);
+        let key = tool_pinning::key_of(server, tool);
         let tools = &self.context.trees.tools;
         let missing = || GuardError::NoSuchChange {
             server: server.to_string(),
@@ -176,7 +177,7 @@ impl GuardsHandle {
             return page;
         }
         let without =
-            definitions::page_without_held(result, server, &view.accepted, view.holds_new_tools_of(server));
+            tool_pinning::page_without_held(result, server, &view.accepted, view.holds_new_tools_of(server));
         without.map_or(page, RawReply::Result)
     }
 
@@ -202,7 +203,7 @@ impl GuardsHandle {
         let Some(compared) = self.compared(server, given) else {
             return false;
         };
-        let definition = compared.news.get(tool);
+        let definition = compared.new_or_changed.get(tool);
         let Some(definition) = definition else {
             return compared.held.contains(tool);
         };
@@ -210,7 +211,7 @@ impl GuardsHandle {
             return compared.held.contains(tool);
         }
         let tools = if compared.holds_new {
-            Arc::clone(&compared.news)
+            Arc::clone(&compared.new_or_changed)
         } else {
             Arc::new(BTreeMap::from([(tool.to_owned(), definition.clone())]))
         };
@@ -222,12 +223,12 @@ impl GuardsHandle {
             tracing::debug!(%server, tool, %error, "cannot store the definition of a tool yet");
         }
         // Another node may have been faster with another definition.
-        let record = self.context.trees.tools.get(&definitions::key_of(server, tool));
+        let record = self.context.trees.tools.get(&tool_pinning::key_of(server, tool));
         let record = record.ok().flatten();
         record.is_some_and(|record| !record.digests().contains(&definition.digest))
     }
 
-    fn compared(&self, server: &ServerName, given: &Arc<Vec<Descriptor>>) -> Option<ComparedList> {
+    fn compared(&self, server: &ServerName, given: &Arc<Vec<Descriptor>>) -> Option<ToolListDiff> {
         let view = self.context.view.load();
         if !view.holds_tools_of(server) {
             return None;
@@ -236,10 +237,10 @@ impl GuardsHandle {
             self.context
                 .compared
                 .get(server, given, &view.accepted, view.holds_new_tools_of(server));
-        if is_new && !compared.news.is_empty() {
+        if is_new && !compared.new_or_changed.is_empty() {
             let seen = SeenTools {
                 server: server.clone(),
-                tools: Arc::clone(&compared.news),
+                tools: Arc::clone(&compared.new_or_changed),
             };
             if self.mailbox.tell(GuardsMessage::Seen(seen)).is_err() {
                 // The next list is compared and reported again.

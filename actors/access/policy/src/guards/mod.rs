@@ -8,7 +8,7 @@
 //! - `check`: looking through calls and results for [sensitive data](troupe_secrets::sensitive); `screen`: all other texts of servers
 //! - `change_notice`: notices for callers, such as of changed arguments; `structured_notice`: the same in structured content
 //! - `webhook`: asking webhooks; `large`: links in place of large results
-//! - `definitions`: tools that have changed; `baseline`: the definitions that count as accepted when a guard is set
+//! - `tool_pinning`: tools that have changed; `baseline`: the definitions that count as accepted when a guard is set
 //! - `definition`: what a guard says; `storage`: the records
 //!
 //! State: replicated (trees `guards`, `tool_definitions`).
@@ -17,13 +17,13 @@ mod baseline;
 mod change_notice;
 mod check;
 mod definition;
-mod definitions;
 mod error;
 mod large;
 mod messages;
 mod screen;
 mod storage;
 mod structured_notice;
+mod tool_pinning;
 mod webhook;
 
 use std::sync::{Arc, OnceLock};
@@ -45,8 +45,8 @@ pub use structured_notice::{
 pub use webhook::webhook_request;
 
 use crate::stored_results::ResultsHandle;
-use definitions::{ComparedLists, ToolRecord, key_of};
 use storage::{GuardTrees, GuardsView};
+use tool_pinning::{ComparedLists, ToolRecord, key_of};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::nudge;
@@ -218,7 +218,9 @@ impl GuardsContext {
                 let version = known.as_ref().map(|known| known.version);
                 let record = match known.map(|known| known.value) {
                     // Another node has stored a first list with tools.
-                    None if !is_first_list && **definition == definitions::ToolDefinition::none() => continue,
+                    None if !is_first_list && **definition == tool_pinning::ToolDefinition::none() => {
+                        continue;
+                    }
                     None if holds_new && !is_first_list => {
                         ToolRecord::new(&seen.server, tool, (*definition).clone()).held(clock::now())
                     }

@@ -9,8 +9,8 @@ use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Rest
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed};
 
 use super::definition::{self, CallRoute, GuardedTool};
-use super::definitions::{AcceptedDigests, ToolRecord};
 use super::screen::MaskedLists;
+use super::tool_pinning::{AcceptedDigests, ToolRecord};
 
 const GUARDS_TREE: &str = "guards";
 const TOOLS_TREE: &str = "tool_definitions";
@@ -205,8 +205,8 @@ mod tests {
     use troupe_protocol::guard::SensitiveData;
     use troupe_protocol::time::Timestamp;
 
-    use super::super::definitions::{ToolDefinition, key_of};
     use super::*;
+    use crate::guards::tool_pinning::{ToolDefinition, key_of};
 
     fn server(name: &str) -> ServerName {
         name.parse().unwrap()

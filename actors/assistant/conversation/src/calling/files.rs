@@ -43,18 +43,18 @@ pub(crate) async fn keep_files(
         return Vec::new();
     };
     let parts: Vec<&Value> = blocks.iter().filter_map(file_part).collect();
-    let mut keeping = Vec::new();
+    let mut writes = Vec::new();
     for (number, part) in parts.iter().take(FILES_MAX).enumerate() {
         let stem = match parts.len() {
             1 => call.tool.clone(),
             _ => format!("{}-{}", call.tool, number + 1),
         };
-        keeping.push(keep_part(file_store, part, stem, conversation, principal));
+        writes.push(store_part(file_store, part, stem, conversation, principal));
     }
     let mut files = Vec::new();
     let mut notes = Vec::new();
-    for kept in join_all(keeping).await {
-        match kept {
+    for stored in join_all(writes).await {
+        match stored {
             Ok(file) => files.push(file),
             Err(note) => notes.push(note),
         }
@@ -73,7 +73,7 @@ pub(crate) async fn keep_files(
 }
 
 /// The stored file, or a note with the reason why it is not stored.
-async fn keep_part(
+async fn store_part(
     file_store: &dyn ResultFileStore,
     part: &Value,
     stem: String,
@@ -109,7 +109,7 @@ async fn keep_part(
         bytes: bytes.into(),
     };
     match tokio::time::timeout(STORE_TIMEOUT, file_store.keep(file, conversation, principal)).await {
-        Ok(kept) => kept.map_err(|problem| note(&problem.detail)),
+        Ok(stored) => stored.map_err(|problem| note(&problem.detail)),
         Err(_) => Err(note("storing it took too long")),
     }
 }

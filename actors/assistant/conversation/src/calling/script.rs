@@ -23,7 +23,7 @@ use troupe_runtime::clock;
 
 use super::approval::FORBIDDEN;
 use super::toolbox::TurnTools;
-use crate::thinking::{ARGUMENTS_BYTES_MAX, Toolset, function_name};
+use crate::agent_loop::{ARGUMENTS_BYTES_MAX, Toolset, function_name};
 use troupe_router::responder::{PlannedCall, Toolbox};
 use troupe_tool_calls::{CallExtras, CallFailure};
 use troupe_tools::effect::may_change_something;

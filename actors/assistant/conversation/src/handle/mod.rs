@@ -29,8 +29,8 @@ use super::messages::MessageDetails;
 use super::placed::{ConversationRequest, ConversationResponse, ConversationsHost};
 use super::settings::ConversationSettings;
 use super::storage::record::{ConversationKind, ConversationOwner, ConversationRecord};
-use super::thinking::beginning;
-use super::thinking::services::ModelServices;
+use crate::agent_loop::services::ModelServices;
+use crate::agent_loop::truncate;
 use crate::context::{ConversationContext, EventReceiver};
 use crate::reconciler::ConversationReconciler;
 use troupe_documents::attachments::ResultFileStore;
@@ -172,13 +172,13 @@ impl ConversationsHandle {
             .as_ref()
             .and_then(|client| client.time_zone.as_deref());
         if let Some(name) = time_zone.filter(|name| jiff::tz::TimeZone::get(name).is_err()) {
-            return Err(ConversationError::UnknownTimeZone(beginning(
+            return Err(ConversationError::UnknownTimeZone(truncate(
                 name,
                 TITLE_BYTES_MAX,
             )));
         }
         let instructions = details.instructions.take();
-        details.instructions = instructions.map(|text| beginning(&text, INSTRUCTIONS_BYTES_MAX));
+        details.instructions = instructions.map(|text| truncate(&text, INSTRUCTIONS_BYTES_MAX));
         let turn_id = TurnId::from_ulid(Ulid::generate());
         let correlation_id = correlation_id();
         let text = input.text.trim().to_owned();

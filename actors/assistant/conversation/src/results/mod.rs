@@ -11,7 +11,7 @@ use troupe_store::{StoreError, WriteError};
 
 use super::ConversationsHandle;
 use super::storage::record::{ConversationKind, ConversationOwner};
-use super::thinking::{ResultId, ResultName};
+use crate::agent_loop::{ResultId, ResultName};
 use writer::ConversationResult;
 
 #[derive(Debug, thiserror::Error)]

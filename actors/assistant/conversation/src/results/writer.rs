@@ -11,9 +11,9 @@ use troupe_protocol::id::ConversationId;
 use troupe_runtime::blocking;
 
 use super::ResultError;
+use crate::agent_loop::{ModelInput, ResultId, truncate};
 use crate::state::{RESULT_BYTES_KEY, RESULT_BYTES_MAX};
 use crate::storage::contents::{ContentName, ContentStore, PreparedContent};
-use crate::thinking::{ResultId, ResultReader, beginning};
 use crate::work::stored;
 use troupe_tools::results::table::TableText;
 use troupe_tools::results::{is_error, value_of};
@@ -31,7 +31,7 @@ const TABLE_ROWS_MIN: usize = 2;
 #[derive(Serialize, Deserialize)]
 struct StoredResult {
     #[serde(flatten)]
-    reading: ResultReader,
+    reading: ModelInput,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     result: Option<Value>,
 }
@@ -64,7 +64,7 @@ impl ConversationResult {
             }) => return Self::Whole(result),
             _ if of_step["_meta"][RESULT_BYTES_KEY].is_null() => return Self::Whole(of_step),
             Some(stored) => stored.reading,
-            None => return Self::Part(ResultReader::of_step(&of_step).text),
+            None => return Self::Part(ModelInput::of_step(&of_step).text),
         };
         if reading.text.len() > TEXT_BYTES_MAX {
             return Self::Part(reading.text);
@@ -88,7 +88,7 @@ impl ConversationResult {
     /// The text that a model reads. Blocks.
     pub fn into_text(self) -> String {
         match self {
-            Self::Whole(result) => ResultReader::of_step(&result).text,
+            Self::Whole(result) => ModelInput::of_step(&result).text,
             Self::Part(text) => text,
         }
     }
@@ -107,7 +107,7 @@ impl ResultWriter {
     /// The content, if the step cannot hold the result or if it has pictures; and the result as a table, if it has rows.
     pub async fn keep(self, result: &Value) -> (Option<PreparedContent>, Option<ResultTable>) {
         let id = self.id;
-        if !ResultReader::has_pictures(result) && result.to_string().len() <= RESULT_BYTES_MAX {
+        if !ModelInput::has_pictures(result) && result.to_string().len() <= RESULT_BYTES_MAX {
             return (None, table_of(result, &value_of(result), id));
         }
         let result = result.clone();
@@ -115,8 +115,8 @@ impl ResultWriter {
             let value = value_of(&result);
             let table = table_of(&result, &value, id);
             let result = without_repetition(result, &value);
-            let reading = ResultReader {
-                text: beginning(&ResultReader::of_step(&result).text, BEGINNING_BYTES),
+            let reading = ModelInput {
+                text: truncate(&ModelInput::of_step(&result).text, BEGINNING_BYTES),
                 pictures: Vec::new(),
             };
             let bytes = result.to_string().len();
@@ -186,7 +186,7 @@ mod tests {
             ConversationResult::of(stored, of_step.clone())
         };
         assert_eq!(value_of(&kept(Some("[1]")).whole("r").unwrap()), json!([1]));
-        let cut = beginning(&"a".repeat(TEXT_BYTES_MAX + 1), TEXT_BYTES_MAX);
+        let cut = truncate(&"a".repeat(TEXT_BYTES_MAX + 1), TEXT_BYTES_MAX);
         assert!(kept(Some(&cut)).whole("r").is_err() && kept(None).whole("r").is_err());
         assert!(kept(None).into_text().contains("was not kept"));
     }

@@ -30,8 +30,8 @@ impl ConversationState {
         if turn.usage.is_some() && !self.has_model {
             running.note(WITHOUT_MODEL.to_owned());
         }
-        if let ScreenState::Wanted(glance) = running.sight {
-            return vec![TurnEffect::Look(glance)];
+        if let ScreenState::Wanted(screen_request) = running.sight {
+            return vec![TurnEffect::Look(screen_request)];
         }
         if running.calls.is_empty() {
             let question = turn.question.clone();

@@ -40,15 +40,15 @@ pub struct ScreenRequest {
 
 /// Asks for the words on the screen.
 pub(super) fn look() -> Vec<TurnEffect> {
-    let glance = ScreenRequest {
+    let screen_request = ScreenRequest {
         want: WantedParts::WORDS,
         age_max: AGE_MAX,
     };
     let requested = FlowStep::GlazyrContextRequested {
-        want: glance.want.names(),
-        max_age_ms: glance.age_max.as_millis() as u64,
+        want: screen_request.want.names(),
+        max_age_ms: screen_request.age_max.as_millis() as u64,
     };
-    vec![TurnEffect::Write(requested), TurnEffect::Look(glance)]
+    vec![TurnEffect::Write(requested), TurnEffect::Look(screen_request)]
 }
 
 /// The screen that a model has asked for, which clients show with the turn.

@@ -1,6 +1,7 @@
 //! Conversations that are found by what was said, as clients of the OpenAI API have them.
 
 use super::*;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
 /// Hears a turn out; answers it.

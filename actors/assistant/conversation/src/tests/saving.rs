@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join_all;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_store::TreeChange;
 

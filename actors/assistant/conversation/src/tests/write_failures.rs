@@ -2,6 +2,7 @@
 
 use troupe_protocol::conversation::Conversation;
 use troupe_protocol::id::CorrelationId;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_store::replicated::testkit::{TestLog, join, part};
 

@@ -29,7 +29,7 @@ pub use rows::{RowsError, RowsFile};
 use super::index::{IndexSegment, PassageMatch, PassageVectors, SearchQuery, indexed, named, search};
 use super::passages::DocumentText;
 use super::quoting::{candidates, statements};
-use super::rerank::{self, READ_AGAIN};
+use super::rerank::{self, RERANK_TOP_K};
 use figures::{PLACES, RankingMetrics};
 use rows::{CorpusRow, TestCollection};
 use troupe_multimodal::reranking::CrossEncoder;
@@ -196,7 +196,7 @@ fn read_again(
     passages: &[Vec<String>],
     found: &mut [PassageMatch],
 ) -> Result<(), RetrievalError> {
-    let count = found.len().min(READ_AGAIN);
+    let count = found.len().min(RERANK_TOP_K);
     let best = &mut found[..count];
     let said = |(at, found): (usize, &PassageMatch)| {
         statements(at, "", None, &passages[found.segment][found.passage as usize])

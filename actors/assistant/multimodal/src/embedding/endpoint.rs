@@ -205,7 +205,7 @@ impl EmbeddingEndpoint {
         probed.map_err(|error| EndpointError::Failed(error.to_string()))?;
         match texts {
             [text] if text.len() > TEXT_BYTES_MIN => {
-                Box::pin(self.compared_each(&[beginning(text, text.len() / 2)])).await
+                Box::pin(self.compared_each(&[truncated(text, text.len() / 2)])).await
             }
             [_] => {
                 tracing::warn!(%refused, "the embedding endpoint rejects a text; only keyword search finds this text");
@@ -286,7 +286,7 @@ impl EmbeddingBackend for EmbeddingEndpoint {
                 EmbeddingPurpose::Client => usize::MAX,
                 EmbeddingPurpose::Question | EmbeddingPurpose::Document => TEXT_BYTES_MAX,
             };
-            let texts: Vec<&str> = texts.iter().map(|text| beginning(text, bytes_max)).collect();
+            let texts: Vec<&str> = texts.iter().map(|text| truncated(text, bytes_max)).collect();
             Ok(match purpose {
                 EmbeddingPurpose::Client => self.vectors(&texts, purpose).await?,
                 EmbeddingPurpose::Question => self.compared(&texts, purpose).await?,
@@ -296,7 +296,7 @@ impl EmbeddingBackend for EmbeddingEndpoint {
     }
 }
 
-fn beginning(text: &str, bytes: usize) -> &str {
+fn truncated(text: &str, bytes: usize) -> &str {
     &text[..text.floor_char_boundary(bytes)]
 }
 

@@ -24,7 +24,6 @@ use tokio::sync::broadcast::error::RecvError;
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::routing::ToolOutcomes;
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, System};

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use troupe_protocol::event::FlowStep;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::SystemConfig;
 use troupe_runtime::clock;
 use troupe_runtime::testkit::{PATIENCE, eventually, start};

@@ -63,7 +63,7 @@ impl TransportFailure {
     }
 
     /// The failure without the server's secrets: servers may repeat rejected credentials.
-    pub(super) fn cleaned(self, log: &LogRing) -> Self {
+    pub(super) fn redacted(self, log: &LogRing) -> Self {
         match self {
             Self::NotSent(reason) => Self::NotSent(log.clean(&reason)),
             Self::Lost(reason) => Self::Lost(log.clean(&reason)),
@@ -83,7 +83,7 @@ impl TransportFailure {
     }
 
     /// The failure of a process with what its sandbox has refused, if anything.
-    pub(super) fn with_refusal(mut self, refusal: Option<String>) -> Self {
+    pub(super) fn with_sandbox_refusal(mut self, refusal: Option<String>) -> Self {
         if let Self::NotSent(reason) | Self::Lost(reason) | Self::Protocol(reason) = &mut self
             && let Some(refusal) = refusal
         {
@@ -100,7 +100,7 @@ impl TransportFailure {
             Self::NotSent(reason) => UpstreamError::Unreachable { server, reason },
             Self::Lost(reason) => UpstreamError::Died {
                 server,
-                retryable: retry::is_harmless(&method),
+                retryable: retry::is_idempotent(&method),
                 method,
                 reason,
             },
@@ -112,7 +112,7 @@ impl TransportFailure {
             // The server, possibly behind a proxy, may have processed the request.
             Self::Refused { status, body, .. } if status >= 500 && status != 503 => UpstreamError::Died {
                 server,
-                retryable: retry::is_harmless(&method),
+                retryable: retry::is_idempotent(&method),
                 method,
                 reason: describe_refusal(status, &body),
             },

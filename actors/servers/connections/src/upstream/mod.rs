@@ -42,7 +42,7 @@ pub use call::lists::{FOR_LISTS, StoredLists, is_same_list};
 pub(crate) use call::pooled_server::busy::BUSY_RESULT;
 pub use call::process_tree::mapped_inodes;
 pub use call::processes::{HomeManager, ServerProcesses};
-pub use call::retry::is_harmless;
+pub use call::retry::is_idempotent;
 pub use credentials::account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_of_owner};
 pub use messages::{CallOptions, UpstreamEvent};
 pub use params::{Envelope, Params};

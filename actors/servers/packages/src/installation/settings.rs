@@ -20,7 +20,7 @@ use url::Url;
 use super::Installation;
 use troupe_processes::CommandLine;
 use troupe_processes::environment::{for_sandbox, inherited, is_for_network, is_proxy};
-use troupe_processes::process::spawn_bare;
+use troupe_processes::process::spawn_with_empty_env;
 
 const TEXT_BYTES_MAX: u64 = 4 << 20;
 
@@ -63,7 +63,7 @@ impl Installation<'_> {
         let path = std::env::join_paths(folders.filter(|folder| !self.files.contains(folder)));
         let path = path.map_err(io::Error::other)?;
         let tool = which::which_in(name, Some(&path), &cwd).map_err(io::Error::other)?;
-        let spawned = spawn_bare(&tool, |process| {
+        let spawned = spawn_with_empty_env(&tool, |process| {
             process.envs(inherited(true, std::env::vars_os())).envs(own);
             process.env("PATH", &path).current_dir(&cwd).args(args)
         });

@@ -40,7 +40,7 @@ pub(super) fn read(content: &str) -> Result<ParsedImport, RegistryError> {
         match serde_json::from_str::<CatalogRow>(line) {
             Ok(row) => {
                 let name = row.server.clone();
-                read.take(index, &name, Ok(item(index, row)));
+                read.push_result(index, &name, Ok(item(index, row)));
             }
             Err(error) => read.reject(
                 index,

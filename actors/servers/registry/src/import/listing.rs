@@ -5,7 +5,7 @@ use serde_json::Value;
 use troupe_protocol::server::{OfficialStatus, ServerJson};
 
 use super::server_json::{self, REGISTRY_META};
-use super::{catalog, checked, seed, text};
+use super::{catalog, checked, legacy_registry, text};
 use crate::RegistryError;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -42,8 +42,8 @@ impl ListedVersion {
             serde_json::from_value(entry)
                 .map(|row| catalog::item(0, row))
                 .map_err(|error| error.to_string())
-        } else if seed::is_entry(&entry) {
-            seed::item(0, entry)
+        } else if legacy_registry::is_entry(&entry) {
+            legacy_registry::convert_item(0, entry)
         } else {
             server_json::item(0, entry, false)
         };

@@ -3,7 +3,7 @@
 //! # Layout
 //! - `text`: JSON with comments, TOML and YAML as one kind of value; `format`: recognises what a file contains
 //! - `client`: configuration files of MCP clients
-//! - `server_json`: entries of the official MCP registry; `seed`: their form of May 2025
+//! - `server_json`: entries of the official MCP registry; `legacy_registry`: their form of May 2025
 //! - `catalog`: JSON lines of a catalogue, with the tools that each server says it has
 //! - `listing`: any of these entries as a version in a catalogue
 //! - `plan`: compares the entries with the registered servers; `reimport`: with servers of an earlier import
@@ -15,11 +15,11 @@
 mod catalog;
 mod client;
 mod format;
+mod legacy_registry;
 mod listing;
 mod plan;
 mod reimport;
 mod sandbox;
-mod seed;
 mod server_json;
 mod text;
 
@@ -110,7 +110,7 @@ impl ParsedImport {
     }
 
     /// Takes an entry that was read, or the reason why it could not be.
-    fn take(&mut self, index: usize, name: &str, item: Result<ImportItem, String>) {
+    fn push_result(&mut self, index: usize, name: &str, item: Result<ImportItem, String>) {
         match item.and_then(checked) {
             Ok(item) => self.items.push(item),
             Err(reason) => self.reject(index, name, reason),
@@ -128,7 +128,7 @@ pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Par
             client::read(&text::parse(content)?, context, source.folder.as_deref())
         }
         Some(ImportFormat::ServerJson) => server_json::read(text::parse(content)?),
-        Some(ImportFormat::Seed) => seed::read(text::parse(content)?),
+        Some(ImportFormat::Seed) => legacy_registry::read(text::parse(content)?),
         Some(ImportFormat::Catalog) => catalog::read(content),
         None if catalog::is_catalog(content) => catalog::read(content),
         None => {

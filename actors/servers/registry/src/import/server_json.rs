@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use troupe_protocol::server::{Fault, FieldError, OfficialStatus, ServerJson};
 
 use super::super::error::RegistryError;
-use super::{ImportItem, ParsedImport, seed};
+use super::{ImportItem, ParsedImport, legacy_registry};
 use crate::draft::derive::{self, SuppliedValues};
 
 /// Members that only inform people.
@@ -39,11 +39,11 @@ pub(super) fn read(content: Value) -> Result<ParsedImport, RegistryError> {
         let name = manifest["name"].as_str().unwrap_or_default().to_owned();
         let item = match status.as_deref() {
             Some("deleted") => Err("the registry has deleted this entry".to_owned()),
-            _ if seed::is_entry(&manifest) => seed::item(index, manifest),
+            _ if legacy_registry::is_entry(&manifest) => legacy_registry::convert_item(index, manifest),
             _ => item(index, manifest, is_single),
         };
         let item = item.map(|item| with_status(item, status.as_deref()));
-        read.take(index, &name, item);
+        read.push_result(index, &name, item);
     }
     Ok(read)
 }

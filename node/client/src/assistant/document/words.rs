@@ -66,7 +66,7 @@ pub(super) fn describe_found(found: FoundPassages) -> String {
             "{:.2}  {}{page}{heading}  [{}]",
             found.score, found.name, passage.document_id
         );
-        let _ = writeln!(text, "{}\n", beginning(&passage.text));
+        let _ = writeln!(text, "{}\n", truncated(&passage.text));
     }
     if text.is_empty() {
         return "nothing found".to_owned();
@@ -119,12 +119,12 @@ pub(super) fn describe_one(shown: &Value) -> String {
         let page = passage
             .page
             .map_or_else(String::new, |page| format!(" (page {page})"));
-        let _ = writeln!(text, "\n{}{page}: {}", passage.number, beginning(&passage.text));
+        let _ = writeln!(text, "\n{}{page}: {}", passage.number, truncated(&passage.text));
     }
     text
 }
 
-fn beginning(text: &str) -> String {
+fn truncated(text: &str) -> String {
     shortened(
         &text.split_whitespace().collect::<Vec<_>>().join(" "),
         PASSAGE_CHARS,

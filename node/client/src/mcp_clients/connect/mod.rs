@@ -122,10 +122,10 @@ async fn take_line(bridge: &Arc<Bridge>, requests: &mut RunningRequests, bytes: 
 #[derive(Default)]
 struct RunningRequests {
     tasks: JoinSet<()>,
-    by_id: HashMap<String, InHand>,
+    by_id: HashMap<String, RunningRequest>,
 }
 
-struct InHand {
+struct RunningRequest {
     task: AbortHandle,
     is_modern: bool,
 }
@@ -135,7 +135,7 @@ impl RunningRequests {
         let id = line.id.clone().unwrap_or_default();
         let is_modern = line.version.is_some();
         let task = self.tasks.spawn(async move { bridge.ask(&line).await });
-        self.by_id.insert(id, InHand { task, is_modern });
+        self.by_id.insert(id, RunningRequest { task, is_modern });
     }
 
     /// Cancels a request of a modern client; returns whether it was running.

@@ -32,8 +32,8 @@ pub fn add(
         let depths = reports.iter().map(|report| u64::from(report.mailbox_depth));
         waiting.add(label("kind", kind), depths.sum::<u64>());
     }
-    type Figure = fn(&KindTotals) -> MetricValue;
-    let of_totals: [(_, &str, &str, Figure); 6] = [
+    type MetricGetter = fn(&KindTotals) -> MetricValue;
+    let of_totals: [(_, &str, &str, MetricGetter); 6] = [
         (
             Counter,
             "troupe_actor_handled_messages",

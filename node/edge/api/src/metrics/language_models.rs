@@ -10,8 +10,8 @@ pub fn add(figures: &mut MetricsBuilder, models: &LanguageModels) {
     if models.all.is_empty() {
         return;
     }
-    type Figure = fn(EndpointTotals) -> MetricValue;
-    let counters: [(&str, &str, Figure); 6] = [
+    type MetricGetter = fn(EndpointTotals) -> MetricValue;
+    let counters: [(&str, &str, MetricGetter); 6] = [
         (
             "troupe_model_requests_answered",
             "Successful requests to a language model. All its counters begin when the model is connected or changed",

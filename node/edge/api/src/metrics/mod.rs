@@ -263,8 +263,8 @@ fn endpoints(figures: &mut MetricsBuilder, state: &ApiState) {
     if asked.is_empty() {
         return;
     }
-    type Figure = fn(&EndpointTotals) -> u64;
-    let counters: [(&str, &str, Figure); 5] = [
+    type MetricGetter = fn(&EndpointTotals) -> u64;
+    let counters: [(&str, &str, MetricGetter); 5] = [
         (
             "troupe_endpoint_requests_answered",
             "Successful requests to model endpoints. The endpoint planner is the sum of all language models",

@@ -13,7 +13,7 @@ use troupe_protocol::api::MemberCommand;
 use troupe_protocol::call_record::CallRecordQuery;
 use troupe_protocol::{access::Role, error::Problem};
 use utoipa::{
-    PartialSchema, ToSchema,
+    ToSchema,
     openapi::{
         Components, ContentBuilder, Info, OpenApi, OpenApiBuilder, PathItem, Ref, ResponseBuilder,
         SecurityRequirement, Server,

@@ -28,13 +28,10 @@ use troupe_protocol::call_fault::UNKNOWN_CLIENT;
 use troupe_protocol::error::{Code, Problem};
 use troupe_runtime::boxed_future;
 
-use super::{
-    Port, ResponseFuture,
-    alarm::ConnectionTimer,
-    head_limit::{self, ExplainedRefusals},
-    stall::CutWhenStalled,
-    tls,
-};
+use super::head_limit::ExplainedRefusals;
+use super::header_timeout::ConnectionTimer;
+use super::stall::CutWhenStalled;
+use super::{Port, ResponseFuture, head_limit, tls};
 use crate::connections::ConnectionCounts;
 
 /// Maximum number of refusals being sent; further connections are closed without a response.

@@ -2,13 +2,13 @@
 //!
 //! # Layout
 //! - [`actor`], [`listener`]: the listening socket and its connections; [`tls`]: encryption
-//! - `head_limit`, `stall`, `alarm`: the limits of a connection
+//! - `head_limit`, `stall`, `header_timeout`: the limits of a connection
 //! - [`peers`]: the same for requests of other nodes
 //! - `pages`: the router, built on first use
 
 pub mod actor;
-mod alarm;
 mod head_limit;
+mod header_timeout;
 pub mod listener;
 mod pages;
 pub mod peers;
@@ -20,7 +20,7 @@ use crate::state::EdgeState;
 use axum::extract::{ConnectInfo, Request};
 use axum::response::Response;
 use futures::future::BoxFuture;
-pub use pages::PageRouter;
+pub use pages::LazyRouter;
 use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::pin::Pin;
@@ -46,7 +46,7 @@ pub trait McpEndpoints: Send + Sync {
 #[derive(Clone)]
 pub struct Port {
     pub state: EdgeState,
-    pub pages: PageRouter,
+    pub pages: LazyRouter,
     pub mcp: Arc<dyn McpEndpoints>,
 }
 

@@ -11,9 +11,9 @@ use axum::Router;
 ///
 /// MCP messages bypass the router, so a restarted node answers them before it is built.
 #[derive(Clone)]
-pub struct PageRouter(Arc<LazyLock<Router, Box<dyn FnOnce() -> Router + Send>>>);
+pub struct LazyRouter(Arc<LazyLock<Router, Box<dyn FnOnce() -> Router + Send>>>);
 
-impl PageRouter {
+impl LazyRouter {
     /// The router that this function builds later.
     pub fn new(build: impl FnOnce() -> Router + Send + 'static) -> Self {
         Self(Arc::new(LazyLock::new(Box::new(build))))

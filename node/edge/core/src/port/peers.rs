@@ -26,8 +26,8 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 
 use crate::ApiError;
 use crate::peer::FromNode;
-use crate::port::PageRouter;
-use crate::port::alarm::ConnectionTimer;
+use crate::port::LazyRouter;
+use crate::port::header_timeout::ConnectionTimer;
 use crate::state::EdgeState;
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
@@ -49,24 +49,24 @@ pub enum PeersMessage {
     StreamsEnded,
 }
 
-struct Peers {
+struct PeerHttpServer {
     state: EdgeState,
-    pages: PageRouter,
+    pages: LazyRouter,
     streams: PeerStreams,
 }
 
 /// The actor at `path`.
-pub fn child(state: &EdgeState, path: ActorPath, pages: PageRouter, streams: PeerStreams) -> ChildSpec {
+pub fn child(state: &EdgeState, path: ActorPath, pages: LazyRouter, streams: PeerStreams) -> ChildSpec {
     let mailbox = Mailbox::new(&state.system, path, MAILBOX_MESSAGES_MAX);
     let state = state.clone();
-    ChildSpec::actor(mailbox, move || Peers {
+    ChildSpec::actor(mailbox, move || PeerHttpServer {
         state: state.clone(),
         pages: pages.clone(),
         streams: Arc::clone(&streams),
     })
 }
 
-impl Actor for Peers {
+impl Actor for PeerHttpServer {
     type Message = PeersMessage;
     const KIND: &'static str = "peers";
 
@@ -100,12 +100,12 @@ impl Actor for Peers {
 /// Serves incoming streams. Those over the limit are refused immediately instead of waiting.
 pub async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     state: EdgeState,
-    pages: PageRouter,
+    pages: LazyRouter,
     connections_max: usize,
     mut streams: impl Stream<Item = (NodeId, S)> + Unpin,
 ) {
     let full = Router::new().fallback(|| async {
-        refused(
+        error_and_close(
             Code::TooManyRequests,
             "this node has reached its limit of requests from other nodes; retry",
         )
@@ -141,7 +141,7 @@ pub async fn serve_connection(
     let service = hyper::service::service_fn(move |request: hyper::Request<Incoming>| {
         let mut request = request.map(axum::body::Body::new);
         request.extensions_mut().insert(FromNode(from));
-        answer(answering.clone(), router.clone(), from, request)
+        handle_request(answering.clone(), router.clone(), from, request)
     });
     let connection = http1::Builder::new()
         .timer(ConnectionTimer::default())
@@ -150,7 +150,7 @@ pub async fn serve_connection(
     let mut connection = pin!(connection);
     let outcome = tokio::select! {
         outcome = connection.as_mut() => outcome,
-        () = removed(state.cluster.clone(), from) => Ok(()),
+        () = wait_for_removal(state.cluster.clone(), from) => Ok(()),
         () = state.stopping.cancelled() => {
             connection.as_mut().graceful_shutdown();
             connection.await
@@ -161,7 +161,7 @@ pub async fn serve_connection(
     }
 }
 
-async fn answer(
+async fn handle_request(
     state: EdgeState,
     router: Router,
     from: NodeId,
@@ -169,7 +169,7 @@ async fn answer(
 ) -> Result<Response, Infallible> {
     if !state.cluster.membership().members.contains_key(&from) {
         let detail = format!("node {from} is not a member of this cluster");
-        return Ok(refused(Code::Forbidden, detail));
+        return Ok(error_and_close(Code::Forbidden, detail));
     }
     let method = request.method().clone();
     let response = router
@@ -179,7 +179,7 @@ async fn answer(
 }
 
 /// Marks the last response on a connection.
-fn refused(code: Code, detail: impl Into<String>) -> Response {
+fn error_and_close(code: Code, detail: impl Into<String>) -> Response {
     let mut response = ApiError::new(code, detail).into_response();
     let close = HeaderValue::from_static("close");
     response.headers_mut().insert(header::CONNECTION, close);
@@ -187,7 +187,7 @@ fn refused(code: Code, detail: impl Into<String>) -> Response {
 }
 
 /// Resolves when a member has been removed.
-async fn removed(cluster: ClusterHandle, node: NodeId) {
+async fn wait_for_removal(cluster: ClusterHandle, node: NodeId) {
     let is_member = |membership: &Membership| membership.members.contains_key(&node);
     membership_becomes(&cluster, &is_member).await;
     membership_becomes(&cluster, |membership| !is_member(membership)).await;

@@ -31,7 +31,7 @@ use super::pending::PendingAnswer;
 use super::talk::{VoiceSession, new_id};
 use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::state::OpenAiState;
-use crate::turn::InHand;
+use crate::turn::RunningTurn;
 use crate::voices;
 
 const PING_INTERVAL: Duration = Duration::from_secs(20);
@@ -63,7 +63,7 @@ pub struct RealtimeClient {
 /// The response in progress. Dropping it cancels the turn.
 struct RunningResponse {
     /// Present until the text is complete.
-    turn: Option<InHand>,
+    turn: Option<RunningTurn>,
     trace: CorrelationId,
     spoken: SpokenResponse,
     /// The sentence that is being synthesised.
@@ -378,7 +378,7 @@ impl RealtimeClient {
         let bytes = said.bytes;
         let model = &self.talk.session.model;
         let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
-        let begun = InHand::begin(&self.state, &self.caller.principal, model, said);
+        let begun = RunningTurn::begin(&self.state, &self.caller.principal, model, said);
         let turn = traced(&self.state, "response.create", trace, begun).await?;
         let conversation = turn.conversation_id().to_string();
         let spoken = SpokenResponse::new(

@@ -37,7 +37,7 @@ use super::{
     error::{HandlerResult, OpenAiRefusal},
     housekeeping::{self, Housekeeping, Prompt},
     models, pieces,
-    turn::{Continuation, InHand},
+    turn::{Continuation, RunningTurn},
 };
 use crate::responses::encoder::ResponseHead;
 use crate::state::OpenAiState;
@@ -61,7 +61,7 @@ pub async fn create(
         after: previous.map(position),
         is_stored: request.is_stored(),
     };
-    let begun = InHand::begin_after(&state, &caller.principal, &request.model, said, continuation);
+    let begun = RunningTurn::begin_after(&state, &caller.principal, &request.model, said, continuation);
     let mut turn = begun.await?;
     let place = ResponsePlace {
         conversation_id: turn.conversation_id(),

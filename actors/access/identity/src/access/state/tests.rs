@@ -3,6 +3,7 @@ use super::super::token::TokenKind;
 use super::*;
 use secrecy::ExposeSecret;
 use troupe_protocol::access::Account;
+use troupe_protocol::time::Timestamp;
 
 const HOUR_MS: i64 = 3_600_000;
 

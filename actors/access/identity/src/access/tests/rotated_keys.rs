@@ -1,6 +1,7 @@
 //! Rotation of keys through the actor.
 
 use super::*;
+use troupe_protocol::time::Timestamp;
 
 const HOUR: Duration = Duration::from_secs(3600);
 

@@ -22,7 +22,7 @@ const CALLS_PER_RETRY: u32 = 10;
 const SAVED_MAX: u32 = 10;
 
 /// Whether every request with this method can be repeated.
-pub fn is_harmless(requested: &str) -> bool {
+pub fn is_idempotent(requested: &str) -> bool {
     matches!(
         requested,
         method::PING
@@ -101,8 +101,8 @@ mod tests {
 
     #[test]
     fn only_what_does_no_more_the_second_time_is_repeated() {
-        assert!(is_harmless(method::RESOURCES_READ) && !is_harmless(method::TOOLS_CALL));
-        assert!(!is_harmless("unheard/of"));
+        assert!(is_idempotent(method::RESOURCES_READ) && !is_idempotent(method::TOOLS_CALL));
+        assert!(!is_idempotent("unheard/of"));
         assert!(is_repeatable(&tool(r#"{"readOnlyHint":true}"#)));
         assert!(is_repeatable(&tool(
             r#"{"idempotentHint":true,"destructiveHint":true}"#

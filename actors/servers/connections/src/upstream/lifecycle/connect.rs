@@ -197,7 +197,7 @@ async fn connect_once(
             Err(TransportFailure::NotSent(format!("{}{said}", dependencies.startup.timeout_reason())).into())
         });
     if let Ok(connection) = &mut connected {
-        connection.names_caller = endpoint
+        connection.has_caller_placeholder = endpoint
             .secrets()
             .any(|value| caller_name::is_in(value.expose_secret().as_bytes()));
         connection
@@ -223,7 +223,10 @@ async fn connect_once(
     connected.map_err(|failure| match failure {
         ConnectFailure::Other(failure) => {
             let log = &dependencies.log;
-            failure.with_refusal(log.start_obstacle()).cleaned(log).into()
+            failure
+                .with_sandbox_refusal(log.start_obstacle())
+                .redacted(log)
+                .into()
         }
         not_found @ ConnectFailure::CommandNotFound { .. } => not_found,
     })

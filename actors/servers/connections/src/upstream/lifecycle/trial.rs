@@ -25,7 +25,7 @@ pub(in crate::upstream) async fn tools(
         let reply = connection
             .own_request(&dependencies.calls, method, params.as_deref(), deadline)
             .await;
-        let reply = reply.map_err(|failure| failure.with_refusal(dependencies.log.start_obstacle()));
+        let reply = reply.map_err(|failure| failure.with_sandbox_refusal(dependencies.log.start_obstacle()));
         let page = match reply? {
             RawReply::Result(result) => read_page(ListKind::Tools, &result),
             RawReply::Error(error) => {

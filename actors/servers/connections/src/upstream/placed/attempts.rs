@@ -72,14 +72,20 @@ impl<'a> RetryAttempts<'a> {
 
     /// Waits before the next attempt. Returns the error if there is to be none. Only harmless requests are repeated after the
     /// loss of an owner.
-    pub async fn after(&mut self, trouble: RemoteCallError, is_harmless: bool) -> Result<(), UpstreamError> {
+    pub async fn after(
+        &mut self,
+        trouble: RemoteCallError,
+        is_idempotent: bool,
+    ) -> Result<(), UpstreamError> {
         let (error, may_retry) = match trouble {
             // The server goes back to its former node.
             RemoteCallError::Final(error) if is_not_started(&error) && self.has_moved() => {
                 (error, self.retry_budget.wait().await)
             }
             RemoteCallError::Final(error) => return Err(error),
-            RemoteCallError::Lost(error) if !is_harmless || self.losses >= RETRIES_MAX => return Err(error),
+            RemoteCallError::Lost(error) if !is_idempotent || self.losses >= RETRIES_MAX => {
+                return Err(error);
+            }
             RemoteCallError::Lost(error) => {
                 self.losses += 1;
                 // The other nodes begin to take over the server only now.
@@ -126,7 +132,7 @@ pub(super) async fn is_repeatable(
     deadline: Deadline,
 ) -> bool {
     if requested != method::TOOLS_CALL {
-        return retry::is_harmless(requested);
+        return retry::is_idempotent(requested);
     }
     let Some(tool) = frame::name_of(requested, params) else {
         return false;

@@ -466,7 +466,7 @@ impl RemoteServer {
             ClusterError::DeadlineExceeded => RemoteCallError::Final(self.too_late(what, began.elapsed())),
             ClusterError::Lost { node } => RemoteCallError::Lost(UpstreamError::Died {
                 server,
-                retryable: retry::is_harmless(what),
+                retryable: retry::is_idempotent(what),
                 method,
                 reason: format!("node {} disconnected", self.cluster.name_of(*node)),
             }),

@@ -49,7 +49,7 @@ pub(in crate::upstream) struct Connection {
     pub connection_context: Arc<ConnectionContext>,
     pub info: Arc<UpstreamInfo>,
     /// Whether a header contains the caller's name.
-    pub names_caller: bool,
+    pub has_caller_placeholder: bool,
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
     /// The calls of tools, prompts and resources that the process has received.
@@ -117,7 +117,7 @@ impl Connection {
         let connection = Self {
             connection_context,
             info: Arc::new(info),
-            names_caller: false,
+            has_caller_placeholder: false,
             pass_headers: Vec::new(),
             calls_received: AtomicUsize::new(0),
             link,
@@ -147,7 +147,7 @@ impl Connection {
                     .connection_context
                     .without_secrets(&result)
                     .map(RawReply::Result),
-                answered => answered.map_err(|failure| failure.cleaned(&self.connection_context.log)),
+                answered => answered.map_err(|failure| failure.redacted(&self.connection_context.log)),
             };
         }
         if self.is_process() && CALLS.contains(&call.method) {
@@ -199,7 +199,7 @@ impl Connection {
                 .await
             }
         };
-        answered.map_err(|failure| failure.cleaned(&self.connection_context.log))
+        answered.map_err(|failure| failure.redacted(&self.connection_context.log))
     }
 
     /// Makes a request of Troupe itself, past the retries and the circuit breaker.
@@ -426,7 +426,7 @@ impl Connection {
             TransportLink::Sse(link) => link.send(line).await,
             TransportLink::Local(_) | TransportLink::Dormant(_) => Ok(()),
         };
-        sent.map_err(|failure| failure.cleaned(&self.connection_context.log))
+        sent.map_err(|failure| failure.redacted(&self.connection_context.log))
     }
 
     /// Closes the connection, with its process or session.

@@ -334,8 +334,8 @@ impl ConnectionContext {
 
     /// An error of the server without the server's secrets.
     pub fn without_secrets(&self, error: &RawValue) -> Result<Box<RawValue>, TransportFailure> {
-        let cleaned = self.log.clean(error.get());
-        RawValue::from_string(cleaned.clone()).map_err(|_| TransportFailure::Protocol(cleaned))
+        let redacted = self.log.clean(error.get());
+        RawValue::from_string(redacted.clone()).map_err(|_| TransportFailure::Protocol(redacted))
     }
 
     /// Whether the connection has ended. Each call reads this several times, so it takes no lock.

@@ -135,7 +135,7 @@ impl HttpLink {
     /// Keeps the requests to a server with tasks at one address, because a task is known only where it began.
     pub fn note_capabilities(&self, capabilities: &serde_json::Value) {
         if !capabilities["tasks"].is_null() || extensions::has_tasks(capabilities) {
-            self.link_state.target.bind();
+            self.link_state.target.pin_address();
         }
     }
 
@@ -160,7 +160,7 @@ impl HttpLink {
     /// Sends further requests in the MCP session with this ID.
     pub fn resume_session(&self, id: &str) -> Result<(), TransportFailure> {
         let id = HeaderValue::from_str(id).map_err(|error| TransportFailure::Protocol(error.to_string()))?;
-        self.link_state.target.bind();
+        self.link_state.target.pin_address();
         self.link_state
             .session
             .store(Some(Arc::new(LegacySession::new(id))));

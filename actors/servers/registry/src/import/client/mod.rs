@@ -134,7 +134,7 @@ pub(super) fn read(
                 Ok(item) if own::connects_to_troupe(item.transport.as_ref(), context) => {
                     read.own.push((index, name.to_owned()));
                 }
-                item => read.take(index, name, item),
+                item => read.push_result(index, name, item),
             }
             index += 1;
         }

@@ -22,7 +22,7 @@ use troupe_registry::VirtualServer;
 use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::servers::reachable;
+use crate::rest::servers::resolve_server_name;
 use crate::state::ApiState;
 
 /// Timeout for the tool list of the server. Without the list, the explanation ignores tool annotations.
@@ -52,7 +52,7 @@ async fn explain(
             through_virtual(&state, &principal, &server, question).await?,
         ));
     }
-    let server = reachable(&state, name).await?;
+    let server = resolve_server_name(&state, name).await?;
     Ok(Json(explained(&state, &principal, &server, question).await?))
 }
 

@@ -24,7 +24,7 @@ use url::{Url, form_urlencoded};
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::reachable;
+use super::resolve_server_name;
 use super::server_accounts::{first_use, started_by};
 use crate::html;
 use crate::state::ApiState;
@@ -51,7 +51,7 @@ async fn show_login(
     State(state): State<ApiState>,
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<ServerLoginState>> {
-    let name = reachable(&state, &name).await?;
+    let name = resolve_server_name(&state, &name).await?;
     Ok(Json(state.upstreams.login_state(&name).await?))
 }
 
@@ -67,7 +67,7 @@ async fn start_login(
     ApiPath(name): ApiPath<String>,
     ApiJson(request): ApiJson<ServerLogin>,
 ) -> ApiResult<Json<ServerLoginStarted>> {
-    let name = reachable(&state, &name).await?;
+    let name = resolve_server_name(&state, &name).await?;
     let redirect_uri = redirect_uri(&state, &request.origin)?;
     let audited = state.auditing(&caller, "server.login", name.as_str());
     let started = state

@@ -287,7 +287,7 @@ fn named(name: &str) -> ApiResult<ServerName> {
 }
 
 /// The name of a registered server or of the built-in server.
-pub async fn reachable(state: &ApiState, name: &str) -> ApiResult<ServerName> {
+pub async fn resolve_server_name(state: &ApiState, name: &str) -> ApiResult<ServerName> {
     let not_found = || RegistryError::NotFound {
         name: name.to_owned(),
     };
@@ -305,7 +305,7 @@ pub async fn reachable(state: &ApiState, name: &str) -> ApiResult<ServerName> {
 
 /// As [`reachable`], but servers that the caller may not use count as unknown.
 pub async fn shown(state: &ApiState, caller: &Caller, name: &str) -> ApiResult<ServerName> {
-    let found = reachable(state, name).await?;
+    let found = resolve_server_name(state, name).await?;
     if state.shows_server(&caller.principal, found.as_str()) {
         return Ok(found);
     }
@@ -436,7 +436,7 @@ async fn probe_server(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<HealthReport>> {
-    let name = reachable(&state, &name).await?;
+    let name = resolve_server_name(&state, &name).await?;
     if name.is_builtin() {
         return Ok(Json(detail_of(&state, &name, &caller).await?.health));
     }

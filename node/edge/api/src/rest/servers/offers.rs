@@ -24,7 +24,7 @@ use troupe_runtime::Deadline;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::{reachable, shown};
+use super::{resolve_server_name, shown};
 use crate::everywhere::{RequestScope, as_it_is, log_lines};
 use crate::state::ApiState;
 
@@ -131,7 +131,7 @@ async fn through_gateway(
 ) -> ApiResult<Json<CallToolResponse>> {
     let began = Instant::now();
     let request = ClientRequest {
-        endpoint: McpEndpoint::Server(reachable(state, BUILTIN_SERVER).await?),
+        endpoint: McpEndpoint::Server(resolve_server_name(state, BUILTIN_SERVER).await?),
         client: McpClient {
             era: Era::Legacy,
             url_era: Era::Legacy,
@@ -198,7 +198,7 @@ async fn request_of(
     params: &impl Serialize,
 ) -> ApiResult<Json<CallToolResponse>> {
     let began = Instant::now();
-    let name = reachable(state, name).await?;
+    let name = resolve_server_name(state, name).await?;
     let params: Box<RawValue> = serde_json::value::to_raw_value(params)
         .map_err(|error| ApiError::new(Code::Internal, format!("cannot encode the request: {error}")))?;
     let timeout = state.upstreams.request_timeout(&name, method, Some(&params));
@@ -304,7 +304,7 @@ async fn show_log(
     ApiQuery(query): ApiQuery<LogQuery>,
     scope: RequestScope,
 ) -> ApiResult<Json<Page<LogLine>>> {
-    let name = reachable(&state, &name).await?;
+    let name = resolve_server_name(&state, &name).await?;
     let here = state.viewer(&caller.principal).log(&name);
     Ok(Json(query.page(here, &state, &caller, scope).await))
 }

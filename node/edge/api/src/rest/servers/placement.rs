@@ -5,7 +5,7 @@ use troupe_edge::{ApiJson, ApiPath, ApiResult, Caller};
 use troupe_protocol::server::{ServerMove, ServerName, ServerPlacement};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::reachable;
+use super::resolve_server_name;
 use crate::state::ApiState;
 
 /// These copy files and start the server, so they have timeouts of their own.
@@ -32,7 +32,7 @@ async fn move_server(
     ApiPath(name): ApiPath<String>,
     ApiJson(request): ApiJson<ServerMove>,
 ) -> ApiResult<Json<ServerPlacement>> {
-    let name: ServerName = reachable(&state, &name).await?;
+    let name: ServerName = resolve_server_name(&state, &name).await?;
     let audited = state.auditing(&caller, "server.move", name.as_str());
     let moved = state.placement.move_server(&name, &request).await;
     audited.ended(&moved);
@@ -51,7 +51,7 @@ async fn revert_server_files(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
-    let name: ServerName = reachable(&state, &name).await?;
+    let name: ServerName = resolve_server_name(&state, &name).await?;
     let audited = state.auditing(&caller, "server.revert_files", name.as_str());
     let reverted = state.placement.revert_files(&name).await;
     audited.ended(&reverted);

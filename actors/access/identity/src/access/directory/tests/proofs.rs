@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use troupe_protocol::access::{Account, UserId};
+use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
 use super::super::{AccountStanding, AccountStatement, ProofTerms};

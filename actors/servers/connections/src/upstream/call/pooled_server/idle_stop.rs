@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sha2::Digest;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::mcp::{Era, method};
 use troupe_runtime::Deadline;

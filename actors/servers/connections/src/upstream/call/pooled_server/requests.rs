@@ -183,7 +183,7 @@ impl PooledServer {
     fn is_repeatable(&self, outgoing: &OutgoingRequest<'_>) -> bool {
         match outgoing.name {
             Some(tool) if outgoing.method == method::TOOLS_CALL => self.lists.is_repeatable(tool),
-            _ => retry::is_harmless(outgoing.method),
+            _ => retry::is_idempotent(outgoing.method),
         }
     }
 
@@ -363,7 +363,7 @@ impl PooledServer {
     fn caller_headers(&self, connection: &Connection, id: u64, method: &str) -> Option<Box<CallerHeaders>> {
         let passes =
             !connection.pass_headers.is_empty() && (CALLS.contains(&method) || method.starts_with("tasks/"));
-        if !passes && !connection.names_caller {
+        if !passes && !connection.has_caller_placeholder {
             return None;
         }
         let principal = self.calls.principal_of(id)?;

@@ -95,7 +95,7 @@ pub(super) struct ServerAddresses {
     resolver: Resolver,
     responds_within: Duration,
     listed: ArcSwap<Vec<Arc<ServerAddress>>>,
-    home: ArcSwapOption<ServerAddress>,
+    primary: ArcSwapOption<ServerAddress>,
     /// Locked while the home changes.
     is_bound: Mutex<bool>,
     turns: AtomicUsize,
@@ -144,7 +144,7 @@ impl ServerAddresses {
             resolver,
             responds_within: RESPONSE_TIMEOUT,
             listed: ArcSwap::from_pointee(Vec::new()),
-            home: ArcSwapOption::empty(),
+            primary: ArcSwapOption::empty(),
             is_bound: Mutex::new(false),
             turns: AtomicUsize::new(fastrand::usize(..)),
             doubted: Notify::new(),
@@ -156,8 +156,8 @@ impl ServerAddresses {
         let finding = async {
             self.look_up().await;
             if self.are_in_use() {
-                let home = self.first_that_responds().await;
-                self.home.store(home);
+                let primary = self.first_that_responds().await;
+                self.primary.store(primary);
             }
         };
         let _ = timeout(HOME_TIMEOUT, finding).await;
@@ -165,34 +165,38 @@ impl ServerAddresses {
 
     /// Whether requests go to chosen addresses, and not to the name.
     pub fn are_in_use(&self) -> bool {
-        self.home.load().is_some() || self.listed.load().len() > 1
+        self.primary.load().is_some() || self.listed.load().len() > 1
     }
 
-    pub fn home(&self) -> Option<Arc<ServerAddress>> {
-        self.home.load_full()
+    pub fn primary(&self) -> Option<Arc<ServerAddress>> {
+        self.primary.load_full()
     }
 
     pub fn turn_at_home(&self) -> Option<AddressGuard<'_>> {
-        Some(AddressGuard::new(self, self.home()?))
+        Some(AddressGuard::new(self, self.primary()?))
     }
 
     /// Keeps all further requests at one address, because the server has state there. `None` is the home.
-    pub fn bind(&self, at: Option<&Arc<ServerAddress>>) {
+    pub fn pin_address(&self, at: Option<&Arc<ServerAddress>>) {
         let mut is_bound = self.is_bound.lock();
         if !*is_bound && at.is_some() {
-            self.home.store(at.cloned());
+            self.primary.store(at.cloned());
         }
         *is_bound = true;
     }
 
     /// Replaces a home that does not respond or that the name no longer has. The server must have no state there.
     pub fn review_home(&self) {
-        let is_good = self.home().is_some_and(|home| {
-            let is_listed = self.listed.load().iter().any(|listed| Arc::ptr_eq(listed, &home));
-            is_listed && home.standing.lock().responds
+        let is_good = self.primary().is_some_and(|primary| {
+            let is_listed = self
+                .listed
+                .load()
+                .iter()
+                .any(|listed| Arc::ptr_eq(listed, &primary));
+            is_listed && primary.standing.lock().responds
         });
         if !is_good {
-            self.home.store(self.choose());
+            self.primary.store(self.choose());
         }
     }
 
@@ -221,7 +225,7 @@ impl ServerAddresses {
                 }
                 // The server asks a question, and perhaps only this process can read the state that returns with the answer.
                 Ok(RawReply::Result(result)) if result.get().contains("\"requestState\"") => {
-                    self.bind(Some(&address));
+                    self.pin_address(Some(&address));
                 }
                 _ => {}
             }
@@ -265,16 +269,16 @@ impl ServerAddresses {
             return;
         }
         let former = self.listed.load_full();
-        let home = self.home();
+        let primary = self.primary();
         // The connection began at the only address that the name had.
-        if let ([only], None) = (former.as_slice(), &home)
+        if let ([only], None) = (former.as_slice(), &primary)
             && found.len() > 1
         {
             only.standing.lock().responds = true;
-            self.home.store(Some(Arc::clone(only)));
+            self.primary.store(Some(Arc::clone(only)));
         }
         let listed = found.into_iter().filter_map(|ip| {
-            let known = former.iter().chain(home.iter()).find(|known| known.ip == ip);
+            let known = former.iter().chain(primary.iter()).find(|known| known.ip == ip);
             known.cloned().or_else(|| ServerAddress::new(ip, &self.url))
         });
         self.listed.store(Arc::new(listed.collect()));
@@ -286,21 +290,21 @@ impl ServerAddresses {
             return None;
         }
         let listed = self.listed.load_full();
-        let home = self.home();
-        let home_ip = home.as_ref().map(|home| home.ip);
+        let primary = self.primary();
+        let primary_ip = primary.as_ref().map(|primary| primary.ip);
         let mut checks = Vec::new();
         for address in listed.iter() {
-            if Some(address.ip) != home_ip && address.needs_check() {
+            if Some(address.ip) != primary_ip && address.needs_check() {
                 checks.push(self.check(address));
             }
         }
         let at_home = async {
-            match &home {
-                Some(home) if home.needs_check() => self.check(home).await,
+            match &primary {
+                Some(primary) if primary.needs_check() => self.check(primary).await,
                 _ => true,
             }
         };
-        let (_, home_responds) = join(join_all(checks), at_home).await;
+        let (_, primary_responds) = join(join_all(checks), at_home).await;
         {
             let is_bound = self.is_bound.lock();
             if !*is_bound {
@@ -308,12 +312,12 @@ impl ServerAddresses {
                 return None;
             }
         }
-        if home_responds || self.home().map(|home| home.ip) != home_ip {
+        if primary_responds || self.primary().map(|primary| primary.ip) != primary_ip {
             return None;
         }
         // A session is given up only for an address that does better.
         let other = self.first_that_responds().await?;
-        home_ip.filter(|ip| *ip != other.ip)
+        primary_ip.filter(|ip| *ip != other.ip)
     }
 
     async fn first_that_responds(&self) -> Option<Arc<ServerAddress>> {

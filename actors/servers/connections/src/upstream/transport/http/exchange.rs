@@ -343,7 +343,7 @@ impl HttpLinkState {
             *self.announced.lock() = profile;
             // Also without a session, the answer to a question must reach the process that asked.
             if session.is_some() || profile.can_be_asked() {
-                self.target.bind();
+                self.target.pin_address();
             }
             self.session.store(session.map(LegacySession::new).map(Arc::new));
         }
@@ -486,7 +486,7 @@ impl HttpLinkState {
 
     fn failure_of(&self, rejection: &HttpRejection) -> TransportFailure {
         if rejection.wants_login {
-            return self.target.challenged();
+            return self.target.handle_auth_challenge();
         }
         answer::refused(rejection.status.as_u16(), &rejection.body, rejection.retry_after)
     }

@@ -80,7 +80,7 @@ pub(super) struct PooledResponse {
     connection: Option<Box<Connection>>,
     /// Whether the caller has all that it needs, so that the call need not be cancelled.
     pub is_answered: bool,
-    home: Arc<Http1Pool>,
+    pool: Arc<Http1Pool>,
 }
 
 impl Http1Pool {
@@ -120,7 +120,7 @@ impl Http1Pool {
                     return Ok(PooledResponse {
                         connection: Some(connection),
                         is_answered: false,
-                        home: Arc::clone(self),
+                        pool: Arc::clone(self),
                     });
                 }
                 Err(_) if was_idle && connection.written == 0 => {}
@@ -236,8 +236,8 @@ impl Drop for PooledResponse {
         };
         let since = connection.read_at;
         match connection.settle() {
-            Readiness::Free => self.home.keep(connection, since),
-            Readiness::Ending if self.is_answered => self.home.keep(connection, since),
+            Readiness::Free => self.pool.keep(connection, since),
+            Readiness::Ending if self.is_answered => self.pool.keep(connection, since),
             Readiness::Ending | Readiness::Unusable => {}
         }
     }

@@ -46,7 +46,7 @@ pub(super) async fn run(link_state: Arc<HttpLinkState>, listen: Option<EncodedRe
             let is_stream = response.status().is_success() && answer::body_of(&response) == BodyKind::Events;
             if link_state.target.wants_login(&response) {
                 // The stream opens after the token was renewed or a person has logged in.
-                let _ = link_state.target.challenged();
+                let _ = link_state.target.handle_auth_challenge();
             } else if is_stream {
                 let opened_at = Instant::now();
                 read(&link_state, response, &mut last_event_id).await;

@@ -74,7 +74,7 @@ impl SseLink {
     ) -> Result<Self, TransportFailure> {
         let mut target = super::target_of(endpoint, dependencies)?;
         target.find_addresses(connection_context).await;
-        target.bind();
+        target.pin_address();
         let message_bytes_max = dependencies.settings.message_bytes_max;
         let asked = target.send_with_client(
             None,
@@ -93,7 +93,7 @@ impl SseLink {
             if let Some(bearer) = target.bearer() {
                 bearer.check_renewal().await?;
             }
-            return Err(target.challenged());
+            return Err(target.handle_auth_challenge());
         }
         if !response.status().is_success() {
             return Err(answer::refusal(response).await);
@@ -232,7 +232,7 @@ impl SseLinkState {
             if let Some(bearer) = self.target.bearer() {
                 bearer.check_renewal().await?;
             }
-            return Err(self.target.challenged());
+            return Err(self.target.handle_auth_challenge());
         }
         let refusal = answer::refusal(response).await;
         // The endpoint's URL contains the session, so a server that does not know the URL has lost the session.

@@ -42,15 +42,15 @@ pub(super) type Header<'a> = (&'a str, &'a [u8]);
 pub(super) struct HttpTarget {
     pub url: Url,
     /// The headers of all requests: those from the server's entry, which may be secret, and defaults.
-    entry: HeaderMap,
+    default_headers: HeaderMap,
     /// The token of an OAuth login, unless the entry has an `Authorization` header.
     bearer: Option<Arc<BearerToken>>,
     /// Whether the server has an authorization server. Determined at the first 401 response that does not say so.
     has_login: OnceCell<bool>,
-    own: Option<DirectRoute>,
+    direct_route: Option<DirectRoute>,
     ca_certificate: Option<String>,
     cookies: Cookies,
-    names_caller: bool,
+    has_caller_placeholder: bool,
     /// `None` behind a proxy, and for a URL without a name.
     pub addresses: Option<Arc<ServerAddresses>>,
     _watching: Option<AbortOnDropHandle<()>>,
@@ -67,37 +67,41 @@ impl HttpTarget {
     /// Creates the target. Sends nothing yet.
     pub fn new(
         url: Url,
-        mut entry: HeaderMap,
+        mut default_headers: HeaderMap,
         bearer: Option<Arc<BearerToken>>,
         ca_certificate: Option<String>,
     ) -> Result<Self, TransportFailure> {
         let goes_directly = is_on_this_machine(&url) || !has_proxy();
-        let own = if goes_directly {
+        let direct_route = if goes_directly {
             DirectRoute::to(&url)
         } else {
             None
         };
-        if own.is_none() {
+        if direct_route.is_none() {
             // Created here to detect errors early. A direct route hardly ever needs the general client, which loads
             // all certificates that the machine trusts.
             for_mcp_server(&url, ca_certificate.as_deref(), None).map_err(TransportFailure::NotSent)?;
         }
         // A compressing proxy would hold back the events of a stream.
         for (name, default) in [(ACCEPT_ENCODING, "identity"), (USER_AGENT, AGENT)] {
-            entry.entry(name).or_insert(HeaderValue::from_static(default));
+            default_headers
+                .entry(name)
+                .or_insert(HeaderValue::from_static(default));
         }
         // These describe a body.
-        entry.remove(CONTENT_LENGTH);
-        entry.remove(TRANSFER_ENCODING);
+        default_headers.remove(CONTENT_LENGTH);
+        default_headers.remove(TRANSFER_ENCODING);
         Ok(Self {
-            names_caller: entry.values().any(|value| caller_name::is_in(value.as_bytes())),
+            has_caller_placeholder: default_headers
+                .values()
+                .any(|value| caller_name::is_in(value.as_bytes())),
             cookies: Cookies::default(),
             ca_certificate,
             url,
-            entry,
+            default_headers,
             bearer,
             has_login: OnceCell::new(),
-            own,
+            direct_route,
             addresses: None,
             _watching: None,
         })
@@ -138,23 +142,23 @@ impl HttpTarget {
     }
 
     /// Keeps all further requests at the address of the handshake, because the server has state there.
-    pub fn bind(&self) {
+    pub fn pin_address(&self) {
         if let Some(addresses) = &self.addresses {
-            addresses.bind(None);
+            addresses.pin_address(None);
         }
     }
 
-    fn home(&self) -> Option<Arc<ServerAddress>> {
-        self.addresses.as_ref()?.home()
+    fn primary(&self) -> Option<Arc<ServerAddress>> {
+        self.addresses.as_ref()?.primary()
     }
 
     /// The headers of the entry, with the cookies and those of the caller if there are any.
     fn common_headers(&self, url: &Url, caller: Option<&CallerHeaders>) -> Cow<'_, HeaderMap> {
-        let mut headers = Cow::Borrowed(&self.entry);
-        if let Some(cookie) = self.cookies.header(url, self.entry.get(COOKIE)) {
+        let mut headers = Cow::Borrowed(&self.default_headers);
+        if let Some(cookie) = self.cookies.header(url, self.default_headers.get(COOKIE)) {
             headers.to_mut().insert(COOKIE, cookie);
         }
-        if self.names_caller || caller.is_some() {
+        if self.has_caller_placeholder || caller.is_some() {
             Cow::Owned(caller_name::filled_in(headers.into_owned(), caller))
         } else {
             headers
@@ -176,7 +180,7 @@ impl HttpTarget {
         if caller.is_none() && headers.contains_key(SET_COOKIE) {
             self.cookies.keep(url, headers);
             if let Some(addresses) = &self.addresses {
-                addresses.bind(at);
+                addresses.pin_address(at);
             }
         }
     }
@@ -201,17 +205,17 @@ impl HttpTarget {
         headers: &[Header<'_>],
         body: &str,
     ) -> Result<Response, SendError> {
-        let address = at.cloned().or_else(|| self.home());
-        let Some(own) = &self.own else {
+        let address = at.cloned().or_else(|| self.primary());
+        let Some(direct_route) = &self.direct_route else {
             let hop = RedirectHop::first(method, self.url.clone(), body);
             return boxed(|| self.follow(address, caller, hop, headers))
                 .await
                 .map(Response::from);
         };
-        let write_head = |head: &mut Vec<u8>| self.write_head(head, own, caller, &method, headers);
+        let write_head = |head: &mut Vec<u8>| self.write_head(head, direct_route, caller, &method, headers);
         let connections = address
             .as_ref()
-            .map_or(&own.connections, |address| &address.connections);
+            .map_or(&direct_route.connections, |address| &address.connections);
         let response = connections.send(write_head, body.as_bytes()).await?;
         let response = Response::decoded(response).map_err(SendError::Broken)?;
         if response.header("set-cookie").is_some() {
@@ -227,7 +231,7 @@ impl HttpTarget {
             }
         }
         if self.may_want_login(response.status()) {
-            boxed(|| async { self.look_for_login(&response.headers()).await }).await;
+            boxed(|| async { self.discover_oauth(&response.headers()).await }).await;
         }
         Ok(response)
     }
@@ -235,12 +239,12 @@ impl HttpTarget {
     fn write_head(
         &self,
         head: &mut Vec<u8>,
-        own: &DirectRoute,
+        direct_route: &DirectRoute,
         caller: Option<&CallerHeaders>,
         method: &Method,
         headers: &[Header<'_>],
     ) {
-        for part in [method.as_str(), " ", &own.path, " HTTP/1.1\r\n"] {
+        for part in [method.as_str(), " ", &direct_route.path, " HTTP/1.1\r\n"] {
             head.extend_from_slice(part.as_bytes());
         }
         let mut write = |name: &str, value: &[u8]| {
@@ -251,8 +255,8 @@ impl HttpTarget {
                 }
             }
         };
-        if !self.entry.contains_key(HOST) {
-            write("host", own.host.as_bytes());
+        if !self.default_headers.contains_key(HOST) {
+            write("host", direct_route.host.as_bytes());
         }
         for (name, value) in &*self.common_headers(&self.url, caller) {
             write(name.as_str(), value.as_bytes());
@@ -275,7 +279,7 @@ impl HttpTarget {
         body: &str,
     ) -> Result<reqwest::Response, SendError> {
         self.follow(
-            self.home(),
+            self.primary(),
             caller,
             RedirectHop::first(method, url, body),
             headers,
@@ -348,20 +352,26 @@ impl HttpTarget {
         self.keep_cookies(response.headers(), response.url(), caller, address);
         check_decoded(response.headers()).map_err(SendError::Broken)?;
         if self.may_want_login(response.status()) {
-            boxed(|| self.look_for_login(response.headers())).await;
+            boxed(|| self.discover_oauth(response.headers())).await;
         }
         Ok(response)
     }
 
     /// Whether a server rejects requests without credentials.
     fn may_want_login(&self, status: StatusCode) -> bool {
-        status == StatusCode::UNAUTHORIZED && self.bearer.is_none() && !self.entry.contains_key(AUTHORIZATION)
+        status == StatusCode::UNAUTHORIZED
+            && self.bearer.is_none()
+            && !self.default_headers.contains_key(AUTHORIZATION)
     }
 
     /// Determines once whether the server has an authorization server: some do not say so in the response.
-    async fn look_for_login(&self, headers: &HeaderMap) {
+    async fn discover_oauth(&self, headers: &HeaderMap) {
         let looking = async {
-            let target = LoginTarget::new(self.url.as_str(), &self.entry, self.ca_certificate.clone());
+            let target = LoginTarget::new(
+                self.url.as_str(),
+                &self.default_headers,
+                self.ca_certificate.clone(),
+            );
             answer::asks_for_token(headers) || has_authorization_server(&target).await
         };
         self.has_login.get_or_init(|| looking).await;
@@ -370,7 +380,7 @@ impl HttpTarget {
     /// Whether the server requires an OAuth login. Entries with an `Authorization` header have none.
     pub fn wants_login(&self, response: &Response) -> bool {
         response.status() == StatusCode::UNAUTHORIZED
-            && !self.entry.contains_key(AUTHORIZATION)
+            && !self.default_headers.contains_key(AUTHORIZATION)
             && (self.bearer.is_some() || self.has_login.get() == Some(&true))
     }
 
@@ -385,7 +395,7 @@ impl HttpTarget {
     }
 
     /// Handles a response that requires a login: requests the renewal of the token, if there is one.
-    pub fn challenged(&self) -> TransportFailure {
+    pub fn handle_auth_challenge(&self) -> TransportFailure {
         if let Some(bearer) = &self.bearer {
             bearer.challenge();
         }
@@ -438,8 +448,11 @@ mod tests {
             ("http://[::1]/", "[::1]", "/"),
             ("http://localhost", "localhost", "/"),
         ] {
-            let own = DirectRoute::to(&url.parse().unwrap()).unwrap();
-            assert_eq!((own.host.as_str(), own.path.as_str()), (host, path));
+            let direct_route = DirectRoute::to(&url.parse().unwrap()).unwrap();
+            assert_eq!(
+                (direct_route.host.as_str(), direct_route.path.as_str()),
+                (host, path)
+            );
         }
         for url in ["https://127.0.0.1/mcp", "http://ada:secret@127.0.0.1/mcp"] {
             assert!(DirectRoute::to(&url.parse().unwrap()).is_none(), "{url}");

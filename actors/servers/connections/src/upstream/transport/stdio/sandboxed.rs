@@ -15,7 +15,7 @@ use troupe_outbound::runner::PackageRunner;
 use troupe_outbound::{ConnectOptions, FilePersistence};
 use troupe_packages::versions;
 use troupe_processes::CommandLine;
-use troupe_processes::confined::start;
+use troupe_processes::sandboxed::start;
 use troupe_protocol::server::{InstalledPackage, Operation, Sandbox, ServerName};
 use troupe_registry::package_locks;
 use troupe_sandbox::{LaunchRequest, RunningSandbox};

@@ -128,26 +128,26 @@ async fn calls_are_spread_and_avoid_an_address_that_hangs() {
     pair.hang(0, &caller).await;
     assert_eq!(caller.answering().await, [1]);
     assert_eq!(caller.addresses.check_all().await, None);
-    assert_eq!(caller.addresses.home().unwrap().ip, ip(1));
+    assert_eq!(caller.addresses.primary().unwrap().ip, ip(1));
 }
 
 #[tokio::test]
 async fn a_session_stays_at_its_address_until_that_hangs() {
     let pair = Pair::start().await;
     let caller = pair.connect().await;
-    caller.addresses.bind(None);
-    let home = usize::from(caller.addresses.home().unwrap().ip == ip(1));
-    assert_eq!(caller.answering().await, [home]);
+    caller.addresses.pin_address(None);
+    let primary = usize::from(caller.addresses.primary().unwrap().ip == ip(1));
+    assert_eq!(caller.answering().await, [primary]);
 
     // A slow tool: the call is abandoned, but the server responds.
     drop(caller.addresses.turn_at_home());
     assert_eq!(caller.addresses.check_all().await, None);
-    assert_eq!(caller.answering().await, [home]);
+    assert_eq!(caller.answering().await, [primary]);
 
-    pair.hang(home, &caller).await;
-    assert_eq!(caller.addresses.check_all().await, Some(ip(home)));
+    pair.hang(primary, &caller).await;
+    assert_eq!(caller.addresses.check_all().await, Some(ip(primary)));
     let next = pair.connect().await;
-    assert_eq!(next.addresses.home().unwrap().ip, ip(1 - home));
+    assert_eq!(next.addresses.primary().unwrap().ip, ip(1 - primary));
 }
 
 #[tokio::test]
@@ -159,7 +159,7 @@ async fn a_new_address_of_the_name_gets_calls() {
     pair.found.lock().push(ip(1));
     caller.addresses.look_up().await;
     assert_eq!(caller.addresses.check_all().await, None);
-    assert_eq!(caller.addresses.home().unwrap().ip, ip(0));
+    assert_eq!(caller.addresses.primary().unwrap().ip, ip(0));
     assert_eq!(caller.answering().await, [0, 1]);
 }
 
