@@ -3,12 +3,14 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_outbound::BuiltinError;
+use troupe_outbound::ResultUse;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
 use troupe_reading::tables::unsure::Unsure;
 use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failed, failure, read, said, structured};
+use crate::truncation;
 use troupe_documents::{
     CHECK_THE_PAGE, DocumentError, DocumentsHandle, SearchRequest, SearchResult, quoting,
 };
@@ -185,6 +187,7 @@ pub fn list(
     documents: &DocumentsHandle,
     arguments: Value,
     principal: &Principal,
+    result_use: ResultUse,
 ) -> Result<Value, BuiltinError> {
     let ListDocuments { collection } = read(arguments)?;
     let listed = documents.list(collection.as_ref(), principal);
@@ -200,11 +203,23 @@ pub fn list(
             "pages": document.pages,
         })
     };
-    let shown: Vec<Value> = listed.iter().take(LISTED_MAX).map(shown).collect();
-    Ok(structured(
+    let count = if result_use == ResultUse::Reading {
+        LISTED_MAX
+    } else {
+        listed.len()
+    };
+    let shown: Vec<Value> = listed.iter().take(count).map(shown).collect();
+    let mut result = structured(
         Value::Array(shown.clone()),
         json!({ "documents": shown, "total": listed.len() }),
-    ))
+    );
+    if listed.len() > count {
+        truncation::mark(
+            &mut result,
+            "list the documents within a script, which gets all of them",
+        );
+    }
+    Ok(result)
 }
 
 pub async fn similar(

@@ -17,6 +17,7 @@ mod results;
 mod screen;
 pub mod script;
 pub mod server;
+mod truncation;
 
 pub use screen::SCREEN;
 pub use server::{BuiltinServices, BuiltinTools};

@@ -5,14 +5,18 @@ use std::fmt::Write;
 use serde::Deserialize;
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
+use troupe_conversation::{ConversationResult, ResultError};
+use troupe_outbound::{LocalCall, ResultUse};
 use troupe_policy::guards::{with_notice, with_structured_notice};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_reading::sql::query::RowLimit;
 use troupe_runtime::blocking;
 
 use super::results;
 use super::server::{BuiltinServices, failure, refused, said, shown, structured};
+use crate::truncation;
 use troupe_conversation::is_result_name;
 use troupe_documents::{
     DocumentError, DocumentsHandle, Excerpt, ExcerptLength, ExcerptStart, QueryError, ResultTables,
@@ -20,6 +24,10 @@ use troupe_documents::{
 use troupe_runtime::Deadline;
 use troupe_tools::general::READ_CHARS_DEFAULT;
 use troupe_tools::results::TEXT_IS_COMPLETE;
+
+const CALL_IN_SCRIPT: &str = "repeat the call within a script, which gets the whole result";
+/// Characters that a script gets when it names no length.
+const SCRIPT_CHARS_MAX: usize = 8_000_000;
 
 #[derive(Deserialize)]
 pub struct QueryTables {
@@ -55,8 +63,9 @@ pub async fn tables(
     services: &BuiltinServices,
     arguments: QueryTables,
     principal: &Principal,
-    deadline: Deadline,
+    call: &LocalCall,
 ) -> Value {
+    let deadline = call.deadline;
     let (named, files): (Vec<String>, Vec<String>) = arguments
         .documents
         .into_iter()
@@ -69,7 +78,7 @@ pub async fn tables(
     };
     let documents = &services.documents;
     let answer = match (sql, &unknown) {
-        (Some(sql), _) => query(documents, &sql, &files, results, principal, deadline).await,
+        (Some(sql), _) => query(documents, &sql, &files, results, principal, call).await,
         (None, Some(failed)) => return failed.clone(),
         (None, None) => list(documents, &files, results, principal, deadline).await,
     };
@@ -104,6 +113,9 @@ async fn list(
     let mut result = said(&(text + listed.text.as_deref().unwrap_or(none)));
     // As structured content, a language model would get the list twice.
     result["_meta"] = json!({ "troupe/listing": { "tables": listed.tables, "truncated": listed.is_cut } });
+    if listed.is_cut {
+        truncation::mark(&mut result, "name fewer documents in `documents`");
+    }
     Ok(result)
 }
 
@@ -113,11 +125,18 @@ async fn query(
     files: &[String],
     results: Vec<ResultTables>,
     principal: &Principal,
-    deadline: Deadline,
+    call: &LocalCall,
 ) -> Result<Value, DocumentError> {
+    let limit = if call.result_use == ResultUse::Reading {
+        RowLimit::FOR_READING
+    } else {
+        RowLimit::FOR_SCRIPTS
+    };
     let ids = documents.find_all(files, principal).await?;
     let reads_truncated = results.iter().any(|result| result.is_truncated);
-    let (rows, sources) = documents.query(sql, &ids, results, principal, deadline).await?;
+    let (rows, sources) = documents
+        .query(sql, &ids, results, limit, principal, call.deadline)
+        .await?;
     let mut text = rows.as_markdown();
     let _ = match (rows.rows.len(), rows.is_cut) {
         (count, true) => write!(
@@ -135,6 +154,19 @@ async fn query(
         json!({ "columns": rows.columns, "rows": rows.rows, "truncated": truncated, "sources": sources });
     let mut result = structured(Value::String(text), content);
     result["_meta"] = json!({ TEXT_IS_COMPLETE: true });
+    if reads_truncated {
+        truncation::mark(
+            &mut result,
+            "it reads an incomplete result, so query the original tables instead",
+        );
+    } else if rows.is_cut && call.result_use == ResultUse::Reading {
+        truncation::mark(&mut result, CALL_IN_SCRIPT);
+    } else if rows.is_cut {
+        truncation::mark(
+            &mut result,
+            &format!("only {} rows fit, so use LIMIT and OFFSET", rows.rows.len()),
+        );
+    }
     Ok(result)
 }
 
@@ -142,20 +174,21 @@ pub async fn document(
     documents: &DocumentsHandle,
     arguments: ReadDocument,
     principal: &Principal,
-    deadline: Deadline,
+    call: &LocalCall,
 ) -> Value {
+    let deadline = call.deadline;
     // Some models fill in every argument.
     let start = match (arguments.offset, arguments.page) {
         (0, Some(page)) if page > 1 => ExcerptStart::Page(page),
         (offset, _) => ExcerptStart::Offset(offset),
     };
-    let length = ExcerptLength::Chars(arguments.length.unwrap_or(READ_CHARS_DEFAULT));
+    let length = ExcerptLength::Chars(arguments.length.unwrap_or(default_length(call)));
     let read = async {
         let id = documents.find(&arguments.document, principal).await?;
         documents.read(id, start, length, principal, deadline).await
     };
     match read.await {
-        Ok(read) => structured(Value::String(read.describe()), json!(read.excerpt)),
+        Ok(read) => excerpt_result(read.describe(), &read.excerpt, arguments.length),
         Err(error) => failure(&error),
     }
 }
@@ -164,15 +197,16 @@ pub async fn picture(
     documents: &DocumentsHandle,
     arguments: LookAtPicture,
     principal: &Principal,
-    deadline: Deadline,
+    call: &LocalCall,
 ) -> Value {
+    let deadline = call.deadline;
     let seen = async {
         let id = documents.find(&arguments.document, principal).await?;
         documents
             .picture(
                 id,
                 arguments.page.unwrap_or(1),
-                READ_CHARS_DEFAULT,
+                default_length(call),
                 principal,
                 deadline,
             )
@@ -188,8 +222,9 @@ pub async fn result(
     services: &BuiltinServices,
     arguments: ReadResult,
     principal: &Principal,
-    deadline: Deadline,
+    call: &LocalCall,
 ) -> Value {
+    let deadline = call.deadline;
     let mut notice = None;
     if let (Ok(id), Some(upstreams)) = (arguments.result.trim().parse(), (services.upstreams)()) {
         notice = upstreams.outdated_notice(id, principal).await;
@@ -198,12 +233,15 @@ pub async fn result(
         Ok(stored) => stored,
         Err(failed) => return failed,
     };
-    let length = arguments.length.unwrap_or(READ_CHARS_DEFAULT);
+    if call.result_use == ResultUse::Script && matches!(stored, ConversationResult::Part(_)) {
+        return failure(&ResultError::NotWhole(arguments.result));
+    }
+    let length = arguments.length.unwrap_or(default_length(call));
     let read = move || {
         let excerpt = Excerpt::of(&stored.into_text(), arguments.offset, length);
         let text = format!("[{}]\n{}", excerpt.position("read_result"), excerpt.text);
         // Guards leave a result with structured content as it is; another link would lead nowhere.
-        let result = structured(Value::String(text), json!(excerpt));
+        let result = excerpt_result(text, &excerpt, arguments.length);
         notice
             .and_then(|notice| result_with_notice(&result, notice))
             .unwrap_or(result)
@@ -217,4 +255,23 @@ fn result_with_notice(result: &Value, notice: String) -> Option<Value> {
         return None;
     };
     serde_json::from_str(with_structured_notice(&told, None)?.get()).ok()
+}
+
+fn default_length(call: &LocalCall) -> usize {
+    if call.result_use == ResultUse::Reading {
+        READ_CHARS_DEFAULT
+    } else {
+        SCRIPT_CHARS_MAX
+    }
+}
+
+fn excerpt_result(text: String, excerpt: &Excerpt, requested_length: Option<usize>) -> Value {
+    let mut result = structured(Value::String(text), json!(excerpt));
+    if excerpt.next_offset.is_some() && requested_length.is_none() {
+        let remedy = format!(
+            "a call within a script gets up to {SCRIPT_CHARS_MAX} characters, and more with `offset` and `length`"
+        );
+        truncation::mark(&mut result, &remedy);
+    }
+    result
 }

@@ -34,6 +34,7 @@ use troupe_script::{MEMORY_BYTES_MAX, MESSAGE_BYTES_MAX, ScriptError, WORK_SECON
 use super::calculator::hidden_command;
 use super::server::{BuiltinServices, failure, read, refused, said};
 use super::{files, results};
+use crate::truncation;
 use troupe_documents::parser_process::limit_process;
 use troupe_tools::SERVER_NAME;
 use troupe_tools::results::data::{link_of_guard, value_of};
@@ -205,7 +206,9 @@ impl ScriptRun<'_> {
             if let Some(link) = answer.as_ref().ok().and_then(link_of_guard) {
                 answer = self.earlier(&link).await;
             }
-            let answer = answer.map(|result| value_of(&result));
+            let answer = answer
+                .and_then(truncation::require_whole)
+                .map(|result| value_of(&result));
             answers.push(self.report.encode(&answer)?);
         }
         Ok(format!("[{}]\n", answers.join(",")))

@@ -25,6 +25,7 @@ use super::calculator::Calculator;
 use super::script::{self, ScriptLauncher};
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
 use super::{chats, clock, documents, files, reading, screen};
+use crate::truncation;
 use troupe_conversation::ConversationsHandle;
 use troupe_documents::DocumentsHandle;
 use troupe_glazyr::GlazyrHandle;
@@ -153,10 +154,14 @@ impl BuiltinTools {
         if servers.is_empty() {
             return Ok(said("No matching server is registered."));
         }
-        Ok(structured(
+        let mut result = structured(
             Value::Array(servers.clone()),
             json!({ "servers": servers, "total": page.total }),
-        ))
+        );
+        if page.next_cursor.is_some() {
+            truncation::mark(&mut result, "narrow the list with `search` or `status`");
+        }
+        Ok(result)
     }
 
     async fn find_tools(
@@ -216,7 +221,7 @@ impl BuiltinTools {
             "list_servers" => self.list_servers(arguments, principal).await,
             "find_tools" => self.find_tools(arguments, principal, deadline).await,
             "search_documents" => documents::search(&self.services, arguments, reader, deadline).await,
-            "list_documents" => documents::list(documents, arguments, reader),
+            "list_documents" => documents::list(documents, arguments, reader, call.result_use),
             "find_similar_pictures" => documents::similar(documents, arguments, reader, deadline).await,
             "cluster_status" => {
                 let status = (self.services.status)();
@@ -227,10 +232,10 @@ impl BuiltinTools {
                 let super::calculator::CalculateArguments { expression } = read(arguments)?;
                 Ok(self.services.calculator.calculate(&expression).await)
             }
-            "query_tables" => Ok(reading::tables(&self.services, read(arguments)?, reader, deadline).await),
-            "read_document" => Ok(reading::document(documents, read(arguments)?, reader, deadline).await),
-            "look_at_picture" => Ok(reading::picture(documents, read(arguments)?, reader, deadline).await),
-            "read_result" => Ok(reading::result(&self.services, read(arguments)?, principal, deadline).await),
+            "query_tables" => Ok(reading::tables(&self.services, read(arguments)?, reader, call).await),
+            "read_document" => Ok(reading::document(documents, read(arguments)?, reader, call).await),
+            "look_at_picture" => Ok(reading::picture(documents, read(arguments)?, reader, call).await),
+            "read_result" => Ok(reading::result(&self.services, read(arguments)?, principal, call).await),
             "look_at_screen" => Ok(screen::look(&self.services, principal, deadline).await),
             "search_chats" => Ok(chats::search(&self.services, read(arguments)?, principal).await),
             "create_file" => Ok(files::create(read(arguments)?)),

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use serde_json::Value;
+use troupe_outbound::ResultUse;
 use troupe_protocol::access::{Principal, ToolAnnotations};
 use troupe_protocol::conversation::{Scope, ToolCall};
 use troupe_protocol::error::{Code, Problem};
@@ -143,6 +144,11 @@ impl ConversationActor {
             id,
             kept_bytes: Arc::clone(&current.kept_bytes),
         };
+        let result_use = if call.script.is_some() {
+            ResultUse::Script
+        } else {
+            ResultUse::Reading
+        };
         let work = CallWork {
             shared: Arc::clone(&self.shared),
             conversation: self.id,
@@ -155,6 +161,7 @@ impl ConversationActor {
             deadline: current.deadline,
             extras: CallExtras {
                 report: Some(Arc::new(report)),
+                result_use,
                 forms,
                 long_call: self.state.last_turn().and_then(|turn| long::id_of(turn, number)),
                 ..CallExtras::default()

@@ -9,6 +9,7 @@ use serde_json::Value;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::text::shortened;
+use troupe_reading::sql::query::RowLimit;
 
 use super::content::CHECK_THE_PAGE;
 use super::error::DocumentError;
@@ -127,6 +128,7 @@ impl DocumentsHandle {
         sql: &str,
         documents: &[DocumentId],
         results: Vec<ResultTables>,
+        limit: RowLimit,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<(Rows, Vec<TableSource>), DocumentError> {
@@ -165,7 +167,7 @@ impl DocumentsHandle {
         let (used, sources): (Vec<Bound>, Vec<TableSource>) = loaded.iter().filter(is_used).cloned().unzip();
         let statement = sql.to_owned();
         let tables = used.clone();
-        let job = move || query::run(&statement, &tables, QUERY_TIMEOUT);
+        let job = move || query::run_up_to(&statement, &tables, QUERY_TIMEOUT, limit);
         let reason = match self.shared.databases.run(job).await {
             Ok(rows) => return Ok((rows, sources)),
             Err(QueryError::Invalid(reason)) => reason,

@@ -12,6 +12,7 @@ use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use troupe_outbound::ResultUse;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::jsonrpc::RawReply;
@@ -68,6 +69,7 @@ pub struct CallExtras {
     pub report: Option<ProgressReport>,
     /// Makes the calls of a script.
     pub script: Option<Arc<dyn ScriptHost>>,
+    pub result_use: ResultUse,
     /// Whether the call continues work that has counted for limits. Limits that name neither a server nor a tool do not count it.
     pub is_further: bool,
     /// Shows the server's forms. Without it, the server cannot ask the user.
@@ -200,6 +202,7 @@ impl ToolCaller for UpstreamsHandle {
             options.began = Some(began);
             options.precedes_move = true;
             options.script = extras.script;
+            options.result_use = extras.result_use;
             options.client = client;
             // With an ID of its own, a call never joins an equal call of a turn that was stopped.
             let new_id = || LongCallId::from_ulid(Ulid::generate());

@@ -20,6 +20,7 @@ use troupe_connections::upstream::{
     CallOptions, CallTimeout, CallerId, ConnectionOwner, Envelope, OnBehalfOf, Params, QuestionsTo,
     ServerQuestion, UpstreamHandle,
 };
+use troupe_outbound::ResultUse;
 use troupe_outbound::ScriptHost;
 use troupe_policy::{CallContext, CallSource};
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
@@ -63,6 +64,7 @@ pub(crate) struct Exchange<'a> {
     pub began: Instant,
     /// Makes the calls of the script that the request runs.
     pub script: Option<&'a Arc<dyn ScriptHost>>,
+    pub is_in_script: bool,
     /// Whether the request is a long call whose client is answered before it ends.
     pub answers_early: bool,
     /// Whether a legacy client has requested the long call as a task. It then accepts no other result.
@@ -81,6 +83,11 @@ impl Exchange<'_> {
             began: Some(self.began),
             caller: Some(self.caller),
             script: self.script.cloned(),
+            result_use: if self.is_in_script {
+                ResultUse::Script
+            } else {
+                ResultUse::Reading
+            },
             answers_early: self.answers_early,
             answers_at_once: self.becomes_task,
             is_notice_declared: self.is_notice_declared,
@@ -130,7 +137,7 @@ impl Gateway {
             notifications,
             session,
             param_headers,
-            in_script: _,
+            in_script,
             disconnected,
         } = request;
         if let Some(given) = param_headers {
@@ -199,6 +206,7 @@ impl Gateway {
             log_level: session.as_deref().and_then(Session::wanted_log_level),
             began,
             script: script.as_ref(),
+            is_in_script: in_script.is_some(),
             answers_early: is_long,
             becomes_task,
             is_notice_declared,

@@ -29,6 +29,7 @@ pub struct LocalCall {
     pub caller: Option<CallerHeaders>,
     /// Makes the calls of a script.
     pub script: Option<Arc<dyn crate::ScriptHost>>,
+    pub result_use: ResultUse,
     reports_to: Option<(Arc<dyn ProgressReceiver>, u64)>,
 }
 
@@ -40,6 +41,7 @@ impl LocalCall {
             idle_timeout: None,
             caller: None,
             script: None,
+            result_use: ResultUse::Reading,
             reports_to: None,
         }
     }
@@ -57,6 +59,7 @@ impl LocalCall {
             idle_timeout,
             caller: caller.cloned(),
             script: None,
+            result_use: ResultUse::Reading,
             reports_to: Some((table, id)),
         }
     }
@@ -89,4 +92,16 @@ impl LocalCall {
             table.progress(*id, &notification);
         }
     }
+}
+
+/// What the result of a built-in tool is used for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum ResultUse {
+    /// A model or a person reads it, so its size is limited.
+    #[default]
+    Reading,
+    /// A script computes with it, so it must be whole.
+    Script,
+    /// It becomes the argument of another call: the bytes of a document or a result.
+    Argument,
 }

@@ -12,6 +12,7 @@ use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use troupe_outbound::ResultUse;
 use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::ToolCall;
@@ -174,6 +175,7 @@ impl StageHost {
                 let principal = &self.tools.calling_principal();
                 let extras = CallExtras {
                     forms: self.tools.forms.clone(),
+                    result_use: ResultUse::Script,
                     ..CallExtras::default()
                 };
                 let called = caller.call_with(

@@ -3,6 +3,7 @@
 use super::*;
 use crate::attachments::{AttachmentContent, AttachmentReader};
 use crate::record::ChangedRecord;
+use troupe_reading::sql::query::RowLimit;
 
 impl Bed {
     async fn present(&self, document: &Document, bytes_max: usize, to: &Principal) -> AttachmentContent {
@@ -92,7 +93,14 @@ async fn a_sheet_is_queried_while_its_vectors_are_computed() {
     let deadline = Deadline::within(PATIENCE);
     let summed = bed
         .documents
-        .query("SELECT sum(Fee) FROM fees", &[], Vec::new(), &ada, deadline)
+        .query(
+            "SELECT sum(Fee) FROM fees",
+            &[],
+            Vec::new(),
+            RowLimit::FOR_READING,
+            &ada,
+            deadline,
+        )
         .await;
     assert_eq!(summed.unwrap().0.rows, [[json!(21.75)]]);
 }

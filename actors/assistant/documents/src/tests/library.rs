@@ -2,6 +2,7 @@
 
 use troupe_policy::{Policy, PolicyRecords};
 use troupe_protocol::access::{Delegation, Group, User, UserId, UserKind};
+use troupe_reading::sql::query::RowLimit;
 use ulid::Ulid;
 
 use super::*;
@@ -213,7 +214,14 @@ async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql(
     let documents = &bed.documents;
     let deadline = Deadline::within(PATIENCE);
     let (rows, _) = documents
-        .query("SELECT max(Rent) FROM rents", &[old], Vec::new(), &ada, deadline)
+        .query(
+            "SELECT max(Rent) FROM rents",
+            &[old],
+            Vec::new(),
+            RowLimit::FOR_READING,
+            &ada,
+            deadline,
+        )
         .await
         .unwrap();
     assert!(rows.as_markdown().contains("950"));

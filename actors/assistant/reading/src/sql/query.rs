@@ -18,15 +18,30 @@ use super::names::quoted;
 use crate::tables::markdown::{push_row, push_rule};
 
 pub const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
-/// Rows of a result, and the size of their values.
-const ROWS_MAX: usize = 1_000;
-const RESULT_BYTES_MAX: usize = 100_000;
 /// Longest value or sorted row. SQLite cannot interrupt a function, and some take quadratic time.
 const VALUE_BYTES_MAX: i32 = 100_000;
 /// Instructions of SQLite between two looks at the clock.
 const INSTRUCTIONS_UNCHECKED: i32 = 100;
 /// SQLite attaches ten databases. The tables of further ones are copied, which takes one of the ten.
 const ATTACHED_MAX: usize = 9;
+
+/// The rows of a result, and the size of their values.
+#[derive(Debug, Clone, Copy)]
+pub struct RowLimit {
+    rows_max: usize,
+    bytes_max: usize,
+}
+
+impl RowLimit {
+    pub const FOR_READING: Self = Self {
+        rows_max: 1_000,
+        bytes_max: 100_000,
+    };
+    pub const FOR_SCRIPTS: Self = Self {
+        rows_max: 200_000,
+        bytes_max: 8_000_000,
+    };
+}
 
 /// Why a statement has no result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -120,6 +135,11 @@ impl Rows {
 
 /// Runs a statement over these tables. Blocks.
 pub fn run(sql: &str, tables: &[Bound], within: Duration) -> Result<Rows, QueryError> {
+    run_up_to(sql, tables, within, RowLimit::FOR_READING)
+}
+
+/// As [`run`], with another limit for the result.
+pub fn run_up_to(sql: &str, tables: &[Bound], within: Duration, limit: RowLimit) -> Result<Rows, QueryError> {
     let mut connection = Connection::open_in_memory()?;
     // Temporary files would put the content of documents on the disk, and escape the memory limit.
     connection.execute_batch(&format!(
@@ -154,7 +174,7 @@ pub fn run(sql: &str, tables: &[Bound], within: Duration) -> Result<Rows, QueryE
                 ValueRef::Text(text) | ValueRef::Blob(text) => Value::from(String::from_utf8_lossy(text)),
             };
             bytes += value.as_str().map_or(size_of::<f64>(), |text| text.len() + 1);
-            if bytes > RESULT_BYTES_MAX || result.rows.len() == ROWS_MAX {
+            if bytes > limit.bytes_max || result.rows.len() == limit.rows_max {
                 result.is_cut = true;
                 return Ok(result);
             }
@@ -410,7 +430,10 @@ mod tests {
             Duration::from_secs(600),
         )
         .unwrap();
-        assert_eq!((listed.rows.len(), listed.is_cut), (ROWS_MAX, true));
+        assert_eq!(
+            (listed.rows.len(), listed.is_cut),
+            (RowLimit::FOR_READING.rows_max, true)
+        );
         assert_eq!(refusal("SELECT zeroblob(1000000000)"), QueryError::TooLong);
         let nested = format!("SELECT {}1{}", "(SELECT ".repeat(2_000), ")".repeat(2_000));
         assert!(matches!(refusal(&nested), QueryError::Invalid(_)));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use strum::IntoStaticStr;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use troupe_outbound::ResultUse;
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallSource;
 use troupe_protocol::access::Principal;
@@ -60,6 +61,7 @@ pub struct CallOptions {
     pub precedes_move: bool,
     /// Makes the calls of the script, in a call of the built-in tool `run_script`.
     pub script: Option<Arc<dyn troupe_outbound::ScriptHost>>,
+    pub result_use: ResultUse,
     /// Whether a long call returns [`UpstreamError::StillRunning`] after its tool's `answer_within`. Otherwise it does so at the
     /// deadline.
     pub answers_early: bool,
@@ -97,6 +99,7 @@ impl CallOptions {
             caller: None,
             precedes_move: false,
             script: None,
+            result_use: ResultUse::Reading,
             answers_early: false,
             answers_at_once: false,
             is_notice_declared: false,

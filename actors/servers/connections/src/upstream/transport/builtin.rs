@@ -53,6 +53,7 @@ impl BuiltinConnection {
         });
         let mut call = LocalCall::within(deadline);
         call.script.clone_from(&options.script);
+        call.result_use = options.result_use;
         tokio::select! {
             biased;
             reply = answer(&*self.server, method, params, options.principal.as_deref(), &call) => {
