@@ -68,6 +68,7 @@ fn run(
     send: MessageSender,
 ) -> rquickjs::Result<()> {
     let send = Function::new(ctx.clone(), move |line: String| send(&line))?;
+    crate::locale::install(ctx)?;
     let prelude: Function = ctx.eval(PRELUDE)?;
     let driver: Object = prelude.call((send, f64::from(start.seed), start.unix_ms as f64))?;
     let step = |name: &str| driver.get::<_, Function>(name);

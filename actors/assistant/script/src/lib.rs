@@ -7,12 +7,13 @@
 //! during a script, because answering one would run the script again.
 //!
 //! # Layout
-//! - [`engine`]: QuickJS, in the process; `prelude.js`: the functions that a script has
+//! - [`engine`]: QuickJS, in the process; `prelude.js`, `locale`: the functions that a script has
 //! - [`messages`]: what the process and the node send each other
 //! - [`report`]: what a script has done, as the result of a tool; `error`: the limits, and why a script fails
 
 pub mod engine;
 mod error;
+mod locale;
 pub mod messages;
 pub mod report;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 (sendLine, seed, now) => {
   const HELP =
     'A script has no files, network, modules or timers. It has call(), result(), file() and print(); ' +
+    'instead of Intl, formatDate(date, strftimeFormat, timeZone) and parseDate(text, timeZone); ' +
     'to wait, use call("troupe__wait", {seconds})';
   const { parse, stringify, rawJSON } = JSON;
   const send = (message) => sendLine(stringify(message, wellFormed));

@@ -191,3 +191,51 @@ fn output_and_calls_are_limited() {
     let result = text(&report.into_result(Ok(Some("x".repeat(2 << 20)))));
     assert!(result.contains("it returned 2097152 bytes") && result.contains("37858 printed bytes are cut"));
 }
+
+#[test]
+fn dates_have_time_zones_and_names_are_in_alphabetical_order() {
+    for (expression, expected) in [
+        (
+            "formatDate(new Date('2026-12-31T20:00:00Z'), '%A %F %R', 'Asia/Tokyo')",
+            "Friday 2027-01-01 05:00",
+        ),
+        (
+            "parseDate('2026-07-01 09:00', 'Europe/Berlin').toISOString()",
+            "2026-07-01T07:00:00.000Z",
+        ),
+        (
+            "parseDate('2026-07-01T09:00+09:00', 'Europe/Berlin').toISOString()",
+            "2026-07-01T00:00:00.000Z",
+        ),
+        (
+            "['Zoo', 'Äb', 'ac', 'Ab', 'ab', '_'].sort((a, b) => a.localeCompare(b)).join()",
+            "_,ab,Ab,Äb,ac,Zoo",
+        ),
+    ] {
+        assert_eq!(run(&format!("return {expression}")), [returned(expected)]);
+    }
+}
+
+#[test]
+fn no_locale_or_time_zone_is_ignored() {
+    for (code, remedy) in [
+        (
+            "new Date().toLocaleDateString(undefined, {timeZone: 'Asia/Tokyo'})",
+            "formatDate",
+        ),
+        ("new Intl.DateTimeFormat()", "formatDate"),
+        ("(1234.5).toLocaleString('de-DE')", "toFixed"),
+        ("10n.toLocaleString('de-DE')", "toFixed"),
+        ("'i'.toLocaleUpperCase('tr')", "toUpperCase"),
+        ("'ä'.localeCompare('z', 'sv')", "compare with"),
+        ("'10'.localeCompare('9', 'en', {numeric: true})", "compare with"),
+        ("'東'.localeCompare('z')", "compare with"),
+        ("formatDate(new Date(), '%F', 'Asia/Nowhere')", "Asia/Nowhere"),
+    ] {
+        let ended = run(code).remove(0);
+        assert!(
+            matches!(&ended, ScriptMessage::Failed(text) if text.contains(remedy)),
+            "{code}: {ended:?}"
+        );
+    }
+}

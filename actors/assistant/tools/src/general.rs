@@ -143,7 +143,8 @@ fn for_jobs() -> Vec<Value> {
          You get only what it returns or prints. await call(\"SERVER__TOOL\", args) gives the result's JSON or text, or throws; \
          with images, a list of blocks that have data. await result(\"r_…\") gives an earlier result. \
          file(name, text) or file(name, data, {base64: true}) gives the user a file. Calls in one Promise.all need one approval. \
-         No network, imports or timers.",
+         formatDate(date, \"%F %R\", zone) and parseDate(\"2026-03-01 09:00\", zone) know time zones. \
+         No Intl, network, imports or timers.",
         json!({ "code": {"type": "string", "minLength": 1, "maxLength": 50000, "description": "Body of an async function"} }),
         &["code"],
     );
