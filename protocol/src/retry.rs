@@ -36,6 +36,13 @@ impl Backoff {
 
 /// The pause that a response requests with `Retry-After`, as seconds or as a date (RFC 9110, section 10.2.3).
 pub fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
+    // Azure sends this header, which is more exact.
+    let exact = headers
+        .get("retry-after-ms")
+        .and_then(|value| value.to_str().ok());
+    if let Some(milliseconds) = exact.and_then(|value| value.trim().parse::<u32>().ok()) {
+        return Some(Duration::from_millis(milliseconds.into()));
+    }
     let value = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = value.parse::<u32>() {
         return Some(Duration::from_secs(seconds.into()));
@@ -90,5 +97,16 @@ mod tests {
         for without_effect in ["Sun, 09 Sep 2001 01:00:00 GMT", "soon", "-1", ""] {
             assert_eq!(read(without_effect), None, "{without_effect}");
         }
+    }
+
+    #[test]
+    fn a_pause_in_milliseconds_counts_first() {
+        let mut headers = HeaderMap::new();
+        headers.insert(RETRY_AFTER, 2.into());
+        headers.insert("retry-after-ms", 1_200.into());
+        assert_eq!(
+            retry_after(&headers, SystemTime::UNIX_EPOCH),
+            Some(Duration::from_millis(1_200))
+        );
     }
 }

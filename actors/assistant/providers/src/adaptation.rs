@@ -177,6 +177,10 @@ impl RequestAttempt {
             self.learnt_quirks.quirks.free_objects = FreeObjects::AsText;
             return true;
         }
+        // A server error may quote the model's own reply, so its words are no reason to leave out a tool.
+        if error.status() == Some(500) {
+            return false;
+        }
         let tools: Vec<&FunctionTool> = self
             .offered
             .iter()

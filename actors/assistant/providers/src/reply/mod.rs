@@ -47,7 +47,7 @@ pub struct ChatReply {
 #[derive(Deserialize)]
 struct Completion {
     #[serde(default)]
-    choices: Vec<Choice>,
+    choices: Option<Vec<Choice>>,
     #[serde(default)]
     usage: Option<TokenUsage>,
     #[serde(default)]
@@ -157,7 +157,7 @@ impl PartialReply {
         if let Some(said) = piece.error.filter(|said| !said.is_null()) {
             return Err(EndpointError::in_stream(&said));
         }
-        let Some(choice) = piece.choices.into_iter().next() else {
+        let Some(choice) = piece.choices.unwrap_or_default().into_iter().next() else {
             return Ok(FilteredText::default());
         };
         if let Some(reason) = choice.finish_reason.filter(|reason| !reason.is_empty()) {
