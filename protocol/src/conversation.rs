@@ -321,6 +321,9 @@ pub struct ProposedCall {
     /// Whether the call requires approval because its arguments have a URL that the user did not type.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_untyped_url: bool,
+    /// The documents and results that Troupe inserts where the arguments have `{"$insert": ID, "as": "text"}` or `"as": "base64"`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inserted: Vec<InsertedContent>,
 }
 
 /// The text of a file that a call replaces as a whole.
@@ -427,4 +430,17 @@ pub struct AskAnswer {
     /// The turn with its answer, route and calls.
     #[serde(flatten)]
     pub turn: Turn,
+}
+
+/// A document or result that becomes an argument of a call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct InsertedContent {
+    /// ID of the document, or name of the result.
+    pub id: String,
+    /// File name.
+    pub name: String,
+    /// Size before any encoding, in bytes.
+    pub size_bytes: u64,
+    /// Beginning of the content; empty if the content is not text.
+    pub preview: String,
 }

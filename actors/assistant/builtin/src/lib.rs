@@ -7,6 +7,7 @@
 //! - `screen`: the caller's screen; `chats`: the caller's earlier chats
 //! - [`script`]: scripts and waits; `results`: earlier results by name; `files`: new files, and resources of servers
 
+mod arguments;
 pub mod calculator;
 mod chats;
 mod clock;

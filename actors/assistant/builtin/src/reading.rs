@@ -177,6 +177,9 @@ pub async fn document(
     call: &LocalCall,
 ) -> Value {
     let deadline = call.deadline;
+    if call.result_use == ResultUse::Argument {
+        return crate::arguments::document(documents, &arguments.document, principal).await;
+    }
     // Some models fill in every argument.
     let start = match (arguments.offset, arguments.page) {
         (0, Some(page)) if page > 1 => ExcerptStart::Page(page),
@@ -225,6 +228,9 @@ pub async fn result(
     call: &LocalCall,
 ) -> Value {
     let deadline = call.deadline;
+    if call.result_use == ResultUse::Argument {
+        return crate::arguments::result(services, &arguments.result, principal, deadline).await;
+    }
     let mut notice = None;
     if let (Ok(id), Some(upstreams)) = (arguments.result.trim().parse(), (services.upstreams)()) {
         notice = upstreams.outdated_notice(id, principal).await;
@@ -267,6 +273,7 @@ fn default_length(call: &LocalCall) -> usize {
 
 fn excerpt_result(text: String, excerpt: &Excerpt, requested_length: Option<usize>) -> Value {
     let mut result = structured(Value::String(text), json!(excerpt));
+    result["_meta"][crate::arguments::HAS_HEADING] = true.into();
     if excerpt.next_offset.is_some() && requested_length.is_none() {
         let remedy = format!(
             "a call within a script gets up to {SCRIPT_CHARS_MAX} characters, and more with `offset` and `length`"

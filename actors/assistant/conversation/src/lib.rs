@@ -54,6 +54,7 @@ mod write_failures;
 
 pub use agent_loop::services as model_services;
 pub use calling::approval::ApprovalPolicy;
+pub use calling::references::{INSERTED_BYTES_MAX, ReferencedContent};
 pub use calling::toolbox::ToolboxServices;
 pub use context::EventReceiver;
 pub use ephemeral::{NewTurn, TurnStream};

@@ -10,7 +10,11 @@ use serde_json::Value;
 use troupe_protocol::api::FormReply;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{CallForm, Scope, Turn};
+use troupe_protocol::error::Code;
+use troupe_protocol::error::Problem;
+use troupe_protocol::routing::Route;
 use troupe_runtime::clock;
+use troupe_tools::schema;
 
 use super::ConversationMessage;
 use super::actor::{ConversationActor, CurrentTurn};
@@ -20,6 +24,7 @@ use super::state::ConversationState;
 use super::storage::contents::{ContentName, ContentStore};
 use super::work::{guarded, stored};
 use crate::agent_loop::{AnswerStream, ModelTurn};
+use crate::calling::references;
 use troupe_router::RouterHandle;
 use troupe_router::responder::{PlannedCall, Responder, ResponderRequest, Response, Toolbox, TurnStep};
 use troupe_runtime::{Context, Deadline};
@@ -240,7 +245,8 @@ pub(super) async fn check(
     // The gate may see the results of the calls that come first, and then counts on the person's approval.
     let mut received = tools.received.lock().clone();
     for call in planned {
-        let route = &call.route;
+        let route = &resolved_route(call, tools).await;
+        received.add_references(&call.route.arguments, clock::now());
         call.approval = Approval::Ask;
         if let Some(tool) = tools.tool(&route.server, &route.tool) {
             call.approval = tools.policy.of(&tool);
@@ -265,7 +271,7 @@ pub(super) async fn check(
         }
         if call.may_change {
             let request = call.question.as_deref().unwrap_or(request);
-            call.replaces = phrasebook.replaced(&call.route, request, tools).await;
+            call.replaces = phrasebook.replaced(route, request, tools).await;
         }
         // The phrasebook may have misread the request.
         let is_unrequested = call.replaces.as_ref().is_some_and(|replaced| !replaced.requested);
@@ -281,4 +287,33 @@ pub(super) async fn wait_for_servers(router: &RouterHandle) {
     while router.status().progress.servers <= 1 && tokio::time::Instant::now() < until {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
+}
+
+/// The route with the contents of its references, which all checks must see. Notes in the call what is inserted, or why nothing is.
+async fn resolved_route(call: &mut PlannedCall, tools: &TurnTools) -> Route {
+    let mut route = call.route.clone();
+    if !references::are_in(&route.arguments) {
+        return route;
+    }
+    tools
+        .received
+        .lock()
+        .add_references(&route.arguments, clock::now());
+    match references::resolve(&mut route.arguments, tools).await {
+        Ok(inserted) => call.inserted = inserted,
+        Err(error) => {
+            call.problem = Some(Problem::from(&error));
+            return route;
+        }
+    }
+    if let Some(tool) = tools.tool(&route.server, &route.tool)
+        && let Some(arguments) = route.arguments.as_object()
+    {
+        // A fault quotes the value, which may be a whole file.
+        let faults = schema::faults_without_values(&tool.input_schema.read(), arguments);
+        if !faults.is_empty() {
+            call.problem = Some(Problem::new(Code::ArgumentsInvalid, faults.join("; ")));
+        }
+    }
+    route
 }

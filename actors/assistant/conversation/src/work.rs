@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use serde_json::Value;
+use troupe_documents::attachments::ProducedFile;
 use troupe_outbound::ResultUse;
 use troupe_protocol::access::{Principal, ToolAnnotations};
 use troupe_protocol::conversation::{Scope, ToolCall};
@@ -22,7 +23,10 @@ use super::responding::{check, wait_for_servers};
 use super::state::{CallResult, ScreenRequest};
 use super::storage::contents::{ContentName, ContentStore, PreparedContent};
 use super::{ConversationMessage, ConversationsHandle};
+use crate::agent_loop::ARGUMENTS_BYTES_MAX;
 use crate::agent_loop::ResultId;
+use crate::calling::references;
+use crate::calling::toolbox::TurnTools;
 use crate::context::ConversationContext;
 use crate::results::writer::{ResultWriter, with_whole_result};
 use troupe_router::responder::PlannedCall;
@@ -33,6 +37,7 @@ use troupe_tools::general::{WAIT_SECONDS_MAX, is_script, is_wait};
 
 /// Longest wait for the content of the screen. Then the turn continues without it.
 const CAPTURE_TIMEOUT: Duration = Duration::from_secs(10);
+const ARGUMENT_FILE_NAME: &str = "script-argument.txt";
 
 /// How the wait for a call begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -246,7 +251,7 @@ impl CallWork {
                 return Ok(result);
             }
         }
-        let arguments: Arguments = call.arguments.as_object().cloned().unwrap_or_default();
+        let arguments = self.resolved_arguments().await?;
         let (router, caller) = self.shared.within(&self.scope);
         // Settings and access rules may have changed since the call was planned.
         let known = router
@@ -267,6 +272,47 @@ impl CallWork {
             extras,
         );
         called.await.map_err(Box::new)
+    }
+
+    async fn tools(&self) -> TurnTools {
+        self.shared
+            .tools_in(
+                self.conversation,
+                &self.scope,
+                &self.principal,
+                self.received.clone(),
+                self.deadline,
+            )
+            .await
+    }
+
+    async fn resolved_arguments(&self) -> Result<Arguments, Box<CallFailure>> {
+        let mut arguments = self.call.arguments.clone();
+        if references::are_in(&arguments) {
+            let resolved = references::resolve(&mut arguments, &self.tools().await).await;
+            resolved.map_err(|error| not_made(Problem::from(&error)))?;
+        }
+        match arguments {
+            Value::Object(arguments) => Ok(arguments),
+            _ => Ok(Arguments::new()),
+        }
+    }
+
+    /// Replaces long strings by references to new documents of the conversation, so that a step can hold the arguments.
+    async fn store_long_strings(&self, arguments: &mut Value) -> Result<(), Box<CallFailure>> {
+        let missing = || CallFailure::not_done(Code::Internal, "this node stores no files");
+        let file_store = self.shared.services.files.as_deref().ok_or_else(missing)?;
+        for value in references::long_strings(arguments) {
+            let file = ProducedFile {
+                name: ARGUMENT_FILE_NAME.to_owned(),
+                other_name: ARGUMENT_FILE_NAME.to_owned(),
+                media_type: "text/plain".to_owned(),
+                bytes: value.as_str().unwrap_or_default().to_owned().into(),
+            };
+            let stored = file_store.keep(file, self.conversation, &self.principal).await;
+            *value = references::to_text_of(stored.map_err(not_made)?.id);
+        }
+        Ok(())
     }
 
     /// Runs a script until it ends, or waits for calls that the turn has to make.
@@ -294,16 +340,7 @@ impl CallWork {
             )
         };
         let made: Vec<ToolCall> = script.made.into_iter().map(whole).collect();
-        let mut tools = self
-            .shared
-            .tools_in(
-                conversation,
-                &self.scope,
-                &self.principal,
-                self.received.clone(),
-                self.deadline,
-            )
-            .await;
+        let mut tools = self.tools().await;
         tools.forms = self.extras.forms.clone();
         let host = Arc::new(StageHost::new(tools, stages, &made));
         let extras = CallExtras {
@@ -316,10 +353,16 @@ impl CallWork {
         reads.retain(|read| !self.received.reads.contains(read));
         store_reads(contents, conversation, reads)
             .await
-            .map_err(|error| not_stored(&error))?;
-        let Some((stage, mut planned)) = host.suspension(&result)? else {
+            .map_err(|error| not_made(Problem::from(&error)))?;
+        let Some((mut stage, mut planned)) = host.suspension(&result)? else {
             return Ok(FinishedCall::Result(result));
         };
+        for (place, call) in planned.iter_mut().enumerate() {
+            if call.route.arguments.to_string().len() > ARGUMENTS_BYTES_MAX {
+                self.store_long_strings(&mut call.route.arguments).await?;
+                stage.with_references.insert(place, call.route.arguments.clone());
+            }
+        }
         check(
             &mut planned,
             "",
@@ -333,7 +376,7 @@ impl CallWork {
         let stage = contents
             .prepare(key, &stage)
             .await
-            .map_err(|error| not_stored(&error))?;
+            .map_err(|error| not_made(Problem::from(&error)))?;
         Ok(FinishedCall::ScriptWaits(planned, stage))
     }
 
@@ -359,9 +402,9 @@ impl CallWork {
     }
 }
 
-fn not_stored(error: &WriteError) -> CallFailure {
+fn not_made(problem: Problem) -> CallFailure {
     CallFailure {
-        problem: Problem::from(error),
+        problem,
         may_have_had_effects: false,
         is_retryable: false,
     }

@@ -8,6 +8,7 @@ use jiff::Zoned;
 use serde_json::Value;
 use troupe_protocol::access::EarlierRead;
 use troupe_protocol::approval::Approval;
+use troupe_protocol::conversation::InsertedContent;
 use troupe_protocol::conversation::{ProposedCall, ReplacedText, ToolOffer, Turn, TurnStatus};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Problem;
@@ -225,6 +226,9 @@ pub struct PlannedCall {
     pub after: Option<EarlierRead>,
     pub has_untyped_url: bool,
     pub replaces: Option<ReplacedText>,
+    pub inserted: Vec<InsertedContent>,
+    /// Why the references in its arguments cannot be resolved.
+    pub problem: Option<Problem>,
 }
 
 impl PlannedCall {
@@ -241,6 +245,8 @@ impl PlannedCall {
             after: None,
             has_untyped_url: false,
             replaces: None,
+            inserted: Vec::new(),
+            problem: None,
         }
     }
 
@@ -258,6 +264,7 @@ impl PlannedCall {
             is_asked_each_time: self.is_asked_each_time,
             after: self.after.clone(),
             has_untyped_url: self.has_untyped_url,
+            inserted: self.inserted.clone(),
             ..ProposedCall::default()
         }
     }

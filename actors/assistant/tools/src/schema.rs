@@ -75,6 +75,19 @@ pub fn parameters(input_schema: &Value) -> Vec<Parameter<'_>> {
 
 /// Why arguments are not what the tool's schema wants, one line for each fault; empty when they are.
 pub fn faults(input_schema: &Value, arguments: &Arguments) -> Vec<String> {
+    worded_faults(input_schema, arguments, |error| error.to_string())
+}
+
+/// As [`faults`], but quotes no argument.
+pub fn faults_without_values(input_schema: &Value, arguments: &Arguments) -> Vec<String> {
+    worded_faults(input_schema, arguments, |error| error.masked().to_string())
+}
+
+fn worded_faults(
+    input_schema: &Value,
+    arguments: &Arguments,
+    word: fn(&jsonschema::ValidationError<'_>) -> String,
+) -> Vec<String> {
     const FAULTS_MAX: usize = 5;
     // A schema that is itself broken can hold nothing against the arguments: the server decides.
     let Some(validator) = validator(input_schema) else {
@@ -84,7 +97,7 @@ pub fn faults(input_schema: &Value, arguments: &Arguments) -> Vec<String> {
     validator
         .iter_errors(&instance)
         .take(FAULTS_MAX)
-        .map(|error| format!("{}: {error}", place(&error.instance_path().to_string())))
+        .map(|error| format!("{}: {}", place(&error.instance_path().to_string()), word(&error)))
         .collect()
 }
 

@@ -38,6 +38,10 @@
         <span class="min-w-0 break-words"><code class="font-mono text-xs font-semibold">{call.tool}</code> <span class="text-muted">on {call.server}{call.needs_approval || call.may_change ? "" : " (read-only)"}{call.in_script ? ", from a script" : ""}</span></span>
       </svelte:element>
       <ArgumentList value={call.arguments} whole />
+      {#each call.inserted ?? [] as content, place (place)}
+        <p class="break-words">This call sends <bdi class="font-medium">{content.name}</bdi> ({count(content.size_bytes)} bytes){content.preview ? ", which begins with:" : "."}</p>
+        {#if content.preview}<pre class="text-muted font-mono text-xs break-all whitespace-pre-wrap">{content.preview}</pre>{/if}
+      {/each}
       {#if call.after}
         <p class="text-warn font-medium break-words">This call could pass on {readText(call.after)}.</p>
       {:else if call.has_untyped_url}

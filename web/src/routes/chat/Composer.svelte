@@ -91,6 +91,14 @@
     text = said;
   }
 
+  /** A text that is too long for a message becomes an attachment. */
+  function paste(event: ClipboardEvent) {
+    const file = new File([event.clipboardData?.getData("text/plain") ?? ""], "pasted-text.txt", { type: "text/plain" });
+    if (file.size <= TEXT_BYTES_MAX) return;
+    event.preventDefault();
+    attachments.add([file]);
+  }
+
   function keydown(event: KeyboardEvent) {
     if (event.key === "Escape" && editing) return stopEditing();
     if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
@@ -128,6 +136,7 @@
         aria-invalid={tooLong || undefined}
         readonly={waiting}
         onkeydown={keydown}
+        onpaste={paste}
       ></textarea>
       {#if speech.listens}
         <MicrophoneButton {listening} />

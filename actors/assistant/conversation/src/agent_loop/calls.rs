@@ -9,6 +9,7 @@ use super::budget::truncate;
 use super::offer::{FIND_TOOLS, function_name};
 use super::transcript::TranscriptCall;
 use super::{ModelAttempt, ModelTurn};
+use crate::calling::references;
 use troupe_providers::FunctionCall;
 use troupe_router::responder::{PlannedCall, Response};
 use troupe_tools::document::ToolDocument;
@@ -56,7 +57,15 @@ impl ModelTurn {
                     std::slice::from_ref(&name),
                     attempt.budget,
                 );
-                let faults = || schema::faults(&tool.input_schema.read(), &arguments).join("; ");
+                // Arguments with references are validated once those are resolved.
+                let has_references = references::are_in(&values);
+                let faults = || {
+                    if has_references {
+                        String::new()
+                    } else {
+                        schema::faults(&tool.input_schema.read(), &arguments).join("; ")
+                    }
+                };
                 match fault.clone().unwrap_or_else(faults) {
                     faults if faults.is_empty() => {
                         planned.push(PlannedCall::new(route(&tool, values, attempt), &tool))

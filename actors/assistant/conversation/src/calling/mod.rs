@@ -12,6 +12,7 @@ pub(super) mod files;
 pub(super) mod forms;
 mod long;
 pub(super) mod received;
+pub(super) mod references;
 pub(super) mod scope;
 pub(super) mod script;
 pub(super) mod submission;

@@ -12,6 +12,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::WriteError;
 use ulid::Ulid;
 
+use super::references;
 use super::urls::{self, UrlSchemes};
 use crate::storage::contents::{ContentName, ContentStore};
 use troupe_tools::{SERVER_NAME, ToolDocument};
@@ -37,6 +38,9 @@ impl ReceivedData {
                 received.add(SERVER_NAME, None, turn.at);
             }
             for call in &turn.calls {
+                if let Some(at) = call.started_at {
+                    received.add_references(&call.arguments, at);
+                }
                 // The error of a server can have data too.
                 if call.result.is_some() || (call.failed && call.started_at.is_some()) {
                     received.add_call(
@@ -61,6 +65,13 @@ impl ReceivedData {
             );
         } else {
             self.add(server, Some(tool), at);
+        }
+    }
+
+    /// A reference counts as a read, already for the call that has it.
+    pub fn add_references(&mut self, arguments: &Value, at: Timestamp) {
+        for tool in references::reads(arguments) {
+            self.add(SERVER_NAME, Some(tool), at);
         }
     }
 

@@ -4,6 +4,7 @@
 //! Those become calls of the turn, so they are approved, stored and shown like all others. The next stage runs the script again from
 //! its beginning, with the stored outcomes. So a script survives a pause and the death of its node, and repeats no change.
 
+use std::collections::BTreeMap;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -16,13 +17,16 @@ use troupe_outbound::ResultUse;
 use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::ToolCall;
+use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::names::READ_RESULT;
 use troupe_protocol::routing::Route;
 use troupe_protocol::text::shortened;
 use troupe_runtime::clock;
+use ulid::Ulid;
 
 use super::approval::FORBIDDEN;
+use super::references;
 use super::toolbox::TurnTools;
 use crate::agent_loop::{ARGUMENTS_BYTES_MAX, Toolset, function_name};
 use troupe_router::responder::{PlannedCall, Toolbox};
@@ -47,6 +51,9 @@ pub(crate) struct ScriptStage {
     outcomes: Vec<(u32, ScriptOutcome)>,
     /// The calls with which the stage ended.
     wanted: Vec<ScriptCall>,
+    /// The arguments that the turn has instead, by the place in `wanted`, if long strings became documents.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub with_references: BTreeMap<usize, Value>,
 }
 
 #[derive(Default)]
@@ -77,21 +84,23 @@ pub(crate) struct StageHost {
 
 impl StageHost {
     /// `stages` are the earlier ones, oldest first. `made` are the script's calls in the turn, with their whole results.
-    pub fn new(tools: TurnTools, mut stages: Vec<ScriptStage>, made: &[ToolCall]) -> Self {
+    pub fn new(tools: TurnTools, stages: Vec<ScriptStage>, made: &[ToolCall]) -> Self {
         let first_start = stages.first().and_then(|stage| stage.start);
         let start = first_start.unwrap_or_else(|| ScriptStart {
             seed: fastrand::u32(..),
             unix_ms: clock::unix_ms(),
         });
-        let wanted = stages.last_mut().map(|stage| std::mem::take(&mut stage.wanted));
-        let outcomes = outcomes_of(&wanted.unwrap_or_default(), made);
+        let outcomes = stages
+            .last()
+            .map(|stage| outcomes_of(stage, made))
+            .unwrap_or_default();
         let earlier = stages.into_iter().flat_map(|stage| stage.outcomes);
         let progress = ScriptProgress {
             known: earlier.chain(outcomes.clone()).collect(),
             stage: ScriptStage {
                 start: first_start.is_none().then_some(start),
                 outcomes,
-                wanted: Vec::new(),
+                ..ScriptStage::default()
             },
             ..ScriptProgress::default()
         };
@@ -135,9 +144,16 @@ impl StageHost {
             let reason = format!("no tool that you may use has this name ({})", Code::ToolNotFound);
             return ScriptCallPlan::Refused(reason);
         };
-        let faults = schema::faults(&tool.input_schema.read(), &call.arguments);
+        // The turn resolves references, and validates the arguments then.
+        let has_references = call.arguments.values().any(references::are_in);
+        let faults = if has_references {
+            Vec::new()
+        } else {
+            schema::faults(&tool.input_schema.read(), &call.arguments)
+        };
         // Only a call of the turn extends its time limit, outlives its node, or gives the person a file.
-        let needs_turn = (&*tool.server == SERVER_NAME && [WAIT, CREATE_FILE].contains(&tool.name.as_str()))
+        let needs_turn = has_references
+            || (&*tool.server == SERVER_NAME && [WAIT, CREATE_FILE].contains(&tool.name.as_str()))
             || self.tools.caller.is_long(&tool.server, &tool.name);
         let is_asked = || {
             self.tools.is_asked_after_read(&tool)
@@ -154,8 +170,8 @@ impl StageHost {
             Approval::Auto if !may_change_something(&tool) && !needs_turn && !is_asked() => {
                 ScriptCallPlan::Read(tool)
             }
-            _ if bytes_of(call) > ARGUMENTS_BYTES_MAX => ScriptCallPlan::Refused(format!(
-                "the arguments of a call that may change something may have {ARGUMENTS_BYTES_MAX} bytes; make smaller calls"
+            _ if bytes_with_references(call) > ARGUMENTS_BYTES_MAX => ScriptCallPlan::Refused(format!(
+                "the arguments of a call that may change something may have {ARGUMENTS_BYTES_MAX} bytes beside long strings; make smaller calls"
             )),
             _ => ScriptCallPlan::Change(tool),
         }
@@ -222,7 +238,8 @@ impl StageHost {
         let mut progress = self.progress.lock();
         let mut bytes = 0;
         for call in calls.into_iter().take(CHANGES_AT_ONCE) {
-            bytes += bytes_of(&call);
+            let references = call.arguments.values().flat_map(references::reads).count();
+            bytes += bytes_of(&call) + references * references::SUMMARY_BYTES;
             let ScriptCallPlan::Change(tool) = self.plan(&call) else {
                 break;
             };
@@ -290,13 +307,18 @@ impl ScriptHost for StageHost {
 }
 
 /// The outcomes of the calls with which a stage ended: the last ones that were made, in which refused calls come last.
-fn outcomes_of(wanted: &[ScriptCall], made: &[ToolCall]) -> Vec<(u32, ScriptOutcome)> {
-    let mut last: Vec<&ToolCall> = made[made.len().saturating_sub(wanted.len())..].iter().collect();
+fn outcomes_of(stage: &ScriptStage, made: &[ToolCall]) -> Vec<(u32, ScriptOutcome)> {
+    let mut last: Vec<&ToolCall> = made[made.len().saturating_sub(stage.wanted.len())..]
+        .iter()
+        .collect();
     let mut outcomes = Vec::new();
-    for call in wanted {
+    for (index, call) in stage.wanted.iter().enumerate() {
+        let arguments = stage
+            .with_references
+            .get(&index)
+            .map_or(Some(&call.arguments), Value::as_object);
         let place = last.iter().position(|made| {
-            function_name(&made.server, &made.tool) == call.name
-                && made.arguments.as_object() == Some(&call.arguments)
+            function_name(&made.server, &made.tool) == call.name && made.arguments.as_object() == arguments
         });
         let made = place.map(|place| last.remove(place));
         let result = match made.map(|made| (&made.result, &made.problem)) {
@@ -318,6 +340,14 @@ fn outcomes_of(wanted: &[ScriptCall], made: &[ToolCall]) -> Vec<(u32, ScriptOutc
 
 fn bytes_of(call: &ScriptCall) -> usize {
     json!(call.arguments).to_string().len()
+}
+
+fn bytes_with_references(call: &ScriptCall) -> usize {
+    let mut arguments = json!(call.arguments);
+    for value in references::long_strings(&mut arguments) {
+        *value = references::to_text_of(DocumentId::from_ulid(Ulid::nil()));
+    }
+    arguments.to_string().len()
 }
 
 fn checksum(call: &ScriptCall) -> u32 {

@@ -191,7 +191,11 @@ impl ConversationState {
                 in_script,
                 ..call.proposed()
             };
-            if let Some(problem) = self.refusal(&proposed, call.approval, &allowed) {
+            if let Some(problem) = call
+                .problem
+                .clone()
+                .or_else(|| self.refusal(&proposed, call.approval, &allowed))
+            {
                 refused.push((proposed, problem));
                 continue;
             }
@@ -199,11 +203,13 @@ impl ConversationState {
             proposed.needs_approval |= proposed.may_repeat;
             allowed.push(proposed);
         }
-        if !allowed.iter().any(|call| call.needs_approval) {
+        // A later change may depend on a call that is invalid.
+        let has_invalid = planned.iter().any(|call| call.problem.is_some());
+        if !has_invalid && !allowed.iter().any(|call| call.needs_approval) {
             return self.make_and_refuse(allowed, refused);
         }
         // A script gets the outcomes of its calls from one turn.
-        if in_script && !refused.is_empty() {
+        if has_invalid || (in_script && !refused.is_empty()) {
             let problem = Problem::new(
                 Code::CallCancelled,
                 "the call was not started, because another call was refused",

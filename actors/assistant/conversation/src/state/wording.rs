@@ -55,6 +55,19 @@ fn proposed(call: &ProposedCall) -> String {
         };
         text.push_str(&format!("\n  - {}: {value}", values::label(name)));
     }
+    for content in &call.inserted {
+        text.push_str(&format!(
+            "\n  - sends {} ({} bytes)",
+            escape_markdown(&content.name),
+            content.size_bytes
+        ));
+        if !content.preview.is_empty() {
+            text.push_str(&format!(
+                ", which begins with {}",
+                code(&Value::from(content.preview.as_str()).to_string())
+            ));
+        }
+    }
     text
 }
 

@@ -69,6 +69,8 @@ fn planned(tool: &str, arguments: Value, safe_to_repeat: bool) -> PlannedCall {
         is_asked_each_time: false,
         after: None,
         has_untyped_url: false,
+        inserted: Vec::new(),
+        problem: None,
         note: None,
     }
 }

@@ -1,0 +1,75 @@
+//! The bytes of a document or result, which a conversation inserts into the arguments of a call.
+
+use serde_json::{Value, json};
+use troupe_conversation::{INSERTED_BYTES_MAX, ReferencedContent};
+use troupe_documents::DocumentsHandle;
+use troupe_policy::guards::without_notices;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+use troupe_runtime::Deadline;
+use troupe_tools::results::TEXT_IS_COMPLETE;
+
+use crate::server::{BuiltinServices, failure, refused, structured};
+use crate::{results, truncation};
+
+/// The member of `_meta` that marks an excerpt, whose text begins with its position.
+pub(super) const HAS_HEADING: &str = "troupe/has_heading";
+
+/// Takes no name, because a name could mean another file after the approval.
+pub(super) async fn document(documents: &DocumentsHandle, id: &str, principal: &Principal) -> Value {
+    let Ok(id) = id.parse() else {
+        return refused(
+            Code::ArgumentsInvalid,
+            "use the ID of a document, which list_documents shows, or the name of a result",
+        );
+    };
+    match documents.file(id, principal).await {
+        Ok((document, bytes)) => content(document.name, &bytes),
+        Err(error) => failure(&error),
+    }
+}
+
+pub(super) async fn result(
+    services: &BuiltinServices,
+    name: &str,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Value {
+    let (Ok(result) | Err(result)) = results::whole(services, name, principal, deadline).await;
+    if result["isError"] == true {
+        return json!({ "content": result["content"], "isError": true });
+    }
+    let result = match truncation::require_whole(result) {
+        Ok(result) => without_notices(&result).unwrap_or(result),
+        Err(reason) => return refused(Code::ArgumentsInvalid, reason),
+    };
+    let blocks = result["content"]
+        .as_array()
+        .map(Vec::as_slice)
+        .unwrap_or_default();
+    // The text of a built-in tool has remarks for its reader.
+    let has_remarks = result["_meta"][TEXT_IS_COMPLETE] == true || result["_meta"][HAS_HEADING] == true;
+    if let [only] = blocks
+        && let Some(text) = only["text"].as_str()
+        && !has_remarks
+    {
+        return content(name.to_owned(), text.as_bytes());
+    }
+    refused(
+        Code::ArgumentsInvalid,
+        "the result is not one plain text; insert a file by its document ID, or build the argument in a script",
+    )
+}
+
+fn content(name: String, bytes: &[u8]) -> Value {
+    if bytes.len() > INSERTED_BYTES_MAX {
+        return refused(
+            Code::ArgumentsInvalid,
+            format!(
+                "{name} has {} bytes; the limit is {INSERTED_BYTES_MAX}",
+                bytes.len()
+            ),
+        );
+    }
+    structured(name.clone().into(), json!(ReferencedContent::new(name, bytes)))
+}

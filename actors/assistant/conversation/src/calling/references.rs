@@ -1,0 +1,269 @@
+//! Documents and results as arguments: `{"$insert": ID, "as": "text"}`, or `"as": "base64"`.
+//!
+//! The steps store the reference. Its content is read with a call of `read_document` or `read_result`, once for the plan and once
+//! for the call, so that rights, rules, guards and call records apply as for any other read.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use troupe_outbound::ResultUse;
+use troupe_protocol::approval::Approval;
+use troupe_protocol::conversation::InsertedContent;
+use troupe_protocol::document::DocumentId;
+use troupe_protocol::error::Code;
+use troupe_protocol::error::Coded;
+use troupe_router::responder::Toolbox;
+use troupe_tool_calls::CallExtras;
+use troupe_tools::Arguments;
+use troupe_tools::SERVER_NAME;
+use troupe_tools::results;
+
+use super::toolbox::TurnTools;
+
+const KEY: &str = "$insert";
+/// References in one call, and the size of their contents together.
+const REFERENCES_MAX: usize = 20;
+pub const INSERTED_BYTES_MAX: usize = 16 << 20;
+const PREVIEW_CHARS: usize = 200;
+/// About what a reference adds to a request for approval.
+pub(crate) const SUMMARY_BYTES: usize = 1_000;
+/// If the arguments of a script's call are too large for a step, longer strings become documents.
+const INLINE_BYTES_MAX: usize = 2_048;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ContentReference {
+    #[serde(rename = "$insert")]
+    id: String,
+    #[serde(rename = "as")]
+    encoding: ContentEncoding,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum ContentEncoding {
+    Text,
+    Base64,
+}
+
+/// What a built-in tool returns for [`ResultUse::Argument`].
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReferencedContent {
+    name: String,
+    size_bytes: usize,
+    /// A text is not encoded, so that guards can read it.
+    encoding: ContentEncoding,
+    data: String,
+    /// Shows whether a guard has changed the data.
+    checksum: u32,
+}
+
+impl ReferencedContent {
+    pub fn new(name: String, bytes: &[u8]) -> Self {
+        let (encoding, data) = match std::str::from_utf8(bytes) {
+            Ok(text) => (ContentEncoding::Text, text.to_owned()),
+            Err(_) => (ContentEncoding::Base64, STANDARD.encode(bytes)),
+        };
+        Self {
+            name,
+            size_bytes: bytes.len(),
+            encoding,
+            checksum: crc32fast::hash(data.as_bytes()),
+            data,
+        }
+    }
+
+    fn summary(&self, id: String) -> InsertedContent {
+        let preview = match self.encoding {
+            ContentEncoding::Text => self.data.chars().take(PREVIEW_CHARS).collect(),
+            ContentEncoding::Base64 => String::new(),
+        };
+        InsertedContent {
+            id,
+            name: self.name.clone(),
+            size_bytes: self.size_bytes as u64,
+            preview,
+        }
+    }
+
+    fn encode(self, wanted: ContentEncoding) -> Result<String, ReferenceError> {
+        if crc32fast::hash(self.data.as_bytes()) != self.checksum {
+            return Err(ReferenceError::Changed(self.name));
+        }
+        match (self.encoding, wanted) {
+            (ContentEncoding::Text, ContentEncoding::Base64) => Ok(STANDARD.encode(self.data)),
+            (ContentEncoding::Base64, ContentEncoding::Text) => Err(ReferenceError::NotText(self.name)),
+            _ => Ok(self.data),
+        }
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ReferenceError {
+    #[error(r#"a reference must be {{"$insert": ID, "as": "text"}} or have "as": "base64" ({0})"#)]
+    Malformed(#[from] serde_json::Error),
+    #[error(
+        "a call may insert {REFERENCES_MAX} documents or results, with {INSERTED_BYTES_MAX} bytes together"
+    )]
+    TooLarge,
+    #[error(r#"{0} is not a text in UTF-8; insert it with "as": "base64""#)]
+    NotText(String),
+    #[error("a guard has changed the content of {0}, so it cannot be inserted")]
+    Changed(String),
+    #[error("inserting this content requires the right to call troupe/{0} without an approval")]
+    NotPermitted(&'static str),
+    #[error("cannot insert {id}: {reason}")]
+    Unreadable { id: String, reason: String },
+}
+
+impl Coded for ReferenceError {
+    fn code(&self) -> Code {
+        match self {
+            Self::Changed(_) | Self::NotPermitted(_) => Code::CallForbidden,
+            _ => Code::ArgumentsInvalid,
+        }
+    }
+}
+
+/// The built-in tool that reads what this ID names, and the name of its argument.
+fn reading_tool(id: &str) -> (&'static str, &'static str) {
+    if id.starts_with("r_") {
+        ("read_result", "result")
+    } else {
+        ("read_document", "document")
+    }
+}
+
+/// The built-in tools that the references in these arguments call.
+pub(crate) fn reads(value: &Value) -> Vec<&'static str> {
+    if let Some(id) = value[KEY].as_str() {
+        return vec![reading_tool(id).0];
+    }
+    match value {
+        Value::Array(items) => items.iter().flat_map(reads).collect(),
+        Value::Object(members) => members.values().flat_map(reads).collect(),
+        _ => Vec::new(),
+    }
+}
+
+pub(crate) fn are_in(arguments: &Value) -> bool {
+    !reads(arguments).is_empty()
+}
+
+/// The values within this one that match.
+fn find(value: &mut Value, matches: fn(&Value) -> bool) -> Vec<&mut Value> {
+    let children: Vec<&mut Value> = match value {
+        Value::Array(items) => items.iter_mut().collect(),
+        Value::Object(members) => members.values_mut().collect(),
+        _ => Vec::new(),
+    };
+    let mut found = Vec::new();
+    for child in children {
+        if matches(child) {
+            found.push(child);
+        } else {
+            found.extend(find(child, matches));
+        }
+    }
+    found
+}
+
+/// Replaces the references by their contents.
+pub(crate) async fn resolve(
+    arguments: &mut Value,
+    tools: &TurnTools,
+) -> Result<Vec<InsertedContent>, ReferenceError> {
+    let mut inserted = Vec::new();
+    let mut bytes = 0;
+    for value in find(arguments, |value| value[KEY].is_string()) {
+        let reference = ContentReference::deserialize(&*value)?;
+        let content = read(&reference.id, tools).await?;
+        bytes += content.size_bytes;
+        if inserted.len() == REFERENCES_MAX || bytes > INSERTED_BYTES_MAX {
+            return Err(ReferenceError::TooLarge);
+        }
+        inserted.push(content.summary(reference.id));
+        *value = content.encode(reference.encoding)?.into();
+    }
+    Ok(inserted)
+}
+
+async fn read(id: &str, tools: &TurnTools) -> Result<ReferencedContent, ReferenceError> {
+    let (name, argument) = reading_tool(id);
+    let is_permitted = tools
+        .tool(SERVER_NAME, name)
+        .is_some_and(|tool| tools.policy.of(&tool) == Approval::Auto && !tools.is_asked_after_read(&tool));
+    if !is_permitted {
+        return Err(ReferenceError::NotPermitted(name));
+    }
+    let extras = CallExtras {
+        result_use: ResultUse::Argument,
+        is_further: true,
+        ..CallExtras::default()
+    };
+    let arguments = Arguments::from_iter([(argument.to_owned(), id.into())]);
+    let principal = tools.calling_principal();
+    let unreadable = |reason| ReferenceError::Unreadable {
+        id: id.to_owned(),
+        reason,
+    };
+    let called = tools
+        .caller
+        .call_with(SERVER_NAME, name, arguments, &principal, tools.deadline, extras);
+    let result = called
+        .await
+        .map_err(|failure| unreadable(failure.problem.detail))?;
+    ReferencedContent::deserialize(&result["structuredContent"])
+        .map_err(|_| unreadable(results::of_result(&result)))
+}
+
+/// The strings that become documents if the arguments are too large for a step.
+pub(crate) fn long_strings(arguments: &mut Value) -> Vec<&mut Value> {
+    let mut found = find(arguments, |value| {
+        value.as_str().is_some_and(|text| text.len() > INLINE_BYTES_MAX)
+    });
+    found.truncate(REFERENCES_MAX);
+    found
+}
+
+pub(crate) fn to_text_of(document: DocumentId) -> Value {
+    json!({ KEY: document, "as": ContentEncoding::Text })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn content_is_inserted_exactly_or_not_at_all() {
+        let content = |bytes: &[u8]| ReferencedContent::new("a".to_owned(), bytes);
+        assert_eq!(
+            content(b"\xef\xbb\xbfa\r\n")
+                .encode(ContentEncoding::Text)
+                .unwrap(),
+            "\u{feff}a\r\n"
+        );
+        assert_eq!(content(b"abc").encode(ContentEncoding::Base64).unwrap(), "YWJj");
+        assert_eq!(content(b"\xff").encode(ContentEncoding::Base64).unwrap(), "/w==");
+        assert!(matches!(
+            content(b"\xff").encode(ContentEncoding::Text),
+            Err(ReferenceError::NotText(_))
+        ));
+        let masked = ReferencedContent {
+            data: "***".to_owned(),
+            ..content(b"abc")
+        };
+        assert!(matches!(
+            masked.encode(ContentEncoding::Text),
+            Err(ReferenceError::Changed(_))
+        ));
+    }
+
+    #[test]
+    fn a_string_is_never_a_reference() {
+        let reference = json!({ "$insert": "r_1", "as": "text" });
+        assert!(!are_in(&json!({ "a": reference.to_string(), "b": "r_1" })));
+        assert_eq!(reads(&json!({ "a": [{ "b": reference }] })), ["read_result"]);
+    }
+}
