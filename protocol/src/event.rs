@@ -93,7 +93,11 @@ pub enum FlowStep {
         expires_at: Timestamp,
     },
     /// The user has decided on the proposed calls, and the paused turn continues.
-    ApprovalDecided,
+    ApprovalDecided {
+        /// Tools whose later calls in this turn need no approval, as `SERVER/TOOL`.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        allowed_tools: Vec<String>,
+    },
     /// A call is not made, because it was rejected or because its arguments are invalid.
     McpCallRefused {
         /// The call.
@@ -169,7 +173,10 @@ pub enum FlowStep {
 impl FlowStep {
     /// Whether a turn begins with this step, or continues after a pause.
     pub fn starts_work(&self) -> bool {
-        matches!(self, Self::UserQueryReceived { .. } | Self::ApprovalDecided)
+        matches!(
+            self,
+            Self::UserQueryReceived { .. } | Self::ApprovalDecided { .. }
+        )
     }
 
     /// Whether this step starts a call that may change something.
@@ -275,7 +282,9 @@ mod tests {
     #[test]
     fn steps_of_one_request_share_a_record() {
         let mut steps = steps(&json!({ "sum": 0.5 }));
-        steps[1].step = FlowStep::ApprovalDecided;
+        steps[1].step = FlowStep::ApprovalDecided {
+            allowed_tools: Vec::new(),
+        };
         assert_eq!(positions(&steps), [0]);
         steps[2].correlation_id = CorrelationId(5);
         assert_eq!(positions(&steps), [0, 2]);

@@ -78,6 +78,10 @@ pub struct ApprovalDecision {
     /// Positions in `approval.calls`, from 0, of calls that are rejected although the others are approved. Requires `number`.
     #[serde(default)]
     pub rejected: Vec<u32>,
+    /// Whether later calls of the approved tools need no approval until this turn ends, unless a rule asks for each call. Requires
+    /// `number`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub for_this_answer: bool,
 }
 
 /// The user's reply to the form of a server.

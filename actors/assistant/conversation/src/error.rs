@@ -33,7 +33,7 @@ pub enum ConversationError {
     InvalidFormContent(String),
     #[error("`rejected` must contain positions of the {calls} calls that wait, from 0")]
     UnknownRejectedCall { calls: usize },
-    #[error("`rejected` requires `number`")]
+    #[error("a decision with `for_this_answer` or `rejected` requires `number`")]
     RejectedWithoutNumber,
     #[error("`allowed_tools` must be at most {ALLOWED_TOOLS_MAX} names of the form SERVER/TOOL")]
     InvalidAllowedTools,

@@ -445,6 +445,7 @@ mod tests {
                 approved: true,
                 number: Some(0),
                 rejected: Vec::new(),
+                for_this_answer: false,
             })
             .example(&FormReply {
                 form_id: "a".to_owned(),

@@ -209,7 +209,11 @@ impl ConversationActor {
             reply.send(Err(ConversationError::UnknownRejectedCall { calls }));
             return;
         }
-        let choice = if decision.approved {
+        let choice = if decision.approved && decision.for_this_answer {
+            ApprovalChoice::Allow {
+                rejected: &decision.rejected,
+            }
+        } else if decision.approved {
             ApprovalChoice::Approve {
                 rejected: &decision.rejected,
             }

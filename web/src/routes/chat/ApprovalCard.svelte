@@ -19,9 +19,9 @@
   const expired = $derived(now() > Date.parse(request.expires_at));
   const allowable = $derived(expired ? [] : allowableTools(chosen));
 
-  async function decide(approved: boolean, allowed: string[] = []) {
+  async function decide(approved: boolean, allowed: string[] = [], for_this_answer?: true) {
     deciding = true;
-    const decision = { turn_id: turnId, number: request.number, approved, rejected: approved ? [...rejected] : [] };
+    const decision = { turn_id: turnId, number: request.number, approved, rejected: approved ? [...rejected] : [], for_this_answer };
     // The card disappears when the turn continues.
     if (!(await ondecide(decision, allowed))) deciding = false;
   }
@@ -59,8 +59,9 @@
     </button>
     <button type="button" class="btn" disabled={deciding} onclick={() => decide(false)}>Reject</button>
     {#if allowable.length > 0}
+      <button type="button" class="btn" disabled={deciding} aria-describedby="{id}-allow" onclick={() => decide(true, [], true)}>Allow for this answer</button>
       <button type="button" class="btn" disabled={deciding} aria-describedby="{id}-allow" onclick={() => decide(true, allowable)}>Allow in this chat</button>
-      <p id="{id}-allow" class="text-muted w-full text-xs break-words">“Allow in this chat” also approves all later calls of {allowable.join(", ")}, with any arguments.</p>
+      <p id="{id}-allow" class="text-muted w-full text-xs break-words">“Allow in this chat” also approves all later calls of {allowable.join(", ")}, with any arguments. “Allow for this answer” does so until this answer ends.</p>
     {/if}
   </div>
 </section>

@@ -221,7 +221,7 @@ impl ConversationsHandle {
                 decision,
                 principal,
             }
-        } else if decision.rejected.is_empty() {
+        } else if decision.rejected.is_empty() && !decision.for_this_answer {
             ConversationRequest::Decide {
                 turn_id: TurnId::from_ulid(Ulid::generate()),
                 correlation_id,

@@ -10,6 +10,7 @@ use troupe_protocol::text::escape_markdown;
 use troupe_protocol::time::Timestamp;
 
 use super::effect::CallOutcome;
+use super::fold::running_script;
 use super::wording;
 use super::{ConversationState, RunningCall, RunningTurn, TurnEffect};
 use troupe_router::responder::{PlannedCall, TurnEnding};
@@ -17,6 +18,7 @@ use troupe_tools::general::{is_script, is_wait};
 
 /// A longer message says more than yes or no.
 const REPLY_CHARS_MAX: usize = 200;
+const SCRIPT_REJECTED: &str = "the script was stopped, because its next call was not approved";
 
 /// What the person has decided on the calls that wait.
 #[derive(Debug, Clone, Copy)]
@@ -25,10 +27,29 @@ pub enum UserDecision<'a> {
     Approve {
         rejected: &'a [u32],
     },
+    /// The same, and later calls of the approved tools in this turn too.
+    Allow {
+        rejected: &'a [u32],
+    },
     Reject,
 }
 
 impl UserDecision<'_> {
+    fn allowed_tools(self, request: &ApprovalRequest, at: Timestamp) -> Vec<String> {
+        let mut tools = Vec::new();
+        if let Self::Allow { rejected } = self
+            && at <= request.expires_at
+        {
+            for (place, call) in (0..).zip(&request.calls) {
+                let tool = format!("{}/{}", call.server, call.tool);
+                if call.needs_approval && !rejected.contains(&place) && !tools.contains(&tool) {
+                    tools.push(tool);
+                }
+            }
+        }
+        tools
+    }
+
     pub(super) fn of(is_approved: bool) -> Self {
         if is_approved {
             Self::Approve { rejected: &[] }
@@ -164,8 +185,10 @@ impl ConversationState {
         let Some(waiting) = &self.waiting else {
             return Vec::new();
         };
-        let mut effects = vec![TurnEffect::Write(FlowStep::ApprovalDecided)];
-        effects.extend(self.decided(&waiting.request, decision, at));
+        let allowed_tools = decision.allowed_tools(&waiting.request, at);
+        let script = self.turns.back().and_then(running_script);
+        let mut effects = vec![TurnEffect::Write(FlowStep::ApprovalDecided { allowed_tools })];
+        effects.extend(self.decided(&waiting.request, decision, script, at));
         effects
     }
 
@@ -180,6 +203,15 @@ impl ConversationState {
             is_without_model: false,
             ..paused
         })
+    }
+
+    fn is_allowed_for_answer(&self, call: &ProposedCall) -> bool {
+        let tool = format!("{}/{}", call.server, call.tool);
+        !call.is_asked_each_time
+            && self
+                .running
+                .as_ref()
+                .is_some_and(|running| running.allowed_tools.contains(&tool))
     }
 
     /// Makes the calls if all may be made unasked; asks for all if not, because their order may matter.
@@ -198,6 +230,9 @@ impl ConversationState {
             {
                 refused.push((proposed, problem));
                 continue;
+            }
+            if self.is_allowed_for_answer(&proposed) {
+                proposed.needs_approval = false;
             }
             proposed.may_repeat = self.may_repeat_change(&proposed);
             proposed.needs_approval |= proposed.may_repeat;
@@ -263,22 +298,27 @@ impl ConversationState {
         let route = |route: &Route| TurnEffect::Write(FlowStep::RouteChosen { route: route.clone() });
         let mut effects: Vec<TurnEffect> = waiting.routes.iter().map(route).collect();
         effects.extend(start(waiting.unfinished.clone()));
-        effects.extend(self.decided(&waiting.request, UserDecision::of(is_approved), at));
+        let script = (!waiting.unfinished.is_empty()).then_some(0);
+        effects.extend(self.decided(&waiting.request, UserDecision::of(is_approved), script, at));
         effects
     }
 
+    /// `script` is the number of the call that waits for the decision.
     fn decided(
         &self,
         request: &ApprovalRequest,
         decision: UserDecision<'_>,
+        script: Option<u32>,
         at: Timestamp,
     ) -> Vec<TurnEffect> {
         let mut made = Vec::new();
         let mut denied = Vec::new();
         for (place, call) in (0..).zip(request.calls.iter().cloned()) {
             let is_rejected = match decision {
-                UserDecision::Approve { rejected } => rejected.contains(&place),
-                UserDecision::Reject => call.needs_approval || call.may_change,
+                UserDecision::Approve { rejected } | UserDecision::Allow { rejected } => {
+                    rejected.contains(&place)
+                }
+                UserDecision::Reject => call.needs_approval || call.may_change || call.in_script,
             };
             if is_rejected {
                 denied.push((call, Problem::new(Code::CallDenied, "the call was not approved")))
@@ -288,6 +328,19 @@ impl ConversationState {
         }
         if at > request.expires_at && made.iter().any(|call| call.needs_approval) {
             return self.ask(request.calls.clone(), at).into();
+        }
+        // A script could catch the error, and ask for its next call.
+        if let Some(script) = script
+            && made.is_empty()
+        {
+            let mut effects = refuse(denied);
+            effects.push(TurnEffect::Write(FlowStep::McpCallFailed {
+                call: script,
+                problem: Problem::new(Code::CallCancelled, SCRIPT_REJECTED),
+                may_have_had_effects: false,
+            }));
+            effects.push(TurnEffect::GoOn);
+            return effects;
         }
         self.make_and_refuse(made, denied)
     }

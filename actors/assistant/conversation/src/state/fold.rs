@@ -31,7 +31,7 @@ impl ConversationState {
                     }
                     state.running = Some(state.begun_by(text));
                 }
-                FlowStep::ApprovalDecided => state.running = state.unpaused(),
+                FlowStep::ApprovalDecided { .. } => state.running = state.unpaused(),
                 _ => {}
             }
             state.apply(event);
@@ -107,7 +107,10 @@ impl ConversationState {
             FlowStep::ModelReplied { .. } | FlowStep::ApprovalRequested { .. } => {
                 apply_to_replies(step, turn, running)
             }
-            FlowStep::ApprovalDecided => {
+            FlowStep::ApprovalDecided { allowed_tools } => {
+                if let Some(running) = running {
+                    running.allowed_tools.extend(allowed_tools);
+                }
                 let (number, said) = turn
                     .approval
                     .take()
@@ -207,7 +210,7 @@ fn apply_to_sight(step: FlowStep, turn: &mut Turn, running: Option<&mut RunningT
 }
 
 /// The script that is running in a turn. Calls are ordered around a script, so it is the first that has not ended.
-fn running_script(turn: &Turn) -> Option<u32> {
+pub(super) fn running_script(turn: &Turn) -> Option<u32> {
     let place = turn.calls.iter().position(|call| !call.is_over())?;
     u32::try_from(place).ok()
 }

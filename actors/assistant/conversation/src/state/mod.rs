@@ -113,6 +113,8 @@ struct RunningTurn {
     /// The note that calls were not approved, until the message turns out to be a decision on them.
     undecided: Option<String>,
     sight: ScreenState,
+    /// The tools that the person has allowed for this answer, as `SERVER/TOOL`.
+    allowed_tools: Vec<String>,
 }
 
 #[derive(Debug, Clone)]

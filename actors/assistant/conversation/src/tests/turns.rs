@@ -163,6 +163,7 @@ async fn an_approval_applies_to_its_turn_only() {
         approved: true,
         number: None,
         rejected: Vec::new(),
+        for_this_answer: false,
     };
     let other = TurnId::from_ulid(ulid::Ulid(1));
     let refused = node

@@ -83,7 +83,9 @@ fn of_step(step: FlowStep) -> FlowStep {
             calls: calls.into_iter().map(of_call).collect(),
             expires_at,
         },
-        FlowStep::ApprovalDecided => FlowStep::ApprovalDecided,
+        FlowStep::ApprovalDecided { .. } => FlowStep::ApprovalDecided {
+            allowed_tools: Vec::new(),
+        },
         FlowStep::McpCallRefused { call, problem } => FlowStep::McpCallRefused {
             call: of_call(call),
             problem: of_problem(problem),
