@@ -177,6 +177,9 @@ impl ConversationActor {
         models.sort_by_key(|model| last.is_some_and(|usage| usage.model != model.name()));
 
         let mut for_model = services.for_model.clone();
+        if current.scope != Scope::All {
+            for_model.offline_servers = None;
+        }
         let mut of_scope = None;
         if let Scope::Virtual { name } = &current.scope {
             // What the servers behind it say may be about tools that it hides.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use troupe_config::Config;
 use troupe_connections::health::{self, HealthHandle};
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_conversation::model_services::OfflineServerLookup;
 use troupe_conversation::model_services::{IntroductionLookup, ModelServices};
 use troupe_conversation::{ConversationServices, ConversationsHandle};
 use troupe_documents::DocumentsHandle;
@@ -87,6 +88,7 @@ pub(super) fn build(
     let (documents, documents_child) = documents::build(config, ground, &router, &vision, access.policy())?;
     let calculator = builtin::calculator();
     let introduction = introductions::lookup(registry.clone(), upstreams, store);
+    let offline_servers = introductions::offline_servers(health.clone(), access.policy().clone());
     let services = ConversationServices {
         store: ground.store.clone(),
         router: router.clone(),
@@ -101,7 +103,7 @@ pub(super) fn build(
             file_bytes_max: config.documents.file_bytes_max.count(),
         })),
         for_tools: builtin::for_tools(&documents, &calculator),
-        for_model: for_model(&documents, &language_model, introduction),
+        for_model: for_model(&documents, &language_model, introduction, offline_servers),
     };
     let (conversations, conversations_child) =
         ConversationsHandle::build(system, top.child("conversations"), services)?;
@@ -144,11 +146,13 @@ fn for_model(
     documents: &DocumentsHandle,
     models: &LanguageModelHandle,
     introduction: IntroductionLookup,
+    offline_servers: OfflineServerLookup,
 ) -> ModelServices {
     ModelServices {
         attachments: Some(Arc::new(documents.clone())),
         meter: Some(Arc::new(models.clone())),
         introduction: Some(introduction),
+        offline_servers: Some(offline_servers),
         refresh: Some(models.refresher()),
     }
 }

@@ -6,6 +6,7 @@ use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::routing::{PlannerKind, Route};
 
 use super::budget::truncate;
+use super::listing;
 use super::offer::{FIND_TOOLS, function_name};
 use super::transcript::TranscriptCall;
 use super::{ModelAttempt, ModelTurn};
@@ -34,14 +35,20 @@ impl ModelTurn {
         let mut planned = Vec::new();
         let mut refused = Vec::new();
         let mut bytes = 0;
-        for FunctionCall { id, name, arguments } in functions {
+        let is_listed = listing::is_in_use(&attempt.transcript.tools);
+        for function in functions {
+            let (name, arguments) = listing::target(&function.name, &function.arguments);
             let values = Value::Object(arguments.clone());
             bytes += values.to_string().len();
-            let tool = attempt.tools.get(&name).cloned();
-            let answer = if name == FIND_TOOLS {
+            let tool = attempt.tools.get(name).cloned();
+            let answer = if is_listed
+                && let Some(answer) = listing::answer(name, arguments, attempt.tools, attempt.budget)
+            {
+                Some(answer)
+            } else if name == FIND_TOOLS && !is_listed {
                 Some(match &fault {
                     Some(fault) => format!("The arguments are invalid: {fault}."),
-                    None => self.find_tools(&arguments, attempt).await,
+                    None => self.find_tools(arguments, attempt).await,
                 })
             } else if bytes > ARGUMENTS_BYTES_MAX {
                 attempt.notes.push(format!(
@@ -52,18 +59,18 @@ impl ModelTurn {
                 ))
             } else if let Some(tool) = tool {
                 // A permitted tool may be called even if it was not offered; from now on it is.
-                attempt.tools.require(
-                    &mut attempt.transcript.tools,
-                    std::slice::from_ref(&name),
-                    attempt.budget,
-                );
+                if !is_listed {
+                    attempt
+                        .tools
+                        .require(&mut attempt.transcript.tools, &[name.to_owned()], attempt.budget);
+                }
                 // Arguments with references are validated once those are resolved.
                 let has_references = references::are_in(&values);
                 let faults = || {
                     if has_references {
                         String::new()
                     } else {
-                        schema::faults(&tool.input_schema.read(), &arguments).join("; ")
+                        schema::faults(&tool.input_schema.read(), arguments).join("; ")
                     }
                 };
                 match fault.clone().unwrap_or_else(faults) {
@@ -83,13 +90,13 @@ impl ModelTurn {
                     Some(fault) => Problem::new(Code::ArgumentsInvalid, fault.clone()),
                     None => Problem::new(Code::ToolNotFound, "no tool has this name"),
                 };
-                refused.push(refusal("", &name, values, problem));
+                refused.push(refusal("", name, values, problem));
                 None
             };
             calls.push(TranscriptCall {
-                id,
-                name,
-                arguments,
+                id: function.id,
+                name: function.name,
+                arguments: function.arguments,
                 answer,
             });
         }
@@ -177,7 +184,11 @@ fn route(tool: &ToolDocument, arguments: Value, attempt: &ModelAttempt<'_>) -> R
     let candidate =
         candidates.find(|candidate| candidate.server == *tool.server && candidate.tool == tool.name);
     let model = attempt.model.name();
-    let offered = attempt.transcript.tools.len();
+    let offered = if listing::is_in_use(&attempt.transcript.tools) {
+        attempt.tools.names().len()
+    } else {
+        attempt.transcript.tools.len()
+    };
     let why = format!(
         "{model} chose {}/{} from {offered} tools.",
         tool.server, tool.name

@@ -10,6 +10,7 @@ use troupe_runtime::blocking;
 
 use super::ModelTurn;
 use super::budget::{RequestBudget, fair_share, truncate};
+use super::listing;
 use super::offer::{Toolset, function_name};
 use super::presenting::{ResultLabel, ResultShape};
 use super::reading::{ModelInput, ResultId};
@@ -32,6 +33,7 @@ const REPLACES: &str = "\n\n[This message replaces the previous one. The calls t
     them unless the person asks for that.]";
 /// The arguments of a change that a script did not report.
 const CHANGE_BYTES_MAX: usize = 300;
+const OFFLINE_BYTES_MAX: usize = 1_000;
 
 /// The outcome of a call, before its text is cut.
 struct UncutOutcome {
@@ -76,7 +78,7 @@ impl ModelTurn {
         let called = pairing
             .transcript
             .answered_calls()
-            .filter_map(|call| tools.get(&call.name));
+            .filter_map(|call| tools.get(listing::target(&call.name, &call.arguments).0));
         let mut introduced: HashSet<&str> = called.map(|tool| &*tool.server).collect();
         let mut awaits_approval = false;
         for (place, turn) in self.turns.iter().enumerate().skip(first) {
@@ -141,6 +143,17 @@ impl ModelTurn {
         }
         if before.last().is_some_and(|turn| turn.is_replaced) {
             text += REPLACES;
+        }
+        if let Some(lookup) = &self.services.offline_servers
+            && !turn.status.is_final()
+        {
+            let offline = lookup(&self.principal).join(", ");
+            if !offline.is_empty() {
+                text += &format!(
+                    "\n\n[These servers are down now: {}]",
+                    truncate(&offline, OFFLINE_BYTES_MAX)
+                );
+            }
         }
         let at = jiff::Timestamp::from_millisecond(turn.at.unix_ms()).unwrap_or_default();
         let at = at
@@ -257,7 +270,8 @@ impl<'a> CallPairing<'a> {
     fn place(&self, server: &str, tool: &str, arguments: &serde_json::Value) -> Option<usize> {
         let name = function_name(server, tool);
         self.open.iter().position(|(call, outcome)| {
-            outcome.is_none() && call.name == name && arguments.as_object() == Some(&call.arguments)
+            let (called, given) = listing::target(&call.name, &call.arguments);
+            outcome.is_none() && called == name && arguments.as_object() == Some(given)
         })
     }
 
@@ -291,7 +305,18 @@ impl<'a> CallPairing<'a> {
         }
     }
 
-    fn add(&mut self, call: &ToolCall, id: ResultId, outcome: UncutOutcome) {
+    fn add(&mut self, call: &ToolCall, id: ResultId, mut outcome: UncutOutcome) {
+        let name = function_name(&call.server, &call.tool);
+        let is_invalid = call
+            .problem
+            .as_ref()
+            .is_some_and(|problem| problem.code == Code::ArgumentsInvalid.to_string());
+        if is_invalid
+            && !self.transcript.tools.contains(&name)
+            && let Some(description) = listing::describe(&name, self.tools)
+        {
+            outcome.reading.text += &format!("\n\n{description}");
+        }
         if is_script(&call.server, &call.tool) && call.result.is_some() {
             self.unreported.clear();
         }
@@ -303,7 +328,7 @@ impl<'a> CallPairing<'a> {
         self.close(false);
         let call = TranscriptCall {
             id: format!("call_{id}"),
-            name: function_name(&call.server, &call.tool),
+            name,
             arguments: call.arguments.as_object().cloned().unwrap_or_default(),
             answer: None,
         };
@@ -339,7 +364,8 @@ impl<'a> CallPairing<'a> {
         let missing = if awaited_approval { NOT_APPROVED } else { NOT_MADE };
         let has_open_script = std::mem::take(&mut self.has_open_script);
         for (call, outcome) in self.open.drain(..) {
-            let has_run = has_open_script && call.name == function_name(SERVER_NAME, RUN_SCRIPT);
+            let has_run = has_open_script
+                && listing::target(&call.name, &call.arguments).0 == function_name(SERVER_NAME, RUN_SCRIPT);
             let missing = if has_run { SCRIPT_STOPPED } else { missing };
             let UncutOutcome {
                 mut reading,

@@ -7,7 +7,7 @@
 //! # Layout
 //! - here: the request, the summary that makes it fit, and the fallback to another model
 //! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`, `presenting`: results for a model
-//! - `system_text`, `offer`: the fixed start of each request; `budget`: the share of each part
+//! - `system_text`, `offer`, `listing`: the fixed start of each request; `budget`: the share of each part
 //! - `calls`: what the model requests; `answer_stream`: what it writes
 //! - [`services`]: what a model needs of the node
 //! - `consent`: approvals in any language; `metering`: tokens and their limits
@@ -17,6 +17,7 @@ mod budget;
 mod calls;
 mod catching_up;
 mod consent;
+mod listing;
 mod metering;
 mod offer;
 mod presenting;
@@ -292,10 +293,21 @@ impl ModelTurn {
             ));
         }
         attempt.note_cuts(briefing);
-        self.offer(attempt).await;
-        let system = briefing.text(attempt.budget);
+        let mut system = briefing.text(attempt.budget);
+        if let Some(list) = listing::list(attempt.tools, &attempt.transcript.tools, attempt.budget) {
+            system += &list;
+            attempt.transcript.tools = listing::FUNCTIONS.map(str::to_owned).into();
+        } else {
+            attempt
+                .transcript
+                .tools
+                .retain(|name| listing::function(name).is_none());
+            self.offer(attempt).await;
+        }
         let names = attempt.transcript.tools.iter();
-        let tools: Vec<FunctionTool> = names.filter_map(|name| attempt.tools.function(name)).collect();
+        let tools: Vec<FunctionTool> = names
+            .filter_map(|name| attempt.tools.function(name).or_else(|| listing::function(name)))
+            .collect();
         let fixed_bytes = system.len() + attempt.tools.bytes(&attempt.transcript.tools);
         let mut request = ChatRequest {
             messages: vec![ChatMessage::System(system)],

@@ -72,6 +72,10 @@ impl Toolset {
         self.0.get(name)
     }
 
+    pub fn names(&self) -> impl ExactSizeIterator<Item = &String> {
+        self.0.keys()
+    }
+
     pub fn servers(&self) -> BTreeSet<&str> {
         self.0.values().map(|tool| &*tool.server).collect()
     }

@@ -18,6 +18,8 @@ const NAMED_BYTES_MIN: usize = 200;
 /// Of larger data, the model gets the shape and so many bytes.
 const DATA_BYTES_MAX: usize = 8_000;
 const BEGINNING_BYTES: usize = 2_500;
+/// The same holds for any longer text, such as a log.
+const TEXT_BYTES_MAX: usize = 100_000;
 /// Length of each part of a shape.
 const SHAPE_CHARS_MAX: usize = 1_000;
 /// The most that `read_result` returns at once.
@@ -41,7 +43,7 @@ impl ResultShape {
             && (call.server != SERVER_NAME || DATA_TOOLS.contains(&name.as_str()))
     }
 
-    /// Nothing for prose and source code, also within JSON. `bytes` is the size of the result's text. Blocks.
+    /// Nothing for prose and source code of a usual size, also within JSON. `bytes` is the size of the result's text. Blocks.
     pub fn of(result: &Value, bytes: usize) -> Option<Self> {
         let value = value_of(result);
         let text = TableText::of(result, &value).filter(|text| {
@@ -54,6 +56,15 @@ impl ResultShape {
             // A small value may only accompany a long text.
             _ => 2 * prose_bytes(&value) < bytes && 4 * value.to_string().len() > bytes,
         };
+        if let Value::String(text) = &value
+            && !is_data
+            && bytes > TEXT_BYTES_MAX
+        {
+            return Some(Self {
+                table: None,
+                structure: format!("a string of {} lines", text.lines().count()),
+            });
+        }
         (is_data && !is_error(result)).then(|| Self {
             table: text.as_ref().and_then(described),
             structure: shortened(&structure(&value, 0), SHAPE_CHARS_MAX),

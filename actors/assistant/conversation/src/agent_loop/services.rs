@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use troupe_documents::attachments::AttachmentReader;
+use troupe_protocol::access::Principal;
 
 use troupe_cluster::RefreshView;
 use troupe_providers::meter::TokenMeter;
@@ -12,6 +13,7 @@ pub struct ModelServices {
     pub attachments: Option<Arc<dyn AttachmentReader>>,
     pub meter: Option<Arc<dyn TokenMeter>>,
     pub introduction: Option<IntroductionLookup>,
+    pub offline_servers: Option<OfflineServerLookup>,
     /// Brings the node's models up to date with the records that it has applied.
     pub refresh: Option<RefreshView>,
 }
@@ -25,3 +27,6 @@ pub struct ServerIntroduction {
     pub description: String,
     pub instructions: String,
 }
+
+/// The names of the servers that are offline, as far as the person may see them.
+pub type OfflineServerLookup = Arc<dyn Fn(&Principal) -> Vec<String> + Send + Sync>;

@@ -367,7 +367,7 @@ fn start(calls: Vec<ProposedCall>) -> Vec<TurnEffect> {
     started.collect()
 }
 
-fn refuse(refused: Vec<(ProposedCall, Problem)>) -> Vec<TurnEffect> {
+pub(super) fn refuse(refused: Vec<(ProposedCall, Problem)>) -> Vec<TurnEffect> {
     refused
         .into_iter()
         .map(|(call, problem)| TurnEffect::Write(FlowStep::McpCallRefused { call, problem }))

@@ -1,11 +1,14 @@
 //! What follows from a response. A language model calls tools, sees the results, calls again, and writes the answer; the phrasebook
 //! calls once. What either may take is bounded, and what it may call is not its to decide.
 
+use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::time::Timestamp;
+use troupe_tools::general::is_script;
 
+use super::approval::refuse;
 use super::{ConversationState, TurnEffect, sight, wording};
 use troupe_router::responder::{PlannedCall, Response};
 
@@ -128,8 +131,15 @@ impl ConversationState {
                     running.note_replaced(&planned.iter().map(PlannedCall::proposed).collect::<Vec<_>>());
                     effects.extend(self.propose(&planned, false, at));
                 } else {
-                    // The model learns about invalid calls before any call is made.
-                    effects.extend(self.make_and_refuse(Vec::new(), refused));
+                    // The model learns about invalid calls before any change is made. A read after a change has to wait for it.
+                    let only_reads = |call: &&PlannedCall| {
+                        !call.may_change
+                            && call.approval == Approval::Auto
+                            && !is_script(&call.route.server, &call.route.tool)
+                    };
+                    let reads = planned.iter().take_while(only_reads).count();
+                    effects.extend(refuse(refused));
+                    effects.extend(self.propose(&planned[..reads], false, at));
                 }
                 effects
             }
