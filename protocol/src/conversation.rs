@@ -33,6 +33,9 @@ pub struct ChatClientInfo {
     /// Whether the client shows the forms with which servers ask for input during a call.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub shows_forms: bool,
+    /// Whether the answer is read aloud. A language model is told so, and a request for approval is worded for listening.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_spoken: bool,
 }
 
 /// The tools among which Troupe chooses for a question.
@@ -443,4 +446,11 @@ pub struct InsertedContent {
     pub size_bytes: u64,
     /// Beginning of the content; empty if the content is not text.
     pub preview: String,
+}
+
+impl Turn {
+    /// Whether the answer is read aloud.
+    pub fn is_spoken(&self) -> bool {
+        self.client.as_ref().is_some_and(|client| client.is_spoken)
+    }
 }

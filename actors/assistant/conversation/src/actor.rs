@@ -188,8 +188,8 @@ impl ConversationActor {
         if let Some(current) = &self.current {
             self.state.heard(current.streamed.lock().clone());
         }
+        let was_running = self.state.running_turn().is_some();
         let effects = end(&mut self.state);
-        let was_running = !effects.is_empty();
         self.perform(effects, ctx).await;
         was_running
     }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use tokio::sync::broadcast::error::RecvError;
 use troupe_protocol::access::Principal;
+use troupe_protocol::conversation::ChatClientInfo;
 use troupe_protocol::conversation::{ConversationEvent, Scope, Turn, UserInput};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::event::FlowStep;
@@ -76,6 +77,10 @@ pub struct NewTurn {
     pub earlier_attachments: Vec<Attachment>,
     /// The hash of the earlier messages, if there are any.
     pub thread: Option<ThreadKey>,
+    /// The conversation to continue. If it has expired, the earlier messages count.
+    pub conversation: Option<ConversationId>,
+    /// Whether the answer is read aloud.
+    pub is_spoken: bool,
 }
 
 impl ConversationsHandle {
@@ -107,6 +112,11 @@ impl ConversationsHandle {
         mut turn: NewTurn,
         principal: &Principal,
     ) -> Result<TurnStream, ConversationError> {
+        if let Some(id) = turn.conversation
+            && self.shared.record(id).is_some()
+        {
+            return self.begin_in(id, &turn, principal).await;
+        }
         let known = turn
             .thread
             .as_ref()
@@ -166,6 +176,10 @@ impl ConversationsHandle {
             scope: turn.scope.clone(),
             instructions: turn.instructions.clone(),
             model: turn.model.clone(),
+            client: turn.is_spoken.then(|| ChatClientInfo {
+                is_spoken: true,
+                ..ChatClientInfo::default()
+            }),
             ..MessageDetails::default()
         };
         let said = self.say_detailed(id, input, details, principal).await;

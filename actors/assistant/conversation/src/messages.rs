@@ -121,6 +121,8 @@ pub enum ConversationMessage {
     WorkPanicked { turn_id: TurnId },
     /// Cancel the running turn. Answers whether there was one.
     Cancel(Reply<bool>),
+    /// As `Cancel`, but a running call that may change something finishes first.
+    Interrupt(Reply<bool>),
     /// The conversation with its turns.
     Read(Reply<Conversation>),
     /// Change title or pin.

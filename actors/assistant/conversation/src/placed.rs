@@ -101,6 +101,8 @@ pub(super) enum ConversationRequest {
     },
     /// Replies to the form of a running call: [`ConversationResponse::Ended`].
     AnswerForm { reply: AsJson<FormReply> },
+    /// [`ConversationResponse::Cancelled`]
+    Interrupt,
 }
 
 impl EntityRequest for ConversationRequest {
@@ -282,6 +284,9 @@ impl ConversationsHandle {
             }
             ConversationRequest::Cancel => Ok(ConversationResponse::Cancelled(
                 self.ask_actor(id, ConversationMessage::Cancel).await?,
+            )),
+            ConversationRequest::Interrupt => Ok(ConversationResponse::Cancelled(
+                self.ask_actor(id, ConversationMessage::Interrupt).await?,
             )),
             ConversationRequest::Remove => self.remove_here(id).await.map(|()| ConversationResponse::Removed),
             ConversationRequest::Watch => Ok(ConversationResponse::Ended),

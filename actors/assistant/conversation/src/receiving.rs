@@ -91,6 +91,9 @@ impl ConversationActor {
             ConversationMessage::Cancel(reply) => {
                 reply.send(self.break_off(ConversationState::cancelled, ctx).await);
             }
+            ConversationMessage::Interrupt(reply) => {
+                reply.send(self.break_off(ConversationState::interrupted, ctx).await)
+            }
             ConversationMessage::Read(reply) => {
                 if let Some(conversation) = self.read() {
                     reply.send(conversation);

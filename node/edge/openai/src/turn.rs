@@ -32,6 +32,10 @@ pub struct Continuation {
     pub after: Option<TurnPosition>,
     /// Whether the turn can be read later.
     pub is_stored: bool,
+    /// The conversation of a realtime session.
+    pub conversation: Option<ConversationId>,
+    /// Whether the answer is read aloud.
+    pub is_spoken: bool,
 }
 
 /// A turn in progress. Dropping it before its end cancels the turn.
@@ -85,9 +89,11 @@ impl RunningTurn {
             model: selected.language_model,
             scope: selected.scope,
             thread: thread::before(model, &said),
+            conversation: continuation.conversation,
+            is_spoken: continuation.is_spoken,
         };
         let until = Instant::now() + state.config.conversation.turn_timeout_ms.millis();
-        let Continuation { after, is_stored } = continuation;
+        let Continuation { after, is_stored, .. } = continuation;
         let begun = match after {
             Some(after) => state.conversations.begin_after(after, new, principal).await,
             None if is_stored => state.conversations.begin_stored(new, principal).await,
@@ -118,6 +124,19 @@ impl RunningTurn {
     /// The turn.
     pub fn turn_id(&self) -> TurnId {
         self.turn_id
+    }
+
+    /// Ends the turn, and waits for a running call that may change something.
+    pub async fn interrupt(mut self) {
+        let interrupted = self
+            .state
+            .conversations
+            .interrupt(self.conversation_id(), &self.principal);
+        if let Err(error) = interrupted.await {
+            tracing::warn!(%error, "cannot interrupt a turn; the next question waits for its end");
+        }
+        // Its response has ended already, and the next turn knows the outcome.
+        let _ = self.until_ended().await;
     }
 
     /// The next event. Cancel-safe.

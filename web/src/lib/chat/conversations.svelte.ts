@@ -134,8 +134,14 @@ export class OpenConversation {
     if (live.state !== "open") await this.#read();
   }
 
+  /** Ends the answer. A running call that may change something finishes first. */
+  async interrupt(): Promise<void> {
+    await post(path`/conversations/${this.id}/interrupt`);
+    if (live.state !== "open") await this.#read();
+  }
+
   async #send(message: SayRequest, time_zone?: string): Promise<void> {
-    const request: SayRequest = { ...message, client: { time_zone, shows_forms: true } };
+    const request: SayRequest = { ...message, client: { ...message.client, time_zone, shows_forms: true } };
     try {
       await post(path`/conversations/${this.id}/messages`, request);
     } catch (error) {

@@ -15,6 +15,11 @@ export function partsOf(text: string): string[] {
   return parts;
 }
 
+/** A text that is still being written, without its last sentence, which may go on. */
+export function completeSentences(text: string): string {
+  return text.slice(0, [...sentences.segment(text)].at(-1)?.index ?? 0);
+}
+
 /** Progress in the whole text, 0 to 1, after `share` of the part at `index`. Estimates time by the number of letters. */
 export function progressAt(parts: string[], index: number, share: number): number {
   const before = parts.slice(0, index).join("").length;

@@ -2,7 +2,7 @@
 import { wasAborted } from "$lib/api";
 import { toasts } from "$lib/toasts.svelte";
 import { speak } from "./openai";
-import { partsOf, placeOf, progressAt } from "./parts";
+import { completeSentences, partsOf, placeOf, progressAt } from "./parts";
 import { voiceSettings } from "./settings.svelte";
 
 type Stage = "off" | "loading" | "playing" | "paused";
@@ -16,6 +16,8 @@ class Player {
 
   #parts: string[] = [];
   #index = 0;
+  /** The text that is in the parts, while more of it is being written. */
+  #written: string | null = null;
   /** The requested audio of parts, by index. */
   #sounds = new Map<number, Promise<Blob>>();
   #making = new AbortController();
@@ -27,6 +29,31 @@ class Player {
     if (this.#parts.length === 0) return;
     this.turnId = turnId;
     void this.#playPart(0, 0);
+  }
+
+  /** Begins to read an answer that is still being written, after the text that is already said. */
+  follow(turnId: string, said: string): void {
+    this.stop();
+    this.turnId = turnId;
+    this.stage = "loading";
+    this.#parts = [];
+    this.#index = 0;
+    this.#written = said;
+  }
+
+  /** Takes the followed answer as far as it is written. Does nothing once the reading was stopped. */
+  update(text: string, isComplete: boolean): void {
+    if (this.#written === null) return;
+    const isContinued = text.startsWith(this.#written);
+    // The node may correct the beginning of an answer at its end.
+    if (!isContinued && !isComplete) return;
+    const rest = isContinued ? text.slice(this.#written.length) : text;
+    const added = isComplete ? rest : completeSentences(rest);
+    const isWaiting = this.#index === this.#parts.length;
+    this.#written = isComplete ? null : this.#written + added;
+    this.#parts.push(...partsOf(added));
+    if (isWaiting) void this.#playPart(this.#index, 0);
+    else this.#prefetch();
   }
 
   pause(): void {
@@ -56,6 +83,7 @@ class Player {
     this.#making.abort();
     this.#making = new AbortController();
     this.#sounds.clear();
+    this.#written = null;
     this.#silence();
     this.turnId = null;
     this.progress = 0;
@@ -66,6 +94,10 @@ class Player {
     this.#silence();
     this.#index = index;
     this.stage = "loading";
+    if (index === this.#parts.length) {
+      if (this.#written === null) this.stop();
+      return;
+    }
     const making = this.#making;
     const isOver = () => making !== this.#making || this.#index !== index || this.stage !== "loading";
     try {
@@ -75,16 +107,21 @@ class Player {
       this.#audio = audio;
       audio.defaultPlaybackRate = audio.playbackRate = voiceSettings.values.speed;
       audio.ontimeupdate = () => (this.progress = progressAt(this.#parts, index, audio.currentTime / (audio.duration || 1)));
-      audio.onended = () => (index + 1 < this.#parts.length ? void this.#playPart(index + 1, 0) : this.stop());
+      audio.onended = () => void this.#playPart(index + 1, 0);
       if (share > 0) audio.onloadedmetadata = () => (audio.currentTime = audio.duration * share);
       await audio.play();
       this.stage = "playing";
-      if (index + 1 < this.#parts.length) this.#sound(index + 1).catch(() => {}); // reported when this part is played
+      this.#prefetch();
     } catch (error) {
       if (wasAborted(error) || making !== this.#making) return;
       this.stop();
       toasts.failed("Answer not read aloud", error);
     }
+  }
+
+  #prefetch(): void {
+    const next = this.#index + 1;
+    if (next < this.#parts.length) this.#sound(next).catch(() => {}); // reported when this part is played
   }
 
   #sound(index: number): Promise<Blob> {

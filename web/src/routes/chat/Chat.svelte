@@ -12,7 +12,7 @@
   import { Attachments } from "$lib/documents/attachments.svelte";
   import { dropZone } from "$lib/documents/drop";
   import { toasts } from "$lib/toasts.svelte";
-  import type { ApprovalDecision, ConversationPatch, SayRequest } from "$lib/types";
+  import type { ApprovalDecision, ApprovalRequest, ConversationPatch, SayRequest } from "$lib/types";
   import { Listening } from "$lib/voice/listening.svelte";
   import { player } from "$lib/voice/player.svelte";
   import { voiceSettings } from "$lib/voice/settings.svelte";
@@ -45,11 +45,13 @@
   /** Settles when the node has stored the last choice. A question must not overtake that choice. */
   let choiceStored: Promise<unknown> = Promise.resolve();
   const attachments = new Attachments();
-  const listening = new Listening(heard, () => player.stop());
-  /** The spoken question whose answer is read out. */
-  let askedAloud = $state<string | null>(null);
-  /** The turn that was read out up to a request for approval. What follows the decision is read out, too. */
-  let pausedAloud = $state.raw<{ turnId: string; number?: number; said: string } | null>(null);
+  const listening = new Listening(heard, speechStarted);
+  /** The spoken question whose answer is read out, and the turn before it. */
+  let askedAloud = $state.raw<{ words: string; after?: string } | null>(null);
+  /** The turn that is read out, and its request for approval. What follows the decision is read out, too. */
+  let aloud: { turnId: string; pause?: ApprovalRequest | null } | null = null;
+  /** What the person has said while an answer was running. It is sent when that answer has ended. */
+  let unsent = $state.raw<{ words: string; conversationId: string } | null>(null);
   let dropping = $state(false);
   let composer = $state<Composer>();
 
@@ -71,14 +73,31 @@
   });
   $effect(() => {
     const last = conversation?.turns.at(-1);
-    if (!last || conversation?.sending !== null || !isFinal(last.status)) return;
-    const { id, answer, approval } = last;
-    const isContinued = pausedAloud?.turnId === id && (!approval || approval.number !== pausedAloud.number);
-    if (!isContinued && last.question !== askedAloud) return;
-    const said = isContinued ? (pausedAloud?.said ?? "") : "";
-    askedAloud = null;
-    pausedAloud = approval ? { turnId: id, number: approval.number, said: approval.said ?? "" } : null;
-    untrack(() => player.play(id, answer.startsWith(said) ? answer.slice(said.length) : answer));
+    const asked = askedAloud;
+    if (!last) return;
+    const { id, question, answer, approval, status } = last;
+    untrack(() => {
+      if (question === asked?.words && id !== asked.after) {
+        askedAloud = null;
+        player.follow(id, "");
+      } else if (aloud?.turnId !== id) {
+        return;
+      } else if (aloud.pause && aloud.pause.number !== approval?.number) {
+        player.follow(id, aloud.pause.said ?? "");
+      }
+      aloud = { turnId: id, pause: approval };
+      if (status === "cancelled") player.stop();
+      else player.update(answer, isFinal(status));
+    });
+  });
+  $effect(() => {
+    if (!unsent) return;
+    const { words, conversationId } = unsent;
+    const isShown = conversation?.id === conversationId;
+    if (isShown && (conversation?.open || conversation?.sending)) return;
+    unsent = null;
+    if (isShown) untrack(() => askAloud(words));
+    else keepDraft(conversationId, [readDraft(conversationId), words].filter(Boolean).join("\n\n"));
   });
 
   /** Whether all attached files have been processed. */
@@ -120,18 +139,18 @@
   }
 
   /** Sends a question with the attached files. An edited question keeps its own files. */
-  async function sayWithFiles(text: string, replaces?: string): Promise<boolean> {
+  async function sayWithFiles(text: string, replaces?: string, client?: SayRequest["client"]): Promise<boolean> {
     const kept = conversation?.turns.find((turn) => turn.id === replaces)?.attachments ?? [];
     const ids = new Set([...kept.map(({ id }) => id), ...attachments.ids]);
-    const isSent = await say({ text, attachments: [...ids], replaces });
+    const isSent = await say({ text, attachments: [...ids], replaces, client });
     if (isSent) attachments.clear();
     // A new conversation has a new composer, which does not have the text yet.
     else if (replaces === undefined) composer?.restore(text);
     return isSent;
   }
 
-  async function ask(text: string): Promise<boolean> {
-    const isSent = (await filesRead()) && (await sayWithFiles(text));
+  async function ask(text: string, client?: SayRequest["client"]): Promise<boolean> {
+    const isSent = (await filesRead()) && (await sayWithFiles(text, undefined, client));
     if (!isSent) composer?.restore(text);
     return isSent;
   }
@@ -145,10 +164,31 @@
       .catch((error: unknown) => toasts.failed("Conversation not changed", error));
   }
 
+  function speechStarted() {
+    player.stop();
+    // Further changes must wait for the words. Other answers go on, because the sound may be only a noise.
+    if (conversation?.open?.calls.some((call) => call.may_change)) void interrupt();
+  }
+
   async function heard(words: string) {
-    if (conversation?.open) await stop(); // A new spoken question replaces the running answer.
-    const sent = await ask(words);
-    if (sent && voiceSettings.values.answersAloud) askedAloud = words;
+    if (!conversation?.open && !conversation?.sending) return askAloud(words);
+    const conversationId = conversation.id;
+    await interrupt();
+    unsent = { words: unsent ? `${unsent.words} ${words}` : words, conversationId };
+  }
+
+  async function askAloud(words: string) {
+    const is_spoken = voiceSettings.values.answersAloud;
+    const after = conversation?.turns.at(-1)?.id;
+    if ((await ask(words, { is_spoken })) && is_spoken) askedAloud = { words: words.trim(), after };
+  }
+
+  async function interrupt() {
+    try {
+      await conversation?.interrupt();
+    } catch (error) {
+      toasts.failed("Answer not stopped", error);
+    }
   }
 
   function revoke(id: string, tool: string) {
@@ -221,6 +261,7 @@
             <button type="button" class="btn" onclick={() => continueInNew(id)}>Continue in a new conversation</button>
           </div>
         {/if}
+        {#if unsent}<p class="text-muted mb-2 text-sm break-words" role="status">“<bdi>{unsent.words}</bdi>” is sent when the running call has ended.</p>{/if}
         <AllowedTools tools={summary?.allowed_tools ?? []} onrevoke={(tool) => revoke(id, tool)} />
       </div>
     {/if}

@@ -28,6 +28,8 @@ const NOT_MADE: &str =
     "The call was not made. If another call of this reply was invalid, correct it and make both again.";
 const SCRIPT_STOPPED: &str =
     "The script has no result: the person did not approve its next calls, or withdrew the answer.";
+const SPOKEN: &str =
+    "\n\n[Your answer is read aloud. Use a few short sentences, without tables, code or links.]";
 const WITHDRAWN: &str = "[The person has withdrawn this answer.]";
 const REPLACES: &str = "\n\n[This message replaces the previous one. The calls that were made for that one remain in effect: do not repeat \
     them unless the person asks for that.]";
@@ -143,6 +145,9 @@ impl ModelTurn {
         }
         if before.last().is_some_and(|turn| turn.is_replaced) {
             text += REPLACES;
+        }
+        if turn.is_spoken() {
+            text += SPOKEN;
         }
         if let Some(lookup) = &self.services.offline_servers
             && !turn.status.is_final()

@@ -352,8 +352,29 @@ impl ConversationsHandle {
     /// # Errors
     /// When there is no such conversation, or its actor does not answer.
     pub async fn cancel(&self, id: ConversationId, principal: &Principal) -> Result<bool, ConversationError> {
+        self.end_turn(id, ConversationRequest::Cancel, principal).await
+    }
+
+    /// As [`cancel`](Self::cancel), but a running call that may change something finishes first. Does not wait for that.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn interrupt(
+        &self,
+        id: ConversationId,
+        principal: &Principal,
+    ) -> Result<bool, ConversationError> {
+        self.end_turn(id, ConversationRequest::Interrupt, principal).await
+    }
+
+    async fn end_turn(
+        &self,
+        id: ConversationId,
+        request: ConversationRequest,
+        principal: &Principal,
+    ) -> Result<bool, ConversationError> {
         self.check_owner(id, principal).await?;
-        match self.question(id, ConversationRequest::Cancel).await? {
+        match self.question(id, request).await? {
             ConversationResponse::Cancelled(was_running) => Ok(was_running),
             _ => Err(ConversationError::unexpected()),
         }

@@ -279,7 +279,12 @@ impl ConversationState {
             asking.undecided = None;
         }
         asking.note_replaced(&calls);
-        let ending = TurnEnding::new(TurnStatus::ApprovalNeeded, wording::of_approval(&calls));
+        let question = if self.turns.back().is_some_and(Turn::is_spoken) {
+            wording::of_spoken_approval(&calls)
+        } else {
+            wording::of_approval(&calls)
+        };
+        let ending = TurnEnding::new(TurnStatus::ApprovalNeeded, question);
         let expires_ms = self.limits.approval_expires_after.as_millis() as i64;
         let expires_at = Timestamp::from_unix_ms(at.unix_ms() + expires_ms);
         [

@@ -13,7 +13,7 @@
 //! - `response`: what follows from a response
 //! - `ending`: the answer made of the calls' outcomes; cancelling
 //! - `reading`: calls that have read what an answer says
-//! - `resumption`: turns that were interrupted
+//! - `resumption`: turns whose node has stopped; `interruption`: turns during which the person speaks
 //! - `wording`: what the loop itself says
 //! - `fold`: the turns, step by step
 //! - here: the way from the question to the calls and their outcomes
@@ -23,6 +23,7 @@ mod effect;
 mod ending;
 mod fold;
 mod guarding;
+mod interruption;
 mod reading;
 mod response;
 mod resumption;
@@ -115,6 +116,8 @@ struct RunningTurn {
     sight: ScreenState,
     /// The tools that the person has allowed for this answer, as `SERVER/TOOL`.
     allowed_tools: Vec<String>,
+    /// Whether the person has spoken. The turn then ends with its running change.
+    is_interrupted: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -387,7 +390,7 @@ impl ConversationState {
             return Vec::new();
         };
         let is_safe = state.safe_to_repeat || !failure.may_have_had_effects;
-        if failure.is_retryable && is_safe && state.attempts == 0 {
+        if failure.is_retryable && is_safe && state.attempts == 0 && !running.is_interrupted {
             state.attempts += 1;
             return vec![TurnEffect::Call { number }];
         }
@@ -399,6 +402,13 @@ impl ConversationState {
 
     /// Makes the calls whose turn has come; once all have ended, what follows from their outcomes.
     pub fn go_on(&mut self) -> Vec<TurnEffect> {
+        if self
+            .running
+            .as_ref()
+            .is_some_and(|running| running.is_interrupted)
+        {
+            return self.interrupted();
+        }
         let mut effects = self.due();
         let Some(running) = self.running.as_ref().filter(|running| !running.is_calling()) else {
             return effects;

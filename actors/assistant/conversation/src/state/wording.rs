@@ -36,17 +36,7 @@ pub fn of_approval(calls: &[ProposedCall]) -> String {
 
 fn proposed(call: &ProposedCall) -> String {
     let mut text = format!("- {}/{}", call.server, escape_markdown(&call.tool));
-    if call.may_repeat {
-        text.push_str(" (this may repeat a change that was already made)");
-    }
-    if let Some(read) = &call.after {
-        text.push_str(&format!(
-            " (this could pass on {})",
-            escape_markdown(&read.to_string())
-        ));
-    } else if call.has_untyped_url {
-        text.push_str(" (you did not type this URL, and it could carry data from this conversation)");
-    }
+    text.push_str(&warnings(call));
     let arguments = call.arguments.as_object().into_iter().flatten();
     for (name, value) in arguments {
         let value = match value {
@@ -69,6 +59,56 @@ fn proposed(call: &ProposedCall) -> String {
         }
     }
     text
+}
+
+fn warnings(call: &ProposedCall) -> String {
+    let mut text = String::new();
+    if call.may_repeat {
+        text.push_str(" (this may repeat a change that was already made)");
+    }
+    if let Some(read) = &call.after {
+        text.push_str(&format!(
+            " (this could pass on {})",
+            escape_markdown(&read.to_string())
+        ));
+    } else if call.has_untyped_url {
+        text.push_str(" (you did not type this URL, and it could carry data from this conversation)");
+    }
+    text
+}
+
+/// The question for an approval as one sentence. A listener has no other way to learn the arguments, so it names all of them.
+pub fn of_spoken_approval(calls: &[ProposedCall]) -> String {
+    let mut actions = Vec::new();
+    for call in calls {
+        let mut action = format!("use {} on {}", values::label(&call.tool), call.server);
+        let arguments = spoken(&call.arguments, call);
+        if !arguments.is_empty() {
+            action += &format!(" with {arguments}");
+        }
+        actions.push(action + &warnings(call));
+    }
+    format!("May I {}? Please say yes or no.", actions.join(", and then "))
+}
+
+fn spoken(value: &Value, call: &ProposedCall) -> String {
+    if let Some(content) = call
+        .inserted
+        .iter()
+        .find(|content| value["$insert"] == content.id)
+    {
+        return format!("from {}", escape_markdown(&content.name));
+    }
+    let parts: Vec<String> = match value {
+        Value::Object(members) => members
+            .iter()
+            .map(|(name, member)| format!("{} {}", values::label(name), spoken(member, call)))
+            .collect(),
+        Value::Array(items) => items.iter().map(|item| spoken(item, call)).collect(),
+        Value::String(text) => return format!("“{}”", escape_markdown(&text.replace('\n', " "))),
+        other => return other.to_string(),
+    };
+    parts.join(", ")
 }
 
 /// A Markdown code span that no backtick of the text can end.

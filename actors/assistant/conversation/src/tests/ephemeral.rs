@@ -18,6 +18,8 @@ async fn heard(mut stream: TurnStream) -> (Turn, TurnStream) {
 
 fn asks(text: &str, thread: Option<ThreadKey>) -> NewTurn {
     NewTurn {
+        conversation: None,
+        is_spoken: false,
         model: None,
         history: Vec::new(),
         earlier_attachments: Vec::new(),

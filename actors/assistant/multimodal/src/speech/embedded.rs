@@ -211,6 +211,9 @@ impl Speak for LocalSpeech {
         priority: Priority,
     ) -> BoxFuture<'_, Result<Vec<f32>, SpeechError>> {
         Box::pin(async move {
+            if !is_mostly_latin(&sentence) {
+                return Err(SpeechError::UnsupportedScript);
+            }
             if let Some(voice) = voice.or_else(|| self.usual_voice()) {
                 KOKORO.find(&self.folders)?;
                 let say = move |model: &mut Kokoro| model.say(&sentence, voice, speed);
@@ -231,6 +234,13 @@ fn checked(samples: Vec<f32>) -> Result<Vec<f32>, SpeechError> {
     } else {
         Err(SpeechError::InvalidSound)
     }
+}
+
+/// The voices have no phonemes for the letters of other scripts, and would skip them in silence.
+fn is_mostly_latin(sentence: &str) -> bool {
+    let letters = || sentence.chars().filter(|letter| letter.is_alphabetic());
+    let latin = letters().filter(|letter| matches!(letter, ..='\u{24f}' | '\u{1e00}'..='\u{1eff}'));
+    2 * latin.count() >= letters().count()
 }
 
 #[cfg(test)]

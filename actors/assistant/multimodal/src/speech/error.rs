@@ -25,6 +25,10 @@ pub enum SpeechError {
          delete libonnxruntime in the model folder, run `troupe model fetch`, and restart the node"
     )]
     InvalidSound,
+    #[error(
+        "the local voices speak only English; for other languages, set speech.url to an endpoint with a multilingual voice"
+    )]
+    UnsupportedScript,
     /// The configured endpoint failed.
     #[error("the speech endpoint (speech.url) failed: {0}")]
     Endpoint(#[from] EndpointError),
@@ -42,7 +46,7 @@ impl From<ModelError> for SpeechError {
 impl Coded for SpeechError {
     fn code(&self) -> Code {
         match self {
-            Self::Missing(_) => Code::ModelMissing,
+            Self::Missing(_) | Self::UnsupportedScript => Code::ModelMissing,
             Self::Unreadable(_) => Code::SoundUnreadable,
             Self::TooLong { .. } => Code::SoundTooLong,
             Self::Endpoint(_) => Code::SpeechEndpointFailed,

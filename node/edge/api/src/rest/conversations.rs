@@ -38,6 +38,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(decide))
         .routes(routes!(answer_form))
         .routes(routes!(cancel_turn))
+        .routes(routes!(interrupt_turn))
         .routes(routes!(show_instructions, set_instructions))
 }
 
@@ -347,6 +348,23 @@ async fn cancel_turn(
         .cancel(conversation(&id)?, &caller.principal)
         .await?;
     Ok(Json(json!({ "cancelled": cancelled })))
+}
+
+/// Ends the running turn as soon as no call runs that may change something. The response says whether a turn was running.
+#[utoipa::path(
+    post, path = "/api/v1/conversations/{id}/interrupt", tag = "conversations",
+    params(("id" = ConversationId, Path)), responses((status = 200, body = Object))
+)]
+async fn interrupt_turn(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<Json<Value>> {
+    let interrupted = state
+        .conversations
+        .interrupt(conversation(&id)?, &caller.principal)
+        .await?;
+    Ok(Json(json!({ "interrupted": interrupted })))
 }
 
 /// The documents that the caller attaches. The caller must have access to them.

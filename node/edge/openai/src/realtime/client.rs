@@ -11,6 +11,7 @@ use troupe_edge::body::BodyPermit;
 use troupe_edge::state::LiveClient;
 use troupe_multimodal::speech::listener::SpeechEvent;
 use troupe_multimodal::speech::{Priority, SpeechError, Transcript};
+use troupe_protocol::openai::realtime::session::Modality;
 use troupe_protocol::{
     conversation::ConversationEvent,
     error::Code,
@@ -31,6 +32,7 @@ use super::pending::PendingAnswer;
 use super::talk::{VoiceSession, new_id};
 use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::state::OpenAiState;
+use crate::turn::Continuation;
 use crate::turn::RunningTurn;
 use crate::voices;
 
@@ -55,6 +57,8 @@ pub struct RealtimeClient {
     /// The next response, which waits for all transcripts and for the current response.
     pending: PendingAnswer,
     answering: Option<RunningResponse>,
+    /// The turn of a response that was stopped, until its running change has ended.
+    interrupted: FuturesOrdered<BoxFuture<'static, ()>>,
     /// When the client last sent something.
     heard: Instant,
     _place: LiveClient,
@@ -84,6 +88,7 @@ enum NextEvent {
     RightsChanged,
     Received(Option<Result<Message, axum::Error>>),
     Understood(TranscribedSpeech),
+    InterruptedTurnEnded,
     Turn(Box<HandlerResult<ConversationEvent>>),
     Said(Result<Vec<f32>, SpeechError>),
 }
@@ -104,6 +109,7 @@ impl RealtimeClient {
             understanding: FuturesOrdered::new(),
             pending: PendingAnswer::default(),
             answering: None,
+            interrupted: FuturesOrdered::new(),
             heard: Instant::now(),
             state,
             caller,
@@ -137,6 +143,7 @@ impl RealtimeClient {
                 Ok(()) = changes.changed() => NextEvent::RightsChanged,
                 received = socket.recv() => NextEvent::Received(received),
                 Some(understood) = self.understanding.next() => NextEvent::Understood(understood),
+                Some(()) = self.interrupted.next() => NextEvent::InterruptedTurnEnded,
                 next = next_of(&mut self.answering) => next,
             };
             events = match next {
@@ -150,7 +157,7 @@ impl RealtimeClient {
                         "the key was revoked or has expired, or the user is deactivated",
                     ));
                 }
-                NextEvent::RightsChanged => Vec::new(),
+                NextEvent::RightsChanged | NextEvent::InterruptedTurnEnded => Vec::new(),
                 NextEvent::Ping => {
                     if self.send(socket, Message::Ping(Default::default())).await {
                         Vec::new()
@@ -362,6 +369,9 @@ impl RealtimeClient {
             }
             return Vec::new();
         }
+        if !self.interrupted.is_empty() {
+            return Vec::new();
+        }
         match self.pending.take() {
             None => Vec::new(),
             Some(options) => match self.answer(options).await {
@@ -374,12 +384,19 @@ impl RealtimeClient {
     /// Starts the response to the last message.
     async fn answer(&mut self, options: ResponseOptions) -> HandlerResult<Vec<EventBody>> {
         let modality = self.talk.modality(&options)?;
-        let said = self.talk.said(&options)?;
+        let mut said = self.talk.said(&options)?;
+        let messages = said.before.len() + 1;
+        let continuation = Continuation {
+            conversation: self.talk.continue_conversation(&mut said),
+            is_spoken: modality == Modality::Audio,
+            ..Continuation::default()
+        };
         let bytes = said.bytes;
         let model = &self.talk.session.model;
         let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
-        let begun = RunningTurn::begin(&self.state, &self.caller.principal, model, said);
+        let begun = RunningTurn::begin_after(&self.state, &self.caller.principal, model, said, continuation);
         let turn = traced(&self.state, "response.create", trace, begun).await?;
+        self.talk.set_conversation(turn.conversation_id(), messages);
         let conversation = turn.conversation_id().to_string();
         let spoken = SpokenResponse::new(
             modality,
@@ -413,6 +430,9 @@ impl RealtimeClient {
 
     /// The events for a response that ends early. Its text becomes part of the conversation.
     fn stopped(&mut self, mut answering: RunningResponse, why: StopReason) -> Vec<EventBody> {
+        if let Some(turn) = answering.turn.take() {
+            self.interrupted.push_back(Box::pin(turn.interrupt()));
+        }
         let events = answering.spoken.stop(why);
         self.talk.take_in(answering.spoken.into_output());
         events
@@ -424,7 +444,10 @@ impl RealtimeClient {
         };
         let event = match event {
             Ok(event) => event,
-            Err(refusal) => return self.stopped(answering, StopReason::Failed(refusal.body().error)),
+            Err(refusal) => {
+                answering.turn = None;
+                return self.stopped(answering, StopReason::Failed(refusal.body().error));
+            }
         };
         if let ConversationEvent::TurnEnded { turn } = &event
             && let Some(written) = answering.turn.take()

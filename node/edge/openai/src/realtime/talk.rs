@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 use troupe_multimodal::speech::language::{Language, LanguageHint, NoLanguage};
+use troupe_protocol::id::ConversationId;
 use troupe_protocol::{
     error::Code,
     openai::{
@@ -61,6 +62,16 @@ pub struct VoiceSession {
     held_bytes: usize,
     /// The last item that was a question.
     asked: Option<String>,
+    /// Absent before the first question, and after the client has rewritten the history.
+    conversation: Option<SessionConversation>,
+}
+
+#[derive(Debug)]
+struct SessionConversation {
+    id: ConversationId,
+    model: String,
+    /// How many messages it had with its last question.
+    messages: usize,
 }
 
 impl VoiceSession {
@@ -100,6 +111,7 @@ impl VoiceSession {
             items: Vec::new(),
             held_bytes: 0,
             asked: None,
+            conversation: None,
         }
     }
 
@@ -114,17 +126,33 @@ impl VoiceSession {
             ClientEvent::ItemCreate {
                 item,
                 previous_item_id,
-            } => self.add(&item, previous_item_id.as_deref()),
+            } => {
+                let is_inserted = previous_item_id.is_some() && previous_item_id != self.last_id();
+                let events = self.add(&item, previous_item_id.as_deref())?;
+                if is_inserted
+                    || matches!(
+                        self.items.last(),
+                        Some(Item::Message {
+                            role: "assistant",
+                            ..
+                        })
+                    )
+                {
+                    self.conversation = None;
+                }
+                Ok(events)
+            }
             ClientEvent::ItemDelete { item_id } => {
                 let place = self.place_of(&item_id)?;
                 self.held_bytes -= held_by(&self.items.remove(place));
+                self.conversation = None;
                 Ok(vec![EventBody::ItemDeleted { item_id }])
             }
             ClientEvent::ItemRetrieve { item_id } => {
                 let item = self.items[self.place_of(&item_id)?].clone();
                 Ok(vec![EventBody::ItemRetrieved { item }])
             }
-            // Answered messages stay unchanged, because they identify the conversation.
+            // Answered messages stay unchanged, as they do in the conversation.
             ClientEvent::ItemTruncate {
                 item_id,
                 content_index,
@@ -156,6 +184,26 @@ impl VoiceSession {
     pub fn take_in(&mut self, items: Vec<Item>) {
         self.held_bytes += items.iter().map(held_by).sum::<usize>();
         self.items.extend(items);
+    }
+
+    /// Notes the conversation that has received so many messages.
+    pub fn set_conversation(&mut self, id: ConversationId, messages: usize) {
+        let model = self.session.model.clone();
+        self.conversation = Some(SessionConversation { id, model, messages });
+    }
+
+    /// The conversation that a question continues. All that the person has said since the last question becomes part of this one.
+    pub fn continue_conversation(&self, said: &mut ChatQuestion) -> Option<ConversationId> {
+        let conversation = self
+            .conversation
+            .as_ref()
+            .filter(|known| known.model == self.session.model)?;
+        for (speaker, text) in said.before.iter().skip(conversation.messages).rev() {
+            if *speaker == Speaker::User {
+                said.question = format!("{text}\n{}", said.question);
+            }
+        }
+        Some(conversation.id)
     }
 
     /// The format of the response.

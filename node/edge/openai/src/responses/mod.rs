@@ -60,6 +60,7 @@ pub async fn create(
     let continuation = Continuation {
         after: previous.map(position),
         is_stored: request.is_stored(),
+        ..Continuation::default()
     };
     let begun = RunningTurn::begin_after(&state, &caller.principal, &request.model, said, continuation);
     let mut turn = begun.await?;
