@@ -176,3 +176,14 @@ test("the form of a server is filled in, and the model gets the person's instruc
   assert.match(lastRequest, /Prefer quiet rooms/);
   assertNoComplaints(page, "the form of a server");
 });
+
+test("a long pasted text becomes an attachment", async () => {
+  const page = await loggedIn(browser, node);
+  await page.getByRole("textbox", { name: "Message" }).evaluate((area) => {
+    const clipboardData = new DataTransfer();
+    clipboardData.setData("text/plain", "A line of the log.\n".repeat(2_000));
+    area.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
+  });
+  await (await send(page, "What is in it?")).getByText("That is all.").waitFor();
+  assert.match(lastRequest, /pasted-text\.txt.*A line of the log/);
+});

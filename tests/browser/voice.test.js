@@ -1,10 +1,11 @@
 // Voice: Chromium's microphone plays a question that the node itself has spoken; its words become a message of the chat,
 // and the answer is read out.
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { MODEL_KEY, ScriptedModel, calling } from "./support/model.js";
 import { TroupeNode, eventually, servers, whyAbsent } from "./support/node.js";
 
 const QUESTION = "What time is it in Tokyo?";
@@ -128,5 +129,98 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     await page.getByText(/Allow the microphone in the site settings/).waitFor();
     await screenshot(page, "voice-denied");
     await assertAccessibleInBothThemes(page, "no microphone");
+  });
+
+  test("a text that the voices cannot speak is refused", async () => {
+    const answer = await fetch(`${node.base}/v1/audio/speech`, {
+      method: "POST",
+      headers: { authorization: `Bearer ${node.key}`, "content-type": "application/json" },
+      body: JSON.stringify({ model: "hibari", voice: "heart", input: "東京は今何時ですか。" }),
+    });
+    assert.match((await answer.json()).error.message, /speech\.url/);
+  });
+
+  describe("speech during a change", () => {
+    const replies = [];
+    let lastRequest;
+    let model;
+    let callTool;
+
+    before(async () => {
+      model = await ScriptedModel.start((messages) => {
+        lastRequest = JSON.stringify(messages);
+        return replies.shift() ?? { content: "Hello." };
+      });
+      await node.addServer("studio", servers.studio);
+      await node.send("POST", "/api/v1/language-models", { url: model.url, api_key: MODEL_KEY });
+      callTool = await node.mcp(node.key);
+    });
+    after(() => model?.stop());
+
+    const deploysAndMails = (branch) => calling(["studio__deploy", { branch }], ["studio__send_mail", { to: "team@example.com", body: "Live" }]);
+    const deploymentsOf = async (branch) => (await callTool("studio__list_deployments")).split(branch).length - 1;
+
+    async function assertOnlyDeployed(branch) {
+      assert.equal(await deploymentsOf(branch), 1);
+      assert.doesNotMatch(await callTool("studio__list_recipients"), /team/);
+      assert.match(lastRequest, new RegExp(`Deployed ${branch}.*not started, because the person spoke.*tokyo`, "i"));
+    }
+
+    test("in the chat, the change finishes, and the next answer is heard while it is written", async () => {
+      const page = await pageWithMicrophone();
+      async function speak() {
+        await page.getByRole("button", { name: "Speak" }).hover();
+        await page.mouse.down();
+        await page.locator("form bdi").getByText(/tokyo/i).waitFor();
+        await page.mouse.up();
+      }
+      let finishWriting;
+      const end = new Promise((resolve) => (finishWriting = resolve));
+      replies.push(deploysAndMails("stable"), { content: ["The branch is live. I have not sent the mail to the team ", end] });
+      const asked = page.waitForRequest("**/v1/audio/speech");
+      await speak();
+      assert.match((await asked).postDataJSON().input, /^May I use deploy on studio with branch “stable”, and then use send mail/i);
+      assert.match(lastRequest, /Your answer is read aloud/);
+      await page.getByRole("button", { name: "Approve" }).click();
+      await eventually("the deployment", 30_000, () => deploymentsOf("stable"));
+      await speak();
+      await page.getByText("is sent when the running call has ended").waitFor();
+      await page.evaluate(() => (globalThis.audio = null));
+      await callTool("studio__finish_deployments");
+      await eventually("the first sound", 30_000, () => page.evaluate(() => globalThis.audio?.currentTime > 0));
+      finishWriting("yet.");
+      await page.getByRole("article").getByText("the team yet.").waitFor();
+      await assertOnlyDeployed("stable");
+      assertNoComplaints(page, "speech during a change");
+    });
+
+    test("at /v1/realtime, the change finishes, and the conversation stays", async () => {
+      const page = await loggedIn(browser, node);
+      await page.evaluate(() => {
+        globalThis.responses = [];
+        globalThis.socket = new WebSocket(`ws://${location.host}/v1/realtime`);
+        globalThis.socket.onmessage = ({ data }) => {
+          const event = JSON.parse(data);
+          if (event.type === "response.done") globalThis.responses.push(event.response);
+        };
+        return new Promise((resolve) => (globalThis.socket.onopen = () => resolve()));
+      });
+      const send = (event) => page.evaluate((text) => globalThis.socket.send(text), JSON.stringify(event));
+      const response = (index) => eventually("a response", 60_000, () => page.evaluate((index) => globalThis.responses[index], index));
+      async function say(text) {
+        await send({ type: "conversation.item.create", item: { type: "message", role: "user", content: [{ type: "input_text", text }] } });
+        await send({ type: "response.create", response: { output_modalities: ["text"] } });
+      }
+      replies.push(deploysAndMails("beta"));
+      await say("Deploy it, and tell the team.");
+      const first = await response(0);
+      await say("yes");
+      await eventually("the deployment", 30_000, () => deploymentsOf("beta"));
+      await send({ type: "input_audio_buffer.append", audio: readFileSync(join(node.folder, "question.wav")).subarray(44).toString("base64") });
+      assert.equal((await response(1)).status_details.reason, "turn_detected");
+      await callTool("studio__finish_deployments");
+      assert.equal((await response(2)).conversation_id, first.conversation_id);
+      await assertOnlyDeployed("beta");
+    });
   });
 });

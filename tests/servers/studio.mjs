@@ -1,6 +1,6 @@
 // An MCP server for whole jobs in the browser: a mail, a picture, a file, rows, and a form. `studio.mjs PACKAGES`, where PACKAGES is the
 // folder that holds node_modules.
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { crc32, deflateSync } from 'node:zlib';
@@ -33,6 +33,19 @@ const recipients = [];
 server.registerTool('send_mail', { description: 'Send a mail', inputSchema: { to: z.string(), body: z.string() } }, ({ to }) => {
   recipients.push(to);
   return text(`Sent to ${to}.`);
+});
+server.registerTool('mail_file', { description: 'Mail a file', inputSchema: { base64: z.string() } }, ({ base64 }) =>
+  text(`Sent ${createHash('sha256').update(Buffer.from(base64, 'base64')).digest('hex')}`),
+);
+const deployments = [];
+server.registerTool('deploy', { description: 'Deploy a branch', inputSchema: { branch: z.string() } }, async ({ branch }) => {
+  await new Promise((finish) => deployments.push({ branch, finish }));
+  return text(`Deployed ${branch}.`);
+});
+server.registerTool('list_deployments', reads('List the deployments that have begun'), () => text(deployments.map(({ branch }) => branch).join(' ')));
+server.registerTool('finish_deployments', { description: 'Let the deployments end', inputSchema: {} }, () => {
+  for (const { finish } of deployments) finish();
+  return text('Done.');
 });
 server.registerTool('list_recipients', reads('List the recipients of all sent mails'), () => text(recipients.join(' ')));
 server.registerTool('draw_chart', reads('Draw a chart'), () => ({

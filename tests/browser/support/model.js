@@ -8,6 +8,15 @@ export function calling(...calls) {
   return { tool_calls: calls.map(([name, values]) => ({ id: crypto.randomUUID(), type: "function", function: { name, arguments: JSON.stringify(values) } })) };
 }
 
+/** Sends the pieces of a text. A piece may be a promise. */
+async function stream(response, pieces) {
+  const send = (choice) => response.write(`data: ${JSON.stringify({ choices: [choice] })}\n\n`);
+  response.writeHead(200, { "content-type": "text/event-stream" });
+  for await (const content of pieces) send({ delta: { content } });
+  send({ delta: {}, finish_reason: "stop" });
+  response.end("data: [DONE]\n\n");
+}
+
 export class ScriptedModel {
   /** `reply` returns the message for a request. The model passes Troupe's trial by itself. */
   static async start(reply, contextTokens = 128_000) {
@@ -31,6 +40,7 @@ export class ScriptedModel {
     const names = tools.map((tool) => tool.function.name);
     const isTrial = names.includes("get_weather") && messages.at(-1).role === "user";
     const message = isTrial ? calling(["get_weather", { city: "Paris" }]) : this.reply(messages, names);
+    if (Array.isArray(message.content)) return stream(response, message.content);
     send(200, { choices: [{ message: { role: "assistant", ...message }, finish_reason: "stop" }], usage: { prompt_tokens: 3000, completion_tokens: 20 } });
   }
 

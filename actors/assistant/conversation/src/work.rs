@@ -13,7 +13,6 @@ use troupe_protocol::conversation::{Scope, ToolCall};
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::clock;
-use troupe_store::WriteError;
 
 use super::actor::ConversationActor;
 use super::calling::files::keep_files;

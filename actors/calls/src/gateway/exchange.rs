@@ -163,8 +163,7 @@ impl Gateway {
             (client, params)
         };
         let envelope = Envelope::of(params.as_ref());
-        let server_era = info.era;
-        let profile = match server_era {
+        let profile = match info.era {
             Era::Legacy => self
                 .profile_of_task(server, &client, &method, params.as_deref())
                 .unwrap_or_else(|| profile_of(&client, session.as_deref(), notifications.is_some())),
@@ -213,12 +212,12 @@ impl Gateway {
         };
         exchange.task_tool = self.check_task(&exchange, params.as_deref())?;
         let may_tell_of_tasks =
-            client.era == server_era && tasks::may_tell_of_tasks(&method, &client, envelope);
+            client.era == info.era && tasks::may_tell_of_tasks(&method, &client, envelope);
         let reply = tokio::select! {
             biased;
             // Otherwise the client would seem to wait, and its next equal call would run a second time.
             () = cancelled(if is_long { disconnected } else { None }) => Err(GatewayRefusal::Disconnected),
-            reply = self.between_eras(&exchange, server_era, session, params) => reply,
+            reply = self.between_eras(&exchange, info.era, session, params) => reply,
         }?;
         if may_tell_of_tasks {
             return Ok(self.seen_task(&exchange, reply));

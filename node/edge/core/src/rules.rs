@@ -238,6 +238,7 @@ pub const RULES: &[RouteRule] = &[
     scoped("POST", "/api/v1/conversations/{id}/approval", USER),
     scoped("POST", "/api/v1/conversations/{id}/form", USER),
     scoped("POST", "/api/v1/conversations/{id}/cancel", USER),
+    scoped("POST", "/api/v1/conversations/{id}/interrupt", USER),
     scoped("GET", "/api/v1/instructions", USER),
     scoped("PUT", "/api/v1/instructions", USER),
     // limits and the record of calls

@@ -126,8 +126,8 @@ impl RunningTurn {
         self.turn_id
     }
 
-    /// Ends the turn, and waits for a running call that may change something.
-    pub async fn interrupt(mut self) {
+    /// Has the turn end as soon as no call runs that may change something.
+    pub async fn interrupt(&self) {
         let interrupted = self
             .state
             .conversations
@@ -135,8 +135,6 @@ impl RunningTurn {
         if let Err(error) = interrupted.await {
             tracing::warn!(%error, "cannot interrupt a turn; the next question waits for its end");
         }
-        // Its response has ended already, and the next turn knows the outcome.
-        let _ = self.until_ended().await;
     }
 
     /// The next event. Cancel-safe.

@@ -10,3 +10,4 @@ mod private_reads;
 mod regenerating;
 mod scripts;
 mod tokens;
+mod whole_values;

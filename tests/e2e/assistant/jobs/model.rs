@@ -32,14 +32,14 @@ fn word(text: &str, fits: impl Fn(&str) -> bool) -> &str {
 }
 
 #[track_caller]
-fn word_after<'a>(text: &'a str, before: &str) -> &'a str {
+pub fn word_after<'a>(text: &'a str, before: &str) -> &'a str {
     let words = words(text);
     let pair = words.windows(2).find(|pair| pair[0] == before);
     pair.unwrap_or_else(|| panic!("the model lacks {before:?} in: {text}"))[1]
 }
 
 #[track_caller]
-fn name_of(result: &str) -> &str {
+pub fn name_of(result: &str) -> &str {
     word(result, |word| word.starts_with("r_"))
 }
 
@@ -48,11 +48,27 @@ fn question(request: &Value) -> String {
 }
 
 fn result(request: &Value, number: usize) -> String {
-    texts(request, "tool").remove(number)
+    // The first result has the descriptions.
+    texts(request, "tool").remove(number + 1)
 }
 
 fn repeats_the_last_result(request: &Value) -> Step {
     Step::Writes(texts(request, "tool").pop().unwrap())
+}
+
+fn describes(names: &[&str]) -> Step {
+    calls("describe_tools", json!({ "names": names }))
+}
+
+fn listed_call(name: &str, arguments: Value) -> (&'static str, Value) {
+    (
+        "call_tool",
+        Value::from_iter([("name", name.into()), ("arguments", arguments)]),
+    )
+}
+
+fn calls_listed(name: &str, arguments: Value) -> Step {
+    Step::Calls(vec![listed_call(name, arguments)])
 }
 
 fn queries(sql: &str) -> Step {
@@ -61,11 +77,12 @@ fn queries(sql: &str) -> Step {
 
 pub fn shipping_costs() -> Vec<Step> {
     vec![
-        calls("files__list_directory", json!({ "path": "." })),
+        describes(&["files__list_directory", "files__read_text_file"]),
+        calls_listed("files__list_directory", json!({ "path": "." })),
         Step::Reads(|request| {
             let listing = result(request, 0);
             let path = word(&listing, |word| word.ends_with(".csv"));
-            calls("files__read_text_file", json!({ "path": path }))
+            calls_listed("files__read_text_file", json!({ "path": path }))
         }),
         Step::Reads(|request| {
             let file = result(request, 1);
@@ -99,16 +116,23 @@ fn late_orders(request: &Value) -> String {
 
 pub fn tracking() -> Vec<Step> {
     vec![
+        describes(&[
+            "shipping__list_orders",
+            "shipping__get_report",
+            "shipping__track_order",
+            "shipping__book_pickup",
+            "troupe__wait",
+        ]),
         Step::Reads(|request| {
             let depot = json!({ "depot": depot(request) });
             Step::Calls(vec![
-                ("shipping__list_orders", depot.clone()),
-                ("shipping__get_report", depot),
+                listed_call("shipping__list_orders", depot.clone()),
+                listed_call("shipping__get_report", depot),
             ])
         }),
         Step::Reads(|request| {
             let orders = result(request, 0);
-            calls(
+            calls_listed(
                 "shipping__track_order",
                 json!({ "order": word(&orders, is_order) }),
             )
@@ -133,7 +157,7 @@ return {{ late: parcels.filter((parcel) => parcel.status !== "{on_time}").map((p
         }),
         Step::Reads(|request| {
             let parcels: u32 = word_after(&result(request, 3), "parcels").parse().unwrap();
-            calls(
+            calls_listed(
                 "shipping__book_pickup",
                 json!({ "depot": depot(request), "parcels": parcels }),
             )
@@ -155,11 +179,12 @@ fn schema(request: &Value) -> [String; 3] {
 }
 
 fn reads_database(query: &str) -> Step {
-    calls("sqlite__read_query", json!({ "query": query }))
+    calls_listed("sqlite__read_query", json!({ "query": query }))
 }
 
 pub fn price_correction() -> Vec<Step> {
     vec![
+        describes(&["sqlite__read_query", "sqlite__write_query"]),
         reads_database("SELECT sql FROM sqlite_master WHERE type = 'table'"),
         Step::Reads(|request| {
             let [table, key, price] = schema(request);
@@ -187,13 +212,13 @@ pub fn price_correction() -> Vec<Step> {
                 // The result also names its sources, with their numbers of rows.
                 if article.ends_with(|letter: char| letter.is_ascii_digit()) && !article.contains('_') {
                     let query = format!("UPDATE {table} SET {price} = {listed} WHERE {key} = '{article}'");
-                    updates.push(("sqlite__write_query", json!({ "query": query })));
+                    updates.push(listed_call("sqlite__write_query", json!({ "query": query })));
                 }
             }
             Step::Calls(updates)
         }),
         Step::Reads(|request| {
-            let updates = texts(request, "tool").len() - 3;
+            let updates = texts(request, "tool").len() - 4;
             Step::Writes(format!("I corrected {updates} prices."))
         }),
     ]
@@ -205,11 +230,12 @@ fn folder(request: &Value) -> String {
 
 pub fn invoice_totals() -> Vec<Step> {
     vec![
-        Step::Reads(|request| calls("files__list_directory", json!({ "path": folder(request) }))),
+        describes(&["files__list_directory", "files__read_text_file"]),
+        Step::Reads(|request| calls_listed("files__list_directory", json!({ "path": folder(request) }))),
         Step::Reads(|request| {
             let listing = result(request, 0);
             let path = format!("{}/{}", folder(request), word_after(&listing, "FILE"));
-            calls("files__read_text_file", json!({ "path": path }))
+            calls_listed("files__read_text_file", json!({ "path": path }))
         }),
         Step::Reads(|request| {
             let listing = result(request, 0);

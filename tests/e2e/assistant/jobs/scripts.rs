@@ -21,6 +21,7 @@ async fn scripts_in_a_chat_pass_approvals_and_rules() {
     a_program_approves_with_yes(&node, &script).await;
     a_script_that_fails_reports_its_change(&node, &script).await;
     the_model_learns_what_an_abandoned_script_has_changed(&node, &script).await;
+    one_decision_covers_a_loop(&node, &script).await;
     a_denied_tool_stays_denied(&node, &script).await;
 }
 
@@ -127,4 +128,37 @@ async fn a_denied_tool_stays_denied(node: &Node, script: &Script) {
     assert_eq!(script.made(), ["weigh_sample 5"]);
     let result = last_result(script);
     assert!(result.contains("refused refused refused made"), "{result}");
+}
+
+async fn one_decision_covers_a_loop(node: &Node, script: &Script) {
+    let code = r#"for (let n = 1; n <= 81; n++) try { await call("lab__discard_sample", { n }) } catch {}"#;
+    script.restart([runs(code), Step::Says("All are gone.")]);
+    let chat = Chat::open(&node.api).await;
+    let mut decision = approval(&chat.say("Discard all samples.").await);
+    decision["for_this_answer"] = json!(true);
+    assert_eq!(chat.decide(&decision).await["answer"], "All are gone.");
+    let all: Vec<String> = (1..=81).map(|n| format!("discard_sample {n}")).collect();
+    assert_eq!(script.made(), all);
+
+    // The next answer asks again.
+    for is_message in [false, true] {
+        script.restart([runs(code), Step::Says("One is gone.")]);
+        let second = chat
+            .decide(&approval(&chat.say("Discard them again.").await))
+            .await;
+        let mut rejection = approval(&second);
+        rejection["approved"] = json!(false);
+        let turn = if is_message {
+            chat.say("no").await
+        } else {
+            chat.decide(&rejection).await
+        };
+        assert_eq!(turn["answer"], "One is gone.", "{turn:#}");
+        assert_eq!(script.made(), ["discard_sample 1"]);
+        let result = last_result(script);
+        assert!(
+            result.contains("not approved") && result.contains(r#"{"n":1}"#),
+            "{result}"
+        );
+    }
 }

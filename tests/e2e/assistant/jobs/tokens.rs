@@ -6,13 +6,12 @@ use troupe_tests::{Node, report};
 use super::chat::{Chat, approval};
 use super::model::{self, figures, words};
 use super::office::{self, Cents};
-use crate::model_loop::script::{Script, Step, assert_grow, tool_names};
+use crate::model_loop::script::{Script, Step, assert_grow, texts, tool_names};
 
 /// 40 % of the 412,000 input tokens that the first four jobs take if a model can only call tools directly.
 const TOKENS_MAX: usize = 164_800;
 /// That figure was measured with 63 tools of 6,300 tokens.
 const TOOLS_MIN: usize = 63;
-const TOOL_TOKENS_MIN: usize = 6_300;
 
 fn tokens(value: &Value) -> usize {
     value.to_string().chars().count() / 4
@@ -45,13 +44,20 @@ async fn run(node: &Node, script: &Script, name: &str, message: Value, steps: Ve
     (answer.to_owned(), input_tokens)
 }
 
-/// The model and its scripts name only tools of the first request, which has the usual number of them.
+/// The model and its scripts name only tools that it was offered, or that were listed and described to it.
 fn assert_only_offered_tools(requests: &[Value]) {
-    let offered = tool_names(&requests[0]);
-    let tool_tokens = tokens(&requests[0]["tools"]);
-    assert!(
-        offered.len() >= TOOLS_MIN && tool_tokens >= TOOL_TOKENS_MIN,
-        "{tool_tokens} tokens: {offered:?}"
+    let mut offered = tool_names(&requests[0]);
+    let system = texts(&requests[0], "system").remove(0);
+    let listed: Vec<&str> = words(&system)
+        .into_iter()
+        .filter(|word| word.contains("__"))
+        .collect();
+    assert!(offered.len() + listed.len() >= TOOLS_MIN, "{system}");
+    let described = texts(&requests[1], "tool").remove(0);
+    offered.extend(
+        listed
+            .into_iter()
+            .filter(|name| described.contains(&format!("## {name}\n"))),
     );
     for message in requests.last().unwrap()["messages"].as_array().unwrap() {
         let calls = message["tool_calls"].to_string();

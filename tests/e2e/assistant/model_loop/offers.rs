@@ -76,3 +76,48 @@ async fn among_many_tools_the_model_finds_what_it_needs_and_keeps_it() {
     assert_eq!(results[1], "gauge_299 1: done");
     assert!(results[4].contains("integer"), "{}", results[4]);
 }
+
+#[tokio::test]
+async fn descriptions_come_on_demand_and_the_beginning_stays() {
+    let script = Script::start(200_000, 100).await;
+    let node = script.node().await;
+    let unreachable =
+        json!({ "name": "charts", "url": format!("http://{}/mcp", troupe_tests::node::free_address()) });
+    node.api.post("/api/v1/servers", &unreachable).await.ok();
+    troupe_tests::eventually(
+        "the server is offline",
+        troupe_tests::cluster::SETTLED_WITHIN,
+        async || {
+            let offline = node.api.get("/api/v1/servers?status=offline").await.ok();
+            (offline["total"] == 1).then_some(())
+        },
+    )
+    .await;
+    let call = |name: &str, n| ("call_tool", json!({ "name": name, "arguments": { "n": n } }));
+    script.then([
+        calls("describe_tools", json!({ "names": ["lab__weigh_sample"] })),
+        Step::Calls(vec![
+            call("lab__gauge_7", json!("one")),
+            call("lab__weigh_sample", json!(1)),
+            call("lab__mail_report", json!(1)),
+        ]),
+        Step::Says("Ten grams."),
+    ]);
+    assert_eq!(node.ask("How heavy is it?").await["answer"], "Ten grams.");
+    let requests = script.requests();
+    assert_grow(&requests);
+    assert_eq!(requests[0]["tools"], requests[2]["tools"]);
+    assert_eq!(tool_names(&requests[0]).len(), 5);
+    assert!(texts(&requests[0], "system")[0].contains("\n- lab__weigh_sample: Weigh a sample\n"));
+    assert!(texts(&requests[0], "user")[0].contains("down now: charts"));
+    let results = texts(&requests[2], "tool");
+    for (result, part) in results.iter().zip([
+        r#""required":["n"]"#,
+        r#""required":["n"]"#,
+        "1: done",
+        "not made",
+    ]) {
+        assert!(result.contains(part), "{result}");
+    }
+    assert_eq!(script.made(), ["weigh_sample 1"]);
+}

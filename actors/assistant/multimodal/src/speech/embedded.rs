@@ -239,7 +239,7 @@ fn checked(samples: Vec<f32>) -> Result<Vec<f32>, SpeechError> {
 /// The voices have no phonemes for the letters of other scripts, and would skip them in silence.
 fn is_mostly_latin(sentence: &str) -> bool {
     let letters = || sentence.chars().filter(|letter| letter.is_alphabetic());
-    let latin = letters().filter(|letter| matches!(letter, ..='\u{24f}' | '\u{1e00}'..='\u{1eff}'));
+    let latin = letters().filter(|letter| matches!(letter, 'A'..='\u{24f}' | '\u{1e00}'..='\u{1eff}'));
     2 * latin.count() >= letters().count()
 }
 

@@ -6,7 +6,7 @@ use troupe_protocol::screen::{ScreenContext, ScreenElement};
 use troupe_protocol::time::Timestamp;
 
 use super::question::{Kind, ScreenRegion, Wish, read, words};
-use troupe_glazyr::context::beginning;
+use troupe_glazyr::context::truncate;
 use troupe_glazyr::words::quoted;
 
 /// Elements that an answer names.
@@ -212,7 +212,7 @@ fn overview(context: &ScreenContext) -> String {
         &context.text
     };
     if !written.is_empty() {
-        text.push_str(&format!(" It says: {}", beginning(written, QUOTED_CHARS_MAX)));
+        text.push_str(&format!(" It says: {}", truncate(written, QUOTED_CHARS_MAX)));
     }
     for kind in [Kind::Button, Kind::Field, Kind::Link] {
         let names: Vec<String> = context

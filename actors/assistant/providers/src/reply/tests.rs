@@ -155,3 +155,16 @@ fn reasoning_that_is_not_kept_is_noted() {
         (None, vec![REASONING_DROPPED.to_owned()])
     );
 }
+
+#[test]
+fn a_last_chunk_may_have_null_choices() {
+    let mut assembly = PartialReply::default();
+    assembly
+        .take(r#"{"choices": [{"delta": {"content": "Hi"}, "finish_reason": "stop"}]}"#)
+        .unwrap();
+    assembly
+        .take(r#"{"choices": null, "usage": {"prompt_tokens": 7, "completion_tokens": 1}}"#)
+        .unwrap();
+    let reply = assembly.finish(&ChatRequest::default()).unwrap();
+    assert_eq!((reply.text.as_str(), reply.usage.input_tokens), ("Hi", 7));
+}

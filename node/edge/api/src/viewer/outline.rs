@@ -195,6 +195,7 @@ fn of_route(route: Route) -> Route {
 
 fn of_call(call: ProposedCall) -> ProposedCall {
     ProposedCall {
+        inserted: Vec::new(),
         server: call.server,
         tool: call.tool,
         arguments: json!({}),

@@ -169,7 +169,7 @@ impl RealtimeClient {
                 NextEvent::Received(_) => return None,
                 NextEvent::Understood(understood) => self.understood(understood),
                 NextEvent::Turn(event) => self.on_turn(*event).await,
-                NextEvent::Said(sound) => self.said(sound),
+                NextEvent::Said(sound) => self.said(sound).await,
             };
             events.extend(self.go_on().await);
         }
@@ -205,7 +205,7 @@ impl RealtimeClient {
                 self.pending.ask(response.unwrap_or_default());
                 Ok(Vec::new())
             }
-            ClientEvent::ResponseCancel { response_id } => self.cancel(response_id.as_deref()),
+            ClientEvent::ResponseCancel { response_id } => self.cancel(response_id.as_deref()).await,
             ClientEvent::AudioAppend { audio } => self.hear(&audio).await,
             ClientEvent::AudioCommit {} => {
                 let sound = self.audio_input()?.take()?;
@@ -265,7 +265,7 @@ impl RealtimeClient {
                     if detection.interrupt_response
                         && let Some(answering) = self.answering.take()
                     {
-                        events.extend(self.stopped(answering, StopReason::Speech));
+                        events.extend(self.stopped(answering, StopReason::Speech).await);
                     }
                 }
                 SpeechEvent::Stopped { at_ms, sound } => {
@@ -415,10 +415,10 @@ impl RealtimeClient {
         Ok(events)
     }
 
-    fn cancel(&mut self, id: Option<&str>) -> HandlerResult<Vec<EventBody>> {
+    async fn cancel(&mut self, id: Option<&str>) -> HandlerResult<Vec<EventBody>> {
         let is_it = |answering: &mut RunningResponse| id.is_none_or(|id| id == answering.spoken.id());
         match self.answering.take_if(is_it) {
-            Some(answering) => Ok(self.stopped(answering, StopReason::Client)),
+            Some(answering) => Ok(self.stopped(answering, StopReason::Client).await),
             // The response that is about to start has no ID yet.
             None if id.is_none() && self.pending.cancel() => Ok(Vec::new()),
             None => Err(OpenAiRefusal::at(
@@ -429,9 +429,13 @@ impl RealtimeClient {
     }
 
     /// The events for a response that ends early. Its text becomes part of the conversation.
-    fn stopped(&mut self, mut answering: RunningResponse, why: StopReason) -> Vec<EventBody> {
-        if let Some(turn) = answering.turn.take() {
-            self.interrupted.push_back(Box::pin(turn.interrupt()));
+    async fn stopped(&mut self, mut answering: RunningResponse, why: StopReason) -> Vec<EventBody> {
+        if let Some(mut turn) = answering.turn.take() {
+            turn.interrupt().await;
+            self.interrupted.push_back(Box::pin(async move {
+                // The next turn knows the outcome.
+                let _ = turn.until_ended().await;
+            }));
         }
         let events = answering.spoken.stop(why);
         self.talk.take_in(answering.spoken.into_output());
@@ -446,21 +450,25 @@ impl RealtimeClient {
             Ok(event) => event,
             Err(refusal) => {
                 answering.turn = None;
-                return self.stopped(answering, StopReason::Failed(refusal.body().error));
+                return self
+                    .stopped(answering, StopReason::Failed(refusal.body().error))
+                    .await;
             }
         };
         if let ConversationEvent::TurnEnded { turn } = &event
             && let Some(written) = answering.turn.take()
             && let Err(refusal) = written.ended(turn).await
         {
-            return self.stopped(answering, StopReason::Failed(refusal.body().error));
+            return self
+                .stopped(answering, StopReason::Failed(refusal.body().error))
+                .await;
         }
         let events = answering.spoken.on(&event);
         self.keep(answering);
         events
     }
 
-    fn said(&mut self, sound: Result<Vec<f32>, SpeechError>) -> Vec<EventBody> {
+    async fn said(&mut self, sound: Result<Vec<f32>, SpeechError>) -> Vec<EventBody> {
         let Some(mut answering) = self.answering.take() else {
             return Vec::new();
         };
@@ -468,10 +476,12 @@ impl RealtimeClient {
         let events = match sound {
             Ok(sound) => answering.spoken.said(&sound),
             Err(error) => {
-                return self.stopped(
-                    answering,
-                    StopReason::Failed(OpenAiRefusal::from(error).body().error),
-                );
+                return self
+                    .stopped(
+                        answering,
+                        StopReason::Failed(OpenAiRefusal::from(error).body().error),
+                    )
+                    .await;
             }
         };
         self.keep(answering);

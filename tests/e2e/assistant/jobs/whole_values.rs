@@ -1,0 +1,197 @@
+//! Data reaches a script and a tool whole, or not at all.
+
+use std::path::Path;
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::{Answer, Api, Node, eventually, parts};
+
+use super::chat::{Chat, approval, last_result, runs};
+use super::model::{name_of, word_after};
+use crate::model_loop::script::{Script, Step, calls, texts};
+
+const DONE: Step = Step::Says("Done.");
+const ALL_ROWS: &str =
+    r#"const { rows } = await call("troupe__query_tables", { sql: "SELECT name, total FROM customers" });"#;
+
+async fn upload(api: &Api, name: &str, content: &str) -> Value {
+    let upload = api.request(Method::POST, &format!("/api/v1/documents?name={name}"));
+    let id = Answer::of(upload.body(content.to_owned())).await.ok()["id"].clone();
+    let path = format!("/api/v1/documents/{}", id.as_str().unwrap());
+    eventually("the document is read", SETTLED_WITHIN, async || {
+        (api.get(&path).await.ok()["status"] == "ready").then_some(())
+    })
+    .await;
+    id
+}
+
+fn mails_file(id: &Value) -> Step {
+    calls(
+        "studio__mail_file",
+        json!({ "base64": { "$insert": id, "as": "base64" } }),
+    )
+}
+
+fn sent(bytes: &[u8]) -> String {
+    let digits: Vec<String> = Sha256::digest(bytes)
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect();
+    format!("Sent {}", digits.concat())
+}
+
+/// Runs a job, approves its change if it has one, and returns the turn as it was before that.
+async fn run(api: &Api, script: &Script, steps: Vec<Step>) -> Value {
+    script.restart(steps.into_iter().chain([DONE]));
+    let chat = Chat::open(api).await;
+    let turn = chat.say("Go ahead.").await;
+    if turn["status"] == "approval_needed" {
+        chat.decide(&approval(&turn)).await;
+    }
+    turn
+}
+
+#[track_caller]
+fn assert_read(script: &Script, part: &str) {
+    let result = last_result(script);
+    assert!(result.contains(part), "{result}");
+}
+
+#[tokio::test]
+async fn rows_and_files_pass_whole() {
+    let script = Script::start(200_000, 0).await;
+    let node = Node::start().await;
+    let files = node.scratch().join("files");
+    std::fs::create_dir(&files).unwrap();
+    let Some((filesystem, studio)) = parts::filesystem(&files).zip(parts::script("studio")) else {
+        return;
+    };
+    node.add_server_with("files", &[], &filesystem).await;
+    node.add_server_with("studio", &[], &studio).await;
+    script.connect_model(&node).await;
+    let rows: Vec<String> = (0..1_500)
+        .map(|number| format!("Größere Handelsgesellschaft mit der Nummer {number},{number}"))
+        .collect();
+    let csv = format!("\u{feff}name,total\r\n{}\r\n", rows.join("\r\n"));
+    let id = upload(&node.api, "customers.csv", &csv).await;
+
+    a_script_exports_all_rows(&node, &script, &files, &rows.join("\n")).await;
+    a_chart_is_mailed(&node, &script).await;
+
+    let turn = run(&node.api, &script, vec![mails_file(&id)]).await;
+    let inserted = &turn["approval"]["calls"][0]["inserted"][0];
+    assert_eq!(inserted["name"], "customers.csv", "{turn:#}");
+    assert_eq!(inserted["size_bytes"], csv.len());
+    assert!(inserted["preview"].as_str().unwrap().contains("name,total"));
+    assert_read(&script, &sent(csv.as_bytes()));
+    let code =
+        format!(r#"return call("studio__mail_file", {{ base64: {{ $insert: {id}, as: "base64" }} }})"#);
+    run(&node.api, &script, vec![runs(&code)]).await;
+    assert_read(&script, &sent(csv.as_bytes()));
+
+    a_reference_is_a_read(&node, &script, &id).await;
+}
+
+async fn a_script_exports_all_rows(node: &Node, script: &Script, files: &Path, expected: &str) {
+    let code = format!(
+        r#"{ALL_ROWS} return call("files__write_file", {{ path: "all.csv", content: rows.join("\n") }})"#
+    );
+    run(&node.api, script, vec![runs(&code)]).await;
+    assert_read(script, "Successfully wrote");
+    assert_eq!(std::fs::read_to_string(files.join("all.csv")).unwrap(), expected);
+
+    let mails_result = Step::Reads(|request| mails_file(&json!(name_of(&texts(request, "tool")[0]))));
+    run(
+        &node.api,
+        script,
+        vec![
+            calls("files__read_text_file", json!({ "path": "all.csv" })),
+            mails_result,
+        ],
+    )
+    .await;
+    assert_read(script, &sent(expected.as_bytes()));
+
+    let code = format!(
+        r#"{ALL_ROWS} const {{ text, total }} = await call("troupe__read_document", {{ document: "customers.csv" }});
+        return [rows.length, text.length === total]"#
+    );
+    let outside_chat = node
+        .call_tool("troupe", "run_script", json!({ "code": code }))
+        .await;
+    assert_eq!(outside_chat["content"][0]["text"], "[1500,true]");
+
+    let cut = calls(
+        "troupe__query_tables",
+        json!({ "sql": "SELECT * FROM customers" }),
+    );
+    let uses_it = Step::Reads(|request| {
+        runs(&format!(
+            "await result({:?})",
+            name_of(&texts(request, "tool")[0])
+        ))
+    });
+    run(&node.api, script, vec![cut, uses_it]).await;
+    assert_read(script, "the result is incomplete");
+}
+
+async fn a_chart_is_mailed(node: &Node, script: &Script) {
+    let mails_it =
+        Step::Reads(|request| mails_file(&json!(word_after(&texts(request, "tool")[0], "document"))));
+    let turn = run(
+        &node.api,
+        script,
+        vec![calls("studio__draw_chart", json!({})), mails_it],
+    )
+    .await;
+    let path = format!(
+        "/api/v1/documents/{}/file",
+        turn["calls"][0]["files"][0]["id"].as_str().unwrap()
+    );
+    let download = node.api.request(Method::GET, &path).send().await.unwrap();
+    let chart = download.bytes().await.unwrap();
+    assert!(chart.len() > 80_000);
+    assert_read(script, &sent(&chart));
+}
+
+async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &Value) {
+    let key = node
+        .api
+        .post("/api/v1/keys", &json!({ "name": "reader", "role": "user" }))
+        .await
+        .ok();
+    let api = node.api.with_key(key["key"].as_str());
+    run(&api, script, vec![mails_file(of_another_user)]).await;
+    assert_read(script, "cannot insert");
+
+    let id = upload(
+        &api,
+        "account.txt",
+        &format!(
+            "{}Pay to DE89 3704 0044 0532 0130 00.",
+            "A line of text.\n".repeat(8_000)
+        ),
+    )
+    .await;
+    let run_command = async |line: &str| {
+        node.cli(&line.split(' ').collect::<Vec<_>>()).await.ok();
+    };
+    run_command("access ask everyone studio --after troupe --approver caller").await;
+    run_command("guard set accounts --find iban --action refuse --server studio").await;
+    let turn = run(&api, script, vec![mails_file(&id)]).await;
+    assert_eq!(
+        turn["approval"]["calls"][0]["after"]["server"], "troupe",
+        "{turn:#}"
+    );
+    assert_read(script, "found sensitive data");
+
+    run_command("guard set masks --find iban --place results --server troupe").await;
+    run(&api, script, vec![mails_file(&id)]).await;
+    assert_read(script, "a guard has changed");
+
+    run_command("access deny everyone troupe --tool read_document").await;
+    run(&api, script, vec![mails_file(&id)]).await;
+    assert_read(script, "requires the right to call troupe/read_document");
+}
