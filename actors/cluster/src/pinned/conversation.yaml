@@ -42,6 +42,7 @@ question:
     principal: text
   11 AnswerForm:
     reply: text
+  12 Interrupt: nothing
 part:
   0 Piece: text
   1 Event: text
