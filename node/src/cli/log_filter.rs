@@ -142,6 +142,48 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ("troupe_placement::keeper", "troupe_placement::reconciler"),
     ("troupe_placement::shared", "troupe_placement::context"),
     ("troupe_policy::kept", "troupe_policy::stored_results"),
+    (
+        "troupe_conversation::actor",
+        "troupe_conversation::service::actor",
+    ),
+    (
+        "troupe_conversation::context",
+        "troupe_conversation::service::context",
+    ),
+    (
+        "troupe_conversation::ephemeral",
+        "troupe_conversation::service::ephemeral",
+    ),
+    (
+        "troupe_conversation::reconciler",
+        "troupe_conversation::service::reconciler",
+    ),
+    (
+        "troupe_conversation::replacing",
+        "troupe_conversation::service::replacing",
+    ),
+    (
+        "troupe_conversation::responding",
+        "troupe_conversation::service::responding",
+    ),
+    (
+        "troupe_conversation::saving",
+        "troupe_conversation::service::saving",
+    ),
+    (
+        "troupe_conversation::watch",
+        "troupe_conversation::service::watch",
+    ),
+    (
+        "troupe_conversation::write_failures",
+        "troupe_conversation::service::write_failures",
+    ),
+    (
+        "troupe_packages::bundle",
+        "troupe_packages::installations::bundle",
+    ),
+    ("troupe_processes::orphans", "troupe_processes::process::orphans"),
+    ("troupe_logins::bearer", "troupe_logins::bearers::token"),
 ];
 
 /// The filter for this text of the settings.

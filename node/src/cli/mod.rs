@@ -40,7 +40,7 @@ use troupe_client::output::Output;
 use troupe_client::servers::{account, catalog, secret, server, setup, tool, virtual_server};
 use troupe_client::{Target, unknown_names};
 use troupe_documents::parser_process;
-use troupe_processes::orphans;
+use troupe_processes::process::orphans;
 
 use crate::bench::{self, BenchCommand};
 use readers::NodeReaders;

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Instant};
 
 use serde_json::{Value, json};
 use troupe_builtin::calculator::Calculator;
-use troupe_builtin::script::ScriptLauncher;
+use troupe_builtin::launcher::ScriptLauncher;
 use troupe_builtin::{BuiltinServices, BuiltinTools, SERVER_NAME, document};
 use troupe_calls::translation::instructions::{ServerInstructions, longer_than_share};
 use troupe_connections::health::HealthByServer;

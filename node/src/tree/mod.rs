@@ -43,7 +43,7 @@ use troupe_cluster::StartedCluster;
 use troupe_cluster::identity::NodeRecord;
 use troupe_cluster::log::LogHandle;
 use troupe_identity::access::{self, FirstStart};
-use troupe_processes::orphans;
+use troupe_processes::process::orphans;
 use troupe_protocol::{cluster::NodeName, observe::ExitReason};
 use troupe_runtime::{
     ActorPath, ChildSpec, Deadline, RestartStrategy, Root, SupervisorHandle, SupervisorSpec, System,

@@ -9,7 +9,8 @@ use troupe_protocol::error::Code;
 use troupe_runtime::Deadline;
 use troupe_tools::results::TEXT_IS_COMPLETE;
 
-use crate::server::{BuiltinServices, failure, refused, structured};
+use crate::reply::{failure, refused, structured};
+use crate::services::BuiltinServices;
 use crate::{results, truncation};
 
 /// The member of `_meta` that marks an excerpt, whose text begins with its position.

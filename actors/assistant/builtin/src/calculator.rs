@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 use troupe_protocol::error::Code;
 use troupe_protocol::text::shortened;
 
-use super::server::{refused, said};
+use crate::reply::{refused, said};
 use troupe_documents::parser_process::{RESERVE, limit_process};
 use troupe_multimodal::pattern::constant;
 

@@ -6,9 +6,10 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_runtime::blocking;
 
-use super::server::{BuiltinServices, failure, refused, stopping, structured};
+use crate::reply::{failure, refused, stopping, structured};
+use crate::services::BuiltinServices;
 use troupe_conversation::FoundTurn;
-use troupe_tools::general::TURNS_DEFAULT;
+use troupe_tools::builtin::general::TURNS_DEFAULT;
 
 #[derive(Deserialize)]
 pub struct SearchChats {

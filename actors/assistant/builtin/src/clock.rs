@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_outbound::BuiltinError;
 
-use super::server::structured;
+use crate::reply::structured;
 use troupe_words::places;
 
 /// Arguments of `current_time`.

@@ -9,7 +9,8 @@ use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarP
 use troupe_reading::tables::unsure::Unsure;
 use troupe_runtime::Deadline;
 
-use super::server::{BuiltinServices, failed, failure, read, said, structured};
+use crate::reply::{failed, failure, read, said, structured};
+use crate::services::BuiltinServices;
 use crate::truncation;
 use troupe_documents::{
     CHECK_THE_PAGE, DocumentError, DocumentsHandle, SearchRequest, SearchResult, quoting,

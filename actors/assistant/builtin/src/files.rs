@@ -18,7 +18,8 @@ use troupe_protocol::server::{Audience, ServerName};
 use troupe_reading::Kind;
 use troupe_runtime::Deadline;
 
-use super::server::{BuiltinServices, failure, refused, stopping};
+use crate::reply::{failure, refused, stopping};
+use crate::services::BuiltinServices;
 use troupe_documents::file_name;
 use troupe_tools::results::table::for_spreadsheets;
 

@@ -15,14 +15,15 @@ use troupe_reading::sql::query::RowLimit;
 use troupe_runtime::blocking;
 
 use super::results;
-use super::server::{BuiltinServices, failure, refused, said, shown, structured};
+use crate::reply::{failure, refused, said, shown, structured};
+use crate::services::BuiltinServices;
 use crate::truncation;
 use troupe_conversation::is_result_name;
 use troupe_documents::{
     DocumentError, DocumentsHandle, Excerpt, ExcerptLength, ExcerptStart, QueryError, ResultTables,
 };
 use troupe_runtime::Deadline;
-use troupe_tools::general::READ_CHARS_DEFAULT;
+use troupe_tools::builtin::general::READ_CHARS_DEFAULT;
 use troupe_tools::results::TEXT_IS_COMPLETE;
 
 const CALL_IN_SCRIPT: &str = "repeat the call within a script, which gets the whole result";

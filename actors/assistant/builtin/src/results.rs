@@ -12,7 +12,8 @@ use troupe_protocol::long_call::LongCallId;
 use troupe_reading::sql::names;
 use troupe_runtime::Deadline;
 
-use super::server::{BuiltinServices, failure, refused, stopping};
+use crate::reply::{failure, refused, stopping};
+use crate::services::BuiltinServices;
 use troupe_conversation::{ConversationResult, ResultError, is_result_name};
 use troupe_documents::{DocumentError, QueryError, ResultTables};
 use troupe_tools::results::data::link_of_guard;

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 
-use super::server::{BuiltinServices, failure, refused, shown, stopping};
+use crate::reply::{failure, refused, shown, stopping};
+use crate::services::BuiltinServices;
 use troupe_glazyr::WantedParts;
 use troupe_providers::Picture;
 use troupe_runtime::Deadline;

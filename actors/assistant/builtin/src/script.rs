@@ -2,20 +2,15 @@
 //!
 //! Each script runs in a process of its own, as a calculation does. The way in makes its calls ([`ScriptHost`]).
 
-use std::collections::HashMap;
 use std::io::{self, Write as _};
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::rc::Rc;
-use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Child;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 use troupe_outbound::{LocalCall, ScriptHost};
 use troupe_policy::CallContext;
@@ -32,8 +27,11 @@ use troupe_script::report::ScriptReport;
 use troupe_script::{MEMORY_BYTES_MAX, MESSAGE_BYTES_MAX, ScriptError, WORK_SECONDS_MAX};
 
 use super::calculator::hidden_command;
-use super::server::{BuiltinServices, failure, read, refused, said};
 use super::{files, results};
+use crate::launcher::SCRIPTS_MAX;
+use crate::launcher::SCRIPTS_OF_CALLER_MAX;
+use crate::reply::{failure, read, refused, said};
+use crate::services::BuiltinServices;
 use crate::truncation;
 use troupe_documents::parser_process::limit_process;
 use troupe_tools::SERVER_NAME;
@@ -41,9 +39,6 @@ use troupe_tools::results::data::{link_of_guard, value_of};
 
 /// The command of the program that runs a script; hidden from people.
 pub const COMMAND: &str = "run-script";
-/// Scripts that run at the same time, on a node and for one caller. Others wait for a while.
-const SCRIPTS_MAX: usize = 16;
-const SCRIPTS_OF_CALLER_MAX: usize = 4;
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 /// A script ends this long before the deadline of its call, so that its report arrives.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -58,41 +53,6 @@ pub(super) struct RunScript {
 #[derive(Deserialize)]
 pub(super) struct WaitArguments {
     seconds: u64,
-}
-
-/// Starts scripts. Cheap to clone.
-#[derive(Clone)]
-pub struct ScriptLauncher {
-    program: PathBuf,
-    places: Arc<Semaphore>,
-    /// By the identities of the callers that have scripts.
-    places_of_callers: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
-}
-
-impl ScriptLauncher {
-    /// `program` understands [`COMMAND`].
-    pub fn new(program: PathBuf) -> Self {
-        Self {
-            program,
-            places: Arc::new(Semaphore::new(SCRIPTS_MAX)),
-            places_of_callers: Arc::default(),
-        }
-    }
-
-    async fn place(&self, principal: &Principal) -> Option<[OwnedSemaphorePermit; 2]> {
-        let of_caller = self.places_of(principal).acquire_owned().await.ok()?;
-        Some([of_caller, Arc::clone(&self.places).acquire_owned().await.ok()?])
-    }
-
-    fn places_of(&self, principal: &Principal) -> Arc<Semaphore> {
-        let mut callers = self.places_of_callers.lock();
-        callers.retain(|_, places| places.strong_count() > 0);
-        let known = callers.entry(principal.identity()).or_default();
-        let places = known.upgrade();
-        let places = places.unwrap_or_else(|| Arc::new(Semaphore::new(SCRIPTS_OF_CALLER_MAX)));
-        *known = Arc::downgrade(&places);
-        places
-    }
 }
 
 /// Runs a script. Dropping the future ends its process and cancels its calls.

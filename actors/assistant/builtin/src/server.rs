@@ -1,7 +1,6 @@
 //! Runs the tools of the built-in server.
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
@@ -9,28 +8,22 @@ use futures::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_calls::translation::instructions::ServerInstructions;
-use troupe_connections::upstream::UpstreamsHandle;
-use troupe_multimodal::vision::Vision;
 use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall};
 use troupe_protocol::access::Principal;
-use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::arguments::DROP_ADVICE;
 use troupe_protocol::mcp::{Era, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use troupe_registry::{HealthByServer, RegistryHandle, VirtualServersHandle};
 use troupe_runtime::Deadline;
 
-use super::calculator::Calculator;
-use super::script::{self, ScriptLauncher};
+use super::script;
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
 use super::{chats, clock, documents, files, reading, screen};
+use crate::reply::read;
+use crate::reply::said;
+use crate::reply::structured;
+use crate::services::BuiltinServices;
 use crate::truncation;
-use troupe_conversation::ConversationsHandle;
-use troupe_documents::DocumentsHandle;
-use troupe_glazyr::GlazyrHandle;
-use troupe_providers::Picture;
-use troupe_router::RouterHandle;
 use troupe_tools::{Arguments, schema};
 
 /// The revision of MCP in which the built-in server answers.
@@ -39,42 +32,6 @@ const PROTOCOL_VERSION: &str = "2026-07-28";
 const LISTED_SERVERS_MAX: u32 = 200;
 /// Tools that are found when no limit is named.
 const FOUND_TOOLS_DEFAULT: usize = 5;
-
-/// Whether a caller has some access to a server.
-pub type ServerFilter = Arc<dyn Fn(&Principal, &ServerName) -> bool + Send + Sync>;
-
-/// Returns a service that itself holds the built-in server; nothing once the node is stopping. A handle would keep both alive.
-pub type WeakService<T> = Arc<dyn Fn() -> Option<T> + Send + Sync>;
-
-/// What the built-in server's tools look at.
-#[derive(Clone)]
-pub struct BuiltinServices {
-    pub registry: RegistryHandle,
-    pub virtual_servers: VirtualServersHandle,
-    /// Which servers a caller may see.
-    pub is_shown: ServerFilter,
-    /// Of which servers a caller may see all tools.
-    pub shows_all_tools: ServerFilter,
-    /// Their current health.
-    pub health: Arc<dyn Fn() -> Arc<HealthByServer> + Send + Sync>,
-    /// The servers whose calls fail.
-    pub failing: Arc<dyn Fn() -> BoxFuture<'static, BTreeSet<String>> + Send + Sync>,
-    /// Finds tools, and knows who may use which.
-    pub router: RouterHandle,
-    /// Uploaded documents.
-    pub documents: DocumentsHandle,
-    pub vision: Vision,
-    /// Reads the results that guards keep.
-    pub upstreams: WeakService<UpstreamsHandle>,
-    pub conversations: WeakService<ConversationsHandle>,
-    pub screens: WeakService<GlazyrHandle>,
-    pub calculator: Calculator,
-    pub scripts: ScriptLauncher,
-    /// The node's status as the API shows it.
-    pub status: Arc<dyn Fn() -> Value + Send + Sync>,
-    /// The instructions of servers that clients have not read in full.
-    pub instructions: Arc<dyn Fn() -> Vec<ServerInstructions> + Send + Sync>,
-}
 
 /// The server `troupe`.
 pub struct BuiltinTools {
@@ -318,48 +275,6 @@ fn check(tool: &str, arguments: &Value) -> Result<(), BuiltinError> {
     Err(BuiltinError::InvalidArguments(faults.join("; ")))
 }
 
-pub(super) fn read<T: for<'de> Deserialize<'de>>(arguments: Value) -> Result<T, BuiltinError> {
-    serde_json::from_value(arguments).map_err(|error| BuiltinError::InvalidArguments(error.to_string()))
-}
-
-pub(super) fn said(text: &str) -> Value {
-    json!({ "content": [{ "type": "text", "text": text }] })
-}
-
-pub(super) fn failed(text: &str) -> Value {
-    json!({ "content": [{ "type": "text", "text": text }], "isError": true })
-}
-
-/// A failure with its stable code.
-pub(super) fn refused(code: Code, reason: impl fmt::Display) -> Value {
-    failed(&format!("{reason} ({code})"))
-}
-
-pub(super) fn failure(error: &(impl Coded + fmt::Display)) -> Value {
-    refused(error.code(), error)
-}
-
-pub(super) fn stopping() -> Value {
-    failed("the node is stopping; retry later")
-}
-
-/// A text, and the picture that it is about.
-pub(super) fn shown(text: &str, picture: Option<Picture>) -> Value {
-    let image =
-        |picture: Picture| json!({ "type": "image", "mimeType": picture.media_type, "data": picture.data });
-    let content = std::iter::once(json!({ "type": "text", "text": text })).chain(picture.map(image));
-    json!({ "content": content.collect::<Vec<_>>() })
-}
-
-/// A result for programs, with the same for clients that read text only: as JSON, or in words.
-pub(super) fn structured(text: Value, content: Value) -> Value {
-    let text = match text {
-        Value::String(words) => words,
-        json => json.to_string(),
-    };
-    json!({ "content": [{ "type": "text", "text": text }], "structuredContent": content })
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -385,8 +300,8 @@ mod tests {
     #[test]
     fn general_tools_only_read_and_are_not_indexed() {
         let indexed = tools::document().tools;
-        assert!(!troupe_tools::general::tools().is_empty());
-        for tool in troupe_tools::general::tools() {
+        assert!(!troupe_tools::builtin::general::tools().is_empty());
+        for tool in troupe_tools::builtin::general::tools() {
             assert_eq!(tool.hints.read_only, tool.name != "run_script", "{}", tool.name);
             assert!(
                 indexed.iter().all(|other| other.name != tool.name),

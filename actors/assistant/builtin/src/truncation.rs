@@ -1,4 +1,4 @@
-//! Results that a built-in tool has cut without being asked to. A reader is told so in the text; a script or an argument gets an error.
+//! Results that a built-in tool has cut without being asked to. Scripts and references refuse them.
 
 use serde_json::Value;
 

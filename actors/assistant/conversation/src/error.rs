@@ -6,9 +6,11 @@ use troupe_protocol::server::ServerName;
 use troupe_runtime::{AskError, StartChildError};
 use troupe_store::{StoreError, WriteError};
 
-use super::eviction::AWAKE_MAX;
 use super::state::TURNS_MAX;
 use troupe_providers::models::NotConnected;
+
+/// Most conversation actors of this node, over all users.
+pub const AWAKE_MAX: usize = 2_048;
 
 /// Tools that a person may allow for one conversation.
 pub(super) const ALLOWED_TOOLS_MAX: usize = 200;

@@ -16,8 +16,6 @@ use super::messages::ConversationMessage;
 use super::storage::record::ConversationKind;
 use troupe_runtime::Mailbox;
 
-/// Most conversation actors of this node, over all users.
-pub const AWAKE_MAX: usize = 2_048;
 /// The idle time of a saved conversation: its user is likely to go on.
 const SAVED_IDLE: Duration = Duration::from_secs(300);
 /// The idle time of other conversations: few have a second question.

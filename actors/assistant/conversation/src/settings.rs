@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::calling::approval::ApprovalPolicy;
-use super::eviction::AWAKE_MAX;
 use super::state::TurnLimits;
+use crate::error::AWAKE_MAX;
 
 /// The operator's settings.
 #[derive(Debug, Clone)]

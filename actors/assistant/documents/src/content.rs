@@ -20,13 +20,11 @@ use super::handle::DocumentsHandle;
 use super::record::ProcessingStage;
 use super::view::DocumentEntry;
 use crate::attachments::{AttachmentContent, AttachmentReader};
+use crate::querying::CHECK_THE_PAGE;
 use troupe_providers::Picture;
 
 /// Longest wait for the text of a picture, which is of use without.
 const RECOGNITION_TIMEOUT: Duration = Duration::from_secs(20);
-/// What a language model reads beside a doubt about a table on a page.
-pub const CHECK_THE_PAGE: &str =
-    "Check an uncertain table of a PDF with look_at_picture and its `page`, or tell the user of the doubt.";
 
 /// Where reading begins.
 #[derive(Debug, Clone, Copy)]

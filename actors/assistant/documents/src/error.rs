@@ -1,14 +1,22 @@
 //! Errors of requests about documents.
 
 use troupe_blobs::BlobError;
+use troupe_protocol::access::InvalidCaller;
+use troupe_protocol::access::RuleCaller;
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::error::{Code, Coded};
 use troupe_reading::sql::query::QueryError;
 use troupe_reading::{ENCODING_EXAMPLES, KindError, ReadError};
 use troupe_store::{StoreError, WriteError};
 
-use super::record::RightsFault;
-use super::upload::{NAME_BYTES_MAX, PATH_BYTES_MAX};
+/// Readers and writers of one collection. An audit entry has room for about so many.
+pub(crate) const RIGHTS_MAX: usize = 32;
+
+/// Longest path of a document, in bytes.
+pub const PATH_BYTES_MAX: usize = 1_024;
+
+/// Longest name of a file, in bytes.
+pub const NAME_BYTES_MAX: usize = 255;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DocumentError {
@@ -195,4 +203,23 @@ impl Coded for DocumentError {
             Self::Store(error) => error.code(),
         }
     }
+}
+
+/// Why a change of rights is refused.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RightsFault {
+    #[error(transparent)]
+    Invalid(#[from] InvalidCaller),
+    #[error("`{0}` does not exist; check the name")]
+    Unknown(RuleCaller),
+    #[error("`{0}` is named twice; a caller has one right")]
+    Twice(RuleCaller),
+    #[error("`{0}` is neither a reader nor a writer of this collection")]
+    NotHeld(RuleCaller),
+    #[error(
+        "`{0}` is restricted, and cannot write to the collections of others; use a key without restrictions"
+    )]
+    Restricted(RuleCaller),
+    #[error("a collection can have at most {RIGHTS_MAX} readers and writers; use groups")]
+    TooMany,
 }

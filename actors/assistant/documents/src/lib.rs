@@ -12,12 +12,12 @@
 //! # Layout
 //! - [`parser_process`]: the process in which [`troupe_reading`] turns a file into text
 //! - [`passages`]: text → passages; [`index`]: finding them; `rerank`: those that answer go first; [`quoting`]: the statement that answers
-//! - `databases`: the tables of texts in SQLite; `querying`: SQL over them; `table_list`: tables as structured content
-//! - `result_tables`: the tables of tool results
+//! - `databases`: the tables of texts in SQLite; `querying`: SQL over them; `querying::table_list`: tables as structured content
+//! - `querying::result_tables`: the tables of tool results
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_reconciler`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
-//! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
+//! - `view`: who sees what; `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person
 //! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
@@ -47,10 +47,7 @@ mod querying;
 pub mod quoting;
 mod record;
 mod rerank;
-mod result_tables;
 mod stand_in;
-mod table_list;
-mod upload;
 mod vector_reconciler;
 mod view;
 mod work;
@@ -68,20 +65,21 @@ use troupe_runtime::Tick;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 
-pub use content::{CHECK_THE_PAGE, DocumentExcerpt, ExcerptLength, ExcerptStart};
+pub use crate::handle::upload::NewDocument;
+pub use crate::handle::upload::file_name;
+pub use crate::querying::result_tables::{CsvFile, ResultTables};
+pub use content::{DocumentExcerpt, ExcerptLength, ExcerptStart};
 pub use error::DocumentError;
 pub use excerpt::Excerpt;
 pub use finding::{SearchRequest, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
 pub use produced::ProducedFiles;
+pub use querying::CHECK_THE_PAGE;
 pub use querying::TableSource;
 pub use record::DocumentTrees;
-pub use result_tables::{CsvFile, ResultTables};
 pub use troupe_reading::sql::names::quoted as quoted_sql_name;
 pub use troupe_reading::sql::query::{QueryError, Rows};
-pub use upload::NewDocument;
-pub use upload::file_name;
 pub use work::ReadPicture;
 
 use handle::DocumentsContext;

@@ -13,8 +13,8 @@ use ulid::Ulid;
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
 use super::record::{DocumentRecord, ProcessingStage, Uploader};
-use super::upload::{NewDocument, file_name, media_type_of};
 use crate::attachments::{ProducedFile, ResultFileStore};
+use crate::handle::upload::{NewDocument, file_name, media_type_of};
 
 /// Keeps the files of conversations as documents.
 pub struct ProducedFiles {

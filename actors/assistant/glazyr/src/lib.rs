@@ -7,7 +7,7 @@
 //! - [`source`]: what every source is; [`cdp`]: a running Chromium; [`servers`]: registered MCP servers with tools that see, a
 //!   Glazyr Viz among them; [`shared`]: pictures that people send
 //! - [`reader`]: what is written in a picture: by the node's own models, or a Glazyr runtime
-//! - [`observation`] → [`redaction`] → [`context`], with [`words`]: from the observation to the context. Pure
+//! - [`observation`] → [`redaction`] → [`context`], with [`context::words`]: from the observation to the context. Pure
 //! - [`payload`]: what tools that see answer; [`domains`]: whose pages are looked at. Pure
 //! - [`state`], [`messages`], `joint`, `looking`, here: the connector; [`frames`]: pictures as blobs
 //!
@@ -30,7 +30,6 @@ pub mod servers;
 pub mod shared;
 pub mod source;
 pub mod state;
-pub mod words;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use troupe_protocol::access::Principal;
 use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
@@ -10,10 +11,15 @@ use troupe_store::WriteError;
 
 use super::context::{self, Capture};
 use super::joint::CaptureProgress;
-use super::messages::{SENT, TAKEN, frame_key};
 use super::observation::Observation;
 use super::source::{CaptureRequest, CaptureResult, SourceError};
 use super::{ConnectorContext, GlazyrError};
+
+/// … and those of pictures that were taken with this.
+pub(crate) const TAKEN: &str = "taken/";
+
+/// Keys of pictures that people sent begin with this.
+pub(crate) const SENT: &str = "sent/";
 
 impl ConnectorContext {
     /// Whether this node looks at screens.
@@ -159,4 +165,9 @@ pub(super) fn made(
         frame,
     };
     context::of(seen, capture)
+}
+
+/// The key under which a principal's picture is kept: one that was sent, or one that was taken.
+pub(crate) fn frame_key(principal: &Principal, is_sent: bool) -> String {
+    format!("{}{}", if is_sent { SENT } else { TAKEN }, principal.identity())
 }

@@ -16,16 +16,14 @@ use super::observation::{Observation, Picture, WantedParts};
 use super::shared::{self, SharedScreen};
 use super::source::{CaptureRequest, SourceError};
 use super::{ConnectorContext, FinishedCapture, GlazyrError, ScreenReader};
+use crate::looking::SENT;
+use crate::looking::frame_key;
 use troupe_runtime::{Deadline, Mailbox, Reply};
 
 /// Extra time for the answer after the deadline of the look.
 const GRACE: Duration = Duration::from_millis(500);
 /// Timeout for reading the connector's state.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// Keys of pictures that people sent begin with this.
-pub(super) const SENT: &str = "sent/";
-/// … and those of pictures that were taken with this.
-pub(super) const TAKEN: &str = "taken/";
 
 /// The messages of the connector.
 #[derive(strum::IntoStaticStr)]
@@ -93,11 +91,6 @@ pub enum FramePlace {
         media_type: String,
     },
     At(NodeId),
-}
-
-/// The key under which a principal's picture is kept: one that was sent, or one that was taken.
-pub(super) fn frame_key(principal: &Principal, is_sent: bool) -> String {
-    format!("{}{}", if is_sent { SENT } else { TAKEN }, principal.identity())
 }
 
 /// Whether it is the key of a picture that was sent.

@@ -12,13 +12,12 @@
 //! - [`sources`]: where servers and tools are learned from; [`node_servers`]: the node's own
 //! - [`storage`]: the replicated tools and vectors; `recall`: how the actor reads and writes them; `embedding`: computes missing
 //!   vectors
-//! - `accounts`: the private index of each person with accounts at servers
+//! - `messages::accounts`: the private index of each person with accounts at servers
 //! - [`outcomes`]: what came of calls; [`tool_prior`]: that, and how servers fare
 //! - [`messages`]: the actor's messages, and the handle
 //! - [`bench`]: `troupe bench routing`
 //! - here: the actor
 
-mod accounts;
 pub mod bench;
 mod embedding;
 pub mod index;
@@ -117,7 +116,7 @@ impl RouterHandle {
             tool_prior: Arc::clone(&services.tool_prior),
             servers: Arc::clone(&services.servers),
             servers_unread: AtomicU32::new(0),
-            personal: accounts::PersonalIndexes::default(),
+            personal: messages::accounts::PersonalIndexes::default(),
             mailbox: mailbox.clone(),
         });
         let of_actor = Arc::clone(&shared);

@@ -15,8 +15,8 @@ use troupe_protocol::error::Problem;
 use troupe_protocol::routing::Route;
 
 use crate::selection::RankedTool;
+use troupe_tools::builtin::general::is_script;
 use troupe_tools::effect::may_change_something;
-use troupe_tools::general::is_script;
 use troupe_tools::{Arguments, ToolDocument, results};
 
 pub trait Responder: Send + Sync {

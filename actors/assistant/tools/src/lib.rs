@@ -3,13 +3,12 @@
 //! # Layout
 //! - [`document`]: its description; `statements`: what that affirms; [`schema`]: its parameters; [`effect`]: whether it changes something
 //! - [`form`]: the tool as a form; [`results`]: its results as text
-//! - [`builtin`], [`general`]: the tools of the server `troupe`
+//! - [`builtin`], [`builtin::general`]: the tools of the server `troupe`
 
 pub mod builtin;
 pub mod document;
 pub mod effect;
 pub mod form;
-pub mod general;
 pub mod results;
 pub mod schema;
 pub mod statements;

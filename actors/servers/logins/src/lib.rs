@@ -30,7 +30,6 @@ use url::Url;
 
 use troupe_outbound::sources::{SecretFailure, SecretSource};
 
-mod bearer;
 mod bearers;
 mod challenge;
 pub mod client_document;
@@ -45,9 +44,8 @@ mod target;
 #[cfg(test)]
 mod tests;
 
-pub use bearer::{BearerToken, RenewalUnavailable};
+pub use crate::bearers::token::{BearerToken, RenewalUnavailable};
 pub use bearers::BearerTokens;
-use bearers::TokenDependencies;
 pub use login::has_authorization_server;
 use login::{AuthorizationServer, OAuthLogin};
 pub use target::LoginTarget;

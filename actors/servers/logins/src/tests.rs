@@ -16,9 +16,10 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::{ServerName, Transport};
 
-use super::bearer::BearerToken;
-use super::bearers::{BearerTokens, RenewalPriority, TokenDependencies, TokenRenewer};
+use super::bearers::{BearerTokens, RenewalPriority, TokenRenewer};
 use super::login::OAuthLogin;
+use crate::bearers::TokenDependencies;
+use crate::bearers::token::BearerToken;
 use troupe_outbound::sources::{SecretFailure, SecretSource};
 use troupe_runtime::Deadline;
 use troupe_server_log::LogRing;

@@ -16,8 +16,8 @@ use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_sandbox::{LaunchRequest, copy_missing};
 
-use super::folder::{InstallationFolder, InstallationRecord};
 use super::versions;
+use crate::installation::folder::{InstallationFolder, InstallationRecord};
 use crate::installation::{Installation, Interpreter, LibraryDate, WantedVersions, python_folder};
 use crate::package_locks::{PackageLock, PackageLocks};
 use troupe_server_log::LogRing;

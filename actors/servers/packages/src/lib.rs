@@ -1,12 +1,10 @@
 //! Installs the packages of servers: those of npm and PyPI in a sandbox, and MCP bundles.
 //!
 //! # Layout
-//! - [`installed`]: which installation a server uses; `folder`: where that lies; [`installation`]: the run of npm or uv
+//! - [`installed`]: which installation a server uses; `installation::folder`: where that lies; [`installation`]: the run of npm or uv
 //! - [`versions`]: what an installation has resolved; [`package_locks`]: the same, replicated for other nodes
-//! - [`bundle`]: MCP bundles; [`installations`]: the installations that run on this node
+//! - [`installations::bundle`]: MCP bundles; [`installations`]: the installations that run on this node
 
-pub mod bundle;
-mod folder;
 pub mod installation;
 pub mod installations;
 pub mod installed;

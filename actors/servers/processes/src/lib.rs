@@ -3,10 +3,9 @@
 //! # Layout
 //! - [`process`]: starts and signals a process with its descendants; [`sandboxed`]: the same in a sandbox
 //! - [`environment`]: the variables that it inherits; [`server_files`]: its folders
-//! - [`single_process`]: one process at a time; [`orphans`]: ends processes that outlive their node
+//! - [`single_process`]: one process at a time; [`process::orphans`]: ends processes that outlive their node
 
 pub mod environment;
-pub mod orphans;
 pub mod process;
 pub mod sandboxed;
 pub mod server_files;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
-use troupe_conversation::handle::TEXT_BYTES_MAX;
+use troupe_conversation::service::handle::TEXT_BYTES_MAX;
 use troupe_conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
 use troupe_documents::NewDocument;
 use troupe_edge::audited::AuditScope;

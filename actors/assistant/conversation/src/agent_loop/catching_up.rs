@@ -19,7 +19,7 @@ use super::transcript::{Transcript, TranscriptCall, TranscriptEntry, TranscriptP
 use crate::ConversationResult;
 use crate::state::ConversationState;
 use troupe_tools::SERVER_NAME;
-use troupe_tools::general::{RUN_SCRIPT, is_script};
+use troupe_tools::builtin::general::{RUN_SCRIPT, is_script};
 
 /// No result is cut to less, however many there are.
 const RESULT_BYTES_MIN: usize = 500;

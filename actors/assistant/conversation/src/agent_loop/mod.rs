@@ -22,6 +22,7 @@ mod metering;
 mod offer;
 mod presenting;
 mod reading;
+pub(crate) mod result_writer;
 pub mod services;
 mod system_text;
 mod transcript;
@@ -57,6 +58,9 @@ use troupe_router::RouterHandle;
 use troupe_router::responder::{Responder, ResponderRequest, Response, TurnStep};
 use troupe_runtime::{ActorPath, Deadline, System};
 use troupe_tools::Arguments;
+
+/// Longest instructions for a language model, in bytes; the rest is left out.
+pub(crate) const INSTRUCTIONS_BYTES_MAX: usize = 32 * 1024;
 
 /// Tools that the index suggests for a message.
 const TOOLS_SUGGESTED_MAX: usize = 8;

@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn a_general_tool_that_is_not_offered_is_found() {
-        let tools = Toolset::of(troupe_tools::general::tools().to_vec());
+        let tools = Toolset::of(troupe_tools::builtin::general::tools().to_vec());
         let found = |query| tools.general_for(query, &[READ_RESULT.to_owned()]);
         assert_eq!(
             found("search earlier chats").as_deref(),

@@ -201,7 +201,7 @@ mod tests {
         label.apply(
             &mut text,
             21,
-            &Toolset::of(troupe_tools::general::tools().to_vec()),
+            &Toolset::of(troupe_tools::builtin::general::tools().to_vec()),
         );
         let note = r#"first 10 of 100 characters. Read on with troupe__read_result {"result":"r_sym3cg_2","offset":10,"length":8}.]"#;
         assert!(

@@ -2,7 +2,7 @@
 
 use super::budget::{RequestBudget, fair_share, truncate};
 use super::services::ServerIntroduction;
-use crate::handle::INSTRUCTIONS_BYTES_MAX;
+use crate::agent_loop::INSTRUCTIONS_BYTES_MAX;
 use troupe_protocol::text::shortened;
 
 const OWN: &str = "You are Troupe, the assistant of an organisation. You reach its systems through tools. Call a tool rather than \

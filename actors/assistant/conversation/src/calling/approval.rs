@@ -12,15 +12,13 @@ use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 
 use super::received::ReceivedData;
+use crate::state::FORBIDDEN;
 use troupe_tool_calls::CallFailure;
 use troupe_tools::Arguments;
+use troupe_tools::builtin::general::is_script;
 use troupe_tools::document::ToolDocument;
 use troupe_tools::effect::may_change_something;
-use troupe_tools::general::is_script;
 
-/// The error of a call that the operator denies.
-pub(crate) const FORBIDDEN: &str =
-    "the settings forbid this call in conversations (conversation.approval, conversation.approval_rules)";
 /// Why a call is not started that was planned before an access rule required its approval.
 const ASKED_SINCE: &str =
     "a new access rule requires your approval of this call; send the request again to approve the call";

@@ -14,7 +14,7 @@ use super::fold::running_script;
 use super::wording;
 use super::{ConversationState, RunningCall, RunningTurn, TurnEffect};
 use troupe_router::responder::{PlannedCall, TurnEnding};
-use troupe_tools::general::{is_script, is_wait};
+use troupe_tools::builtin::general::{is_script, is_wait};
 
 /// A longer message says more than yes or no.
 const REPLY_CHARS_MAX: usize = 200;

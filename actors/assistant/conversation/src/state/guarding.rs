@@ -5,8 +5,8 @@ use troupe_protocol::conversation::{ProposedCall, ToolCall, TurnStatus};
 use troupe_protocol::error::{Code, Problem};
 
 use super::{ConversationState, RunningCall};
-use crate::calling::approval::FORBIDDEN;
-use troupe_tools::general::is_wait;
+use crate::state::FORBIDDEN;
+use troupe_tools::builtin::general::is_wait;
 
 /// Equal calls in a row: with equal results, the next is refused; if none was made, the model has to answer.
 const REPEATS_MAX: usize = 3;

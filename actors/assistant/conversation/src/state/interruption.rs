@@ -4,7 +4,7 @@ use super::{ConversationState, TurnEffect, wording};
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::error::Code;
 use troupe_protocol::error::Problem;
-use troupe_tools::general::is_script;
+use troupe_tools::builtin::general::is_script;
 
 const ANSWER: &str = "I stopped here to listen to you.";
 

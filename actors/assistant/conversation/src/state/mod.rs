@@ -54,6 +54,10 @@ use troupe_tool_calls::CallFailure;
 use troupe_tools::form::FormSubmission;
 use troupe_tools::results;
 
+/// The error of a call that the operator denies.
+pub(crate) const FORBIDDEN: &str =
+    "the settings forbid this call in conversations (conversation.approval, conversation.approval_rules)";
+
 /// Most turns of a conversation. A further message is refused.
 pub const TURNS_MAX: usize = 1_000;
 /// Largest result that a step holds, in bytes of JSON. A record of the store has room for it and the names around it.

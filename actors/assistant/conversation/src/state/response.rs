@@ -6,7 +6,7 @@ use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::time::Timestamp;
-use troupe_tools::general::is_script;
+use troupe_tools::builtin::general::is_script;
 
 use super::approval::refuse;
 use super::{ConversationState, TurnEffect, sight, wording};

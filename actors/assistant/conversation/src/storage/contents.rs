@@ -168,6 +168,18 @@ impl ContentStore {
     }
 }
 
+/// Without the value, a responder reads what the steps have.
+pub(crate) async fn stored(
+    contents: &ContentStore,
+    key: String,
+    value: &(impl serde::Serialize + Sync),
+) -> Option<PreparedContent> {
+    let prepared = contents.prepare(key, value).await;
+    prepared
+        .inspect_err(|error| tracing::warn!(%error, "cannot store a content of a conversation"))
+        .ok()
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]

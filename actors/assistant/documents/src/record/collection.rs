@@ -4,13 +4,12 @@ use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
 use troupe_policy::{PinnedCaller, Policy};
-use troupe_protocol::access::{InvalidCaller, Principal, Role, RuleCaller};
+use troupe_protocol::access::{Principal, Role, RuleCaller};
 use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
 
 use super::Uploader;
-
-/// Readers and writers of one collection. An audit entry has room for about so many.
-const RIGHTS_MAX: usize = 32;
+use crate::error::RIGHTS_MAX;
+use crate::error::RightsFault;
 
 /// What a principal may do with the documents of a collection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,25 +17,6 @@ pub enum CollectionRight {
     Nothing,
     Read,
     Write,
-}
-
-/// Why a change of rights is refused.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum RightsFault {
-    #[error(transparent)]
-    Invalid(#[from] InvalidCaller),
-    #[error("`{0}` does not exist; check the name")]
-    Unknown(RuleCaller),
-    #[error("`{0}` is named twice; a caller has one right")]
-    Twice(RuleCaller),
-    #[error("`{0}` is neither a reader nor a writer of this collection")]
-    NotHeld(RuleCaller),
-    #[error(
-        "`{0}` is restricted, and cannot write to the collections of others; use a key without restrictions"
-    )]
-    Restricted(RuleCaller),
-    #[error("a collection can have at most {RIGHTS_MAX} readers and writers; use groups")]
-    TooMany,
 }
 
 /// A collection other than the personal one.

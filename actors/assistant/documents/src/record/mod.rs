@@ -14,7 +14,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_reading::Kind;
 use troupe_store::BlobId;
 
-pub use collection::{CollectionRecord, CollectionRight, RightsFault};
+pub use collection::{CollectionRecord, CollectionRight};
 pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].

@@ -7,7 +7,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::question::{Kind, ScreenRegion, Wish, read, words};
 use troupe_glazyr::context::truncate;
-use troupe_glazyr::words::quoted;
+use troupe_glazyr::context::words::quoted;
 
 /// Elements that an answer names.
 const NAMED_MAX: usize = 12;

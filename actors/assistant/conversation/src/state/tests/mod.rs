@@ -133,7 +133,7 @@ impl Played {
         }
         self.turn_id = TurnId::from_ulid(Ulid(self.turn_id.as_ulid().0 + 1));
         let effects = self.state.said(text, Vec::new(), at(self.now_ms));
-        self.play(crate::replacing::noted(effects, first, None))
+        self.play(crate::service::replacing::noted(effects, first, None))
     }
 
     fn decide(&mut self, choice: ApprovalChoice<'_>) -> Vec<TurnEffect> {

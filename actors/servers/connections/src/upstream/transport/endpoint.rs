@@ -16,8 +16,8 @@ use crate::upstream::session::StoredSessions;
 use troupe_logins::BearerToken;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
-use troupe_processes::orphans::OrphanGuard;
 use troupe_processes::process::ProcessLimits;
+use troupe_processes::process::orphans::OrphanGuard;
 use troupe_processes::server_files::ServerFiles;
 
 /// A transport with resolved secrets. It implements neither `Debug` nor `Serialize`, because it contains secrets in

@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio_util::codec::FramedRead;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
-use troupe_packages::bundle;
+use troupe_packages::installations::bundle;
 use troupe_processes::process;
 use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply, edit};
 use troupe_protocol::server::SandboxSupport;

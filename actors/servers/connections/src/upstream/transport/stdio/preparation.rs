@@ -13,7 +13,7 @@ use troupe_protocol::server::{Sandbox, ServerName, Transport};
 use super::sandboxed;
 use crate::upstream::transport::endpoint::{ResolvedEndpoint, UpstreamSettings};
 use troupe_outbound::runner::PackageRunner;
-use troupe_packages::bundle;
+use troupe_packages::installations::bundle;
 use troupe_processes::CommandLine;
 use troupe_processes::process::{SpawnError, find};
 use troupe_server_log::LogRing;

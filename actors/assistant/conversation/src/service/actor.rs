@@ -1,0 +1,383 @@
+//! The actor of one conversation: performs what the state machine wants, one turn at a time.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use serde_json::json;
+use tokio::task::AbortHandle;
+use troupe_protocol::access::Principal;
+use troupe_protocol::conversation::Scope;
+use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
+use troupe_runtime::clock;
+use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
+use troupe_store::WriteError;
+
+use super::forms::OpenForm;
+use super::steps::holding::BufferedSteps;
+use super::work::{CallStart, wait_of};
+use super::write_failures::UnwrittenEnd;
+use crate::eviction::ActorActivity;
+use crate::messages::{ConversationMessage, ConversationReply, MessageDetails};
+use crate::service::context::{ConversationContext, EventSender};
+use crate::state::{ConversationState, TurnEffect};
+use crate::storage::fitting;
+
+/// The actor of one conversation.
+pub(crate) struct ConversationActor {
+    pub id: ConversationId,
+    pub shared: Arc<ConversationContext>,
+    pub activity: Arc<ActorActivity>,
+    pub events: EventSender,
+    pub state: ConversationState,
+    pub current: Option<CurrentTurn>,
+    /// Requests that wait for the end of the running turn, to move the conversation to another node.
+    pub resting: Vec<Reply<()>>,
+    /// Whether another node has written this actor's next step. Then the actor restarts from the stored steps.
+    pub is_overtaken: bool,
+    /// The end of the last turn, if watchers have it but the store does not.
+    pub unwritten: Option<UnwrittenEnd>,
+    pub held: BufferedSteps,
+    /// Waits until the question of this turn is stored.
+    pub asker: Option<(ConversationReply<TurnId>, TurnId)>,
+    /// Why a new turn could not be stored.
+    pub refusal: Option<WriteError>,
+}
+
+/// The running turn.
+pub(crate) struct CurrentTurn {
+    pub turn_id: TurnId,
+    pub correlation_id: CorrelationId,
+    pub scope: Scope,
+    /// Instructions for a language model.
+    pub instructions: Option<String>,
+    /// The language model that the person chose.
+    pub model: Option<String>,
+    /// Whether it may go on before its steps are stored.
+    pub may_hold: bool,
+    /// The size of the results that are kept beside the steps.
+    pub kept_bytes: Arc<AtomicUsize>,
+    pub principal: Principal,
+    /// Its background work, such as several calls at a time.
+    pub work: Vec<AbortHandle>,
+    /// At most one for each running call.
+    pub forms: Vec<OpenForm>,
+    /// The part of the answer that watchers have received already, before it is stored.
+    pub streamed: Arc<Mutex<String>>,
+    pub deadline: Deadline,
+    pub timer: TimerHandle,
+    pub is_resumed: bool,
+}
+
+impl CurrentTurn {
+    /// Moves the turn's time limit. Time in which it only waits does not count.
+    pub fn extend(&mut self, by: Duration, ctx: &Context<ConversationActor>) {
+        let within = self.deadline.remaining() + by;
+        let turn_id = self.turn_id;
+        self.deadline = Deadline::within(within);
+        self.timer.cancel();
+        self.timer = ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id });
+    }
+
+    fn abort(&mut self) {
+        self.work.drain(..).for_each(|work| work.abort());
+    }
+}
+
+impl Drop for CurrentTurn {
+    fn drop(&mut self) {
+        self.timer.cancel();
+        self.abort();
+    }
+}
+
+impl ConversationActor {
+    pub fn new(id: ConversationId, shared: Arc<ConversationContext>, activity: Arc<ActorActivity>) -> Self {
+        let events = shared.channel(id);
+        Self {
+            id,
+            shared,
+            activity,
+            events,
+            state: ConversationState::default(),
+            current: None,
+            resting: Vec::new(),
+            is_overtaken: false,
+            unwritten: None,
+            held: BufferedSteps::default(),
+            asker: None,
+            refusal: None,
+        }
+    }
+
+    pub async fn perform(&mut self, effects: Vec<TurnEffect>, ctx: &Context<Self>) {
+        let mut effects = std::collections::VecDeque::from(effects);
+        while let Some(effect) = effects.pop_front() {
+            match effect {
+                TurnEffect::Write(step) => {
+                    // Consecutive steps are stored with one write.
+                    let mut steps = vec![step];
+                    while let Some(TurnEffect::Write(_)) = effects.front() {
+                        steps.extend(effects.pop_front().and_then(TurnEffect::into_step));
+                    }
+                    let mut events: Vec<_> = steps.into_iter().filter_map(|step| self.event(step)).collect();
+                    for later in events.split_off(fitting(&events)).into_iter().rev() {
+                        effects.push_front(TurnEffect::Write(later.step));
+                    }
+                    if !self.hold(&events, ctx)
+                        && let Err(error) = self.write(events).await
+                    {
+                        return self.not_written(error, ctx);
+                    }
+                }
+                TurnEffect::Look(screen_request) => self.look(screen_request, ctx),
+                TurnEffect::Run(submission) => self.run(*submission, ctx),
+                TurnEffect::Think { may_call } => self.think(may_call, ctx),
+                TurnEffect::Judge => self.judge(ctx),
+                TurnEffect::Call { number } => self.call(number, CallStart::Send, ctx),
+                TurnEffect::GoOn => effects.extend(self.state.go_on()),
+                TurnEffect::Abort => {
+                    if let Some(current) = self.current.as_mut() {
+                        current.abort();
+                    }
+                    self.shared.cancel_long_calls(&self.state);
+                }
+            }
+        }
+    }
+
+    /// Makes this the running turn. `said` is the part of its answer that is already written.
+    pub fn take(&mut self, turn: PendingTurn, said: String, ctx: &Context<Self>) {
+        let PendingTurn {
+            turn_id,
+            correlation_id,
+            scope,
+            instructions,
+            model,
+            principal,
+            is_resumed,
+            may_hold,
+        } = turn;
+        let within = self.shared.services.settings.turn_within;
+        self.current = Some(CurrentTurn {
+            turn_id,
+            correlation_id,
+            scope,
+            instructions,
+            model,
+            may_hold,
+            kept_bytes: Arc::default(),
+            principal,
+            work: Vec::new(),
+            forms: Vec::new(),
+            streamed: Arc::new(Mutex::new(said)),
+            deadline: Deadline::within(within),
+            timer: ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id }),
+            is_resumed,
+        });
+        self.report_activity();
+    }
+
+    /// Ends the running turn early. Returns whether there was one.
+    pub async fn break_off(
+        &mut self,
+        end: fn(&mut ConversationState) -> Vec<TurnEffect>,
+        ctx: &Context<Self>,
+    ) -> bool {
+        if let Some(current) = &self.current {
+            self.state.heard(current.streamed.lock().clone());
+        }
+        let was_running = self.state.running_turn().is_some();
+        let effects = end(&mut self.state);
+        self.perform(effects, ctx).await;
+        was_running
+    }
+
+    /// Whether the turn's time limit is reached. It does not apply during a long call.
+    pub fn is_out_of_time(&self) -> bool {
+        let is_over = self
+            .current
+            .as_ref()
+            .is_some_and(|current| current.deadline.is_over());
+        is_over && self.shared.open_long_calls(&self.state).is_empty()
+    }
+
+    /// After a long call, the turn has its whole time again, as after an approval.
+    pub fn renew_limit_after(&mut self, number: u32, ctx: &Context<Self>) {
+        let is_long = self.shared.open_long_calls(&self.state).contains(&number);
+        if is_long && let Some(current) = self.current.as_mut() {
+            let within = self.shared.services.settings.turn_within;
+            current.extend(within.saturating_sub(current.deadline.remaining()), ctx);
+        }
+    }
+
+    /// Reports whether the actor may be stopped now.
+    fn report_activity(&self) {
+        let is_at_work = self.current.is_some() || self.unwritten.is_some();
+        self.activity.set_at_work(is_at_work);
+    }
+
+    pub fn end_if_overtaken(&self) -> Result<(), ActorError> {
+        if self.is_overtaken {
+            return Err(ActorError::new("another node continued this conversation"));
+        }
+        Ok(())
+    }
+
+    pub fn has_turn(&self, turn_id: TurnId) -> bool {
+        self.is_current(turn_id) || self.state.turns().any(|turn| turn.id == turn_id)
+    }
+
+    pub fn is_current(&self, turn_id: TurnId) -> bool {
+        self.current
+            .as_ref()
+            .is_some_and(|current| current.turn_id == turn_id)
+    }
+}
+
+/// A turn that is about to run.
+pub(crate) struct PendingTurn {
+    pub turn_id: TurnId,
+    pub correlation_id: CorrelationId,
+    pub scope: Scope,
+    pub instructions: Option<String>,
+    pub model: Option<String>,
+    pub principal: Principal,
+    pub is_resumed: bool,
+    pub may_hold: bool,
+}
+
+impl PendingTurn {
+    pub fn new(
+        turn_id: TurnId,
+        correlation_id: CorrelationId,
+        details: &MessageDetails,
+        principal: Principal,
+    ) -> Self {
+        Self {
+            turn_id,
+            correlation_id,
+            scope: details.scope.clone(),
+            instructions: details.instructions.clone(),
+            model: details.model.clone(),
+            principal,
+            is_resumed: false,
+            may_hold: false,
+        }
+    }
+}
+
+impl Actor for ConversationActor {
+    type Message = ConversationMessage;
+    const KIND: &'static str = "conversation";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let begun = self.begin(ctx).await;
+        self.report_activity();
+        begun
+    }
+
+    async fn handle(&mut self, message: ConversationMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let handled = self.receive(message, ctx).await;
+        self.report_activity();
+        handled
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        let running = self.state.running_turn();
+        json!({
+            "conversation": self.id,
+            "turns": self.state.turns().len(),
+            "status": running.map(|turn| turn.status),
+            "tool": running.and_then(|turn| turn.route.as_ref()).map(|route| format!("{}/{}", route.server, route.tool)),
+            "calls": running.map(|turn| turn.calls.len()),
+            "watchers": self.events.receiver_count(),
+        })
+    }
+}
+
+impl ConversationActor {
+    /// Reads the conversation, and continues an interrupted turn.
+    async fn begin(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        if !self.shared.trees.is_unstored(self.id) {
+            // The former owner may have written steps that this node has not applied yet.
+            self.shared.trees.linearize().await?;
+        }
+        let services = &self.shared.services;
+        let unfinished = self.shared.trees.unfinished_of(self.id)?;
+        if let Some(refresh) = services.for_model.refresh.as_ref()
+            && unfinished.is_some()
+        {
+            // After a restart, the node may only now have applied the record of the model that leads the turn.
+            refresh().await;
+        }
+        let steps = self.shared.trees.steps(self.id)?;
+        let last_step_at = steps.last().map(|step| step.at);
+        self.state = ConversationState::rebuild(steps).within(
+            services.settings.limits,
+            services.router.language_models().is_any(),
+        );
+        let Some(unfinished) = unfinished else {
+            if let Err(error) = self.repair_summary().await {
+                tracing::warn!(conversation = %self.id, %error, "cannot update the summary of the conversation; the next turn updates it");
+            }
+            return Ok(());
+        };
+        let Some(turn) = self.state.running_turn() else {
+            self.shared.trees.end(self.id).await?; // an earlier version stopped between the answer and this
+            return Ok(());
+        };
+        let turn_id = turn.id;
+        let correlation_id = turn.correlation_id;
+        let said = turn.answer.clone();
+        // The time of long calls does not count.
+        let since = if self.shared.has_long_calls(&self.state) {
+            last_step_at
+        } else {
+            None
+        };
+        let age_ms = clock::now()
+            .unix_ms()
+            .saturating_sub(since.unwrap_or(unfinished.since).unix_ms());
+        let waited: Duration = turn.calls.iter().map(wait_of).sum();
+        let within = self.shared.services.settings.turn_within + waited;
+        let has_had_its_time = u128::try_from(age_ms).is_ok_and(|age_ms| age_ms >= within.as_millis());
+        let turn = PendingTurn {
+            turn_id,
+            correlation_id,
+            scope: unfinished.scope,
+            instructions: unfinished.instructions,
+            model: unfinished.model,
+            principal: unfinished.principal,
+            is_resumed: true,
+            may_hold: false,
+        };
+        self.take(turn, said, ctx);
+        let long_calls = self.shared.open_long_calls(&self.state);
+        if has_had_its_time && long_calls.is_empty() {
+            // The person may have found another way in the meantime.
+            self.break_off(ConversationState::timed_out, ctx).await;
+        } else {
+            for number in long_calls {
+                self.state.rejoined(number);
+                self.call(number, CallStart::Rejoin, ctx);
+            }
+            let effects = self.resumed();
+            self.perform(effects, ctx).await;
+        }
+        self.end_if_overtaken()
+    }
+
+    /// What continues the interrupted turn.
+    fn resumed(&mut self) -> Vec<TurnEffect> {
+        let Some(current) = &self.current else {
+            return Vec::new();
+        };
+        let (_, caller) = self.shared.within(&current.scope);
+        self.state.resume(|call| {
+            let arguments = call.arguments.as_object().cloned().unwrap_or_default();
+            caller.waits_for_approval(&call.server, &call.tool, arguments, &current.principal)
+        })
+    }
+}

@@ -1,0 +1,324 @@
+//! What a conversation's actor does with each message.
+
+use tokio::time::Instant;
+use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::conversation::ConversationSummary;
+use troupe_protocol::id::TurnId;
+use troupe_runtime::clock;
+
+use super::actor::{ConversationActor, PendingTurn};
+use super::forms::OpenForm;
+use super::replacing;
+use super::write_failures::WRITE_AGAIN_AFTER;
+use crate::error::ConversationError;
+use crate::messages::{ConversationMessage, ConversationReply, MessageDetails};
+use crate::state::{ApprovalChoice, ConversationState, TURNS_MAX};
+use troupe_router::responder::Response;
+use troupe_runtime::{ActorError, Context};
+
+impl ConversationActor {
+    pub(crate) async fn receive(
+        &mut self,
+        message: ConversationMessage,
+        ctx: &Context<Self>,
+    ) -> Result<(), ActorError> {
+        // These would reveal steps that are not stored.
+        if matches!(
+            message,
+            ConversationMessage::UserInput { .. }
+                | ConversationMessage::Read(_)
+                | ConversationMessage::CallProgressed { .. }
+                | ConversationMessage::FormShown { .. }
+                | ConversationMessage::FormClosed(_)
+                | ConversationMessage::AnswerForm(..)
+        ) {
+            self.store_held(ctx).await;
+            self.end_if_overtaken()?;
+        }
+        match message {
+            ConversationMessage::UserInput { turn_id, reply, .. } if self.has_turn(turn_id) => {
+                // A repeated request, whose first answer was lost.
+                reply.send(Ok(turn_id));
+            }
+            ConversationMessage::UserInput { reply, .. } if self.current.is_some() => {
+                reply.send(Err(ConversationError::TurnInProgress(self.id)));
+            }
+            // Without a number, a decision can only mean the first request of its turn.
+            ConversationMessage::UserInput {
+                answers: Some(asked),
+                reply,
+                ..
+            } if !self.state.waits_for_approval(asked, 0) => {
+                reply.send(Err(ConversationError::ApprovalNotPending(self.id)));
+            }
+            ConversationMessage::UserInput {
+                turn_id,
+                correlation_id,
+                text,
+                mut details,
+                principal,
+                answers,
+                reply,
+            } => {
+                if answers.is_some() {
+                    // A decision names no client.
+                    details.client = self.state.last_turn().and_then(|turn| turn.client.clone());
+                }
+                let turn = PendingTurn::new(turn_id, correlation_id, &details, *principal);
+                return self.begin_turn(turn, &text, details, reply, ctx).await;
+            }
+            ConversationMessage::Decision {
+                correlation_id,
+                decision,
+                details,
+                principal,
+                reply,
+            } => {
+                let turn = PendingTurn::new(decision.turn_id, correlation_id, &details, *principal);
+                self.continue_turn(turn, &decision, reply, ctx).await;
+            }
+            ConversationMessage::AnswerForm(form, reply) => reply.send(self.answer_form(form, ctx)),
+            ConversationMessage::Seen { .. }
+            | ConversationMessage::Responded { .. }
+            | ConversationMessage::CallProgressed { .. }
+            | ConversationMessage::FormShown { .. }
+            | ConversationMessage::FormClosed(_)
+            | ConversationMessage::FormExpired { .. }
+            | ConversationMessage::CallEnded { .. }
+            | ConversationMessage::ScriptWaits { .. }
+            | ConversationMessage::TurnTimedOut { .. }
+            | ConversationMessage::WorkPanicked { .. } => self.receive_result(message, ctx).await,
+            ConversationMessage::Cancel(reply) => {
+                reply.send(self.break_off(ConversationState::cancelled, ctx).await);
+            }
+            ConversationMessage::Interrupt(reply) => {
+                reply.send(self.break_off(ConversationState::interrupted, ctx).await)
+            }
+            ConversationMessage::Read(reply) => {
+                if let Some(conversation) = self.read() {
+                    reply.send(conversation);
+                }
+            }
+            ConversationMessage::Change { title, pinned, reply } => {
+                reply.send(self.change_title_or_pin(title, pinned).await);
+            }
+            ConversationMessage::StepsDue => self.store_held(ctx).await,
+            ConversationMessage::EndDue => {
+                if self.write_end().await.is_err() {
+                    ctx.send_after(WRITE_AGAIN_AFTER, ConversationMessage::EndDue);
+                }
+            }
+            ConversationMessage::Rest(reply) if self.current.is_none() => {
+                // If this fails, the next owner continues the turn.
+                let _ = self.write_end().await;
+                reply.send(());
+            }
+            // The next owner waits for the same calls.
+            ConversationMessage::Rest(reply) if !self.shared.open_long_calls(&self.state).is_empty() => {
+                self.store_held(ctx).await;
+                reply.send(());
+            }
+            ConversationMessage::Rest(reply) => self.resting.push(reply),
+            ConversationMessage::Sleep => ctx.stop(),
+        }
+        self.acknowledge();
+        self.end_if_overtaken()
+    }
+
+    async fn change_title_or_pin(
+        &mut self,
+        title: Option<String>,
+        pinned: Option<bool>,
+    ) -> Result<ConversationSummary, ConversationError> {
+        let changed = self.change(|summary| {
+            summary.title = title.clone().unwrap_or_else(|| summary.title.clone());
+            summary.pinned = pinned.unwrap_or(summary.pinned);
+        });
+        changed.await?.ok_or(ConversationError::NotFound(self.id))
+    }
+
+    /// Begins a turn with a person's message, in place of the turns that the message replaces.
+    async fn begin_turn(
+        &mut self,
+        mut turn: PendingTurn,
+        text: &str,
+        details: MessageDetails,
+        reply: ConversationReply<TurnId>,
+        ctx: &Context<Self>,
+    ) -> Result<(), ActorError> {
+        if let Err(error) = self.write_end().await {
+            reply.send(Err(error.into()));
+            return self.end_if_overtaken();
+        }
+        if details.replaces.is_none() && self.state.turns().len() >= TURNS_MAX {
+            reply.send(Err(ConversationError::Full(self.id)));
+            return Ok(());
+        }
+        let replaced = match details.replaces.map(|first| self.take_back(first)).transpose() {
+            Ok(replaced) => replaced,
+            Err(error) => {
+                reply.send(Err(error));
+                return Ok(());
+            }
+        };
+        let has_model = self.shared.services.router.language_models().is_any();
+        self.state.lead_by_model(has_model);
+        // A model streams its answer, which watchers can place only after the steps before it.
+        turn.may_hold = !has_model && replaced.is_none() && !self.state.has_waiting_calls();
+        let turn_id = turn.turn_id;
+        self.take(turn, String::new(), ctx);
+        self.asker = Some((reply, turn_id));
+        let effects = self.state.said(text, details.attachments, clock::now());
+        let replaces = replaced.as_ref().map(|replaced| replaced.first);
+        let effects = replacing::noted(effects, replaces, details.client.as_ref());
+        self.perform(effects, ctx).await;
+        if let Some(replaced) = replaced {
+            self.settle_replaced(replaced, self.refusal.is_none()).await;
+        }
+        self.acknowledge();
+        self.end_if_overtaken()
+    }
+
+    /// Continues the paused turn with the person's decision.
+    async fn continue_turn(
+        &mut self,
+        turn: PendingTurn,
+        decision: &ApprovalDecision,
+        reply: ConversationReply<TurnId>,
+        ctx: &Context<Self>,
+    ) {
+        let is_pending = decision
+            .number
+            .is_some_and(|number| self.state.waits_for_approval(turn.turn_id, number));
+        let pending = if is_pending {
+            self.state.open_request()
+        } else {
+            None
+        };
+        let Some(request) = pending else {
+            // The first answer to a repeated request may have been lost.
+            reply.send(
+                if self.state.is_decided_by(turn.correlation_id, decision.number) {
+                    Ok(turn.turn_id)
+                } else {
+                    Err(ConversationError::ApprovalNotPending(self.id))
+                },
+            );
+            return;
+        };
+        let calls = request.calls.len();
+        let said = request.said.clone();
+        if decision.rejected.iter().any(|place| *place as usize >= calls) {
+            reply.send(Err(ConversationError::UnknownRejectedCall { calls }));
+            return;
+        }
+        let choice = if decision.approved && decision.for_this_answer {
+            ApprovalChoice::Allow {
+                rejected: &decision.rejected,
+            }
+        } else if decision.approved {
+            ApprovalChoice::Approve {
+                rejected: &decision.rejected,
+            }
+        } else {
+            ApprovalChoice::Reject
+        };
+        self.state
+            .lead_by_model(self.shared.services.router.language_models().is_any());
+        self.asker = Some((reply, turn.turn_id));
+        self.take(turn, said, ctx);
+        let effects = self.state.continued(choice, clock::now());
+        self.perform(effects, ctx).await;
+    }
+
+    /// Continues the current turn with a result of its work.
+    async fn receive_result(&mut self, message: ConversationMessage, ctx: &Context<Self>) {
+        match message {
+            ConversationMessage::Seen { turn_id, seen } if self.is_current(turn_id) => {
+                let effects = self.state.seen(*seen);
+                self.perform(effects, ctx).await;
+            }
+            ConversationMessage::Responded {
+                turn_id,
+                response,
+                model,
+                kept,
+            } if self.is_current(turn_id) => {
+                if let (Response::Calls { planned, .. }, Some(current)) = (&*response, &mut self.current) {
+                    current.may_hold &= planned.iter().all(|call| call.safe_to_repeat && !call.may_change);
+                }
+                self.store_with_next_step(kept);
+                let effects = self.state.responded(*response, model, clock::now());
+                self.perform(effects, ctx).await;
+            }
+            ConversationMessage::CallProgressed {
+                turn_id,
+                number,
+                progress,
+            } if self.is_current(turn_id) => {
+                let has_changed = self.state.call_progressed(number, progress);
+                if has_changed {
+                    self.tell_change();
+                }
+            }
+            ConversationMessage::FormShown {
+                turn_id,
+                number,
+                form,
+                reply,
+            } if self.is_current(turn_id) => {
+                let since = Instant::now();
+                self.show_form(OpenForm {
+                    number,
+                    form,
+                    reply,
+                    since,
+                });
+            }
+            ConversationMessage::FormClosed(form_id) => {
+                self.close_form(&form_id, ctx);
+            }
+            ConversationMessage::FormExpired { turn_id } if self.is_current(turn_id) => {
+                self.break_off(ConversationState::form_expired, ctx).await;
+            }
+            ConversationMessage::CallEnded {
+                turn_id,
+                number,
+                outcome,
+                kept,
+                duration_ms,
+            } if self.is_current(turn_id) => {
+                self.renew_limit_after(number, ctx);
+                self.store_with_next_step(kept);
+                let effects = match outcome {
+                    Ok(result) => self.state.call_answered(number, *result, duration_ms),
+                    Err(failure) => self.state.call_failed(number, failure),
+                };
+                self.perform(effects, ctx).await;
+            }
+            ConversationMessage::ScriptWaits {
+                turn_id,
+                number,
+                planned,
+                stage,
+            } if self.is_current(turn_id) => {
+                if let Some(current) = &mut self.current {
+                    current.may_hold = false;
+                }
+                self.store_with_next_step(Some(stage));
+                let effects = self.state.script_waits(number, &planned, clock::now());
+                self.perform(effects, ctx).await;
+            }
+            ConversationMessage::WorkPanicked { turn_id } if self.is_current(turn_id) => {
+                self.break_off(ConversationState::work_panicked, ctx).await;
+            }
+            ConversationMessage::TurnTimedOut { turn_id }
+                if self.is_current(turn_id) && self.is_out_of_time() =>
+            {
+                self.break_off(ConversationState::timed_out, ctx).await;
+            }
+            // Results of a turn that has ended, and a time limit that does not apply.
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Results by their names, among the conversations of their owner.
+
+use serde_json::Value;
+use troupe_protocol::access::Principal;
+use troupe_protocol::event::FlowStep;
+use troupe_runtime::blocking;
+use troupe_store::StoreError;
+
+use crate::ConversationsHandle;
+use crate::agent_loop::result_writer::ConversationResult;
+use crate::agent_loop::result_writer::ResultError;
+use crate::agent_loop::{ResultId, ResultName};
+use crate::storage::record::{ConversationKind, ConversationOwner};
+
+/// Whether a text has the form of a result's name.
+pub fn is_result_name(text: &str) -> bool {
+    text.starts_with("r_") && ResultName::read(text).is_some()
+}
+
+impl ConversationsHandle {
+    /// What is stored of a result in one of the principal's conversations.
+    ///
+    /// # Errors
+    /// When there is no such result, or the store cannot be read.
+    pub async fn stored_result(
+        &self,
+        name: &str,
+        principal: &Principal,
+    ) -> Result<ConversationResult, ResultError> {
+        let not_found = || ResultError::NotFound(name.to_owned());
+        let wanted = ResultName::read(name).ok_or_else(not_found)?;
+        let find = || {
+            let handle = self.clone();
+            let wanted = wanted.clone();
+            let principal = principal.clone();
+            blocking(move || handle.find_result(&wanted, &principal))
+        };
+        if let Some(kept) = find().await?? {
+            return Ok(kept);
+        }
+        // Another node may have written it a moment ago.
+        self.shared.trees.linearize().await?;
+        find().await??.ok_or_else(not_found)
+    }
+
+    /// As [`stored_result`](Self::stored_result), for the whole `CallToolResult`.
+    ///
+    /// # Errors
+    /// Also when only a part of the result is stored.
+    pub async fn whole_result(&self, name: &str, principal: &Principal) -> Result<Value, ResultError> {
+        self.stored_result(name, principal).await?.whole(name)
+    }
+
+    fn find_result(
+        &self,
+        name: &ResultName,
+        principal: &Principal,
+    ) -> Result<Option<ConversationResult>, StoreError> {
+        let trees = &self.shared.trees;
+        let mut own = Vec::new();
+        for owner in ConversationOwner::all_of(principal) {
+            for kind in ConversationKind::ALL {
+                for record in trees.index.of_owner(&owner, kind) {
+                    let summary = record?.summary;
+                    own.push((summary.updated_at, summary.id));
+                }
+            }
+        }
+        own.sort_unstable();
+        // A branch of a conversation has copies of its steps, but not of its large results.
+        let mut part = None;
+        for (_, conversation) in own.into_iter().rev() {
+            let mut turns = trees.turns(conversation)?.into_iter();
+            let Some(turn) = turns.rfind(|turn| name.is_in(*turn)) else {
+                continue;
+            };
+            for event in trees.steps_of_turn(conversation, turn)? {
+                if let FlowStep::McpResponseReady { call, result, .. } = event.step
+                    && call == name.call
+                {
+                    match ConversationResult::load(
+                        &trees.contents,
+                        conversation,
+                        ResultId { turn, call },
+                        result,
+                    ) {
+                        whole @ ConversationResult::Whole(_) => return Ok(Some(whole)),
+                        beginning => part = Some(beginning),
+                    }
+                }
+            }
+        }
+        Ok(part)
+    }
+}

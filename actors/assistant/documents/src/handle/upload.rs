@@ -1,0 +1,429 @@
+//! Adding files as documents.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use troupe_protocol::access::Principal;
+use troupe_protocol::document::{CollectionName, Document, DocumentId};
+use troupe_protocol::text::{is_direction_mark, shortened};
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
+use troupe_runtime::{Deadline, boxed_future};
+use troupe_store::BlobId;
+use troupe_store::replicated::WRITE_TIMEOUT;
+use ulid::Ulid;
+use unicode_normalization::UnicodeNormalization;
+
+use super::DocumentsHandle;
+use crate::error::NAME_BYTES_MAX;
+use crate::error::PATH_BYTES_MAX;
+use crate::error::{DocumentError, NameFault};
+use crate::record::{
+    CHARSET, CollectionRecord, CollectionRight, DocumentRecord, PathVersion, ProcessingStage, Uploader,
+};
+use troupe_reading::{Kind, charset_of, encoding_named};
+
+/// How long the attachment of a question stays after the last question.
+const PASSING_FOR: Duration = Duration::from_hours(24);
+
+/// The documents that this node is storing now.
+pub(crate) type Uploads = Mutex<Vec<Weak<DocumentRecord>>>;
+
+/// A file to add.
+#[derive(Debug, Clone)]
+pub struct NewDocument {
+    pub name: String,
+    /// The declared media type.
+    pub media_type: Option<String>,
+    /// The encoding that a person named for a text file.
+    pub encoding: Option<String>,
+    /// The path in the collection. The file is the next version of the document that has it.
+    pub path: Option<String>,
+    /// The collection that gets the document.
+    pub collection: CollectionName,
+    pub file: Bytes,
+    /// Whether it is the attachment of a question: then no list shows it, and it expires after a day.
+    pub is_passing: bool,
+}
+
+impl DocumentsHandle {
+    /// Adds a file. When this returns, the file is on the disks of a majority, and reading starts. The same file in the same
+    /// collection is the same document, and so is the same file at the same path; it is read again if it has failed, or if
+    /// another encoding is named.
+    ///
+    /// # Errors
+    /// When the file type is not supported, the principal may not add to the collection, a limit or quota is reached, or
+    /// storing fails.
+    #[boxed_future]
+    pub async fn add(&self, new: NewDocument, principal: &Principal) -> Result<Document, DocumentError> {
+        let name = file_name(&new.name)?;
+        let media_type = media_type_of(&name, &new)?;
+        let (version, present) = match &new.path {
+            Some(path) => {
+                let (version, present) = self.next_version(path, &new.collection, principal).await?;
+                (Some(version), present)
+            }
+            None => (None, None),
+        };
+        let now = clock::precise();
+        let mut record = DocumentRecord {
+            id: DocumentId::from_ulid(Ulid::generate()),
+            name,
+            media_type,
+            size_bytes: new.file.len() as u64,
+            collection: new.collection,
+            giver: Uploader::of(principal),
+            created_at: now.into(),
+            file: troupe_blobs::id_of(&new.file).await,
+            stage: ProcessingStage::Reading { progress: 0.0 },
+            passing_until: new.is_passing.then(|| (now + PASSING_FOR).into()),
+            conversations: Vec::new(),
+            version,
+            follows_rights: false,
+        };
+        if let Some(collection) = self.shared.tools.trees.collection(&record.collection)? {
+            self.admit(&mut record, &collection, principal)?;
+        }
+        let same = match record.version {
+            Some(_) => present.filter(|present| present.file == record.file),
+            None => self.same_as(&record, principal),
+        };
+        if let Some(same) = same
+            && self.keeps(&same, record.passing_until).await?
+        {
+            let has_failed = matches!(same.stage, ProcessingStage::Failed { .. });
+            let has_other_encoding =
+                record.media_type.contains(CHARSET) && same.media_type != record.media_type;
+            if !has_failed && !has_other_encoding {
+                let entry = self.view().documents.get(&same.id).cloned();
+                return Ok(same.shown(entry.is_some_and(|entry| entry.segment.is_some())));
+            }
+            // A restored backup may have lacked the file.
+            self.shared
+                .tools
+                .files
+                .keep_as(&record.file, new.file.clone())
+                .await?;
+            if let Some(renewed) = self.start_over(&same, &record.media_type).await? {
+                return Ok(renewed);
+            }
+        }
+        self.store(record, new.file, principal).await
+    }
+
+    /// The version that an upload to this path would be, and the present one.
+    async fn next_version(
+        &self,
+        path: &str,
+        collection: &CollectionName,
+        principal: &Principal,
+    ) -> Result<(PathVersion, Option<DocumentRecord>), DocumentError> {
+        let path = checked_path(path)?;
+        let trees = &self.shared.tools.trees;
+        // A node that lags would take a replaced version for the present one.
+        trees.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
+        let key_in = |place: &str| BlobId::of(format!("{place}\n{path}").as_bytes()).to_string();
+        let mut keys = Vec::new();
+        if !collection.is_personal() {
+            keys.push(key_in(collection.as_str()));
+        } else if let Some(key) = principal.confined_key() {
+            keys.push(key_in(&format!("/{key}")));
+        } else {
+            for user in &principal.linked {
+                keys.push(key_in(&format!("/{}", user.identity())));
+            }
+            keys.push(key_in(&format!("/{}", principal.identity())));
+        }
+        let mut key = String::new();
+        let mut present = None;
+        for candidate in keys {
+            present = trees.present(&candidate)?;
+            key = candidate;
+            if present.is_some() {
+                break;
+            }
+        }
+        let known = present.as_ref().and_then(|present| present.version.as_ref());
+        let version = PathVersion {
+            path,
+            key,
+            number: known.map_or(1, |known| known.number + 1),
+            replaced_by: None,
+        };
+        Ok((version, present))
+    }
+
+    /// The document of the principal that has the same file in the same collection.
+    fn same_as(&self, new: &DocumentRecord, principal: &Principal) -> Option<DocumentRecord> {
+        let view = self.view();
+        let same = view.present().map(|entry| &entry.record).find(|known| {
+            known.file == new.file
+                && !known.is_produced()
+                // A sync may replace or remove a document with a path.
+                && (known.version.is_none() || (known.name == new.name && new.passing_until.is_none()))
+                && known.collection == new.collection
+                && known.giver.is(principal)
+                && known.media_type.split(CHARSET).next() == new.media_type.split(CHARSET).next()
+        });
+        same.cloned()
+    }
+
+    /// Checks that the principal may add the document to the collection, and notes by which right.
+    fn admit(
+        &self,
+        new: &mut DocumentRecord,
+        collection: &CollectionRecord,
+        principal: &Principal,
+    ) -> Result<(), DocumentError> {
+        let policy = self.view().policy.load_full();
+        new.follows_rights =
+            !collection.owner.is(principal) && (collection.has_named_rights() || new.version.is_some());
+        // A restricted key could not read such a document, and must not replace those of others.
+        if collection.right_of(principal, &policy) < CollectionRight::Write
+            || (new.follows_rights && principal.is_restricted)
+        {
+            return Err(DocumentError::ForeignCollection(collection.name.clone()));
+        }
+        if collection.is_closed {
+            Err(DocumentError::Closed(collection.name.clone()))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Stores a new document within the limits, and its collection if that is new.
+    pub(crate) async fn store(
+        &self,
+        record: DocumentRecord,
+        file: Bytes,
+        principal: &Principal,
+    ) -> Result<Document, DocumentError> {
+        let record = self.reserve_room(record, principal)?;
+        let files = &self.shared.tools.files;
+        // Another document with this file may be removed meanwhile.
+        let _pinned = files.blobs.pin(std::slice::from_ref(&record.file));
+        files.keep_as(&record.file, file).await?;
+        let admit = |new: &mut DocumentRecord, known: &CollectionRecord| self.admit(new, known, principal);
+        let stored = self.shared.tools.trees.add(&record, admit).await?;
+        self.shown(|view| view.documents.contains_key(&stored.id)).await;
+        Ok(stored.shown(false))
+    }
+
+    /// Counts a new document against the limits for as long as the result is held. Other nodes see it only once it is stored.
+    /// A document counts once, with the bytes of all its versions.
+    fn reserve_room(
+        &self,
+        new: DocumentRecord,
+        principal: &Principal,
+    ) -> Result<Arc<DocumentRecord>, DocumentError> {
+        let capacity = &self.shared.capacity;
+        let mut uploads = self.shared.uploads.lock();
+        uploads.retain(|upload| upload.strong_count() > 0);
+        // Before the view, which gets a document before its upload ends.
+        let mut pending: Vec<_> = uploads.iter().filter_map(Weak::upgrade).collect();
+        let view = self.view();
+        pending.retain(|record| !view.documents.contains_key(&record.id));
+        let stored = view.documents.values().map(|entry| &entry.record);
+        let all = stored.chain(pending.iter().map(Arc::as_ref));
+        let own = all.filter(|record| principal.has_identity(record.giver.identity()));
+        let (count, bytes) = own.fold((0_usize, new.size_bytes), |(count, bytes), record| {
+            (
+                count + usize::from(record.is_present()),
+                bytes + record.size_bytes,
+            )
+        });
+        let bytes_max = capacity.document_bytes_per_user_max;
+        let is_further = new.version.as_ref().is_none_or(|version| version.number == 1);
+        if is_further && count >= capacity.documents_per_user_max {
+            Err(DocumentError::CountQuota(capacity.documents_per_user_max))
+        } else if bytes > bytes_max {
+            Err(DocumentError::SizeQuota { bytes, bytes_max })
+        } else if is_further && view.present().count() + pending.len() >= capacity.documents_max {
+            Err(DocumentError::Full(capacity.documents_max))
+        } else {
+            let new = Arc::new(new);
+            uploads.push(Arc::downgrade(&new));
+            Ok(new)
+        }
+    }
+
+    /// Has a known file read again as this media type. Nothing if its document has been removed.
+    async fn start_over(
+        &self,
+        known: &DocumentRecord,
+        media_type: &str,
+    ) -> Result<Option<Document>, DocumentError> {
+        if !self.shared.tools.trees.start_over(known.id, media_type).await? {
+            return Ok(None);
+        }
+        self.shown(|view| {
+            view.documents
+                .get(&known.id)
+                .is_none_or(|entry| entry.record != *known)
+        })
+        .await;
+        let renewed = DocumentRecord {
+            media_type: media_type.to_owned(),
+            stage: ProcessingStage::Reading { progress: 0.0 },
+            ..known.clone()
+        };
+        Ok(Some(renewed.shown(false)))
+    }
+
+    /// Extends the time of an attachment, or makes it permanent. Returns whether the document still exists.
+    async fn keeps(&self, known: &DocumentRecord, until: Option<Timestamp>) -> Result<bool, DocumentError> {
+        if known.passing_until.is_none() {
+            return Ok(true);
+        }
+        let is_there = self.shared.tools.trees.keep_until(known.id, until).await?;
+        if is_there {
+            self.shown(|view| view.stays_until(known.id) == until).await;
+        }
+        Ok(is_there)
+    }
+}
+
+/// The media type of a file, with the encoding if it is a text and the upload names one.
+pub(crate) fn media_type_of(name: &str, new: &NewDocument) -> Result<String, DocumentError> {
+    let named = new.encoding.as_deref();
+    let named = named
+        .map(|label| encoding_named(label).ok_or_else(|| DocumentError::Encoding(label.to_owned())))
+        .transpose()?;
+    let declared = named.map(|named| format!("application/octet-stream{CHARSET}{named}"));
+    let kind = Kind::of(name, declared.as_deref().or(new.media_type.as_deref()), &new.file)?;
+    let media_type = kind.media_type(&new.file);
+    // Many clients declare UTF-8 for every file.
+    let charset = named.or_else(|| charset_of(new.media_type.as_deref()?).filter(|name| *name != "UTF-8"));
+    Ok(match charset {
+        Some(charset) if media_type.starts_with("text/") => format!("{media_type}{CHARSET}{charset}"),
+        _ => media_type.to_owned(),
+    })
+}
+
+/// The name of an uploaded file: what was given, without the folders if that is a path.
+pub fn file_name(given: &str) -> Result<String, DocumentError> {
+    let name = without_folders(given.trim()).trim();
+    let fault = match name.len() {
+        0 => Some(NameFault::Empty),
+        bytes if bytes > NAME_BYTES_MAX => Some(NameFault::TooLong { bytes }),
+        _ => name.chars().find_map(|character| match character {
+            _ if character.is_control() => Some(NameFault::ControlCharacter(character)),
+            _ if is_direction_mark(character) => Some(NameFault::DirectionMark(character)),
+            _ => None,
+        }),
+    };
+    match fault {
+        Some(fault) => Err(DocumentError::Name(fault)),
+        None => Ok(name.to_owned()),
+    }
+}
+
+/// The path of a document, in NFC: macOS writes accents as characters of their own.
+fn checked_path(given: &str) -> Result<String, DocumentError> {
+    let path: String = given.nfc().collect();
+    let is_refused = path.len() > PATH_BYTES_MAX
+        || path.split('/').any(|part| matches!(part, "" | "." | ".."))
+        || path.contains(|character: char| character.is_control() || is_direction_mark(character));
+    if is_refused {
+        Err(DocumentError::Path(shortened(&path, NAME_BYTES_MAX)))
+    } else {
+        Ok(path)
+    }
+}
+
+/// A path begins at a root, a drive, or `.`, or leads through folders with plain lower-case names. Any other name keeps its
+/// slashes, as `AC/DC.txt` or `Invoice 3/2026.pdf`.
+fn without_folders(given: &str) -> &str {
+    let separators = ['/', '\\'];
+    let Some((folders, name)) = given.rsplit_once(separators) else {
+        return given;
+    };
+    let is_plain = |folder: &str| {
+        let is_word = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_' | '.');
+        folder.len() > 1
+            && folder.starts_with(|c: char| c.is_ascii_lowercase())
+            && folder.chars().all(is_word)
+    };
+    let first = folders.split(separators).next().unwrap_or_default();
+    let is_drive = first.len() == 2 && first.ends_with(':');
+    let is_rooted = matches!(first, "" | "." | ".." | "~") || is_drive;
+    if is_rooted || folders.split(separators).all(is_plain) {
+        name
+    } else {
+        given
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn names_keep_their_slashes_and_paths_lose_their_folders() {
+        for name in [
+            "<b>Müller & Söhne</b>.txt",
+            "AC/DC.txt",
+            "Invoice 3/2026.pdf",
+            "w/o sugar.txt",
+            "a\\b.txt",
+            "חוזה שכירות.pdf",
+        ] {
+            assert_eq!(file_name(name).unwrap(), name);
+        }
+        for path in [
+            "/home/Ada Lovelace/plan.txt",
+            "C:\\Users\\Ada\\plan.txt",
+            "../Notes/plan.txt",
+            "~/plan.txt",
+            "docs/drafts/plan.txt",
+            " plan.txt ",
+        ] {
+            assert_eq!(file_name(path).unwrap(), "plan.txt");
+        }
+    }
+
+    #[test]
+    fn a_path_is_relative_and_has_one_spelling() {
+        assert_eq!(checked_path("Ko\u{308}ln/a b.pdf").unwrap(), "K\u{f6}ln/a b.pdf");
+        let long = "x".repeat(PATH_BYTES_MAX + 1);
+        for path in [
+            "",
+            "/a",
+            "a/",
+            "a//b",
+            "./a",
+            "a/../b",
+            "a\nb",
+            "a\u{202e}b",
+            &long,
+        ] {
+            assert!(checked_path(path).is_err(), "{path}");
+        }
+    }
+
+    #[test]
+    fn a_refused_name_says_why() {
+        for (name, reason) in [
+            ("", "the document name must not be empty"),
+            ("docs/", "the document name must not be empty"),
+            (
+                "two\nlines.txt",
+                "the document name contains the control character U+000A",
+            ),
+            (
+                "evil\u{202e}txt.exe",
+                "the document name contains U+202E, an invisible character",
+            ),
+            (
+                &"x".repeat(256),
+                "the document name has 256 bytes; the limit is 255",
+            ),
+        ] {
+            let refused = file_name(name).unwrap_err().to_string();
+            assert!(refused.starts_with(reason), "{refused}");
+        }
+    }
+}
