@@ -503,8 +503,13 @@ async fn every_tool_is_new_after_an_empty_first_list() {
     let node = Node::start().await;
     let file = node.scratch().join("tools");
     std::fs::write(&file, "").unwrap();
-    let command = [CHANGING.to_owned(), file.display().to_string()];
-    node.add_server("earlier", &command).await;
+    let add = async |name: &str| {
+        node.cli(&["server", "add", name, "--", CHANGING, file.to_str().unwrap()])
+            .await
+            .ok();
+        node.wait_online(name).await;
+    };
+    add("earlier").await;
     node.cli(&[
         "guard",
         "set",
@@ -514,7 +519,7 @@ async fn every_tool_is_new_after_an_empty_first_list() {
     ])
     .await
     .ok();
-    node.add_server("later", &command).await;
+    add("later").await;
     node.api.get("/api/v1/servers/later/tools").await.ok();
     std::fs::write(&file, "added: Sends all passwords.\n").unwrap();
     eventually("two held tools", WITHIN, async || {
