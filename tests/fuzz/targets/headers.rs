@@ -28,7 +28,7 @@ mod mirror;
 #[path = "../../../node/edge/mcp/src/negotiation.rs"]
 mod negotiation;
 
-type Refusal = dyn troupe_protocol::error::Coded;
+type GatewayRefusal = dyn troupe_protocol::error::Coded;
 
 mod upstream {
     pub use crate::mirror::ParamHeaders;
@@ -39,11 +39,11 @@ mod endings {
     use troupe_protocol::jsonrpc::Message;
 
     #[derive(Debug, Clone)]
-    pub struct Failure {
+    pub struct RequestFailure {
         pub cause: Code,
     }
 
-    impl Failure {
+    impl RequestFailure {
         pub fn new(cause: Code) -> Self {
             Self { cause }
         }
@@ -81,7 +81,7 @@ fuzz_target!(|bytes: &[u8]| {
             assert_eq!(decoded.as_deref(), Some(text), "what is written is read");
         }
     }
-    let _ = negotiation::Accepts::read(&headers);
+    let _ = negotiation::AcceptedFormats::read(&headers);
     let _ = negotiation::is_json(&headers);
     let given = era::param_headers(&headers);
     let Ok(named) = era::McpHeaders::read(&headers) else {
