@@ -183,7 +183,10 @@ const MOVED_MODULES: &[(&str, &str)] = &[
         "troupe_packages::installations::bundle",
     ),
     ("troupe_processes::orphans", "troupe_processes::process::orphans"),
-    ("troupe_logins::bearer", "troupe_logins::bearers::token"),
+    (
+        "troupe_conversation::work",
+        "troupe_conversation::storage::contents",
+    ),
 ];
 
 /// The filter for this text of the settings.
@@ -368,5 +371,12 @@ mod tests {
         let filter = "troupe_gateway::vault=off,troupe_gateway=debug";
         assert!(!is_logged!(filter, "troupe_secrets::vault", Level::ERROR));
         assert!(is_logged!(filter, "troupe_registry", Level::DEBUG));
+    }
+
+    #[test]
+    fn no_move_leads_to_itself() {
+        for (former, later) in MOVED_MODULES {
+            assert!(!later.starts_with(former), "{former}");
+        }
     }
 }
