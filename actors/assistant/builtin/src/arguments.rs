@@ -2,9 +2,13 @@
 
 use serde_json::{Value, json};
 use troupe_conversation::{INSERTED_BYTES_MAX, ReferencedContent};
+use troupe_documents::DocumentError;
 use troupe_documents::DocumentsHandle;
+use troupe_documents::ExcerptLength;
+use troupe_documents::ExcerptStart;
 use troupe_policy::guards::without_notices;
 use troupe_protocol::access::Principal;
+use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Code;
 use troupe_runtime::Deadline;
 use troupe_tools::results::TEXT_IS_COMPLETE;
@@ -17,17 +21,57 @@ use crate::{results, truncation};
 pub(super) const HAS_HEADING: &str = "troupe/has_heading";
 
 /// Takes no name, because a name could mean another file after the approval.
-pub(super) async fn document(documents: &DocumentsHandle, id: &str, principal: &Principal) -> Value {
+pub(super) async fn document(
+    documents: &DocumentsHandle,
+    id: &str,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Value {
     let Ok(id) = id.parse() else {
         return refused(
             Code::ArgumentsInvalid,
             "use the ID of a document, which list_documents shows, or the name of a result",
         );
     };
-    match documents.file(id, principal).await {
-        Ok((document, bytes)) => content(document.name, &bytes),
-        Err(error) => failure(&error),
+    let read = file_content(documents, id, principal, deadline).await;
+    read.unwrap_or_else(|error| failure(&error))
+}
+
+async fn file_content(
+    documents: &DocumentsHandle,
+    id: DocumentId,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<Value, DocumentError> {
+    let (document, bytes) = documents.file(id, principal).await?;
+    let mut text = String::new();
+    // Guards read no images.
+    if std::str::from_utf8(&bytes).is_err() && !document.media_type.starts_with("image/") {
+        match documents
+            .read(
+                id,
+                ExcerptStart::Offset(0),
+                ExcerptLength::Chars(usize::MAX),
+                principal,
+                deadline,
+            )
+            .await
+        {
+            Ok(read) => text = read.excerpt.text,
+            // Such as an archive.
+            Err(DocumentError::Failed { .. }) => {}
+            Err(error) => return Err(error),
+        }
     }
+    // The text is always that of the newest version.
+    let newest = documents.find(&id.to_string(), principal).await?;
+    if newest != id {
+        return Ok(refused(
+            Code::ArgumentsInvalid,
+            format!("the document was replaced; its newest version has the ID {newest}"),
+        ));
+    }
+    Ok(content(document.name, &bytes, text))
 }
 
 pub(super) async fn result(
@@ -54,7 +98,7 @@ pub(super) async fn result(
         && let Some(text) = only["text"].as_str()
         && !has_remarks
     {
-        return content(name.to_owned(), text.as_bytes());
+        return content(name.to_owned(), text.as_bytes(), String::new());
     }
     refused(
         Code::ArgumentsInvalid,
@@ -62,7 +106,7 @@ pub(super) async fn result(
     )
 }
 
-fn content(name: String, bytes: &[u8]) -> Value {
+fn content(name: String, bytes: &[u8], extracted_text: String) -> Value {
     if bytes.len() > INSERTED_BYTES_MAX {
         return refused(
             Code::ArgumentsInvalid,
@@ -72,5 +116,8 @@ fn content(name: String, bytes: &[u8]) -> Value {
             ),
         );
     }
-    structured(name.clone().into(), json!(ReferencedContent::new(name, bytes)))
+    structured(
+        name.clone().into(),
+        json!(ReferencedContent::new(name, bytes, extracted_text)),
+    )
 }

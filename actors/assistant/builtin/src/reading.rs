@@ -179,7 +179,7 @@ pub async fn document(
 ) -> Value {
     let deadline = call.deadline;
     if call.result_use == ResultUse::Argument {
-        return crate::arguments::document(documents, &arguments.document, principal).await;
+        return crate::arguments::document(documents, &arguments.document, principal, deadline).await;
     }
     // Some models fill in every argument.
     let start = match (arguments.offset, arguments.page) {

@@ -16,9 +16,9 @@ const DONE: Step = Step::Says("Done.");
 const ALL_ROWS: &str =
     r#"const { rows } = await call("troupe__query_tables", { sql: "SELECT name, total FROM customers" });"#;
 
-async fn upload(api: &Api, name: &str, content: &str) -> Value {
+async fn upload(api: &Api, name: &str, content: impl AsRef<[u8]>) -> Value {
     let upload = api.request(Method::POST, &format!("/api/v1/documents?name={name}"));
-    let id = Answer::of(upload.body(content.to_owned())).await.ok()["id"].clone();
+    let id = Answer::of(upload.body(content.as_ref().to_vec())).await.ok()["id"].clone();
     let path = format!("/api/v1/documents/{}", id.as_str().unwrap());
     eventually("the document is read", SETTLED_WITHIN, async || {
         (api.get(&path).await.ok()["status"] == "ready").then_some(())
@@ -90,6 +90,15 @@ async fn rows_and_files_pass_whole() {
         format!(r#"return call("studio__mail_file", {{ base64: {{ $insert: {id}, as: "base64" }} }})"#);
     run(&node.api, &script, vec![runs(&code)]).await;
     assert_read(&script, &sent(csv.as_bytes()));
+
+    let quoted = json!({ "$insert": id, "as": "base64" }).to_string();
+    run(
+        &node.api,
+        &script,
+        vec![calls("studio__mail_file", json!({ "base64": quoted }))],
+    )
+    .await;
+    assert_read(&script, "a reference must be the object");
 
     a_reference_is_a_read(&node, &script, &id).await;
 }
@@ -175,10 +184,17 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
         ),
     )
     .await;
+    let windows_text = b"Gr\xfc\xdfe! Pay to DE89 3704 0044 0532 0130 00, and write to office@example.com.";
+    let not_utf8 = upload(&api, "letter.txt", windows_text).await;
+    run(&api, script, vec![mails_file(&not_utf8)]).await;
+    assert_read(script, &sent(windows_text));
     let run_command = async |line: &str| {
         node.cli(&line.split(' ').collect::<Vec<_>>()).await.ok();
     };
     run_command("access ask everyone studio --after troupe --approver caller").await;
+    run_command("guard set addresses --find email --server studio").await;
+    run(&api, script, vec![mails_file(&not_utf8)]).await;
+    assert_read(script, "a guard would change");
     run_command("guard set accounts --find iban --action refuse --server studio").await;
     let turn = run(&api, script, vec![mails_file(&id)]).await;
     assert_eq!(
@@ -188,8 +204,10 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
     assert_read(script, "found sensitive data");
 
     run_command("guard set masks --find iban --place results --server troupe").await;
-    run(&api, script, vec![mails_file(&id)]).await;
-    assert_read(script, "a guard has changed");
+    for document in [&id, &not_utf8] {
+        run(&api, script, vec![mails_file(document)]).await;
+        assert_read(script, "a guard has changed");
+    }
 
     run_command("access deny everyone troupe --tool read_document").await;
     run(&api, script, vec![mails_file(&id)]).await;

@@ -31,9 +31,11 @@ use tokio::sync::watch;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
 use troupe_protocol::call_record::{Decider, DeciderKind};
+use troupe_protocol::error::Problem;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::Deadline;
 
 use crate::approvals::ApprovalsHandle;
 use crate::call::recorder::CallRecorder;
@@ -281,6 +283,24 @@ impl CallGate {
         // This gives the reason, and records the refusal.
         let entered = self.enter(context).map(drop);
         entered.map_err(|refused| refused.into_error(context.server, context.subject()))
+    }
+
+    /// Whether guards would change the arguments of a call, which is not made.
+    ///
+    /// # Errors
+    /// The reason for which a guard refuses them.
+    pub async fn guards_change(
+        &self,
+        context: &CallContext<'_>,
+        deadline: Deadline,
+    ) -> Result<bool, Problem> {
+        let Some(guards) = self.guards.get() else {
+            return Ok(false);
+        };
+        match guards.check_request(context, deadline).await {
+            Ok(checked) => Ok(checked.changed.is_some()),
+            Err(refusal) => Err(Problem::new(refusal.code, refusal.reason)),
+        }
     }
 
     /// Lets a request through to its server.

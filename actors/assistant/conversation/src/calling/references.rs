@@ -6,13 +6,20 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
+use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use troupe_outbound::ResultUse;
+use troupe_policy::CallContext;
+use troupe_protocol::access::Principal;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::InsertedContent;
+use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Code;
 use troupe_protocol::error::Coded;
+use troupe_protocol::error::Problem;
+use troupe_protocol::mcp::method;
+use troupe_protocol::server::ServerName;
 use troupe_router::responder::Toolbox;
 use troupe_tool_calls::CallExtras;
 use troupe_tools::Arguments;
@@ -55,12 +62,14 @@ pub struct ReferencedContent {
     /// A text is not encoded, so that guards can read it.
     encoding: ContentEncoding,
     data: String,
-    /// Shows whether a guard has changed the data.
+    /// The text of a file that is not UTF-8, for guards.
+    extracted_text: String,
+    /// Shows whether a guard has changed the data or the text.
     checksum: u32,
 }
 
 impl ReferencedContent {
-    pub fn new(name: String, bytes: &[u8]) -> Self {
+    pub fn new(name: String, bytes: &[u8], extracted_text: String) -> Self {
         let (encoding, data) = match std::str::from_utf8(bytes) {
             Ok(text) => (ContentEncoding::Text, text.to_owned()),
             Err(_) => (ContentEncoding::Base64, STANDARD.encode(bytes)),
@@ -69,8 +78,16 @@ impl ReferencedContent {
             name,
             size_bytes: bytes.len(),
             encoding,
-            checksum: crc32fast::hash(data.as_bytes()),
+            checksum: checksum(&data, &extracted_text),
             data,
+            extracted_text,
+        }
+    }
+
+    fn text(&self) -> &str {
+        match self.encoding {
+            ContentEncoding::Text => &self.data,
+            ContentEncoding::Base64 => &self.extracted_text,
         }
     }
 
@@ -88,7 +105,7 @@ impl ReferencedContent {
     }
 
     fn encode(self, wanted: ContentEncoding) -> Result<String, ReferenceError> {
-        if crc32fast::hash(self.data.as_bytes()) != self.checksum {
+        if checksum(&self.data, &self.extracted_text) != self.checksum {
             return Err(ReferenceError::Changed(self.name));
         }
         match (self.encoding, wanted) {
@@ -99,9 +116,22 @@ impl ReferencedContent {
     }
 }
 
+fn checksum(data: &str, text: &str) -> u32 {
+    let mut hasher = crc32fast::Hasher::new();
+    hasher.update(data.as_bytes());
+    hasher.update(text.as_bytes());
+    hasher.finalize()
+}
+
+pub(crate) struct ResolvedReferences {
+    pub inserted: Vec<InsertedContent>,
+    /// The arguments with texts instead of Base64, if any content was encoded.
+    pub readable: Option<Value>,
+}
+
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReferenceError {
-    #[error(r#"a reference must be {{"$insert": ID, "as": "text"}} or have "as": "base64" ({0})"#)]
+    #[error(r#"a reference must be the object {{"$insert": ID, "as": "text"}} or have "as": "base64" ({0})"#)]
     Malformed(#[from] serde_json::Error),
     #[error(
         "a call may insert {REFERENCES_MAX} documents or results, with {INSERTED_BYTES_MAX} bytes together"
@@ -135,10 +165,20 @@ fn reading_tool(id: &str) -> (&'static str, &'static str) {
     }
 }
 
+/// Also the ID of a reference in quotes. That is refused, because the tool would get it instead of the content.
+fn referenced_id(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) if text.contains(KEY) => {
+            Some(serde_json::from_str::<ContentReference>(text).ok()?.id)
+        }
+        _ => value[KEY].as_str().map(str::to_owned),
+    }
+}
+
 /// The built-in tools that the references in these arguments call.
 pub(crate) fn reads(value: &Value) -> Vec<&'static str> {
-    if let Some(id) = value[KEY].as_str() {
-        return vec![reading_tool(id).0];
+    if let Some(id) = referenced_id(value) {
+        return vec![reading_tool(&id).0];
     }
     match value {
         Value::Array(items) => items.iter().flat_map(reads).collect(),
@@ -173,10 +213,16 @@ fn find(value: &mut Value, matches: fn(&Value) -> bool) -> Vec<&mut Value> {
 pub(crate) async fn resolve(
     arguments: &mut Value,
     tools: &TurnTools,
-) -> Result<Vec<InsertedContent>, ReferenceError> {
+) -> Result<ResolvedReferences, ReferenceError> {
     let mut inserted = Vec::new();
     let mut bytes = 0;
-    for value in find(arguments, |value| value[KEY].is_string()) {
+    let mut readable = arguments.clone();
+    let mut has_encoded = false;
+    let is_reference = |value: &Value| referenced_id(value).is_some();
+    for (value, text) in find(arguments, is_reference)
+        .into_iter()
+        .zip(find(&mut readable, is_reference))
+    {
         let reference = ContentReference::deserialize(&*value)?;
         let content = read(&reference.id, tools).await?;
         bytes += content.size_bytes;
@@ -184,9 +230,42 @@ pub(crate) async fn resolve(
             return Err(ReferenceError::TooLarge);
         }
         inserted.push(content.summary(reference.id));
+        has_encoded |= reference.encoding == ContentEncoding::Base64;
+        *text = content.text().into();
         *value = content.encode(reference.encoding)?.into();
     }
-    Ok(inserted)
+    Ok(ResolvedReferences {
+        inserted,
+        readable: has_encoded.then_some(readable),
+    })
+}
+
+/// Shows the guards of a call its arguments before they are encoded. They cannot mask a part of a file, so a change is a refusal.
+pub(crate) async fn check_guards(
+    call: &ToolCall,
+    readable: &Value,
+    tools: &TurnTools,
+) -> Result<(), Problem> {
+    let Some(upstreams) = tools.caller.upstreams() else {
+        return Ok(());
+    };
+    let server = ServerName::new(&call.server)
+        .map_err(|error| Problem::new(Code::InvalidServerName, error.to_string()))?;
+    let params = to_raw_value(&json!({ "name": call.tool, "arguments": readable }))
+        .map_err(|error| Problem::new(Code::Internal, error.to_string()))?;
+    let principal = Principal {
+        via: tools.policy.via.clone(),
+        ..tools.calling_principal()
+    };
+    let source = upstreams.source();
+    let request = CallContext::new(&source, &principal, &server, method::TOOLS_CALL, Some(&params));
+    if upstreams.gate().guards_change(&request, tools.deadline).await? {
+        return Err(Problem::new(
+            Code::GuardRefused,
+            "a guard would change the arguments of a call that sends a file",
+        ));
+    }
+    Ok(())
 }
 
 async fn read(id: &str, tools: &TurnTools) -> Result<ReferencedContent, ReferenceError> {
@@ -237,7 +316,7 @@ mod tests {
 
     #[test]
     fn content_is_inserted_exactly_or_not_at_all() {
-        let content = |bytes: &[u8]| ReferencedContent::new("a".to_owned(), bytes);
+        let content = |bytes: &[u8]| ReferencedContent::new("a".to_owned(), bytes, String::new());
         assert_eq!(
             content(b"\xef\xbb\xbfa\r\n")
                 .encode(ContentEncoding::Text)
@@ -261,9 +340,9 @@ mod tests {
     }
 
     #[test]
-    fn a_string_is_never_a_reference() {
+    fn a_text_that_mentions_a_reference_is_none() {
         let reference = json!({ "$insert": "r_1", "as": "text" });
-        assert!(!are_in(&json!({ "a": reference.to_string(), "b": "r_1" })));
+        assert!(!are_in(&json!({ "a": format!("Write {reference}"), "b": "r_1" })));
         assert_eq!(reads(&json!({ "a": [{ "b": reference }] })), ["read_result"]);
     }
 }

@@ -304,7 +304,7 @@ async fn resolved_route(call: &mut PlannedCall, tools: &TurnTools) -> Route {
         .lock()
         .add_references(&route.arguments, clock::now());
     match references::resolve(&mut route.arguments, tools).await {
-        Ok(inserted) => call.inserted = inserted,
+        Ok(resolved) => call.inserted = resolved.inserted,
         Err(error) => {
             call.problem = Some(Problem::from(&error));
             return route;

@@ -288,8 +288,14 @@ impl CallWork {
     async fn resolved_arguments(&self) -> Result<Arguments, Box<CallFailure>> {
         let mut arguments = self.call.arguments.clone();
         if references::are_in(&arguments) {
-            let resolved = references::resolve(&mut arguments, &self.tools().await).await;
-            resolved.map_err(|error| not_made(Problem::from(&error)))?;
+            let tools = self.tools().await;
+            let resolved = references::resolve(&mut arguments, &tools).await;
+            let resolved = resolved.map_err(|error| not_made(Problem::from(&error)))?;
+            if let Some(readable) = resolved.readable {
+                references::check_guards(&self.call, &readable, &tools)
+                    .await
+                    .map_err(not_made)?;
+            }
         }
         match arguments {
             Value::Object(arguments) => Ok(arguments),
