@@ -151,7 +151,10 @@ pub(super) async fn is_repeatable(
 /// Turns an error of a server on this node into one for the node that asked.
 pub(super) fn here(pooled_server: &PooledServer, error: UpstreamError) -> RemoteCallError {
     match error {
-        UpstreamError::Stopped(_) if pooled_server.phase.is_moving() || pooled_server.is_leaving() => {
+        // The placement changes before the phase does.
+        UpstreamError::Stopped(_)
+            if pooled_server.phase.is_moving() || !pooled_server.may_run() || pooled_server.is_leaving() =>
+        {
             RemoteCallError::NotAsked(error)
         }
         other => RemoteCallError::Final(other),
