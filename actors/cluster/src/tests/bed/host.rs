@@ -32,6 +32,8 @@ struct Entries {
     finished: BTreeMap<NodeId, usize>,
     open: BTreeMap<(String, NodeId), Instant>,
     closed: Vec<(String, NodeId, Instant, Instant)>,
+    /// What each node was last told to keep.
+    owned: BTreeMap<NodeId, OwnershipCheck>,
 }
 
 impl Account {
@@ -116,10 +118,16 @@ impl EntityHost for Host {
     fn settle(&self, _epoch: Epoch, owned: OwnershipCheck) -> BoxFuture<'static, ()> {
         let account = self.account.clone();
         let node = self.node;
+        let mut entries = self.account.0.lock();
+        entries.owned.insert(node, Arc::clone(&owned));
+        let running = entries.open.clone();
         Box::pin(async move {
             // Stopping takes its time.
             tokio::time::sleep(Duration::from_millis(5)).await;
-            account.end(node, |key| owned(key));
+            // An actor that a later settlement allows has begun meanwhile.
+            let owned_now = Arc::clone(&account.0.lock().owned[&node]);
+            let is_later = |key: &str| !running.contains_key(&(key.to_owned(), node)) && owned_now(key);
+            account.end(node, |key| owned(key) || is_later(key));
             let lingers = account.0.lock().lingers;
             tokio::time::sleep(lingers).await;
         })
