@@ -16,6 +16,7 @@ use crate::files::{FileFault, printable};
 use crate::former::{AppliedRenames, of_other_source, suspected_renames};
 use crate::names::KnownNames;
 use crate::rights::{self, openness};
+use crate::risks::notes_on_settings;
 use crate::risks::risks_of;
 use crate::tools::KnownTools;
 use crate::{ApplyOptions, ObjectId, ObjectSources, SINGLE_TABLES, SetupError, Setups, SourceRecord};
@@ -119,6 +120,7 @@ impl Setups {
             );
             let lost = self.dependents_lost(&draft, &former_policy);
             report.risks = risks_of(&transition, &report.access, &doubts, &lost);
+            report.notes.extend(notes_on_settings(&before, &after));
         }
         let broken_expectations = transition.check(wanted, files, &sources, &mut report);
 

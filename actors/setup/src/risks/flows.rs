@@ -105,6 +105,22 @@ pub(super) fn risks(before: &Setup, after: &Setup) -> Vec<SetupRisk> {
     risks
 }
 
+/// The changes that pass because they look like settings. Only the program knows what they do, so the reviewer is told.
+pub(crate) fn notes_on_settings(before: &Setup, after: &Setup) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (name, server) in &after.servers {
+        let Some(former) = before.servers.get(name) else {
+            continue;
+        };
+        let has_changed = server.args != former.args || server.env != former.env;
+        let has_credentials = secrets_of(server).next().is_some() || has_own_credentials(server);
+        if has_changed && has_credentials && receiver_of(server) == receiver_of(former) {
+            notes.push(format!("server {name} has credentials, and its options or variables change. Troupe takes them for settings; check that none of them names another host"));
+        }
+    }
+    notes
+}
+
 fn flows_of(setup: &Setup) -> Vec<DataFlow<'_>> {
     let mut flows = Vec::new();
     let mut add = |table, name, receiver, data| {

@@ -14,6 +14,8 @@ mod flows;
 #[cfg(test)]
 mod tests;
 
+pub(super) use flows::notes_on_settings;
+
 use std::collections::BTreeMap;
 
 use troupe_protocol::access::{AccessImpact, RuleEffect};

@@ -234,3 +234,20 @@ async fn a_hire_outdates_no_digest_but_an_edit_of_the_same_object_does() {
     node.cli(&["server", "set", "crm", "--env", "TZ=EST"]).await.ok();
     assert_has(&apply(&node, &text, &reviewed).await.failed(), &["T2024"]);
 }
+
+#[tokio::test]
+async fn a_plan_says_which_changes_it_takes_for_settings() {
+    let node = Node::start().await;
+    node.api
+        .put("/api/v1/secrets/key", &json!({ "value": "a stored secret" }))
+        .await
+        .ok();
+    let text = company().replace("UTC", "${secret:key}");
+    apply(&node, &text, &[]).await.ok();
+    let edited = text.replace(".py\"", ".py\", '--host', 'other'");
+    let planned = apply(&node, &edited, &["--strict", "--dry-run"]).await;
+    assert_has(
+        &(planned.stdout + &planned.stderr),
+        &["check that none of them names another host"],
+    );
+}
