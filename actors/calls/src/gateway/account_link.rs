@@ -18,15 +18,16 @@ use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::{Era, Profile, code, method};
 use troupe_protocol::server::ServerName;
 
+use super::ClientRequest;
+use super::connector::ServerConnector;
 use super::refusal::GatewayRefusal;
-use super::{ClientRequest, Gateway};
 use crate::answer::GatewayResponse;
 
 /// The name of our request for input, by which a client answers it.
 const INPUT: &str = "troupe-account";
 const INPUT_RESPONSES: &str = "inputResponses";
 
-impl Gateway {
+impl ServerConnector {
     /// The connection to a server for this request. Without an account, a client is listed what everyone is.
     pub(super) async fn connect_as_caller(
         &self,
@@ -34,7 +35,7 @@ impl Gateway {
         request: &ClientRequest,
     ) -> Result<UpstreamHandle, GatewayRefusal> {
         let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let server = call.server;
         let connection = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
         let connected = upstreams.connecting(call, pin!(connection)).await;
@@ -54,7 +55,7 @@ impl Gateway {
         principal: &Principal,
     ) -> Result<UpstreamHandle, GatewayRefusal> {
         let on_behalf_of = OnBehalfOf::principal(principal);
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
         match connected.await {
             Err(UpstreamError::NeedsAccount { .. }) => self.connect(server).await,

@@ -4,23 +4,28 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use serde_json::value::RawValue;
-use tokio::sync::mpsc;
-use tokio::time::Instant;
 use troupe_protocol::access::{Principal, ToolsShown};
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::string_of;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::boxed;
 
+use super::GatewayLimits;
+use super::call_tool::RequestForwarder;
 use super::client_lists::ListClient;
-use super::exchange::NOTIFICATIONS_WAITING_MAX;
+use super::listings::ListReader;
+use super::long_calls::LongCallReader;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
+use super::resolve::NameResolver;
+use super::skills::SkillReader;
+use super::tasks::of_long_call::ExposedTasks;
 use super::tasks::{self, exposed::AboutTask};
-use super::{ClientRequest, Gateway, McpClient, call_tool, note_log_level, owned, translate, unavailable};
+use super::{ClientRequest, note_log_level, owned, unavailable};
 use crate::answer::GatewayResponse;
 use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedList;
@@ -35,7 +40,19 @@ const LIST_TTL_MAX: Duration = Duration::from_secs(60);
 /// The tools that find and call all others.
 const SEARCH_TOOLS: [&str; 2] = ["find_tools", names::CALL_TOOL];
 
-impl Gateway {
+/// Answers at the endpoint of all servers.
+pub(super) struct AggregateEndpoint {
+    pub limits: GatewayLimits,
+    pub directory: OpaqueArc<ServerDirectory>,
+    pub lists: OpaqueArc<ListReader>,
+    pub long_calls: OpaqueArc<LongCallReader>,
+    pub resolver: OpaqueArc<NameResolver>,
+    pub forwarder: OpaqueArc<RequestForwarder>,
+    pub exposed_tasks: OpaqueArc<ExposedTasks>,
+    pub skills: OpaqueArc<SkillReader>,
+}
+
+impl AggregateEndpoint {
     pub(super) async fn answer_for_all(
         &self,
         request: ClientRequest,
@@ -48,15 +65,17 @@ impl Gateway {
             method::PROMPTS_LIST => self.list_all(ListKind::Prompts, &request).await,
             method::TOOLS_CALL => self.call_exposed(request).await,
             method::PROMPTS_GET => self.get_exposed_prompt(request).await,
-            method::SKILLS_LIST => boxed(|| self.list_skills(None, &request)).await,
+            method::SKILLS_LIST => boxed(|| self.skills.list_skills(None, &request)).await,
             method::RESOURCES_READ | method::SKILLS_GET => self.by_uri(request).await,
             method::COMPLETION_COMPLETE => self.by_reference(request).await,
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
-                let AboutTask { server, params } = tasks::exposed::about(&request, |name| self.knows(name))?;
+                let AboutTask { server, params } =
+                    tasks::exposed::about(&request, |name| self.directory.knows(name))?;
                 self.forward_exposed(server, request, params).await
             }
             method::TASKS_LIST if is_legacy => {
-                self.list_tasks(&request, |server| self.knows(server.as_str()))
+                self.exposed_tasks
+                    .list_tasks(&request, |server| self.directory.knows(server.as_str()))
                     .await
             }
             method::PING | method::LOGGING_SET_LEVEL if is_legacy => {
@@ -71,11 +90,11 @@ impl Gateway {
         let params = request.params.as_deref();
         let called = name_in(&request)?;
         if called == unavailable::TOOL {
-            let servers = self.servers_from(&PagePosition::default());
+            let servers = self.lists.servers_from(&PagePosition::default());
             let whose = ListClient::of(&request);
-            return Ok(boxed(|| self.report_unavailable(servers, &whose, request.client.era)).await);
+            return Ok(boxed(|| self.lists.report_unavailable(servers, &whose, request.client.era)).await);
         }
-        let (server, name) = self.resolve_called_tool(&request, &called).await?;
+        let (server, name) = self.resolver.resolve_called_tool(&request, &called).await?;
         let params = (name != called)
             .then(|| with_member(params, "name", json_string(&name)))
             .flatten();
@@ -88,9 +107,10 @@ impl Gateway {
         let exposed = name_in(&request)?;
         let unknown = || {
             let unknown = GatewayRefusal::UnknownPrompt(exposed.to_string());
-            self.unresolved(&request.client.principal, &exposed, unknown)
+            self.directory
+                .unresolved(&request.client.principal, &exposed, unknown)
         };
-        let (server, name) = self.resolve(&exposed).ok_or_else(unknown)?;
+        let (server, name) = self.directory.resolve(&exposed).ok_or_else(unknown)?;
         let params = (name != exposed)
             .then(|| with_member(params, "name", json_string(name)))
             .flatten();
@@ -102,17 +122,18 @@ impl Gateway {
         let params = request.params.as_deref();
         let exposed = required_uri(params)?;
         if exposed == unavailable::RESOURCE && request.method == method::RESOURCES_READ {
-            let servers = self.servers_from(&PagePosition::default());
+            let servers = self.lists.servers_from(&PagePosition::default());
             let whose = ListClient::of(&request);
-            return Ok(boxed(|| self.read_unavailable(servers, &whose, request.client.era)).await);
+            return Ok(boxed(|| self.lists.read_unavailable(servers, &whose, request.client.era)).await);
         }
         let unknown = || {
             let unknown = GatewayRefusal::UnknownResource(exposed.to_string());
-            self.unresolved(&request.client.principal, &exposed, unknown)
+            self.directory
+                .unresolved(&request.client.principal, &exposed, unknown)
         };
-        let (server, uri) = match self.resolve_uri(&exposed) {
+        let (server, uri) = match self.resolver.resolve_uri(&exposed) {
             Some(found) => found,
-            None => boxed(|| self.resource_of_interface(&request, &exposed))
+            None => boxed(|| self.resolver.resource_of_interface(&request, &exposed))
                 .await
                 .ok_or_else(unknown)?,
         };
@@ -121,14 +142,15 @@ impl Gateway {
         let own = uri.into_owned();
         let asked = exposed.into_owned();
         let at_server = server.clone();
-        self.forward(&server, request, params, None, |uri| {
-            if uri == own {
-                Some(asked.clone())
-            } else {
-                Some(names::exposed_uri(at_server.as_str(), uri))
-            }
-        })
-        .await
+        self.forwarder
+            .forward(&server, request, params, None, |uri| {
+                if uri == own {
+                    Some(asked.clone())
+                } else {
+                    Some(names::exposed_uri(at_server.as_str(), uri))
+                }
+            })
+            .await
     }
 
     /// A completion: the prompt or resource template that it refers to says which server is meant.
@@ -140,24 +162,24 @@ impl Gateway {
             .ok_or_else(no_reference)?;
         let (server, changed) = if let Some(exposed) = edit::string_member(reference, "name") {
             let unknown = || {
-                self.unresolved(
+                self.directory.unresolved(
                     principal,
                     &exposed,
                     GatewayRefusal::UnknownPrompt(exposed.to_string()),
                 )
             };
-            let (server, name) = self.resolve(&exposed).ok_or_else(unknown)?;
+            let (server, name) = self.directory.resolve(&exposed).ok_or_else(unknown)?;
             (server, with_member(Some(reference), "name", json_string(name)))
         } else {
             let exposed = edit::string_member(reference, "uri").ok_or_else(no_reference)?;
             let unknown = || {
-                self.unresolved(
+                self.directory.unresolved(
                     principal,
                     &exposed,
                     GatewayRefusal::UnknownResource(exposed.to_string()),
                 )
             };
-            let (server, uri) = self.resolve_uri(&exposed).ok_or_else(unknown)?;
+            let (server, uri) = self.resolver.resolve_uri(&exposed).ok_or_else(unknown)?;
             (server, with_member(Some(reference), "uri", json_string(&uri)))
         };
         let params = changed.and_then(|reference| with_member(params, "ref", reference.get().to_owned()));
@@ -172,163 +194,27 @@ impl Gateway {
         changed: Option<Box<RawValue>>,
     ) -> Result<GatewayResponse, GatewayRefusal> {
         let is_bare = server.as_str() == BUILTIN_SERVER;
-        self.forward(&server, request, changed, None, |uri| {
-            (!is_bare).then(|| names::exposed_uri(server.as_str(), uri))
-        })
-        .await
-    }
-
-    /// Asks a server on behalf of a client that sees several as one: with changed parameters where they had to be
-    /// changed, within a time of its own where it has one, and with the addresses in the result as they are `exposed`.
-    pub(super) async fn forward(
-        &self,
-        server: &ServerName,
-        request: ClientRequest,
-        changed: Option<Box<RawValue>>,
-        time_max: Option<Duration>,
-        exposed: impl Fn(&str) -> Option<String> + Send,
-    ) -> Result<GatewayResponse, GatewayRefusal> {
-        let request = ClientRequest {
-            params: changed.map(Into::into).or(request.params),
-            ..request
-        };
-        if call_tool::is_wrapped(server, &request) {
-            return self.call_wrapped(server, request).await;
-        }
-        let began = Instant::now();
-        let upstream = self.connect_for(server, &request).await?;
-        let in_script = request.in_script.clone();
-        if let Some(call) = &in_script {
-            boxed(|| self.admit_in_script(call, &upstream, &request)).await?;
-        }
-        let client_era = request.client.era;
-        let method = request.method.clone();
-        let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.envelope());
-        let may_tell_of_task = method.starts_with("tasks/") || may_begin();
-        let info = upstream.info();
-        let to_client = request.notifications.clone();
-        let to_client_of_tasks = if tasks::exposed::server_has(&info) {
-            to_client
-        } else {
-            None
-        };
-        let exchanged = match to_client_of_tasks {
-            None => {
-                self.exchange_in_either_era(server, upstream, request, time_max, began)
-                    .await
-            }
-            Some(to_client) => {
-                let (notifications, from_server) = mpsc::channel(NOTIFICATIONS_WAITING_MAX);
-                let request = ClientRequest {
-                    notifications: Some(notifications),
-                    ..request
-                };
-                // Of no type of its own: types of futures in futures can be too deep for the compiler.
-                let exchange: BoxFuture<'_, _> =
-                    boxed(|| self.exchange_in_either_era(server, upstream, request, time_max, began));
-                tasks::exposed::telling(server, &to_client, from_server, exchange).await
-            }
-        };
-        if let Some(call) = in_script {
-            call.note_end(&exchanged);
-        }
-        let (server_era, reply) = exchanged?;
-        let answer = translate(server, server_era, client_era, &method, reply)?;
-        let result = match with_addresses(&method, answer, &exposed) {
-            GatewayResponse::Result(result) => result,
-            error @ GatewayResponse::Error { .. } => return Ok(error),
-        };
-        let of_task = may_tell_of_task.then(|| tasks::exposed::exposed(&method, server, &result));
-        Ok(GatewayResponse::Result(of_task.flatten().unwrap_or(result)))
+        self.forwarder
+            .forward(&server, request, changed, None, |uri| {
+                (!is_bare).then(|| names::exposed_uri(server.as_str(), uri))
+            })
+            .await
     }
 
     /// What a client is listed that must not be given all tools: how it finds them, and how it calls what it has found.
     async fn search_tools(&self, principal: &Principal) -> Vec<ServerListing<Vec<Descriptor>>> {
         let builtin = ServerName::new(BUILTIN_SERVER).into_iter().collect();
-        let mut listings = self.listings_of(ListKind::Tools, builtin, None).await;
+        let mut listings = self.lists.listings_of(ListKind::Tools, builtin, None).await;
         for listing in &mut listings {
             if let Ok(tools) = &mut listing.items {
                 let is_shown = |tool: &&Descriptor| {
-                    SEARCH_TOOLS.contains(&tool.name.as_str()) || self.is_needed_reader(principal, tool)
+                    SEARCH_TOOLS.contains(&tool.name.as_str())
+                        || self.long_calls.is_needed_reader(principal, tool)
                 };
                 *tools = Arc::new(tools.iter().filter(is_shown).cloned().collect());
             }
         }
         listings
-    }
-
-    /// A server's list as clients of this generation are shown it.
-    pub(super) fn exposed_listing(
-        &self,
-        kind: ListKind,
-        client: &McpClient,
-        listing: ServerListing<Vec<Descriptor>>,
-    ) -> ServerListing<ExposedList> {
-        let ServerListing { server, items, ttl } = listing;
-        let principal = &client.principal;
-        let client = client.era;
-        let chars_max = principal
-            .client
-            .name_length_max
-            .map_or(names::MODEL_NAME_CHARS_MAX, |chars| chars as usize);
-        let make = |items: &Arc<Vec<Descriptor>>| {
-            let with_tasks = match (kind, client, ServerName::new(&server)) {
-                (ListKind::Tools, Era::Legacy, Ok(server)) => self.tools_with_tasks(&server, items),
-                _ => None,
-            };
-            let items = with_tasks.as_deref().unwrap_or(items);
-            ExposedList::of_server(kind, client, &server, items, chars_max)
-        };
-        let items = items.map(|mut items| {
-            if kind == ListKind::Tools && client == Era::Legacy {
-                items = self.list_with_long_calls(&server, items);
-            }
-            let (exposed, named) = if server.is_empty() {
-                (Arc::new(self.builtin_list(principal, &items)), BUILTIN_SERVER)
-            } else {
-                let lists = &self.parts.exposed_lists;
-                let is_known = |server: &str| self.knows(server);
-                let exposed = lists.get(
-                    (&server, kind, client, chars_max),
-                    &items,
-                    || make(&items),
-                    is_known,
-                );
-                (exposed, &*server)
-            };
-            match self
-                .parts
-                .upstreams
-                .gate()
-                .permitted(principal, named, kind, &items)
-            {
-                Some(mut permitted) => {
-                    if server.is_empty() && kind == ListKind::Tools {
-                        for (tool, is_permitted) in items.iter().zip(&mut permitted) {
-                            *is_permitted |= self.is_needed_reader(principal, tool);
-                        }
-                    }
-                    Arc::new(exposed.only(&permitted))
-                }
-                None => exposed,
-            }
-        });
-        ServerListing { server, items, ttl }
-    }
-
-    /// The list of the built-in server. A key can ask to be listed only the tools that can work on this node.
-    fn builtin_list(&self, principal: &Principal, items: &[Descriptor]) -> ExposedList {
-        let list = ExposedList::of_builtin(items);
-        match self.parts.upstreams.builtin_server() {
-            Some(server) if principal.client.usable_tools_only => {
-                let usable: Vec<bool> = items
-                    .iter()
-                    .map(|tool| server.is_usable(&tool.name, principal))
-                    .collect();
-                list.only(&usable)
-            }
-            _ => list,
-        }
     }
 
     async fn list_all(
@@ -339,20 +225,21 @@ impl Gateway {
         let start = start_of(request)?;
         let listings = match (kind, request.client.principal.tools) {
             (ListKind::Tools, ToolsShown::Search) => self.search_tools(&request.client.principal).await,
-            _ => self.listings(kind, &start, &ListClient::of(request)).await,
+            _ => self.lists.listings(kind, &start, &ListClient::of(request)).await,
         };
         let ttl = merge::ttl(&listings);
         let mut listings: Vec<ServerListing<ExposedList>> = listings
             .into_iter()
-            .map(|listing| self.exposed_listing(kind, &request.client, listing))
+            .map(|listing| self.resolver.exposed_listing(kind, &request.client, listing))
             .collect();
         if start.server.is_empty() {
             name_unavailable(kind, &mut listings);
         }
         let leads_to = |exposed: &str, server: &str| {
-            names::split_name(exposed, |name| self.knows(name)).is_some_and(|(found, _)| found == server)
+            names::split_name(exposed, |name| self.directory.knows(name))
+                .is_some_and(|(found, _)| found == server)
         };
-        let page = merge::page(kind, &listings, &start, self.parts.limits.page, leads_to);
+        let page = merge::page(kind, &listings, &start, self.limits.page, leads_to);
         Ok(listed(kind.method(), page, ttl, request.client.era))
     }
 }

@@ -5,6 +5,8 @@ use futures::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
+use std::time::Duration;
+use tokio::sync::mpsc;
 use tokio::time::Instant;
 use troupe_connections::upstream::{Params, UpstreamHandle};
 use troupe_outbound::UpstreamError;
@@ -14,10 +16,21 @@ use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::{RawReply, string_of};
 use troupe_protocol::mcp::{Era, arguments, code, method, names, wants_input};
 use troupe_protocol::server::{Audience, ServerName};
+use troupe_runtime::OpaqueArc;
+use troupe_runtime::boxed;
 
+use super::aggregate::with_addresses;
 use super::aggregate::with_member;
+use super::call_tool;
+use super::connector::ServerConnector;
+use super::counting::RefusalCounter;
+use super::exchange::NOTIFICATIONS_WAITING_MAX;
+use super::exchange::RequestExchanger;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::{ClientRequest, Gateway, REQUEST_STATE, tasks, translate};
+use super::resolve::NameResolver;
+use super::script::ScriptHosts;
+use super::{ClientRequest, REQUEST_STATE, tasks, translate};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 use troupe_protocol::jsonrpc::code::INVALID_PARAMS;
@@ -33,7 +46,84 @@ struct CallToolArguments {
     arguments: Option<Box<RawValue>>,
 }
 
-impl Gateway {
+/// Forwards a request whose server is known, or the call inside `call_tool`.
+pub(super) struct RequestForwarder {
+    pub connector: OpaqueArc<ServerConnector>,
+    pub directory: OpaqueArc<ServerDirectory>,
+    pub counter: OpaqueArc<RefusalCounter>,
+    pub resolver: OpaqueArc<NameResolver>,
+    pub scripts: OpaqueArc<ScriptHosts>,
+    pub exchanger: OpaqueArc<RequestExchanger>,
+}
+
+impl RequestForwarder {
+    /// Asks a server on behalf of a client that sees several as one: with changed parameters where they had to be
+    /// changed, within a time of its own where it has one, and with the addresses in the result as they are `exposed`.
+    pub(super) async fn forward(
+        &self,
+        server: &ServerName,
+        request: ClientRequest,
+        changed: Option<Box<RawValue>>,
+        time_max: Option<Duration>,
+        exposed: impl Fn(&str) -> Option<String> + Send,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
+        let request = ClientRequest {
+            params: changed.map(Into::into).or(request.params),
+            ..request
+        };
+        if call_tool::is_wrapped(server, &request) {
+            return self.call_wrapped(server, request).await;
+        }
+        let began = Instant::now();
+        let upstream = self.connector.connect_for(server, &request).await?;
+        let in_script = request.in_script.clone();
+        if let Some(call) = &in_script {
+            boxed(|| self.scripts.admit_in_script(call, &upstream, &request)).await?;
+        }
+        let client_era = request.client.era;
+        let method = request.method.clone();
+        let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.envelope());
+        let may_tell_of_task = method.starts_with("tasks/") || may_begin();
+        let info = upstream.info();
+        let to_client = request.notifications.clone();
+        let to_client_of_tasks = if tasks::exposed::server_has(&info) {
+            to_client
+        } else {
+            None
+        };
+        let exchanged = match to_client_of_tasks {
+            None => {
+                self.exchanger
+                    .exchange_in_either_era(server, upstream, request, time_max, began)
+                    .await
+            }
+            Some(to_client) => {
+                let (notifications, from_server) = mpsc::channel(NOTIFICATIONS_WAITING_MAX);
+                let request = ClientRequest {
+                    notifications: Some(notifications),
+                    ..request
+                };
+                // Of no type of its own: types of futures in futures can be too deep for the compiler.
+                let exchange: BoxFuture<'_, _> = boxed(|| {
+                    self.exchanger
+                        .exchange_in_either_era(server, upstream, request, time_max, began)
+                });
+                tasks::exposed::telling(server, &to_client, from_server, exchange).await
+            }
+        };
+        if let Some(call) = in_script {
+            call.note_end(&exchanged);
+        }
+        let (server_era, reply) = exchanged?;
+        let answer = translate(server, server_era, client_era, &method, reply)?;
+        let result = match with_addresses(&method, answer, &exposed) {
+            GatewayResponse::Result(result) => result,
+            error @ GatewayResponse::Error { .. } => return Ok(error),
+        };
+        let of_task = may_tell_of_task.then(|| tasks::exposed::exposed(&method, server, &result));
+        Ok(GatewayResponse::Result(of_task.flatten().unwrap_or(result)))
+    }
+
     /// Makes the call inside a call of `call_tool`. Failures are results, which the model reads.
     ///
     /// # Errors
@@ -60,13 +150,16 @@ impl Gateway {
                 ) => return Err(long_call),
                 Err(refusal) => {
                     if !early::is_counted() {
-                        self.count_refusal(&endpoint, &principal, method::TOOLS_CALL, &refusal);
+                        self.counter
+                            .count_refusal(&endpoint, &principal, method::TOOLS_CALL, &refusal);
                     }
                     if matches!(&refusal, GatewayRefusal::Upstream(error) if !error.is_certainly_not_executed())
                     {
                         advice = ". Before you repeat the call, check whether it took effect";
                     }
-                    self.told_to(audience, refusal).into_tool_answer(&endpoint, era)
+                    self.directory
+                        .told_to(audience, refusal)
+                        .into_tool_answer(&endpoint, era)
                 }
             };
             // The client knows no output schema for `call_tool`, whatever that of the tool inside allows.
@@ -108,9 +201,13 @@ impl Gateway {
         // Rules about a virtual server can deny `call_tool` itself, or require an approval. Only the gate's verdict counts:
         // the built-in server does not run this tool.
         if request.client.principal.via.is_some() {
-            let upstream = self.connect_for(builtin, &request).await?;
+            let upstream = self.connector.connect_for(builtin, &request).await?;
             let reply =
-                Box::pin(self.exchange(builtin, upstream, request.clone(), None, Instant::now())).await?;
+                Box::pin(
+                    self.exchanger
+                        .exchange(builtin, upstream, request.clone(), None, Instant::now()),
+                )
+                .await?;
             if matches!(&reply, RawReply::Result(result) if wants_input(result)) {
                 return translate(
                     builtin,
@@ -154,11 +251,14 @@ impl Gateway {
         let (server, tool) = match (wrapped.server, wrapped.tool, wrapped.name) {
             (Some(server), Some(tool), None) => {
                 let name = names::exposed_name(&server, &tool);
-                let unknown = || self.unresolved(principal, &name, GatewayRefusal::UnknownTool(name.clone()));
-                (self.known_name(&server).ok_or_else(unknown)?, tool)
+                let unknown = || {
+                    self.directory
+                        .unresolved(principal, &name, GatewayRefusal::UnknownTool(name.clone()))
+                };
+                (self.directory.known_name(&server).ok_or_else(unknown)?, tool)
             }
             (None, None, Some(name)) => {
-                let (server, tool) = self.resolve_tool(principal, &name).await?;
+                let (server, tool) = self.resolver.resolve_tool(principal, &name).await?;
                 (server, tool.into_owned())
             }
             _ => {
@@ -167,7 +267,7 @@ impl Gateway {
                 ));
             }
         };
-        if server.is_builtin() && !self.has_builtin_tool(&tool).await {
+        if server.is_builtin() && !self.directory.has_builtin_tool(&tool).await {
             return Err(invalid(&format!(
                 "tool {tool} does not exist; search for tools with find_tools"
             )));
@@ -197,11 +297,13 @@ impl Gateway {
         let wrapped: CallToolArguments =
             serde_json::from_str(edit::member(params, "arguments")?.get()).ok()?;
         match wrapped.name {
-            Some(name) => self.known_tool(&name),
-            None => Some((self.known_name(&wrapped.server?)?, wrapped.tool?)),
+            Some(name) => self.directory.known_tool(&name),
+            None => Some((self.directory.known_name(&wrapped.server?)?, wrapped.tool?)),
         }
     }
+}
 
+impl RequestExchanger {
     /// [Reads](arguments::read_texts) the texts in the arguments of a tool call by the tool's schema; `None` if the call is
     /// not understood here. Only for servers that Troupe implements: others may accept more than their schemas say.
     pub(super) async fn read_texts(
@@ -212,7 +314,10 @@ impl Gateway {
         let [name, given] = edit::find(params.as_deref()?, ["name", "arguments"]);
         let name = string_of(name?)?.into_owned();
         let given: Value = serde_json::from_str(given?.get()).ok()?;
-        let tools = upstream.tools(self.deadline(upstream.name())).await.ok()?;
+        let tools = upstream
+            .tools(self.connector.deadline(upstream.name()))
+            .await
+            .ok()?;
         let schema = tools.iter().find(|tool| tool.name == name)?.tool().input_schema;
         let mut read = given.clone();
         arguments::read_texts(&mut read, &schema, &schema);
@@ -224,7 +329,7 @@ impl Gateway {
 
     /// Whether Troupe wrote the schemas of this server's tools.
     pub(super) fn owns_schemas(&self, server: &ServerName) -> bool {
-        let registered = self.parts.registry.load();
+        let registered = self.registry.load();
         let transport = registered
             .entry(server.as_str())
             .and_then(|entry| entry.operation.transport.as_ref());

@@ -13,7 +13,8 @@ use troupe_protocol::mcp::{Descriptor, Era, ListKind, Profile};
 use troupe_protocol::server::Transport;
 use troupe_runtime::Deadline;
 
-use super::{ClientRequest, Gateway};
+use super::ClientRequest;
+use super::listings::ListReader;
 
 /// The client for which lists are read.
 #[derive(Clone)]
@@ -35,7 +36,7 @@ impl ListClient {
     }
 }
 
-impl Gateway {
+impl ListReader {
     /// The list of a server for this client if it may differ from the common list.
     pub(super) async fn own_list(
         &self,
@@ -47,12 +48,12 @@ impl Gateway {
         if upstream.era() == Era::Modern {
             return None;
         }
-        if client.profile.is_none() && !self.parts.upstreams.has_session_of_all(upstream.name()) {
+        if client.profile.is_none() && !self.upstreams.has_session_of_all(upstream.name()) {
             return None;
         }
         let server = upstream.name().clone();
         let operation = {
-            let view = self.parts.registry.view();
+            let view = self.registry.view();
             view.get(server.as_str())?.operation.clone()
         };
         let mut on_behalf_of = OnBehalfOf {
@@ -62,7 +63,7 @@ impl Gateway {
         };
         let is_process = matches!(operation.transport, Some(Transport::Stdio { .. }));
         // The process that answers the calls of these clients may have added tools since its start.
-        let has_dedicated = self.parts.upstreams.has_dedicated(upstream, &on_behalf_of);
+        let has_dedicated = self.upstreams.has_dedicated(upstream, &on_behalf_of);
         if client.profile.is_none() && !has_dedicated {
             return None;
         }
@@ -78,7 +79,7 @@ impl Gateway {
             on_behalf_of.owner = ConnectionOwner::Identity(FOR_LISTS);
         }
         let own = async {
-            let upstreams = &self.parts.upstreams;
+            let upstreams = &self.upstreams;
             let own = upstreams.for_clients(upstream.clone(), &on_behalf_of, deadline);
             own.await?.list(kind, deadline).await
         };

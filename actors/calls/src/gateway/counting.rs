@@ -1,5 +1,6 @@
 //! Counts the refusals that the gate has not counted; see [`early`].
 
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_policy::{CALLS, CallContext, early};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
@@ -7,13 +8,17 @@ use troupe_protocol::mcp::names;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
-use super::Gateway;
 use super::exchange::source_of;
 use super::refusal::GatewayRefusal;
 use crate::endpoint::McpEndpoint;
 use crate::sessions::session::CALLS_IN_FLIGHT_MAX;
 
-impl Gateway {
+/// Counts the requests that end before they reach the gate.
+pub struct RefusalCounter {
+    pub(super) upstreams: UpstreamsHandle,
+}
+
+impl RefusalCounter {
     /// Counts and returns the refusal of a request for which its session has no room.
     pub fn too_many_calls(&self, endpoint: &McpEndpoint, principal: &Principal) -> GatewayRefusal {
         let refusal = GatewayRefusal::TooManyCalls(CALLS_IN_FLIGHT_MAX);
@@ -24,7 +29,7 @@ impl Gateway {
     /// The gate counts calls.
     pub(super) fn count_served(&self, principal: &Principal, method: &str) {
         if !CALLS.contains(&method) {
-            self.parts.upstreams.gate().count_served(&principal.name);
+            self.upstreams.gate().count_served(&principal.name);
         }
     }
 
@@ -45,7 +50,7 @@ impl Gateway {
         if code == Code::StillRunning {
             return;
         }
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let noted = early::take_target();
         if !CALLS.contains(&method) {
             upstreams.gate().note_unserved(&principal.name, code);

@@ -16,6 +16,7 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_connections::upstream::{
     CallOptions, CallTimeout, CallerId, ConnectionOwner, Envelope, OnBehalfOf, Params, QuestionsTo,
     ServerQuestion, UpstreamHandle,
@@ -27,13 +28,21 @@ use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, LogLevel, Profile, meta, method, wants_input};
 use troupe_protocol::server::ServerName;
+use troupe_registry::RegistryHandle;
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::boxed;
 
+use super::connector::ServerConnector;
 use super::input::{self, INPUT_ROUNDS_MAX};
+use super::long_calls::LongCallReader;
 use super::refusal::GatewayRefusal;
+use super::script::ScriptHosts;
+use super::tasks::TaskTracker;
+use super::tasks::of_legacy::LegacyTasks;
 use super::url_elicitation::{self, UrlDeclined};
-use super::{ClientRequest, Gateway, McpClient, REQUEST_STATE, account_link, options_within, tasks};
+use super::{ClientRequest, McpClient, REQUEST_STATE, account_link, options_within, tasks};
 use crate::endpoint::McpEndpoint;
+use crate::sessions::messages::SessionsHandle;
 use crate::sessions::session::Session;
 use crate::suspended::{ParkedCall, ParkingError, ParkingHandle, RoundEnd, RoundListener, StateOwner};
 use crate::translation::bridge;
@@ -112,7 +121,20 @@ pub(super) fn source_of(endpoint: &McpEndpoint) -> CallSource {
     }
 }
 
-impl Gateway {
+/// Makes a request at a connected server, between any two eras.
+pub(super) struct RequestExchanger {
+    pub upstreams: UpstreamsHandle,
+    pub registry: RegistryHandle,
+    pub sessions: SessionsHandle,
+    pub parking: ParkingHandle,
+    pub connector: OpaqueArc<ServerConnector>,
+    pub long_calls: OpaqueArc<LongCallReader>,
+    pub task_tracker: OpaqueArc<TaskTracker>,
+    pub legacy_tasks: OpaqueArc<LegacyTasks>,
+    pub scripts: OpaqueArc<ScriptHosts>,
+}
+
+impl RequestExchanger {
     /// Makes a request that arrived at `began`, and has the client give what the server wants for it. A `timeout` replaces that
     /// of the server.
     pub(super) async fn exchange(
@@ -126,8 +148,8 @@ impl Gateway {
         if request.method == method::TOOLS_CALL && self.owns_schemas(server) {
             boxed(|| self.read_texts(&upstream, &mut request.params)).await;
         }
-        let script = self.script_host(server, &request);
-        let is_long = self.answers_early(server, &request);
+        let script = self.scripts.script_host(server, &request);
+        let is_long = self.long_calls.answers_early(server, &request);
         let is_notice_declared = request.is_notice_declared();
         let ClientRequest {
             endpoint,
@@ -141,11 +163,15 @@ impl Gateway {
             disconnected,
         } = request;
         if let Some(given) = param_headers {
-            let checked = upstream.check_params(params.as_deref(), &given, self.deadline(server));
+            let checked = upstream.check_params(params.as_deref(), &given, self.connector.deadline(server));
             checked.await.map_err(GatewayRefusal::HeaderMismatch)?;
         }
         if method.starts_with("tasks/") {
-            boxed(|| self.learn_of_task(server, &client, params.as_deref())).await;
+            boxed(|| {
+                self.task_tracker
+                    .learn_of_task(server, &client, params.as_deref())
+            })
+            .await;
         }
         if upstream.is_of_account() {
             params = account_link::without_response(params.map(Params::into_text)).map(Params::from);
@@ -165,6 +191,7 @@ impl Gateway {
         let envelope = Envelope::of(params.as_ref());
         let profile = match info.era {
             Era::Legacy => self
+                .task_tracker
                 .profile_of_task(server, &client, &method, params.as_deref())
                 .unwrap_or_else(|| profile_of(&client, session.as_deref(), notifications.is_some())),
             Era::Modern => Profile::NONE,
@@ -174,7 +201,7 @@ impl Gateway {
             owner: ConnectionOwner::Principal(&client.principal),
             session: session.as_deref().map(|session| session.id.as_str()),
         };
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         // A caller without an account is listed what everyone is.
         let is_for_everyone = account_link::is_list(&method)
             && upstreams.has_personal_accounts(server)
@@ -183,7 +210,7 @@ impl Gateway {
             let source = source_of(&endpoint);
             let mut call = CallContext::with_envelope(&source, &client.principal, server, &method, envelope);
             call.began = Some(began);
-            let own = pin!(upstreams.for_clients(upstream, &on_behalf_of, self.deadline(server)));
+            let own = pin!(upstreams.for_clients(upstream, &on_behalf_of, self.connector.deadline(server)));
             upstream = upstreams.connecting(&call, own).await?;
         }
         let tool = tool_of_possible_task(&method, &client, envelope);
@@ -210,7 +237,7 @@ impl Gateway {
             becomes_task,
             is_notice_declared,
         };
-        exchange.task_tool = self.check_task(&exchange, params.as_deref())?;
+        exchange.task_tool = self.task_tracker.check_task(&exchange, params.as_deref())?;
         let may_tell_of_tasks =
             client.era == info.era && tasks::may_tell_of_tasks(&method, &client, envelope);
         let reply = tokio::select! {
@@ -220,7 +247,7 @@ impl Gateway {
             reply = self.between_eras(&exchange, info.era, session, params) => reply,
         }?;
         if may_tell_of_tasks {
-            return Ok(self.seen_task(&exchange, reply));
+            return Ok(self.task_tracker.seen_task(&exchange, reply));
         }
         Ok(reply)
     }
@@ -261,12 +288,12 @@ impl Gateway {
     ) -> Result<RawReply, GatewayRefusal> {
         let reply = match exchange.method {
             method::TASKS_GET | method::TASKS_UPDATE | method::TASKS_CANCEL => {
-                return self.task_of_legacy(exchange, params).await;
+                return self.legacy_tasks.task_of_legacy(exchange, params).await;
             }
             method::TOOLS_CALL => {
-                let params = self.perhaps_a_task(exchange, params).await?;
+                let params = self.legacy_tasks.perhaps_a_task(exchange, params).await?;
                 let reply = self.parking(exchange, params).await?;
-                self.perhaps_begun(exchange, reply)
+                self.legacy_tasks.perhaps_begun(exchange, reply)
             }
             _ => self.parking(exchange, params).await?,
         };
@@ -341,7 +368,7 @@ impl Gateway {
                         (token.clone(), token.drop_guard())
                     });
                     let putting = put(exchange, session, to_client, question, call_ended.clone());
-                    self.parts.sessions.finish(Box::pin(putting));
+                    self.sessions.finish(Box::pin(putting));
                 }
             }
         }
@@ -383,7 +410,7 @@ impl Gateway {
         };
         let (mut call, round) = match state {
             Some(state) => {
-                let (mut call, round) = self.parts.parking.take(&whose, &state).await?;
+                let (mut call, round) = self.parking.take(&whose, &state).await?;
                 let responses = params
                     .as_deref()
                     .and_then(|params| edit::member(params, "inputResponses"));
@@ -404,7 +431,7 @@ impl Gateway {
         match call.go_on(&listener).await {
             RoundEnd::Answered(reply) => Ok(reply?),
             RoundEnd::Asked => {
-                let result = self.parts.parking.park(&whose, call, round + 1).await?;
+                let result = self.parking.park(&whose, call, round + 1).await?;
                 let result = RawValue::from_string(result)
                     .map_err(|error| ParkingError::Unavailable(error.to_string()))?;
                 Ok(RawReply::Result(result))

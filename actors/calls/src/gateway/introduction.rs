@@ -2,16 +2,26 @@
 
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, extensions, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::virtual_server::VirtualKind;
+use troupe_registry::RegistryHandle;
+use troupe_registry::VirtualServersHandle;
 use troupe_registry::{VirtualServer, VirtualServerError};
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::boxed_future;
 
+use super::connector::ServerConnector;
+use super::counting::RefusalCounter;
+use super::listings::ListReader;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::{Gateway, tasks};
+use super::skills::SkillReader;
+use super::tasks;
+use super::tasks::support::TaskDeclarations;
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 use crate::translation::bridge;
@@ -29,7 +39,20 @@ pub struct ServerIntroduction {
     pub instructions: Option<String>,
 }
 
-impl Gateway {
+/// Tells a client what an endpoint can do.
+pub struct Introductions {
+    pub(super) upstreams: UpstreamsHandle,
+    pub(super) registry: RegistryHandle,
+    pub(super) virtual_servers: VirtualServersHandle,
+    pub(super) connector: OpaqueArc<ServerConnector>,
+    pub(super) directory: OpaqueArc<ServerDirectory>,
+    pub(super) counter: OpaqueArc<RefusalCounter>,
+    pub(super) lists: OpaqueArc<ListReader>,
+    pub(super) task_declarations: OpaqueArc<TaskDeclarations>,
+    pub(super) skills: OpaqueArc<SkillReader>,
+}
+
+impl Introductions {
     /// Introduces the endpoint to a client of this era. A server's own endpoint introduces the server, which is
     /// started if need be; only administrators read all of why it cannot be.
     ///
@@ -44,8 +67,8 @@ impl Gateway {
     ) -> Result<ServerIntroduction, GatewayRefusal> {
         let introduction = self.introduction(endpoint, client, principal).await;
         introduction
-            .inspect(|_| self.count_served(principal, ""))
-            .inspect_err(|refusal| self.count_refusal(endpoint, principal, "", refusal))
+            .inspect(|_| self.counter.count_served(principal, ""))
+            .inspect_err(|refusal| self.counter.count_refusal(endpoint, principal, "", refusal))
     }
 
     async fn introduction(
@@ -56,41 +79,42 @@ impl Gateway {
     ) -> Result<ServerIntroduction, GatewayRefusal> {
         match endpoint {
             McpEndpoint::Aggregate => {
-                let view = self.parts.registry.view();
-                let shown = |server: &ServerName| self.shows(principal, server);
+                let view = self.registry.view();
+                let shown = |server: &ServerName| self.directory.shows(principal, server);
                 let enabled = || view.enabled().map(|entry| entry.name.clone()).filter(shown);
                 self.wait_for_new_servers(enabled().collect()).await;
                 let mut introduction = self.with_tasks(of_all(), enabled(), client);
                 self.add_what_servers_say(&mut introduction, enabled());
-                self.announce_skills(&mut introduction.capabilities, None, principal);
+                self.skills
+                    .announce_skills(&mut introduction.capabilities, None, principal);
                 Ok(introduction)
             }
             McpEndpoint::Server(server) => {
-                let upstream = self.connect_to_introduce(server, principal).await;
-                let upstream = upstream.map_err(|refusal| self.told_to(Audience::of(principal), refusal))?;
+                let upstream = self.connector.connect_to_introduce(server, principal).await;
+                let upstream =
+                    upstream.map_err(|refusal| self.directory.told_to(Audience::of(principal), refusal))?;
                 let info = upstream.info();
-                let gate = self.parts.upstreams.gate();
+                let gate = self.upstreams.gate();
                 let mut introduction = of_server(client, &info);
                 introduction.instructions = gate.shown_instructions(server, info.instructions.as_deref());
-                if self.makes_tasks_for(server) {
+                if self.task_declarations.makes_tasks_for(server) {
                     tasks::of_long_call::announce(&mut introduction.capabilities, client);
                 }
                 Ok(introduction)
             }
             McpEndpoint::Virtual(name) => {
-                let server = self.parts.virtual_servers.get(name.as_str());
+                let server = self.virtual_servers.get(name.as_str());
                 let gone = || GatewayRefusal::VirtualServer(VirtualServerError::NotFound(name.clone()));
                 let server = server.ok_or_else(gone)?;
                 let introduction = Box::pin(self.of_virtual(&server, principal)).await;
                 let mut introduction = self.with_tasks(introduction, server.servers().into_iter(), client);
-                self.announce_skills(&mut introduction.capabilities, Some(&server), principal);
+                self.skills
+                    .announce_skills(&mut introduction.capabilities, Some(&server), principal);
                 Ok(introduction)
             }
         }
     }
-}
 
-impl Gateway {
     /// The same with tasks among the capabilities if one of these servers has them.
     fn with_tasks(
         &self,
@@ -98,7 +122,7 @@ impl Gateway {
         servers: impl Iterator<Item = ServerName>,
         client: Era,
     ) -> ServerIntroduction {
-        if self.any_has_tasks(servers) {
+        if self.task_declarations.any_has_tasks(servers) {
             tasks::exposed::announce(&mut introduction.capabilities, client);
         }
         introduction
@@ -106,7 +130,7 @@ impl Gateway {
 
     /// Waits for those of these servers of which nothing is known yet, as long as a list would. Clients read instructions only once.
     async fn wait_for_new_servers(&self, servers: Vec<ServerName>) {
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let mut unknown = Vec::new();
         for server in servers {
             if upstreams.info(&server).is_none() && upstreams.instructions(&server).is_none() {
@@ -114,7 +138,7 @@ impl Gateway {
             }
         }
         if !unknown.is_empty() {
-            Box::pin(self.listings_of(ListKind::Tools, unknown, None)).await;
+            Box::pin(self.lists.listings_of(ListKind::Tools, unknown, None)).await;
         }
     }
 
@@ -126,50 +150,17 @@ impl Gateway {
     ) {
         let mut of_servers = Vec::new();
         for server in servers {
-            if let Some(info) = self.parts.upstreams.info(&server)
+            if let Some(info) = self.upstreams.info(&server)
                 && let Some(apps) = info.capabilities["extensions"].get(extensions::APPS)
             {
                 introduction.capabilities["extensions"][extensions::APPS] = apps.clone();
             }
-            let shown = self.parts.upstreams.instructions(&server);
+            let shown = self.upstreams.instructions(&server);
             of_servers.extend(ServerInstructions::of(server.as_str(), shown.as_deref()));
         }
         introduction.instructions = Some(instructions::of_aggregate(&of_servers));
     }
-}
 
-fn of_all() -> ServerIntroduction {
-    let changes = json!({ "listChanged": true });
-    let resources = json!({ "listChanged": true, "subscribe": true });
-    ServerIntroduction {
-        capabilities: json!({
-            "tools": changes, "resources": resources, "prompts": changes, "completions": {}, "logging": {},
-        }),
-        server_info: json!({ "name": "troupe", "title": "Troupe", "version": env!("CARGO_PKG_VERSION") }),
-        instructions: None,
-    }
-}
-
-/// What a virtual server without instructions of its own tells models.
-#[derive(Default)]
-struct VirtualInstructions {
-    introduction: String,
-    of_servers: Vec<ServerInstructions>,
-    /// The servers that have not introduced themselves yet.
-    unknown: Vec<ServerName>,
-}
-
-impl VirtualInstructions {
-    fn in_full(&self) -> String {
-        instructions::in_full(&self.introduction, &self.of_servers)
-    }
-
-    fn is_too_long(&self) -> bool {
-        !self.of_servers.is_empty() && !instructions::fits(&self.in_full())
-    }
-}
-
-impl Gateway {
     /// Waits for the servers behind a virtual one whose capabilities and instructions are not known yet, as long as a list would.
     async fn start_unknown(&self, server: &VirtualServer, principal: &Principal) {
         let has_own_instructions = server.definition.instructions.is_some();
@@ -177,13 +168,15 @@ impl Gateway {
         for item in &server.definition.items {
             if (item.is_whole() || !has_own_instructions)
                 && !unknown.contains(&item.server)
-                && self.parts.upstreams.info(&item.server).is_none()
-                && self.shows(&self.through(principal, server, [item]), &item.server)
+                && self.upstreams.info(&item.server).is_none()
+                && self
+                    .directory
+                    .shows(&self.directory.through(principal, server, [item]), &item.server)
             {
                 unknown.push(item.server.clone());
             }
         }
-        self.listings_of(ListKind::Tools, unknown, None).await;
+        self.lists.listings_of(ListKind::Tools, unknown, None).await;
     }
 
     /// The description, and the instructions of the servers that the principal may use here. Empty if the definition replaces them.
@@ -192,7 +185,7 @@ impl Gateway {
         if server.definition.instructions.is_some() {
             return all;
         }
-        let gate = self.parts.upstreams.gate();
+        let gate = self.upstreams.gate();
         let mut is_part = false;
         for behind in server.servers() {
             let items = || {
@@ -202,12 +195,15 @@ impl Gateway {
                     .iter()
                     .filter(|item| item.server == behind)
             };
-            let is_shown = items().any(|item| self.shows(&self.through(principal, server, [item]), &behind));
-            if !is_shown || !self.knows(behind.as_str()) {
+            let is_shown = items().any(|item| {
+                self.directory
+                    .shows(&self.directory.through(principal, server, [item]), &behind)
+            });
+            if !is_shown || !self.directory.knows(behind.as_str()) {
                 continue;
             }
-            let shown = self.parts.upstreams.instructions(&behind);
-            if shown.is_none() && self.parts.upstreams.info(&behind).is_none() {
+            let shown = self.upstreams.instructions(&behind);
+            if shown.is_none() && self.upstreams.info(&behind).is_none() {
                 all.unknown.push(behind);
                 continue;
             }
@@ -272,7 +268,7 @@ impl Gateway {
 
     async fn of_virtual(&self, server: &VirtualServer, principal: &Principal) -> ServerIntroduction {
         let definition = &server.definition;
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         self.start_unknown(server, principal).await;
         let mut capabilities = json!({ "logging": {} });
         for item in &definition.items {
@@ -324,6 +320,37 @@ impl Gateway {
             server_info,
             instructions: definition.instructions.clone().or(text),
         }
+    }
+}
+
+fn of_all() -> ServerIntroduction {
+    let changes = json!({ "listChanged": true });
+    let resources = json!({ "listChanged": true, "subscribe": true });
+    ServerIntroduction {
+        capabilities: json!({
+            "tools": changes, "resources": resources, "prompts": changes, "completions": {}, "logging": {},
+        }),
+        server_info: json!({ "name": "troupe", "title": "Troupe", "version": env!("CARGO_PKG_VERSION") }),
+        instructions: None,
+    }
+}
+
+/// What a virtual server without instructions of its own tells models.
+#[derive(Default)]
+struct VirtualInstructions {
+    introduction: String,
+    of_servers: Vec<ServerInstructions>,
+    /// The servers that have not introduced themselves yet.
+    unknown: Vec<ServerName>,
+}
+
+impl VirtualInstructions {
+    fn in_full(&self) -> String {
+        instructions::in_full(&self.introduction, &self.of_servers)
+    }
+
+    fn is_too_long(&self) -> bool {
+        !self.of_servers.is_empty() && !instructions::fits(&self.in_full())
     }
 }
 

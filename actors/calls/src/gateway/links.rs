@@ -15,9 +15,9 @@ use troupe_protocol::server::ServerName;
 use troupe_registry::VirtualServer;
 use troupe_runtime::clock;
 
-use super::Gateway;
 use super::refusal::GatewayRefusal;
 use crate::answer::GatewayResponse;
+use crate::suspended::ParkingHandle;
 use crate::suspended::StateKey;
 use crate::translation::readdress::with_exposed_links;
 
@@ -37,10 +37,15 @@ pub(super) struct LinkSeal<'a> {
     now_s: u64,
 }
 
-impl Gateway {
+/// Seals the links in the results of virtual servers.
+pub(super) struct LinkSealer {
+    pub parking: ParkingHandle,
+}
+
+impl LinkSealer {
     pub(super) fn link_seal<'a>(&'a self, server: &'a VirtualServer, principal: &Principal) -> LinkSeal<'a> {
         LinkSeal {
-            key: self.parts.parking.key(),
+            key: self.parking.key(),
             server: &server.name,
             defined_at_ms: server.updated_at.unix_ms(),
             identity: principal.identity(),

@@ -13,6 +13,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::time::timeout_at;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_connections::upstream::{OnBehalfOf, is_same_list};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::{Code, Coded};
@@ -20,10 +21,14 @@ use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamState;
+use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
+use troupe_runtime::OpaqueArc;
 
-use super::Gateway;
+use super::GatewayLimits;
 use super::client_lists::ListClient;
+use super::permitted::ServerDirectory;
+use crate::sessions::messages::SessionsHandle;
 use crate::translation::merge::{MissingReason, PagePosition, ServerListing};
 
 /// Timeout for reading a list in the background.
@@ -83,7 +88,18 @@ impl Drop for OverdueRead {
     }
 }
 
-impl Gateway {
+/// Reads the lists of servers, and knows which are late.
+#[derive(Clone)]
+pub(super) struct ListReader {
+    pub upstreams: UpstreamsHandle,
+    pub registry: RegistryHandle,
+    pub sessions: SessionsHandle,
+    pub limits: GatewayLimits,
+    pub overdue_reads: OverdueReads,
+    pub directory: OpaqueArc<ServerDirectory>,
+}
+
+impl ListReader {
     /// What each server has, sorted by server, from the page's beginning on.
     pub(super) async fn listings(
         &self,
@@ -102,11 +118,11 @@ impl Gateway {
         servers: Vec<ServerName>,
         whose: Option<&ListClient>,
     ) -> Vec<ServerListing<Vec<Descriptor>>> {
-        let wait = self.parts.limits.list_wait;
+        let wait = self.limits.list_wait;
         let mut listings = Vec::new();
         let mut asked = Vec::new();
         for server in servers {
-            if whose.is_some_and(|client| !self.shows(&client.principal, &server)) {
+            if whose.is_some_and(|client| !self.directory.shows(&client.principal, &server)) {
                 continue;
             }
             if self.is_overdue(&server, kind, whose) {
@@ -145,7 +161,7 @@ impl Gateway {
         for server in awaited {
             let items = self.not_in_time(&server, kind, whose, wait).await;
             let key = self.read_key(&server, kind, whose);
-            overdue.insert(server.clone(), self.parts.overdue_reads.begin(key, &items));
+            overdue.insert(server.clone(), self.overdue_reads.begin(key, &items));
             listings.push(listing(&server, items));
         }
         if !overdue.is_empty() {
@@ -160,8 +176,8 @@ impl Gateway {
         mut reads: ListReads,
         mut overdue: HashMap<ServerName, OverdueRead>,
     ) {
-        let upstreams = self.parts.upstreams.clone();
-        self.parts.sessions.finish(Box::pin(async move {
+        let upstreams = self.upstreams.clone();
+        self.sessions.finish(Box::pin(async move {
             while let Some((server, items)) = reads.next().await {
                 let read = overdue.remove(&server);
                 if read.is_some_and(|read| read.differs_from(&items)) {
@@ -173,7 +189,7 @@ impl Gateway {
 
     /// The servers to ask: those enabled, and the built-in one.
     pub(super) fn servers_from(&self, start: &PagePosition) -> Vec<ServerName> {
-        let view = self.parts.registry.view();
+        let view = self.registry.view();
         let enabled = view.enabled().map(|entry| entry.name.clone());
         let mut servers: Vec<ServerName> = enabled
             .filter(|server| server.as_str() >= start.server.as_str())
@@ -185,13 +201,13 @@ impl Gateway {
     }
 
     fn is_overdue(&self, server: &ServerName, kind: ListKind, whose: Option<&ListClient>) -> bool {
-        let overdue = self.parts.overdue_reads.0.lock();
+        let overdue = self.overdue_reads.0.lock();
         // Nearly always empty: requests then need no key.
         !overdue.is_empty() && overdue.contains(&self.read_key(server, kind, whose))
     }
 
     fn read_key(&self, server: &ServerName, kind: ListKind, whose: Option<&ListClient>) -> ReadKey {
-        let registered = self.parts.registry.load();
+        let registered = self.registry.load();
         let is_shared = registered
             .entry(server.as_str())
             .is_none_or(|entry| entry.operation.sharing.is_shared() && entry.operation.accounts.are_shared());
@@ -214,7 +230,7 @@ impl Gateway {
         whose: Option<ListClient>,
     ) -> (ServerName, ListItems) {
         let whose = whose.as_ref();
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let audience = whose.map_or(Audience::Others, |client| Audience::of(&client.principal));
         // A server that has a stored list is asked even now: if it was connected a moment ago, the read waits as a call does.
         if let Some(missing) = self.pausing(&server, audience)
@@ -243,7 +259,7 @@ impl Gateway {
 
     /// Why a server has failed, during the pause before its next attempt. Afterwards it is asked again, which starts that attempt.
     fn pausing(&self, server: &ServerName, audience: Audience) -> Option<MissingReason> {
-        match self.parts.upstreams.state(server, audience) {
+        match self.upstreams.state(server, audience) {
             UpstreamState::Waiting {
                 reason,
                 attempts,
@@ -263,7 +279,7 @@ impl Gateway {
         whose: Option<&ListClient>,
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
         let deadline = Deadline::within(LIST_TIME_MAX);
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         if let Some(ListClient { principal, .. }) = whose
             && let Some(items) = upstreams
                 .list_of_account(server, principal, kind, deadline)
@@ -290,7 +306,7 @@ impl Gateway {
 
     /// Whether an error means that the answer is delayed, and not that the server has failed or refuses the caller.
     fn is_unanswered(&self, server: &ServerName, error: &UpstreamError) -> bool {
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let state = upstreams.state(server, Audience::Others);
         if matches!(state, UpstreamState::Waiting { .. }) {
             return false;
@@ -322,7 +338,7 @@ impl Gateway {
         if let Some(stored) = self.stored(server, kind, whose).await {
             return stored;
         }
-        Err(match self.parts.upstreams.state(server, Audience::Others) {
+        Err(match self.upstreams.state(server, Audience::Others) {
             UpstreamState::Idle | UpstreamState::Connecting { .. } => MissingReason {
                 code: Code::UpstreamUnreachable,
                 reason: format!("server {server} is still starting"),
@@ -345,14 +361,14 @@ impl Gateway {
         kind: ListKind,
         whose: Option<&ListClient>,
     ) -> Option<ListItems> {
-        if !self.knows(server.as_str()) {
+        if !self.directory.knows(server.as_str()) {
             return None;
         }
         let caller = whose.map(|client| OnBehalfOf {
             profile: client.profile,
             ..OnBehalfOf::principal(&client.principal)
         });
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let items = upstreams.stored_list(server, kind, caller.as_ref()).await?;
         Some(Ok((items, Some(Duration::ZERO))))
     }

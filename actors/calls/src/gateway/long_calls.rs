@@ -17,6 +17,7 @@ use std::time::Duration;
 use serde_json::json;
 use serde_json::value::RawValue;
 use troupe_connections::upstream::LongCallOutcome;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_outbound::{StillRunning, UpstreamError};
 use troupe_policy::guards::{has_notice, with_notice, with_structured_notice};
 use troupe_policy::{Action, Arguments};
@@ -29,12 +30,18 @@ use troupe_protocol::mcp::{Descriptor, Era, method, wants_input};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
+use troupe_registry::RegistryHandle;
+use troupe_registry::VirtualServersHandle;
 use troupe_runtime::Deadline;
+use troupe_runtime::OpaqueArc;
 
 use super::aggregate::with_addresses;
+use super::links::LinkSealer;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
+use super::tasks::of_long_call::ExposedTasks;
 use super::virtual_server::address_at;
-use super::{ClientRequest, Gateway, call_tool, input, tasks, translate};
+use super::{ClientRequest, call_tool, input, tasks, translate};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 
@@ -43,10 +50,19 @@ const META_KEY: &str = "troupe/longCall";
 /// The longest wait of `read_result`: half the usual timeout of clients.
 const READ_WAIT_MAX: Duration = Duration::from_secs(30);
 
-impl Gateway {
+/// Waits for long calls, and words their outcomes for clients.
+pub struct LongCallReader {
+    pub(super) upstreams: UpstreamsHandle,
+    pub(super) registry: RegistryHandle,
+    pub(super) virtual_servers: VirtualServersHandle,
+    pub(super) directory: OpaqueArc<ServerDirectory>,
+    pub(super) links: OpaqueArc<LinkSealer>,
+}
+
+impl LongCallReader {
     /// Whether some tool of the server has `answer_within`.
     pub(super) fn has_long_calls(&self, server: &str) -> bool {
-        self.parts.registry.load().with_long_calls.contains_key(server)
+        self.registry.load().with_long_calls.contains_key(server)
     }
 
     /// Whether a call at this endpoint can be a long call. Needs no parameters, so that other calls pay nothing for the option.
@@ -54,7 +70,7 @@ impl Gateway {
         match endpoint {
             // The built-in `call_tool` reaches every server.
             McpEndpoint::Server(server) if !server.is_builtin() => self.has_long_calls(server.as_str()),
-            _ => !self.parts.registry.load().with_long_calls.is_empty(),
+            _ => !self.registry.load().with_long_calls.is_empty(),
         }
     }
 
@@ -66,7 +82,7 @@ impl Gateway {
             return false;
         }
         let tool = request.envelope().name();
-        tool.is_some_and(|tool| self.parts.upstreams.answer_within(server, &tool).is_some())
+        tool.is_some_and(|tool| self.upstreams.answer_within(server, &tool).is_some())
     }
 
     /// Whether this built-in tool is `read_result`, and the principal can make long calls. `/mcp` then lists it for every key.
@@ -74,9 +90,9 @@ impl Gateway {
         if tool.name != READ_RESULT {
             return false;
         }
-        let registered = self.parts.registry.view();
+        let registered = self.registry.view();
         let mut servers = registered.with_long_calls.values();
-        servers.any(|entry| entry.operation.enabled && self.shows(principal, &entry.name))
+        servers.any(|entry| entry.operation.enabled && self.directory.shows(principal, &entry.name))
     }
 
     /// The name under which the principal can call `read_result` at this endpoint.
@@ -85,7 +101,7 @@ impl Gateway {
             McpEndpoint::Aggregate => return Some(READ_RESULT.to_owned()),
             McpEndpoint::Server(server) => server.is_builtin().then(|| READ_RESULT.to_owned())?,
             McpEndpoint::Virtual(name) => {
-                let server = self.parts.virtual_servers.get(name.as_str())?;
+                let server = self.virtual_servers.get(name.as_str())?;
                 let builtin = || {
                     server
                         .items_of(VirtualKind::Tool)
@@ -111,42 +127,8 @@ impl Gateway {
             annotations: ToolAnnotations::READ,
             arguments: Arguments::Any,
         };
-        let principal = self.principal_at(principal, endpoint);
-        self.parts
-            .upstreams
-            .gate()
-            .allows(&principal, BUILTIN_SERVER, &action)
-    }
-
-    /// Answers a request that [names](named_in) this ID; `None` if the request is about something else, such as a server's task.
-    pub(super) async fn about_long_call(
-        &self,
-        id: LongCallId,
-        request: &ClientRequest,
-    ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
-        let is_tool_call = request.method == method::TOOLS_CALL;
-        if is_tool_call && !self.calls_reader(request) {
-            return Ok(None);
-        }
-        // A server's own task can have such an ID, and the search for a missing record needs the cluster's majority.
-        if !self.may_have_long_calls(&request.endpoint) && !self.parts.upstreams.has_long_call(id) {
-            return Ok(None);
-        }
-        let (call, outcome) = match self.wait_for(id, request, Duration::ZERO).await {
-            Err(error) if error.code() == Code::LongCallNotFound => return Ok(None),
-            found => found?,
-        };
-        // The token of a client may be for this address alone.
-        if self.parts.upstreams.gate().is_grant(&request.client.principal)
-            && !self.leads_to(&request.endpoint, &call.server)
-        {
-            return Ok(None);
-        }
-        if is_tool_call {
-            self.read_result(request, call, outcome).await
-        } else {
-            self.task_of_long_call(request, call, outcome).await.map(Some)
-        }
+        let principal = self.directory.principal_at(principal, endpoint);
+        self.upstreams.gate().allows(&principal, BUILTIN_SERVER, &action)
     }
 
     /// Whether a call at this endpoint can reach the server.
@@ -160,7 +142,6 @@ impl Gateway {
             McpEndpoint::Aggregate => true,
             McpEndpoint::Server(named) => named == server || named.is_builtin(),
             McpEndpoint::Virtual(name) => self
-                .parts
                 .virtual_servers
                 .get(name.as_str())
                 .is_some_and(|found| found.items_of(VirtualKind::Tool).any(reaches)),
@@ -173,6 +154,7 @@ impl Gateway {
         };
         match &request.endpoint {
             McpEndpoint::Aggregate => self
+                .directory
                 .resolve(&name)
                 .is_some_and(|(server, tool)| server.is_builtin() && tool == READ_RESULT),
             endpoint => self
@@ -188,9 +170,10 @@ impl Gateway {
         request: &ClientRequest,
         time: Duration,
     ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
-        let principal = self.principal_at(&request.client.principal, &request.endpoint);
-        self.parts
-            .upstreams
+        let principal = self
+            .directory
+            .principal_at(&request.client.principal, &request.endpoint);
+        self.upstreams
             .look_at_long_call(id, &principal, Deadline::within(time))
             .await
     }
@@ -203,7 +186,7 @@ impl Gateway {
         mut outcome: Option<LongCallOutcome>,
     ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
         if outcome.is_none() {
-            let time = self.parts.upstreams.answer_within(&call.server, &call.tool);
+            let time = self.upstreams.answer_within(&call.server, &call.tool);
             let time = time.unwrap_or(READ_WAIT_MAX).min(READ_WAIT_MAX);
             let id = call.id;
             self.take_answers(id, request).await;
@@ -220,14 +203,13 @@ impl Gateway {
             return Err(UpstreamError::StillRunning(Box::new(StillRunning::from(call))).into());
         };
         let notice = self
-            .parts
             .upstreams
             .outdated_notice(call.id, &request.client.principal)
             .await;
         outcome.reply = outcome.reply.map(|reply| with_notices(reply, notice));
         // A modern server needs the arguments again with the answers. So its question is left for the repeated call.
         if !matches!(&outcome.reply, Ok(RawReply::Result(result)) if wants_input(result)) {
-            self.parts.upstreams.deliver_long_call(call.id);
+            self.upstreams.deliver_long_call(call.id);
         }
         Ok(match self.answer_of(request, &call.server, outcome) {
             // As an error of the protocol, it would seem to concern `read_result`.
@@ -260,16 +242,18 @@ impl Gateway {
             )),
             Ok(RawReply::Result(result)) if tasks::created_id(&result).is_some() => Err(GatewayRefusal::NeedsTasks),
             Ok(reply) => translate(server, outcome.era, client.era, method::TOOLS_CALL, reply),
-            Err(error) => Err(self.told_to(Audience::of(&client.principal), error.into())),
+            Err(error) => Err(self.directory.told_to(Audience::of(&client.principal), error.into())),
         };
         let answer = answer.unwrap_or_else(|refusal| refusal.into_tool_answer(endpoint, client.era));
         let answer = with_addresses(method::TOOLS_CALL, answer, &|uri| {
             self.address_in(endpoint, server, uri)
         });
         if let McpEndpoint::Virtual(name) = endpoint
-            && let Some(in_front) = self.parts.virtual_servers.get(name.as_str())
+            && let Some(in_front) = self.virtual_servers.get(name.as_str())
         {
-            return self.with_sealed_links(&in_front, &client.principal, server, answer);
+            return self
+                .links
+                .with_sealed_links(&in_front, &client.principal, server, answer);
         }
         answer
     }
@@ -285,9 +269,42 @@ impl Gateway {
             McpEndpoint::Aggregate => Some(names::exposed_uri(server.as_str(), uri)),
             McpEndpoint::Server(_) => None,
             McpEndpoint::Virtual(name) => {
-                let in_front = self.parts.virtual_servers.get(name.as_str())?;
+                let in_front = self.virtual_servers.get(name.as_str())?;
                 address_at(&in_front, server, uri)
             }
+        }
+    }
+}
+
+impl ExposedTasks {
+    /// Answers a request that [names](named_in) this ID; `None` if the request is about something else, such as a server's task.
+    pub(super) async fn about_long_call(
+        &self,
+        id: LongCallId,
+        request: &ClientRequest,
+    ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
+        let is_tool_call = request.method == method::TOOLS_CALL;
+        if is_tool_call && !self.long_calls.calls_reader(request) {
+            return Ok(None);
+        }
+        // A server's own task can have such an ID, and the search for a missing record needs the cluster's majority.
+        if !self.long_calls.may_have_long_calls(&request.endpoint) && !self.upstreams.has_long_call(id) {
+            return Ok(None);
+        }
+        let (call, outcome) = match self.long_calls.wait_for(id, request, Duration::ZERO).await {
+            Err(error) if error.code() == Code::LongCallNotFound => return Ok(None),
+            found => found?,
+        };
+        // The token of a client may be for this address alone.
+        if self.upstreams.gate().is_grant(&request.client.principal)
+            && !self.long_calls.leads_to(&request.endpoint, &call.server)
+        {
+            return Ok(None);
+        }
+        if is_tool_call {
+            self.long_calls.read_result(request, call, outcome).await
+        } else {
+            self.task_of_long_call(request, call, outcome).await.map(Some)
         }
     }
 }

@@ -7,6 +7,7 @@
 //! does not cross eras or nodes, notifications about tasks are not sent, and clients run no tasks for servers.
 //!
 //! # Layout
+//! - [`assembly`]: the parts, and which of them each uses; [`connector`]: the connection for a request
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
 //! - [`newer_era`]: requests that a shared process can serve only in the newer era
 //! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong; [`script`]: the calls of `run_script`
@@ -23,8 +24,10 @@
 
 mod account_link;
 mod aggregate;
+mod assembly;
 mod call_tool;
 mod client_lists;
+mod connector;
 mod counting;
 mod exchange;
 pub mod input;
@@ -41,36 +44,48 @@ mod resolve;
 mod script;
 mod skills;
 pub mod subscriptions;
-mod tasks;
+pub mod tasks;
 mod unavailable;
 pub mod url_elicitation;
 mod virtual_server;
 
 use std::borrow::Cow;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use aggregate::AggregateEndpoint;
+use assembly::GatewayServices;
+use call_tool::RequestForwarder;
 use compact_str::CompactString;
+use connector::ServerConnector;
+use counting::RefusalCounter;
+use exchange::RequestExchanger;
 use futures::future::BoxFuture;
+use introduction::Introductions;
+use long_calls::LongCallReader;
+use permitted::ServerDirectory;
+use repeat::RetryClassifier;
 use serde_json::value::RawValue;
+use subscriptions::ResourceSubscriptions;
+use tasks::of_long_call::ExposedTasks;
+use tasks::support::TaskDeclarations;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{
-    CallOptions, CallTimeout, Envelope, OnBehalfOf, ParamHeaders, Params, UpstreamHandle, UpstreamsHandle,
+    CallOptions, CallTimeout, Envelope, ParamHeaders, Params, UpstreamsHandle,
 };
 use troupe_outbound::UpstreamError;
-use troupe_policy::{CallContext, early};
-use troupe_protocol::access::{Principal, Role};
+use troupe_policy::early;
+use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
-use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, method, names};
-use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
 use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
+use virtual_server::VirtualEndpoints;
 
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
@@ -78,13 +93,9 @@ use crate::sessions::messages::{SessionError, SessionsHandle};
 use crate::sessions::session::Session;
 use crate::suspended::ParkingHandle;
 use crate::translation::bridge;
-use crate::translation::exposed_list::ExposedLists;
 use crate::translation::merge::PageLimits;
-use exchange::source_of;
-use listings::OverdueReads;
 use refusal::GatewayRefusal;
 pub use script::CallInScript;
-use tasks::TaskTable;
 
 /// The member of a retry's parameters that names the call to continue (2026-07-28, basic/patterns/mrtr).
 pub(super) const REQUEST_STATE: &str = "requestState";
@@ -158,19 +169,26 @@ impl ClientRequest {
 /// Answers clients. Cheap to clone.
 #[derive(Clone)]
 pub struct Gateway {
-    pub(super) parts: OpaqueArc<GatewayDependencies>,
+    pub(super) parts: OpaqueArc<GatewayParts>,
 }
 
-pub(super) struct GatewayDependencies {
+pub(super) struct GatewayParts {
     pub upstreams: UpstreamsHandle,
-    pub registry: RegistryHandle,
-    pub virtual_servers: VirtualServersHandle,
-    pub sessions: SessionsHandle,
-    pub parking: ParkingHandle,
-    pub tasks: Arc<TaskTable>,
-    pub limits: GatewayLimits,
-    pub overdue_reads: OverdueReads,
-    pub exposed_lists: ExposedLists,
+    sessions: SessionsHandle,
+    parking: ParkingHandle,
+    connector: OpaqueArc<ServerConnector>,
+    directory: OpaqueArc<ServerDirectory>,
+    counter: OpaqueArc<RefusalCounter>,
+    long_calls: OpaqueArc<LongCallReader>,
+    task_declarations: OpaqueArc<TaskDeclarations>,
+    exchanger: OpaqueArc<RequestExchanger>,
+    forwarder: OpaqueArc<RequestForwarder>,
+    exposed_tasks: OpaqueArc<ExposedTasks>,
+    introductions: OpaqueArc<Introductions>,
+    subscriptions: OpaqueArc<ResourceSubscriptions>,
+    retries: OpaqueArc<RetryClassifier>,
+    aggregate: OpaqueArc<AggregateEndpoint>,
+    virtual_endpoints: OpaqueArc<VirtualEndpoints>,
 }
 
 impl Gateway {
@@ -188,19 +206,46 @@ impl Gateway {
             let table = table.upgrade();
             table.map(|table| table.open_in_cluster()).unwrap_or_default()
         }));
+        let services = GatewayServices {
+            upstreams,
+            registry,
+            virtual_servers,
+            tasks: tasks::shared_table(&sessions.shared.cluster),
+            sessions,
+            parking,
+            limits,
+        };
         Self {
-            parts: OpaqueArc::new(GatewayDependencies {
-                upstreams,
-                registry,
-                virtual_servers,
-                tasks: tasks::shared_table(&sessions.shared.cluster),
-                sessions,
-                parking,
-                limits,
-                overdue_reads: OverdueReads::default(),
-                exposed_lists: ExposedLists::default(),
-            }),
+            parts: Arc::new_cyclic(|gateway| assembly::assemble(&services, gateway)).into(),
         }
+    }
+
+    pub fn directory(&self) -> &ServerDirectory {
+        &self.parts.directory
+    }
+
+    pub fn counter(&self) -> &RefusalCounter {
+        &self.parts.counter
+    }
+
+    pub fn long_calls(&self) -> &LongCallReader {
+        &self.parts.long_calls
+    }
+
+    pub fn introductions(&self) -> &Introductions {
+        &self.parts.introductions
+    }
+
+    pub fn subscriptions(&self) -> &ResourceSubscriptions {
+        &self.parts.subscriptions
+    }
+
+    pub fn retries(&self) -> &RetryClassifier {
+        &self.parts.retries
+    }
+
+    pub fn virtual_endpoints(&self) -> &VirtualEndpoints {
+        &self.parts.virtual_endpoints
     }
 
     /// The answer to a request. What goes wrong on the way is an answer too.
@@ -219,45 +264,51 @@ impl Gateway {
         let takes_task = is_tool_call && tasks::takes_task(&request.client, request.envelope());
         // Boxed: each is large, and who waits for this would have to have room for all of them at once.
         let about_long_call = match long_calls::named_in(&request) {
-            Some(id) => boxed(|| self.about_long_call(id, &request)).await.transpose(),
+            Some(id) => boxed(|| self.parts.exposed_tasks.about_long_call(id, &request))
+                .await
+                .transpose(),
             None => None,
         };
         let answered = match (about_long_call, &endpoint) {
             (Some(answered), _) => answered,
-            _ if is_subscriber(&request) => boxed(|| self.answer_subscriber(&request)).await,
-            (_, McpEndpoint::Aggregate) => boxed(|| self.answer_for_all(request)).await,
+            _ if is_subscriber(&request) => {
+                boxed(|| self.parts.subscriptions.answer_subscriber(&request)).await
+            }
+            (_, McpEndpoint::Aggregate) => boxed(|| self.parts.aggregate.answer_for_all(request)).await,
             (_, McpEndpoint::Server(server)) => boxed(|| self.pass_through(server, request)).await,
-            (_, McpEndpoint::Virtual(name)) => boxed(|| self.answer_for_virtual(name, request)).await,
+            (_, McpEndpoint::Virtual(name)) => {
+                boxed(|| self.parts.virtual_endpoints.answer_for_virtual(name, request)).await
+            }
         };
         match &answered {
-            Ok(_) => self.count_served(&principal, &requested),
+            Ok(_) => self.parts.counter.count_served(&principal, &requested),
             Err(_) if early::is_counted() => {}
-            Err(refusal) => self.count_refusal(&endpoint, &principal, &requested, refusal),
+            Err(refusal) => self
+                .parts
+                .counter
+                .count_refusal(&endpoint, &principal, &requested, refusal),
         }
-        match answered.map_err(|refusal| self.told_to(audience, refusal)) {
+        match answered.map_err(|refusal| self.parts.directory.told_to(audience, refusal)) {
             Err(GatewayRefusal::Upstream(UpstreamError::EarlierCall(call))) => {
-                boxed(|| self.about_earlier_call(call, &endpoint, &principal, era, takes_task)).await
+                boxed(|| {
+                    self.parts
+                        .long_calls
+                        .about_earlier_call(call, &endpoint, &principal, era, takes_task)
+                })
+                .await
             }
             Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
                 tasks::of_long_call::created(&call, era)
             }
-            Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) => {
-                long_calls::describe(&call, self.reader_at(&endpoint, &principal).as_deref(), era)
-            }
+            Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) => long_calls::describe(
+                &call,
+                self.parts.long_calls.reader_at(&endpoint, &principal).as_deref(),
+                era,
+            ),
             Ok(answer) if matches!(endpoint, McpEndpoint::Server(_)) => answer,
             Ok(answer) => answer.without_status(),
             Err(refusal) if is_tool_call => refusal.into_tool_answer(&endpoint, era),
             Err(refusal) => refusal.into_answer_at(&endpoint, era),
-        }
-    }
-
-    /// A refusal in the words for this audience: only administrators read a server's arguments and address.
-    pub(super) fn told_to(&self, audience: Audience, refusal: GatewayRefusal) -> GatewayRefusal {
-        match refusal {
-            GatewayRefusal::Upstream(error) => {
-                GatewayRefusal::Upstream(self.parts.upstreams.error_for(audience, error))
-            }
-            refusal => refusal,
         }
     }
 
@@ -276,7 +327,7 @@ impl Gateway {
         let method = method.to_owned();
         let params = params.map(RawValue::to_owned);
         self.parts.sessions.finish(Box::pin(async move {
-            let deadline = gateway.deadline(&server);
+            let deadline = gateway.parts.connector.deadline(&server);
             let upstreams = &gateway.parts.upstreams;
             let notified = async {
                 let upstream = upstreams.get(&server, deadline).await?;
@@ -326,55 +377,16 @@ impl Gateway {
             .elsewhere(&Envelope::of(params).request_state()?)
     }
 
-    /// Whether a server of this name is registered (and not only catalogued) or built in.
-    pub fn knows(&self, server: &str) -> bool {
-        self.known_name(server).is_some()
-    }
-
-    /// The name of a server that the gateway [knows](Self::knows).
-    pub fn known_name(&self, server: &str) -> Option<ServerName> {
-        if server == BUILTIN_SERVER {
-            return ServerName::new(server).ok();
-        }
-        let registered = self.parts.registry.load();
-        let entry = registered.entry(server).filter(|entry| entry.operation.enabled)?;
-        Some(entry.name.clone())
-    }
-
-    /// Why an exposed name leads to no server: its server may be disabled. Callers without access to that server get the general
-    /// error.
-    pub(super) fn unresolved(
-        &self,
-        principal: &Principal,
-        exposed: &str,
-        unknown: GatewayRefusal,
-    ) -> GatewayRefusal {
-        counting::note_unresolved(exposed);
-        let view = self.parts.registry.view();
-        let is_disabled = |server: &str| {
-            let entry = view.get(server);
-            entry.is_some_and(|entry| !entry.operation.enabled && entry.operation.transport.is_some())
-        };
-        let of_name = names::split_name(exposed, is_disabled).map(|(server, _)| server);
-        let of_uri = names::split_uri(exposed).map(|(server, _)| server);
-        let server = of_name.or(of_uri.filter(|server| is_disabled(server)));
-        let server = server.and_then(|server| ServerName::new(server).ok());
-        match server.filter(|server| principal.may(Role::Operator) || self.shows(principal, server)) {
-            Some(server) => GatewayRefusal::Upstream(UpstreamError::Disabled(server)),
-            None => unknown,
-        }
-    }
-
     async fn pass_through(
         &self,
         server: &ServerName,
         request: ClientRequest,
     ) -> Result<GatewayResponse, GatewayRefusal> {
         if call_tool::is_wrapped(server, &request) {
-            return self.call_wrapped(server, request).await;
+            return self.parts.forwarder.call_wrapped(server, request).await;
         }
         let began = Instant::now();
-        let upstream = self.connect_for(server, &request).await?;
+        let upstream = self.parts.connector.connect_for(server, &request).await?;
         let wanted = wanted_log_level(&request)?;
         if let Some(answer) = answer_here(request.client.era, upstream.era(), &request.method) {
             note_wanted(wanted);
@@ -384,12 +396,17 @@ impl Gateway {
         let method = request.method.clone();
         let listed = permitted::kind_of(&method).map(|kind| (kind, request.client.principal.clone()));
         let (server_era, mut reply) = self
+            .parts
+            .exchanger
             .exchange_in_either_era(server, upstream, request, None, began)
             .await?;
         if let Some((kind, principal)) = listed {
-            reply = self.permitted_page(&principal, server, kind, reply);
+            reply = self
+                .parts
+                .directory
+                .permitted_page(&principal, server, kind, reply);
             if kind == ListKind::Tools && client_era == Era::Legacy {
-                reply = self.page_with_long_calls(server, reply);
+                reply = self.parts.task_declarations.page_with_long_calls(server, reply);
             }
         }
         // A server that refuses the level sends what it sent before.
@@ -406,69 +423,9 @@ impl Gateway {
     pub async fn session(&self, id: &str, owner: &(impl PartialEq<str> + ?Sized)) -> Option<Arc<Session>> {
         let found = self.parts.sessions.find(id, owner).await?;
         if found.is_resumed {
-            self.subscribe_again(&found.session);
+            self.parts.subscriptions.subscribe_again(&found.session);
         }
         Some(found.session)
-    }
-
-    /// The connection to a server, started if need be.
-    pub(super) async fn connect(&self, server: &ServerName) -> Result<UpstreamHandle, GatewayRefusal> {
-        Ok(self.parts.upstreams.get(server, self.deadline(server)).await?)
-    }
-
-    /// The connection to a server over which this request goes: a client of the older era gets one of its era, if
-    /// the server speaks it. Tasks stay with the era in which the server announces them.
-    pub(super) async fn connect_for(
-        &self,
-        server: &ServerName,
-        request: &ClientRequest,
-    ) -> Result<UpstreamHandle, GatewayRefusal> {
-        let upstreams = &self.parts.upstreams;
-        let source = source_of(&request.endpoint);
-        let principal = &request.client.principal;
-        let mut call =
-            CallContext::with_envelope(&source, principal, server, &request.method, request.envelope());
-        // Callers without access do not start the server, and do not learn its state.
-        upstreams.gate().check_server(&call)?;
-        call.began = Some(Instant::now());
-        let upstream = self.connect_as_caller(&call, request).await?;
-        let Some(session) = &request.session else {
-            let client = &request.client;
-            if client.url_era == client.era || !self.has_url(server) {
-                return Ok(upstream);
-            }
-            let on_behalf_of = OnBehalfOf {
-                profile: exchange::profile_of(client, None, false),
-                ..OnBehalfOf::principal(principal)
-            };
-            let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
-            return Ok(upstreams.connecting(&call, older).await?);
-        };
-        let is_about_task = request.method.starts_with("tasks/")
-            || (request.method == method::TOOLS_CALL && request.envelope().task.is_some());
-        let mut on_behalf_of = session.on_behalf_of();
-        on_behalf_of.profile =
-            exchange::profile_of(&request.client, Some(session), request.notifications.is_some());
-        // Only the list of that era says which tools have tasks.
-        let lists_tasks = request.method == method::TOOLS_LIST
-            && !on_behalf_of.profile.can_be_asked()
-            && upstream.info().has_task_extension();
-        if is_about_task || lists_tasks || upstream.era() == Era::Legacy {
-            return Ok(upstream);
-        }
-        let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
-        Ok(upstreams.connecting(&call, older).await?)
-    }
-
-    pub(super) fn has_url(&self, server: &ServerName) -> bool {
-        let registered = self.parts.registry.load();
-        let entry = registered.entry(server.as_str());
-        entry.is_some_and(|entry| !entry.operation.is_process())
-    }
-
-    /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.
-    pub(super) fn deadline(&self, server: &ServerName) -> Deadline {
-        Deadline::within(self.parts.upstreams.call_timeout(server).idle)
     }
 }
 

@@ -17,17 +17,18 @@ use troupe_protocol::mcp::{self, Era, ProtocolVersion, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::boxed;
 
+use super::ClientRequest;
 use super::aggregate::with_member;
+use super::exchange::RequestExchanger;
 use super::exchange::may_want_input;
 use super::refusal::GatewayRefusal;
-use super::{ClientRequest, Gateway};
 
 /// The whole error of the official Python SDK for a result that its era lacks. Other SDKs name the revision.
 const INVALID_RESULT: &str = "Handler returned an invalid result";
 /// A longer reply is not searched for an SDK's refusal to ask.
 const REFUSAL_BYTES_MAX: usize = 1_024;
 
-impl Gateway {
+impl RequestExchanger {
     /// As [`Self::exchange`], in the newer era if the request needs it. Also returns the era of the reply.
     pub(super) async fn exchange_in_either_era(
         &self,
@@ -38,14 +39,14 @@ impl Gateway {
         began: Instant,
     ) -> Result<(Era, RawReply), GatewayRefusal> {
         let era = upstream.era();
-        let upstreams = &self.parts.upstreams;
+        let upstreams = &self.upstreams;
         let may_need_newer = may_want_input(&request.method) && upstreams.is_shared_older_process(&upstream);
         let repeatable = may_need_newer.then(|| (request.clone(), upstream.clone()));
         let may_need_older = request.client.era == Era::Modern
             && may_want_input(&request.method)
             && upstreams.is_newer_by_default(&upstream);
         let reply = self.exchange(server, upstream, request, timeout, began).await?;
-        if may_need_older && is_refusal_to_ask(&reply) && !self.has_url(server) {
+        if may_need_older && is_refusal_to_ask(&reply) && !self.connector.has_url(server) {
             let advice = format!(
                 "In revision {}, a tool cannot ask during a call. To allow that, run `troupe server set {server} \
                  --generation legacy`.",
@@ -62,7 +63,7 @@ impl Gateway {
         let Some(refusal) = ErrorObject::read(error).filter(is_about_era) else {
             return Ok((era, reply));
         };
-        let newer = boxed(|| upstreams.in_newer_era(&older, self.deadline(server)));
+        let newer = boxed(|| upstreams.in_newer_era(&older, self.connector.deadline(server)));
         if let Some(newer) = newer.await {
             let reply = boxed(|| self.exchange(server, newer, request, timeout, began)).await?;
             return Ok((Era::Modern, reply));

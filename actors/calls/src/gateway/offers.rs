@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::{Descriptor, names};
@@ -13,11 +14,15 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind, WHOLE};
 use troupe_registry::VirtualServer;
 use troupe_registry::virtual_servers::view;
+use troupe_runtime::OpaqueArc;
 
+use super::ClientRequest;
 use super::client_lists::ListClient;
+use super::connector::ServerConnector;
+use super::listings::ListReader;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
 use super::virtual_server::not_chosen;
-use super::{ClientRequest, Gateway};
 use crate::translation::merge::{self, MissingReason};
 use crate::translation::readdress::interface_of;
 
@@ -27,7 +32,15 @@ pub(super) type MemberLists = BTreeMap<ServerName, Result<Arc<Vec<Descriptor>>, 
 /// An item with its server's description, or with why it is not offered. It is a `*` only if its server's list is missing.
 pub(super) type OfferedItem = (VirtualItem, Result<Descriptor, MissingReason>);
 
-impl Gateway {
+/// Finds the items that a virtual server offers now.
+pub(super) struct VirtualOffers {
+    pub upstreams: UpstreamsHandle,
+    pub connector: OpaqueArc<ServerConnector>,
+    pub directory: OpaqueArc<ServerDirectory>,
+    pub lists: OpaqueArc<ListReader>,
+}
+
+impl VirtualOffers {
     /// The item for a tool or prompt that a client asks for by this name.
     pub(super) async fn called_item(
         &self,
@@ -52,7 +65,11 @@ impl Gateway {
             return Ok(item);
         }
         let whose = ListClient {
-            principal: Arc::new(self.through(&request.client.principal, server, &server.definition.items)),
+            principal: Arc::new(self.directory.through(
+                &request.client.principal,
+                server,
+                &server.definition.items,
+            )),
             ..ListClient::of(request)
         };
         let (listed, offered) = Box::pin(self.listed_item(server, kind, name, Some(&whose))).await?;
@@ -99,11 +116,13 @@ impl Gateway {
                 Some(item) if item.is_whole() => item.server,
                 item => return Ok((item, offered)),
             };
-            let things = match self.parts.upstreams.stored_list(&behind, kind.list(), None).await {
+            let things = match self.upstreams.stored_list(&behind, kind.list(), None).await {
                 Some(things) => things,
                 None => {
-                    let upstream = self.connect(&behind).await?;
-                    upstream.list(kind.list(), self.deadline(&behind)).await?
+                    let upstream = self.connector.connect(&behind).await?;
+                    upstream
+                        .list(kind.list(), self.connector.deadline(&behind))
+                        .await?
                 }
             };
             lists.insert(behind, Ok(things));
@@ -119,7 +138,7 @@ impl Gateway {
     ) -> (MemberLists, Option<Duration>) {
         let servers: BTreeSet<ServerName> = server.items_of(kind).map(|item| item.server.clone()).collect();
         let asked: Vec<ServerName> = servers.iter().cloned().collect();
-        let listings = self.listings_of(kind.list(), asked, whose).await;
+        let listings = self.lists.listings_of(kind.list(), asked, whose).await;
         let ttl = merge::ttl(&listings);
         let mut lists = MemberLists::new();
         for listing in listings {

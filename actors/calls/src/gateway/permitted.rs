@@ -2,26 +2,90 @@
 //! ([`troupe_policy::CallGate`]); here the same policy filters lists, endpoints and notices.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
-use std::sync::Arc;
 
-use parking_lot::Mutex;
 use serde_json::value::RawValue;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_outbound::UpstreamError;
 use troupe_policy::Action;
 use troupe_protocol::access::{Principal, Role, Via};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
+use troupe_protocol::mcp::names;
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
+use troupe_protocol::server::Audience;
 use troupe_protocol::server::ServerName;
+use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::virtual_server::VirtualItem;
+use troupe_registry::RegistryHandle;
 use troupe_registry::VirtualServer;
+use troupe_registry::VirtualServersHandle;
+use troupe_runtime::OpaqueArc;
 
-use super::Gateway;
+use super::connector::ServerConnector;
+use super::counting;
 use super::refusal::GatewayRefusal;
 use crate::endpoint::McpEndpoint;
+use crate::translation::exposed_list::ExposedLists;
 
-impl Gateway {
+/// The servers that exist, and what each caller may see of them.
+pub struct ServerDirectory {
+    pub(super) upstreams: UpstreamsHandle,
+    pub(super) registry: RegistryHandle,
+    pub(super) virtual_servers: VirtualServersHandle,
+    pub(super) exposed_lists: ExposedLists,
+    pub(super) connector: OpaqueArc<ServerConnector>,
+}
+
+impl ServerDirectory {
+    /// A refusal in the words for this audience: only administrators read a server's arguments and address.
+    pub(super) fn told_to(&self, audience: Audience, refusal: GatewayRefusal) -> GatewayRefusal {
+        match refusal {
+            GatewayRefusal::Upstream(error) => {
+                GatewayRefusal::Upstream(self.upstreams.error_for(audience, error))
+            }
+            refusal => refusal,
+        }
+    }
+
+    /// Whether a server of this name is registered (and not only catalogued) or built in.
+    pub fn knows(&self, server: &str) -> bool {
+        self.known_name(server).is_some()
+    }
+
+    /// The name of a server that the gateway [knows](Self::knows).
+    pub fn known_name(&self, server: &str) -> Option<ServerName> {
+        if server == BUILTIN_SERVER {
+            return ServerName::new(server).ok();
+        }
+        let registered = self.registry.load();
+        let entry = registered.entry(server).filter(|entry| entry.operation.enabled)?;
+        Some(entry.name.clone())
+    }
+
+    /// Why an exposed name leads to no server: its server may be disabled. Callers without access to that server get the general
+    /// error.
+    pub(super) fn unresolved(
+        &self,
+        principal: &Principal,
+        exposed: &str,
+        unknown: GatewayRefusal,
+    ) -> GatewayRefusal {
+        counting::note_unresolved(exposed);
+        let view = self.registry.view();
+        let is_disabled = |server: &str| {
+            let entry = view.get(server);
+            entry.is_some_and(|entry| !entry.operation.enabled && entry.operation.transport.is_some())
+        };
+        let of_name = names::split_name(exposed, is_disabled).map(|(server, _)| server);
+        let of_uri = names::split_uri(exposed).map(|(server, _)| server);
+        let server = of_name.or(of_uri.filter(|server| is_disabled(server)));
+        let server = server.and_then(|server| ServerName::new(server).ok());
+        match server.filter(|server| principal.may(Role::Operator) || self.shows(principal, server)) {
+            Some(server) => GatewayRefusal::Upstream(UpstreamError::Disabled(server)),
+            None => unknown,
+        }
+    }
+
     /// Whether the principal may see a virtual server: operators see all, others those that they may use.
     pub fn shows_virtual_server(&self, principal: &Principal, name: &ServerName) -> bool {
         let endpoint = McpEndpoint::Virtual(name.clone());
@@ -36,7 +100,7 @@ impl Gateway {
         let is_admitted = match endpoint {
             McpEndpoint::Aggregate => true,
             McpEndpoint::Server(server) => self.shows(principal, server),
-            McpEndpoint::Virtual(name) => match self.parts.virtual_servers.get(name.as_str()) {
+            McpEndpoint::Virtual(name) => match self.virtual_servers.get(name.as_str()) {
                 Some(server) => {
                     let mut items = server.definition.items.iter();
                     items.len() == 0
@@ -62,7 +126,7 @@ impl Gateway {
 
     /// Whether the principal may use anything of a server.
     pub(super) fn shows(&self, principal: &Principal, server: &ServerName) -> bool {
-        let gate = self.parts.upstreams.gate();
+        let gate = self.upstreams.gate();
         gate.allows(principal, server.as_str(), &Action::Anything)
     }
 
@@ -74,38 +138,9 @@ impl Gateway {
         kind: ListKind,
         thing: &Descriptor,
     ) -> bool {
-        let gate = self.parts.upstreams.gate();
+        let gate = self.upstreams.gate();
         let permitted = gate.permitted(principal, server.as_str(), kind, std::slice::from_ref(thing));
         permitted.is_none()
-    }
-
-    /// Says whether the principal may read the resource that has an address at the endpoint. Decided once for each
-    /// server, and again after a change of the access rules.
-    pub fn readable(
-        &self,
-        principal: Arc<Principal>,
-        endpoint: McpEndpoint,
-    ) -> impl Fn(&str) -> bool + Send + Sync + use<> {
-        let gateway = self.clone();
-        let changes = self.parts.upstreams.gate().list_changes();
-        let decided: Mutex<(_, HashMap<ServerName, bool>)> = Mutex::new((changes, HashMap::new()));
-        move |uri| {
-            let Ok((server, _)) = gateway.server_of(&endpoint, uri) else {
-                return false;
-            };
-            let (changes, readable) = &mut *decided.lock();
-            if let Some(changes) = changes
-                && changes.has_changed().unwrap_or(true)
-            {
-                changes.mark_unchanged();
-                readable.clear();
-            }
-            let decide = |server: &ServerName| {
-                let principal = gateway.principal_at(&principal, &endpoint);
-                gateway.check_read(&principal, server).is_ok()
-            };
-            *readable.entry(server).or_insert_with_key(decide)
-        }
     }
 
     /// The principal in a request about these items of a virtual server.
@@ -115,7 +150,7 @@ impl Gateway {
         server: &VirtualServer,
         items: impl IntoIterator<Item = &'a VirtualItem>,
     ) -> Principal {
-        let shares_name = self.parts.registry.load().entry(server.name.as_str()).is_some();
+        let shares_name = self.registry.load().entry(server.name.as_str()).is_some();
         principal.through(Via::new(&server.name, shares_name, items))
     }
 
@@ -126,7 +161,7 @@ impl Gateway {
         endpoint: &McpEndpoint,
     ) -> Cow<'a, Principal> {
         let server = match endpoint {
-            McpEndpoint::Virtual(name) => self.parts.virtual_servers.get(name.as_str()),
+            McpEndpoint::Virtual(name) => self.virtual_servers.get(name.as_str()),
             McpEndpoint::Aggregate | McpEndpoint::Server(_) => None,
         };
         server.map_or(Cow::Borrowed(principal), |server| {
@@ -140,7 +175,7 @@ impl Gateway {
         principal: &Principal,
         server: &ServerName,
     ) -> Result<(), GatewayRefusal> {
-        let gate = self.parts.upstreams.gate();
+        let gate = self.upstreams.gate();
         if gate.allows(principal, server.as_str(), &Action::Read) {
             Ok(())
         } else {
@@ -156,7 +191,7 @@ impl Gateway {
         kind: ListKind,
         reply: RawReply,
     ) -> RawReply {
-        let gate = self.parts.upstreams.gate();
+        let gate = self.upstreams.gate();
         let RawReply::Result(page) = &reply else {
             return reply;
         };
@@ -185,6 +220,43 @@ impl Gateway {
         let page = edit::with_members(page, &edits).and_then(|page| RawValue::from_string(page).ok());
         // What cannot be filtered is not shown.
         RawReply::Result(page.unwrap_or_else(|| RawValue::NULL.to_owned()))
+    }
+
+    /// The server and its own name for what is exposed under this name. A name without a server is the built-in one's.
+    pub(super) fn resolve<'a>(&self, exposed: &'a str) -> Option<(ServerName, &'a str)> {
+        match names::split_name(exposed, |server| self.knows(server)) {
+            Some((server, name)) => Some((self.known_name(server)?, name)),
+            None if exposed.contains(names::SEPARATOR) => None,
+            None => Some((ServerName::new(BUILTIN_SERVER).ok()?, exposed)),
+        }
+    }
+
+    /// As [`Self::resolve_tool`], as far as this node knows without asking a server.
+    pub(super) fn known_tool(&self, called: &str) -> Option<(ServerName, String)> {
+        match self.exposed_lists.by_short_name(called) {
+            Some((server, tool)) => Some((server, String::from(&*tool))),
+            None => self
+                .resolve(called)
+                .map(|(server, tool)| (server, tool.to_owned())),
+        }
+    }
+
+    pub(super) async fn has_builtin_tool(&self, name: &str) -> bool {
+        let Ok(builtin) = ServerName::new(BUILTIN_SERVER) else {
+            return false;
+        };
+        let deadline = self.connector.deadline(&builtin);
+        let tools = async {
+            let upstream = self.upstreams.get(&builtin, deadline).await?;
+            upstream.tools(deadline).await
+        };
+        let tools: Result<_, UpstreamError> = tools.await;
+        tools.is_ok_and(|tools| tools.iter().any(|tool| tool.name == name))
+    }
+
+    /// Whether there is a virtual server of this name.
+    pub fn knows_virtual(&self, name: &str) -> bool {
+        self.virtual_servers.get(name).is_some()
     }
 }
 

@@ -1,41 +1,119 @@
 //! From the name of a tool, or the address of a resource, to the server that has it, where all servers appear as one.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
-use troupe_outbound::UpstreamError;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_protocol::access::Principal;
+use troupe_protocol::mcp::Descriptor;
+use troupe_protocol::mcp::Era;
 use troupe_protocol::mcp::{ListKind, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_registry::RegistryHandle;
 use troupe_registry::virtual_servers::view::is_made_from;
+use troupe_runtime::OpaqueArc;
 
+use super::ClientRequest;
+use super::McpClient;
 use super::client_lists::ListClient;
+use super::connector::ServerConnector;
+use super::listings::ListReader;
+use super::long_calls::LongCallReader;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::{ClientRequest, Gateway};
+use super::tasks::support::TaskDeclarations;
+use crate::translation::exposed_list::ExposedList;
+use crate::translation::exposed_list::ExposedLists;
 use crate::translation::merge::PagePosition;
+use crate::translation::merge::ServerListing;
 
-impl Gateway {
-    /// The server and its own name for what is exposed under this name. A name without a server is the built-in one's.
-    pub(super) fn resolve<'a>(&self, exposed: &'a str) -> Option<(ServerName, &'a str)> {
-        match names::split_name(exposed, |server| self.knows(server)) {
-            Some((server, name)) => Some((self.known_name(server)?, name)),
-            None if exposed.contains(names::SEPARATOR) => None,
-            None => Some((ServerName::new(BUILTIN_SERVER).ok()?, exposed)),
-        }
+/// Makes the exposed names of all servers, and finds the server behind a name.
+pub(super) struct NameResolver {
+    pub upstreams: UpstreamsHandle,
+    pub registry: RegistryHandle,
+    pub exposed_lists: ExposedLists,
+    pub connector: OpaqueArc<ServerConnector>,
+    pub directory: OpaqueArc<ServerDirectory>,
+    pub lists: OpaqueArc<ListReader>,
+    pub long_calls: OpaqueArc<LongCallReader>,
+    pub task_declarations: OpaqueArc<TaskDeclarations>,
+}
+
+impl NameResolver {
+    /// A server's list as clients of this generation are shown it.
+    pub(super) fn exposed_listing(
+        &self,
+        kind: ListKind,
+        client: &McpClient,
+        listing: ServerListing<Vec<Descriptor>>,
+    ) -> ServerListing<ExposedList> {
+        let ServerListing { server, items, ttl } = listing;
+        let principal = &client.principal;
+        let client = client.era;
+        let chars_max = principal
+            .client
+            .name_length_max
+            .map_or(names::MODEL_NAME_CHARS_MAX, |chars| chars as usize);
+        let make = |items: &Arc<Vec<Descriptor>>| {
+            let with_tasks = match (kind, client, ServerName::new(&server)) {
+                (ListKind::Tools, Era::Legacy, Ok(server)) => {
+                    self.task_declarations.tools_with_tasks(&server, items)
+                }
+                _ => None,
+            };
+            let items = with_tasks.as_deref().unwrap_or(items);
+            ExposedList::of_server(kind, client, &server, items, chars_max)
+        };
+        let items = items.map(|mut items| {
+            if kind == ListKind::Tools && client == Era::Legacy {
+                items = self.task_declarations.list_with_long_calls(&server, items);
+            }
+            let (exposed, named) = if server.is_empty() {
+                (Arc::new(self.builtin_list(principal, &items)), BUILTIN_SERVER)
+            } else {
+                let lists = &self.exposed_lists;
+                let is_known = |server: &str| self.directory.knows(server);
+                let exposed = lists.get(
+                    (&server, kind, client, chars_max),
+                    &items,
+                    || make(&items),
+                    is_known,
+                );
+                (exposed, &*server)
+            };
+            match self.upstreams.gate().permitted(principal, named, kind, &items) {
+                Some(mut permitted) => {
+                    if server.is_empty() && kind == ListKind::Tools {
+                        for (tool, is_permitted) in items.iter().zip(&mut permitted) {
+                            *is_permitted |= self.long_calls.is_needed_reader(principal, tool);
+                        }
+                    }
+                    Arc::new(exposed.only(&permitted))
+                }
+                None => exposed,
+            }
+        });
+        ServerListing { server, items, ttl }
     }
 
-    /// As [`Self::resolve_tool`], as far as this node knows without asking a server.
-    pub(super) fn known_tool(&self, called: &str) -> Option<(ServerName, String)> {
-        match self.parts.exposed_lists.by_short_name(called) {
-            Some((server, tool)) => Some((server, String::from(&*tool))),
-            None => self
-                .resolve(called)
-                .map(|(server, tool)| (server, tool.to_owned())),
+    /// The list of the built-in server. A key can ask to be listed only the tools that can work on this node.
+    fn builtin_list(&self, principal: &Principal, items: &[Descriptor]) -> ExposedList {
+        let list = ExposedList::of_builtin(items);
+        match self.upstreams.builtin_server() {
+            Some(server) if principal.client.usable_tools_only => {
+                let usable: Vec<bool> = items
+                    .iter()
+                    .map(|tool| server.is_usable(&tool.name, principal))
+                    .collect();
+                list.only(&usable)
+            }
+            _ => list,
         }
     }
 
     pub(super) fn resolve_uri<'a>(&self, exposed: &'a str) -> Option<(ServerName, Cow<'a, str>)> {
-        let (server, uri) = names::split_uri(exposed).filter(|(server, _)| self.knows(server))?;
+        let (server, uri) = names::split_uri(exposed).filter(|(server, _)| self.directory.knows(server))?;
         Some((ServerName::new(server).ok()?, uri))
     }
 
@@ -72,15 +150,17 @@ impl Gateway {
         {
             return Ok((server, Cow::Owned(name)));
         }
-        let found = self.resolve(called);
+        let found = self.directory.resolve(called);
         let is_certain = match &found {
-            Some((server, name)) => !server.is_builtin() || Box::pin(self.has_builtin_tool(name)).await,
+            Some((server, name)) => {
+                !server.is_builtin() || Box::pin(self.directory.has_builtin_tool(name)).await
+            }
             None => false,
         };
         if !is_certain {
             let candidates = || {
-                let mut servers = self.parts.exposed_lists.servers_with_interfaces(Some(called));
-                servers.retain(|server| self.shows(principal, server));
+                let mut servers = self.exposed_lists.servers_with_interfaces(Some(called));
+                servers.retain(|server| self.directory.shows(principal, server));
                 servers
             };
             let mut servers = candidates();
@@ -94,7 +174,10 @@ impl Gateway {
                 return Ok((server.clone(), Cow::Borrowed(called)));
             }
         }
-        let unknown = || self.unresolved(principal, called, GatewayRefusal::UnknownTool(called.to_owned()));
+        let unknown = || {
+            self.directory
+                .unresolved(principal, called, GatewayRefusal::UnknownTool(called.to_owned()))
+        };
         let (server, name) = found.ok_or_else(unknown)?;
         Ok((server, Cow::Borrowed(name)))
     }
@@ -103,6 +186,7 @@ impl Gateway {
     async fn learn_interfaces(&self, request: &ClientRequest) {
         let whose = ListClient::of(request);
         for listing in self
+            .lists
             .listings(ListKind::Tools, &PagePosition::default(), &whose)
             .await
         {
@@ -117,22 +201,22 @@ impl Gateway {
         principal: &Principal,
         called: &str,
     ) -> Result<Option<(ServerName, String)>, GatewayRefusal> {
-        let listed = self.parts.exposed_lists.by_short_name(called);
-        if let Some((server, name)) = listed.filter(|(server, _)| self.knows(server.as_str())) {
+        let listed = self.exposed_lists.by_short_name(called);
+        if let Some((server, name)) = listed.filter(|(server, _)| self.directory.knows(server.as_str())) {
             return Ok(Some((server, String::from(&*name))));
         }
         let candidates: Vec<ServerName> = {
-            let registered = self.parts.registry.view();
+            let registered = self.registry.view();
             let enabled = registered.enabled().map(|entry| entry.name.clone());
             let may_have_it = |server: &ServerName| names::may_belong_to(called, server.as_str());
             enabled
-                .filter(|server| may_have_it(server) && self.shows(principal, server))
+                .filter(|server| may_have_it(server) && self.directory.shows(principal, server))
                 .collect()
         };
         let mut unreachable = None;
         for server in candidates {
-            let deadline = self.deadline(&server);
-            let upstreams = &self.parts.upstreams;
+            let deadline = self.connector.deadline(&server);
+            let upstreams = &self.upstreams;
             match upstreams
                 .list_for(&server, principal, ListKind::Tools, deadline)
                 .await
@@ -140,7 +224,7 @@ impl Gateway {
                 Ok(tools) => {
                     let is_called = |name: &str| names::is_short_name_of(called, server.as_str(), name);
                     if let Some(tool) = tools.iter().find(|tool| is_called(&tool.name)) {
-                        let lists = &self.parts.exposed_lists;
+                        let lists = &self.exposed_lists;
                         lists.note_short_name(called, &server, &tool.name);
                         return Ok(Some((server, tool.name.clone())));
                     }
@@ -150,24 +234,16 @@ impl Gateway {
         }
         match unreachable {
             // A tool may have a name that looks like a short one.
-            Some(error) if self.resolve(called).is_none_or(|(server, _)| server.is_builtin()) => {
+            Some(error)
+                if self
+                    .directory
+                    .resolve(called)
+                    .is_none_or(|(server, _)| server.is_builtin()) =>
+            {
                 Err(error.into())
             }
             _ => Ok(None),
         }
-    }
-
-    pub(super) async fn has_builtin_tool(&self, name: &str) -> bool {
-        let Ok(builtin) = ServerName::new(BUILTIN_SERVER) else {
-            return false;
-        };
-        let deadline = self.deadline(&builtin);
-        let tools = async {
-            let upstream = self.parts.upstreams.get(&builtin, deadline).await?;
-            upstream.tools(deadline).await
-        };
-        let tools: Result<_, UpstreamError> = tools.await;
-        tools.is_ok_and(|tools| tools.iter().any(|tool| tool.name == name))
     }
 
     /// The server whose interface asks for a resource by the server's own address: interfaces do not know that their server is
@@ -178,8 +254,12 @@ impl Gateway {
         uri: &'a str,
     ) -> Option<(ServerName, Cow<'a, str>)> {
         let candidates = || {
-            let mut servers = self.parts.exposed_lists.servers_with_interfaces(None);
-            servers.retain(|server| self.check_read(&request.client.principal, server).is_ok());
+            let mut servers = self.exposed_lists.servers_with_interfaces(None);
+            servers.retain(|server| {
+                self.directory
+                    .check_read(&request.client.principal, server)
+                    .is_ok()
+            });
             servers
         };
         let mut servers = candidates();
@@ -204,8 +284,8 @@ impl Gateway {
     }
 
     async fn lists_resource(&self, server: &ServerName, uri: &str) -> bool {
-        let deadline = self.deadline(server);
-        let Ok(upstream) = self.parts.upstreams.get(server, deadline).await else {
+        let deadline = self.connector.deadline(server);
+        let Ok(upstream) = self.upstreams.get(server, deadline).await else {
             return false;
         };
         let resources = upstream.list(ListKind::Resources, deadline).await;

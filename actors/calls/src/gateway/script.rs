@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::Weak;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 use futures::future::{BoxFuture, join_all};
@@ -14,8 +15,11 @@ use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, method, names};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::clock;
 
+use super::GatewayParts;
+use super::connector::ServerConnector;
 use super::refusal::GatewayRefusal;
 use super::{ClientRequest, Gateway, call_tool};
 use crate::answer::GatewayResponse;
@@ -55,7 +59,13 @@ struct ClientHost {
     results_bytes: AtomicUsize,
 }
 
-impl Gateway {
+/// Gives each script the host that makes its calls.
+pub(super) struct ScriptHosts {
+    pub connector: OpaqueArc<ServerConnector>,
+    pub gateway: Weak<GatewayParts>,
+}
+
+impl ScriptHosts {
     /// What makes the calls of the script, if this request runs one.
     pub(super) fn script_host(
         &self,
@@ -78,7 +88,9 @@ impl Gateway {
             request.notifications = None;
         }
         Some(Arc::new(ClientHost {
-            gateway: self.clone(),
+            gateway: Gateway {
+                parts: OpaqueArc::upgrade(&self.gateway)?,
+            },
             request,
             reads: Mutex::default(),
             results_bytes: AtomicUsize::new(0),
@@ -100,7 +112,7 @@ impl Gateway {
         let params = request.params.as_deref();
         let name = params.and_then(|params| edit::string_member(params, "name"));
         let tools = upstream
-            .tools(self.deadline(upstream.name()))
+            .tools(self.connector.deadline(upstream.name()))
             .await
             .unwrap_or_default();
         let tool = tools

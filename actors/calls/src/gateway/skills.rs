@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::time::timeout;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::edit::{self, json_string};
@@ -19,12 +20,18 @@ use troupe_protocol::mcp::{extensions, method, names};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
+use troupe_registry::RegistryHandle;
 use troupe_registry::VirtualServer;
+use troupe_runtime::OpaqueArc;
 
+use super::GatewayLimits;
 use super::aggregate::{listed, required_uri, start_of, with_member};
+use super::call_tool::RequestForwarder;
+use super::connector::ServerConnector;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
 use super::virtual_server::{not_chosen, unambiguous};
-use super::{ClientRequest, Gateway, McpClient};
+use super::{ClientRequest, McpClient};
 use crate::answer::GatewayResponse;
 use crate::translation::exposed_list::{ExposedItem, ExposedList};
 use crate::translation::merge::{self, MissingReason, ServerListing};
@@ -46,7 +53,17 @@ struct SkillFile {
     uri: String,
 }
 
-impl Gateway {
+/// Lists and reads the skills of several servers.
+pub(super) struct SkillReader {
+    pub upstreams: UpstreamsHandle,
+    pub registry: RegistryHandle,
+    pub limits: GatewayLimits,
+    pub connector: OpaqueArc<ServerConnector>,
+    pub directory: OpaqueArc<ServerDirectory>,
+    pub forwarder: OpaqueArc<RequestForwarder>,
+}
+
+impl SkillReader {
     /// Adds the extension to the capabilities if the principal may read a server that has it.
     pub(super) fn announce_skills(
         &self,
@@ -55,7 +72,7 @@ impl Gateway {
         principal: &Principal,
     ) {
         let mut sources = self.skill_sources(at, principal).into_iter();
-        if sources.any(|(server, _)| self.parts.upstreams.info(&server).is_some()) {
+        if sources.any(|(server, _)| self.upstreams.info(&server).is_some()) {
             capabilities["extensions"][extensions::SKILLS] = json!({});
         }
     }
@@ -72,7 +89,7 @@ impl Gateway {
         let mut reading: Vec<BoxFuture<'_, ServerListing<ExposedList>>> = Vec::new();
         for (server, principal) in sources {
             reading.push(Box::pin(async move {
-                let wait = self.parts.limits.list_wait;
+                let wait = self.limits.list_wait;
                 let read = timeout(wait, self.read_skills(&server, Arc::new(principal), request)).await;
                 let read = read.unwrap_or_else(|_| {
                     let reason = format!(
@@ -94,7 +111,7 @@ impl Gateway {
             }));
         }
         let listings = join_all(reading).await;
-        let page = merge::page_of("skills", &listings, &start, self.parts.limits.page, |_, _| true);
+        let page = merge::page_of("skills", &listings, &start, self.limits.page, |_, _| true);
         Ok(listed(
             method::SKILLS_LIST,
             page,
@@ -117,8 +134,9 @@ impl Gateway {
             .ok_or_else(|| not_chosen(at, VirtualKind::Resource, &uri))?;
         let renamed = item.exposed_as.as_ref();
         let changed = renamed.and_then(|_| with_member(params, "uri", json_string(&item.name)));
-        request.client.principal = Arc::new(self.through(&request.client.principal, at, [item]));
+        request.client.principal = Arc::new(self.directory.through(&request.client.principal, at, [item]));
         let result = match self
+            .forwarder
             .forward(&item.server, request, changed, None, |_| None)
             .await?
         {
@@ -143,29 +161,24 @@ impl Gateway {
         let servers: BTreeSet<ServerName> = match at {
             Some(at) => resources_of(at).map(|item| item.server.clone()).collect(),
             None => self
-                .parts
                 .registry
                 .view()
                 .enabled()
                 .map(|entry| entry.name.clone())
                 .collect(),
         };
-        let may_have = |server: &ServerName| {
-            self.parts
-                .upstreams
-                .info(server)
-                .is_none_or(|info| has_skills(&info))
-        };
+        let may_have = |server: &ServerName| self.upstreams.info(server).is_none_or(|info| has_skills(&info));
         let source = |server: ServerName| {
             let principal = match at {
-                Some(at) => self.through(
+                Some(at) => self.directory.through(
                     principal,
                     at,
                     resources_of(at).filter(|item| item.server == server),
                 ),
                 None => principal.clone(),
             };
-            self.check_read(&principal, &server)
+            self.directory
+                .check_read(&principal, &server)
                 .is_ok()
                 .then_some((server, principal))
         };
@@ -181,7 +194,10 @@ impl Gateway {
     ) -> Result<(Vec<Box<RawValue>>, Option<Duration>), MissingReason> {
         let refused = |refusal: GatewayRefusal| MissingReason {
             code: refusal.code(),
-            reason: self.told_to(Audience::of(&principal), refusal).to_string(),
+            reason: self
+                .directory
+                .told_to(Audience::of(&principal), refusal)
+                .to_string(),
         };
         let invalid = |what: &str| MissingReason {
             code: Code::UpstreamProtocol,
@@ -204,11 +220,19 @@ impl Gateway {
         let mut skills = Vec::new();
         let mut params = json!({});
         let first = page_request(&params);
-        if !has_skills(&self.connect_for(server, &first).await.map_err(refused)?.info()) {
+        if !has_skills(
+            &self
+                .connector
+                .connect_for(server, &first)
+                .await
+                .map_err(refused)?
+                .info(),
+        ) {
             return Ok((skills, None));
         }
         for _ in 0..PAGES_MAX {
             let answer = self
+                .forwarder
                 .forward(server, page_request(&params), None, None, |_| None)
                 .await;
             let GatewayResponse::Result(page) = answer.map_err(refused)? else {

@@ -4,21 +4,33 @@
 //! the gateway at the server ([`ResourceWatch`]). Updates of the server become notices to the subscribed clients.
 
 use std::borrow::Cow;
+use std::collections::HashMap;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_connections::upstream::{ConnectionOwner, OnBehalfOf, ResourceWatch, WatchError};
+use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::virtual_server::VirtualKind;
+use troupe_registry::RegistryHandle;
+use troupe_registry::VirtualServersHandle;
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::aggregate::required_uri;
+use super::connector::ServerConnector;
+use super::offers::VirtualOffers;
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::{ClientRequest, Gateway, McpClient};
+use super::resolve::NameResolver;
+use super::{ClientRequest, McpClient};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 use crate::notices::Notices;
+use crate::sessions::messages::SessionsHandle;
 use crate::sessions::session::{SUBSCRIPTION_URI_BYTES_MAX, SUBSCRIPTIONS_MAX, Session};
 
 /// What a modern client subscribed to when it began to listen.
@@ -39,16 +51,52 @@ impl ClientSubscription {
     }
 }
 
-impl Gateway {
+/// Watches resources at their servers for clients.
+#[derive(Clone)]
+pub struct ResourceSubscriptions {
+    pub(super) upstreams: UpstreamsHandle,
+    pub(super) registry: RegistryHandle,
+    pub(super) virtual_servers: VirtualServersHandle,
+    pub(super) sessions: SessionsHandle,
+    pub(super) connector: OpaqueArc<ServerConnector>,
+    pub(super) directory: OpaqueArc<ServerDirectory>,
+    pub(super) offers: OpaqueArc<VirtualOffers>,
+    pub(super) resolver: OpaqueArc<NameResolver>,
+}
+
+impl ResourceSubscriptions {
+    /// Says whether the principal may read the resource that has an address at the endpoint. Decided once for each
+    /// server, and again after a change of the access rules.
+    pub fn readable(
+        &self,
+        principal: Arc<Principal>,
+        endpoint: McpEndpoint,
+    ) -> impl Fn(&str) -> bool + Send + Sync + use<> {
+        let watcher = self.clone();
+        let changes = self.upstreams.gate().list_changes();
+        let decided: Mutex<(_, HashMap<ServerName, bool>)> = Mutex::new((changes, HashMap::new()));
+        move |uri| {
+            let Ok((server, _)) = watcher.server_of(&endpoint, uri) else {
+                return false;
+            };
+            let (changes, readable) = &mut *decided.lock();
+            if let Some(changes) = changes
+                && changes.has_changed().unwrap_or(true)
+            {
+                changes.mark_unchanged();
+                readable.clear();
+            }
+            let decide = |server: &ServerName| {
+                let principal = watcher.directory.principal_at(&principal, &endpoint);
+                watcher.directory.check_read(&principal, server).is_ok()
+            };
+            *readable.entry(server).or_insert_with_key(decide)
+        }
+    }
+
     /// The notices for the clients of this endpoint, from now on.
     pub fn notices(&self, endpoint: &McpEndpoint) -> Notices {
-        let parts = &self.parts;
-        Notices::new(
-            endpoint,
-            &parts.upstreams,
-            &parts.registry,
-            &parts.virtual_servers,
-        )
+        Notices::new(endpoint, &self.upstreams, &self.registry, &self.virtual_servers)
     }
 
     /// The answer to a legacy client that subscribes to a resource or unsubscribes.
@@ -78,7 +126,7 @@ impl Gateway {
                 return Err(too_many());
             }
         }
-        self.parts.sessions.keep(session).await;
+        self.sessions.keep(session).await;
         Ok(GatewayResponse::Result("{}".into()))
     }
 
@@ -115,14 +163,14 @@ impl Gateway {
         if subscriptions.is_empty() {
             return;
         }
-        let gateway = self.clone();
+        let watcher = self.clone();
         let session = Arc::clone(session);
-        let sessions = self.parts.sessions.clone();
+        let sessions = self.sessions.clone();
         sessions.finish(Box::pin(async move {
             let endpoint = &session.settled.endpoint;
             for uri in subscriptions {
                 let on_behalf_of = session.on_behalf_of();
-                match gateway
+                match watcher
                     .watch_for(endpoint, Era::Legacy, Era::Legacy, &on_behalf_of, &uri)
                     .await
                 {
@@ -162,24 +210,29 @@ impl Gateway {
         check_length(uri)?;
         let (mut server, own) = self.server_of(endpoint, uri)?;
         if let McpEndpoint::Virtual(name) = endpoint
-            && let Some(at) = self.parts.virtual_servers.get(name.as_str())
+            && let Some(at) = self.virtual_servers.get(name.as_str())
         {
             // Among several whole servers, their lists decide.
-            server = Box::pin(self.resource_item(&at, uri, None)).await?.server;
+            server = Box::pin(self.offers.resource_item(&at, uri, None)).await?.server;
         }
         // Of a session from another node, only the owner is known: access is checked with each notice.
         if let ConnectionOwner::Principal(principal) = on_behalf_of.owner {
-            self.check_read(&self.principal_at(principal, endpoint), &server)?;
+            self.directory
+                .check_read(&self.directory.principal_at(principal, endpoint), &server)?;
         }
         if server.as_str() == BUILTIN_SERVER {
             return Err(GatewayRefusal::MethodNotFound(
                 method::RESOURCES_SUBSCRIBE.to_owned(),
             ));
         }
-        let deadline: Deadline = self.deadline(&server);
-        let upstreams = &self.parts.upstreams;
+        let deadline: Deadline = self.connector.deadline(&server);
+        let upstreams = &self.upstreams;
         let mut upstream = upstreams.get(&server, deadline).await?;
-        let era = if self.has_url(&server) { url_era } else { era };
+        let era = if self.connector.has_url(&server) {
+            url_era
+        } else {
+            era
+        };
         if era == Era::Legacy {
             // A process sends updates for changes by its own calls, which are those of this client.
             let older = upstreams
@@ -190,7 +243,7 @@ impl Gateway {
             }
         }
         let upstream = upstreams.for_clients(upstream, on_behalf_of, deadline).await?;
-        match self.parts.upstreams.watch(&upstream, &own, deadline).await {
+        match self.upstreams.watch(&upstream, &own, deadline).await {
             Ok(watch) => Ok(Ok(watch)),
             Err(WatchError::Refused(error)) => serde_json::value::RawValue::from_string(error.into_string())
                 .map(Err)
@@ -212,12 +265,13 @@ impl Gateway {
             McpEndpoint::Server(server) => Ok((server.clone(), Cow::Borrowed(uri))),
             McpEndpoint::Aggregate => {
                 let (server, own) = self
+                    .resolver
                     .resolve_uri(uri)
                     .ok_or_else(|| GatewayRefusal::UnknownResource(uri.to_owned()))?;
                 Ok((server, own))
             }
             McpEndpoint::Virtual(name) => {
-                let server = self.parts.virtual_servers.get(name.as_str());
+                let server = self.virtual_servers.get(name.as_str());
                 let item = server.as_ref().and_then(|server| server.find_resource(uri));
                 // Resources of virtual servers have URIs of another form.
                 let item = item.ok_or_else(|| GatewayRefusal::NotChosen {

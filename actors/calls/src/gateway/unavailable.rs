@@ -14,8 +14,8 @@ use serde_json::json;
 use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_protocol::server::ServerName;
 
-use super::Gateway;
 use super::client_lists::ListClient;
+use super::listings::ListReader;
 use crate::answer::GatewayResponse;
 use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedItem;
@@ -72,7 +72,7 @@ pub(super) fn entry(kind: ListKind, servers: &[&str]) -> Option<ExposedItem> {
     })
 }
 
-impl Gateway {
+impl ListReader {
     /// Answers a call of the tool at an endpoint with these servers.
     pub(super) async fn report_unavailable(
         &self,
@@ -121,7 +121,9 @@ impl Gateway {
         mut servers: Vec<ServerName>,
         whose: &ListClient,
     ) -> Vec<String> {
-        servers.retain(|server| self.knows(server.as_str()) && self.shows(&whose.principal, server));
+        servers.retain(|server| {
+            self.directory.knows(server.as_str()) && self.directory.shows(&whose.principal, server)
+        });
         servers.sort();
         servers.dedup();
         let mut reads = Vec::new();

@@ -8,22 +8,35 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_policy::{early, guards};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, json_string};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualDetail, VirtualItem, VirtualKind, VirtualWarning};
+use troupe_registry::VirtualServersHandle;
 use troupe_registry::virtual_servers::{members, view};
 use troupe_registry::{VirtualServer, VirtualServerError};
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::{boxed, boxed_future};
 
+use super::GatewayLimits;
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
+use super::call_tool::RequestForwarder;
 use super::client_lists::ListClient;
+use super::introduction::Introductions;
+use super::links::LinkSealer;
+use super::listings::ListReader;
+use super::offers::VirtualOffers;
 use super::offers::{OfferedItem, offers, with_interface};
+use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
+use super::skills::SkillReader;
+use super::tasks::of_long_call::ExposedTasks;
+use super::tasks::support::TaskDeclarations;
 use super::tasks::{self, exposed::AboutTask};
-use super::{ClientRequest, Gateway, note_log_level};
+use super::{ClientRequest, note_log_level};
 use crate::answer::GatewayResponse;
 use crate::translation::exposed_list::{ExposedItem, ExposedList};
 use crate::translation::instructions::FULL_INSTRUCTIONS_URI;
@@ -33,12 +46,23 @@ use crate::translation::readdress::interface_of;
 /// How many unselected resources of a server, and how many templates, get a warning.
 const WARNED_RESOURCES_MAX: usize = 10;
 
-impl Gateway {
-    /// Whether there is a virtual server of this name.
-    pub fn knows_virtual(&self, name: &str) -> bool {
-        self.parts.virtual_servers.get(name).is_some()
-    }
+/// Answers at the endpoints of virtual servers.
+pub struct VirtualEndpoints {
+    pub(super) upstreams: UpstreamsHandle,
+    pub(super) virtual_servers: VirtualServersHandle,
+    pub(super) limits: GatewayLimits,
+    pub(super) directory: OpaqueArc<ServerDirectory>,
+    pub(super) links: OpaqueArc<LinkSealer>,
+    pub(super) lists: OpaqueArc<ListReader>,
+    pub(super) offers: OpaqueArc<VirtualOffers>,
+    pub(super) task_declarations: OpaqueArc<TaskDeclarations>,
+    pub(super) forwarder: OpaqueArc<RequestForwarder>,
+    pub(super) exposed_tasks: OpaqueArc<ExposedTasks>,
+    pub(super) skills: OpaqueArc<SkillReader>,
+    pub(super) introductions: OpaqueArc<Introductions>,
+}
 
+impl VirtualEndpoints {
     /// Refuses a virtual server with an item that could never be used. Temporary problems (a server is down, or has no such
     /// tool) are warnings in its [detail](Self::detail_of).
     ///
@@ -59,7 +83,7 @@ impl Gateway {
     /// Everything about a virtual server, with what of it does not fit the servers behind it now.
     #[boxed_future]
     pub async fn describe_virtual(&self, name: &str) -> Option<VirtualDetail> {
-        let server = self.parts.virtual_servers.get(name)?;
+        let server = self.virtual_servers.get(name)?;
         Some(self.detail_of(&server).await)
     }
 
@@ -93,6 +117,7 @@ impl Gateway {
         let mut warnings = Vec::new();
         for kind in [VirtualKind::ResourceTemplate, VirtualKind::Resource] {
             let mut listings = self
+                .lists
                 .listings_of(kind.list(), vec![tool.server.clone()], None)
                 .await;
             let things = listings
@@ -122,13 +147,16 @@ impl Gateway {
         mut request: ClientRequest,
     ) -> Result<GatewayResponse, GatewayRefusal> {
         // It may have been removed since the client came.
-        let server = self.parts.virtual_servers.get(name.as_str());
+        let server = self.virtual_servers.get(name.as_str());
         let server = server
             .ok_or_else(|| GatewayRefusal::VirtualServer(VirtualServerError::NotFound(name.clone())))?;
         // A call gets the way to its own item later.
         if request.method != method::TOOLS_CALL {
-            request.client.principal =
-                Arc::new(self.through(&request.client.principal, &server, &server.definition.items));
+            request.client.principal = Arc::new(self.directory.through(
+                &request.client.principal,
+                &server,
+                &server.definition.items,
+            ));
         }
         let is_legacy = request.client.era == Era::Legacy;
         match request.method.as_str() {
@@ -142,8 +170,8 @@ impl Gateway {
             method::TOOLS_CALL => self.call_chosen(&server, VirtualKind::Tool, request).await,
             method::PROMPTS_GET => self.call_chosen(&server, VirtualKind::Prompt, request).await,
             method::RESOURCES_READ => self.read_chosen(&server, request).await,
-            method::SKILLS_LIST => boxed(|| self.list_skills(Some(&server), &request)).await,
-            method::SKILLS_GET => boxed(|| self.get_chosen_skill(&server, request)).await,
+            method::SKILLS_LIST => boxed(|| self.skills.list_skills(Some(&server), &request)).await,
+            method::SKILLS_GET => boxed(|| self.skills.get_chosen_skill(&server, request)).await,
             method::COMPLETION_COMPLETE => self.complete_chosen(&server, request).await,
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
                 let is_part = |name: &str| server.has_part(name);
@@ -154,7 +182,8 @@ impl Gateway {
                 self.forward_behind(&server, &behind, request, params, None).await
             }
             method::TASKS_LIST if is_legacy => {
-                self.list_tasks(&request, |name| server.has_part(name.as_str()))
+                self.exposed_tasks
+                    .list_tasks(&request, |name| server.has_part(name.as_str()))
                     .await
             }
             method::PING | method::LOGGING_SET_LEVEL if is_legacy => {
@@ -171,23 +200,26 @@ impl Gateway {
         request: &ClientRequest,
     ) -> Result<GatewayResponse, GatewayRefusal> {
         let start = start_of(request)?;
-        let (lists, ttl) = self.lists_of(server, kind, Some(&ListClient::of(request))).await;
+        let (lists, ttl) = self
+            .offers
+            .lists_of(server, kind, Some(&ListClient::of(request)))
+            .await;
         let offered = offers(server, kind, &lists);
         let kind = kind.list();
         let client = request.client.era;
         let mut shown = ExposedList::default();
         let mut missing = Vec::new();
         for (item, found) in &offered {
-            let principal = &self.through(&request.client.principal, server, [item]);
+            let principal = &self.directory.through(&request.client.principal, server, [item]);
             let found = found.as_ref().map_err(MissingReason::clone);
             let is_shown = match &found {
-                Ok(thing) => self.shows_thing(principal, &item.server, kind, thing),
-                Err(_) => self.shows(principal, &item.server),
+                Ok(thing) => self.directory.shows_thing(principal, &item.server, kind, thing),
+                Err(_) => self.directory.shows(principal, &item.server),
             };
             if !is_shown {
                 continue;
             }
-            let gate = self.parts.upstreams.gate();
+            let gate = self.upstreams.gate();
             let masked = found
                 .as_ref()
                 .ok()
@@ -201,9 +233,12 @@ impl Gateway {
             };
             let with_tasks = match (kind, client) {
                 (ListKind::Tools, Era::Legacy) => {
-                    let as_long_call = self.tool_with_long_calls(&item.server, &item.name, &thing);
+                    let as_long_call =
+                        self.task_declarations
+                            .tool_with_long_calls(&item.server, &item.name, &thing);
                     as_long_call.or_else(|| {
-                        self.tools_with_tasks(&item.server, std::slice::from_ref(&thing))?
+                        self.task_declarations
+                            .tools_with_tasks(&item.server, std::slice::from_ref(&thing))?
                             .pop()
                     })
                 }
@@ -215,7 +250,9 @@ impl Gateway {
             shown.push(entry, || thing.name.clone());
         }
         if kind == ListKind::Resources
-            && let Some(thing) = self.listed_instructions(server, &request.client.principal)
+            && let Some(thing) = self
+                .introductions
+                .listed_instructions(server, &request.client.principal)
         {
             let entry = ExposedItem::of_virtual(kind, client, &thing, &|_: &str| None);
             shown.push(entry, || thing.name.clone());
@@ -223,7 +260,7 @@ impl Gateway {
         let mut lacking = Vec::new();
         for (behind, list) in &lists {
             let is_shown = missing.iter().any(|(server, _)| server == behind);
-            if list.is_err() && is_shown && self.knows(behind.as_str()) {
+            if list.is_err() && is_shown && self.directory.knows(behind.as_str()) {
                 lacking.push(behind.as_str());
             }
         }
@@ -236,7 +273,7 @@ impl Gateway {
                 .into_iter()
                 .map(|(server, reason)| ServerListing::of(server.as_str(), Err(reason))),
         );
-        let page = merge::page(kind, &listings, &start, self.parts.limits.page, |_, _| true);
+        let page = merge::page(kind, &listings, &start, self.limits.page, |_, _| true);
         Ok(listed(kind.method(), page, ttl, request.client.era))
     }
 
@@ -254,15 +291,17 @@ impl Gateway {
             GatewayRefusal::InvalidParams("params.name is required and must be a string".to_owned())
         })?;
         if kind == VirtualKind::Tool && name == super::unavailable::TOOL {
-            let principal = self.through(&request.client.principal, server, &server.definition.items);
+            let principal =
+                self.directory
+                    .through(&request.client.principal, server, &server.definition.items);
             let whose = ListClient {
                 principal: Arc::new(principal),
                 ..ListClient::of(&request)
             };
             let servers = server.items_of(kind).map(|item| item.server.clone()).collect();
-            return Ok(boxed(|| self.report_unavailable(servers, &whose, request.client.era)).await);
+            return Ok(boxed(|| self.lists.report_unavailable(servers, &whose, request.client.era)).await);
         }
-        let item = &self.called_item(server, kind, &name, &request).await?;
+        let item = &self.offers.called_item(server, kind, &name, &request).await?;
         let changed = match params {
             Some(params) => view::arguments(params, item),
             None => Ok(None),
@@ -289,13 +328,21 @@ impl Gateway {
                 servers.extend(server.items_of(kind).map(|item| item.server.clone()));
             }
             let whose = ListClient::of(&request);
-            return Ok(boxed(|| self.read_unavailable(servers, &whose, request.client.era)).await);
+            return Ok(boxed(|| self.lists.read_unavailable(servers, &whose, request.client.era)).await);
         }
         if uri == FULL_INSTRUCTIONS_URI {
             let client = &request.client;
-            return Ok(boxed(|| self.read_instructions(server, &client.principal, client.era)).await);
+            return Ok(boxed(|| {
+                self.introductions
+                    .read_instructions(server, &client.principal, client.era)
+            })
+            .await);
         }
-        if let Some((behind, own)) = self.link_seal(server, &request.client.principal).open(&uri)? {
+        if let Some((behind, own)) = self
+            .links
+            .link_seal(server, &request.client.principal)
+            .open(&uri)?
+        {
             let link = uri.into_owned();
             return boxed(|| self.read_link(server, &behind, &own, &link, request)).await;
         }
@@ -307,6 +354,7 @@ impl Gateway {
             return self.forward_behind(server, &behind, request, changed, None).await;
         }
         let item = &self
+            .offers
             .resource_item(server, &uri, Some(&ListClient::of(&request)))
             .await?;
         let changed = item
@@ -332,7 +380,9 @@ impl Gateway {
             }
             address_at(server, behind, uri)
         };
-        self.forward(behind, request, changed, None, address).await
+        self.forwarder
+            .forward(behind, request, changed, None, address)
+            .await
     }
 
     /// The server of a resource that needs no item: a result that a guard has kept or a tool's interface.
@@ -348,6 +398,7 @@ impl Gateway {
             return Some(behind);
         }
         let (lists, _) = self
+            .offers
             .lists_of(server, VirtualKind::Tool, Some(&ListClient::of(request)))
             .await;
         let has_it = |tool: &Descriptor| interface_of(&tool.raw).is_some_and(|interface| interface == own);
@@ -374,6 +425,7 @@ impl Gateway {
         let (item, changed) = if kind == "ref/prompt" {
             let name = edit::string_member(reference, "name").ok_or_else(no_reference)?;
             let item = self
+                .offers
                 .called_item(server, VirtualKind::Prompt, &name, &request)
                 .await?;
             let own = json_string(&item.name);
@@ -384,7 +436,8 @@ impl Gateway {
             let item = match template.filter(|item| !item.is_whole()) {
                 Some(item) => item.clone(),
                 None => {
-                    self.resource_item(server, &uri, Some(&ListClient::of(&request)))
+                    self.offers
+                        .resource_item(server, &uri, Some(&ListClient::of(&request)))
                         .await?
                 }
             };
@@ -425,7 +478,8 @@ impl Gateway {
         changed: Option<Box<RawValue>>,
     ) -> Result<GatewayResponse, GatewayRefusal> {
         let behind = &item.server;
-        request.client.principal = Arc::new(self.through(&request.client.principal, server, [item]));
+        request.client.principal =
+            Arc::new(self.directory.through(&request.client.principal, server, [item]));
         let request = if item.fixed.is_empty() {
             request
         } else {
@@ -451,15 +505,18 @@ impl Gateway {
     ) -> Result<GatewayResponse, GatewayRefusal> {
         let principal = Arc::clone(&request.client.principal);
         let address = |uri: &str| address_at(server, behind, uri);
-        let answer = self.forward(behind, request, changed, time_max, address).await?;
-        Ok(self.with_sealed_links(server, &principal, behind, answer))
+        let answer = self
+            .forwarder
+            .forward(behind, request, changed, time_max, address)
+            .await?;
+        Ok(self.links.with_sealed_links(server, &principal, behind, answer))
     }
 
     /// Each thing of a definition as its server describes it now, or why it cannot be seen; items in their order.
     async fn look_up(&self, server: &VirtualServer) -> Vec<OfferedItem> {
         let mut offered = Vec::new();
         for kind in VirtualKind::ALL {
-            let (lists, _) = self.lists_of(server, kind, None).await;
+            let (lists, _) = self.offers.lists_of(server, kind, None).await;
             offered.extend(offers(server, kind, &lists));
         }
         let items = &server.definition.items;

@@ -431,17 +431,23 @@ async fn endpoints_introduce_themselves() {
     let bed = Bed::with(&[]).await;
     let all = bed
         .gateway
+        .introductions()
         .introduce(&McpEndpoint::Aggregate, Era::Legacy, &Principal::anonymous())
         .await
         .unwrap();
     assert_eq!(all.server_info["name"], "troupe");
     let one = bed
         .gateway
+        .introductions()
         .introduce(&echo(), Era::Legacy, &Principal::anonymous())
         .await
         .unwrap();
     assert_eq!(one.server_info["name"], "echo");
-    assert!(bed.gateway.knows("echo") && bed.gateway.knows("troupe") && !bed.gateway.knows("nobody"));
+    assert!(
+        bed.gateway.directory().knows("echo")
+            && bed.gateway.directory().knows("troupe")
+            && !bed.gateway.directory().knows("nobody")
+    );
     assert_eq!(bed.sessions.open_count(), 0);
 }
 
@@ -455,10 +461,10 @@ impl Bed {
         let definition = serde_json::from_value(definition).unwrap();
         let name = ServerName::new("desk").unwrap();
         let desk = VirtualServer::checked(name, definition, "node")?;
-        self.gateway.check_virtual(&desk).await?;
+        self.gateway.virtual_endpoints().check_virtual(&desk).await?;
         self.virtual_servers.tree().put("desk", &desk).await.unwrap();
         self.virtual_servers.refresh().await;
-        Ok(self.gateway.detail_of(&desk).await)
+        Ok(self.gateway.virtual_endpoints().detail_of(&desk).await)
     }
 }
 
@@ -543,6 +549,7 @@ async fn a_virtual_server_offers_only_its_items_as_described() {
     );
     let introduced = bed
         .gateway
+        .introductions()
         .introduce(&desk(), Era::Modern, &Principal::anonymous())
         .await
         .unwrap();
@@ -605,7 +612,7 @@ async fn clients_of_a_virtual_server_are_notified_of_changes() {
     let bed = Bed::with(&[]).await;
     let items = json!([{ "server": "echo", "name": "echo" }]);
     bed.put_desk(items.clone()).await.unwrap();
-    let mut notices = bed.gateway.notices(&desk());
+    let mut notices = bed.gateway.subscriptions().notices(&desk());
     bed.put_desk(json!([{ "server": "troupe", "name": "echo" }]))
         .await
         .unwrap();

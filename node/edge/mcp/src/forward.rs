@@ -75,11 +75,18 @@ pub(super) async fn hand_on(
         context
             .state
             .gateway
+            .retries()
             .loss_recorder(&context.endpoint, principal, call?.params?, began)
     };
     let is_long = || {
         let params = call.and_then(|call| call.params);
-        params.is_some_and(|params| context.state.gateway.is_long_call(&context.endpoint, params))
+        params.is_some_and(|params| {
+            context
+                .state
+                .gateway
+                .retries()
+                .is_long_call(&context.endpoint, params)
+        })
     };
     let interrupted_by = || headers.get(INTERRUPTED_BY)?.to_str().ok()?.parse().ok();
     let mut lost_node = context.is_handed_on.then(interrupted_by).flatten();
@@ -158,7 +165,9 @@ fn is_repeatable(context: &MessageContext<'_>, message: &Message<'_>) -> bool {
         tool.is_some_and(|tool| tool.hints.is_safe_to_repeat())
     };
     let gateway = &state.gateway;
-    gateway.is_repeatable(&context.endpoint, message.method(), message.params, says_so)
+    gateway
+        .retries()
+        .is_repeatable(&context.endpoint, message.method(), message.params, says_so)
 }
 
 /// The response of the node with the suspended call to which a modern client returns; `None` if that node is down, and the call

@@ -220,7 +220,7 @@ impl OpenStream {
         self.must_end = Box::pin(in_session.must_end());
         let gateway = &self.registered.state.gateway;
         self.session = Some(InitializedStream {
-            notices: gateway.notices(&session.settled.endpoint),
+            notices: gateway.subscriptions().notices(&session.settled.endpoint),
             session,
             _in_session: in_session,
         });
@@ -346,6 +346,7 @@ async fn initialize(
     let id = message.id.map_or("null", RawValue::get);
     let gateway = &context.state.gateway;
     let answer = match gateway
+        .introductions()
         .introduce(&context.endpoint, Era::Legacy, &context.principal)
         .await
     {

@@ -96,6 +96,7 @@ async fn initialize(context: &MessageContext<'_>, message: &Message<'_>) -> Resu
     let introduction = match context
         .state
         .gateway
+        .introductions()
         .introduce(&context.endpoint, Era::Legacy, &context.principal)
         .await
     {
@@ -196,7 +197,11 @@ async fn call(
     message: &Message<'_>,
     session: Arc<Session>,
 ) -> Result<Response, RequestFault> {
-    let may_be_long = context.state.gateway.may_have_long_calls(&context.endpoint);
+    let may_be_long = context
+        .state
+        .gateway
+        .long_calls()
+        .may_have_long_calls(&context.endpoint);
     let disconnected = may_be_long.then(CancellationToken::new);
     let reply_to = ReplyTo {
         connected: disconnected.clone().map(CancellationToken::drop_guard),
@@ -313,7 +318,7 @@ pub(super) async fn open_stream(
     let in_session = session.open_stream();
     let must_end = in_session.must_end();
     let no_longer = context.no_longer_served();
-    let fresh = context.state.gateway.notices(&context.endpoint);
+    let fresh = context.state.gateway.subscriptions().notices(&context.endpoint);
     let (notices, goes_on) = session.feed(fresh, last_seen.is_some()).await;
     let listening = Arc::clone(&session);
     let may_hear = context.may_hear();

@@ -225,7 +225,7 @@ impl<'a> MessageContext<'a> {
         headers: McpHeaders<'a>,
         accepts: AcceptedFormats,
     ) -> Result<Self, RequestFault> {
-        let admitted = state.gateway.admit(&caller.principal, &endpoint);
+        let admitted = state.gateway.directory().admit(&caller.principal, &endpoint);
         admitted.map_err(|refusal| RequestFault::refused(&refusal))?;
         Ok(Self {
             state,
@@ -258,13 +258,18 @@ impl<'a> MessageContext<'a> {
 
     /// The refusal of a request for which its session has no room.
     fn too_many_calls(&self) -> GatewayRefusal {
-        self.state.gateway.too_many_calls(&self.endpoint, &self.principal)
+        self.state
+            .gateway
+            .counter()
+            .too_many_calls(&self.endpoint, &self.principal)
     }
 
     /// Whether the caller may still read the resource of a notice.
     fn may_hear(&self) -> impl Fn(&Notice) -> bool + Send + Sync + use<> {
         let gateway = &self.state.gateway;
-        let is_readable = gateway.readable(self.principal.clone(), self.endpoint.clone());
+        let is_readable = gateway
+            .subscriptions()
+            .readable(self.principal.clone(), self.endpoint.clone());
         move |notice: &Notice| match notice {
             Notice::ResourceUpdated(uri) => is_readable(uri),
             _ => true,
@@ -321,7 +326,9 @@ impl<'a> MessageContext<'a> {
         async move {
             let mut changes = state.access.policy().changes();
             let stranger = async {
-                while state.still_knows(&principal) && state.gateway.admit(&principal, &endpoint).is_ok() {
+                while state.still_knows(&principal)
+                    && state.gateway.directory().admit(&principal, &endpoint).is_ok()
+                {
                     // Tokens expire.
                     let _ = tokio::time::timeout(CALLER_CHECK_INTERVAL, changes.changed()).await;
                 }
@@ -370,13 +377,17 @@ async fn endpoint_of(
 ) -> Result<McpEndpoint, RequestFault> {
     let find = || {
         if is_virtual {
-            if state.gateway.knows_virtual(name) {
+            if state.gateway.directory().knows_virtual(name) {
                 ServerName::new(name).ok().map(McpEndpoint::Virtual)
             } else {
                 None
             }
         } else {
-            state.gateway.known_name(name).map(McpEndpoint::Server)
+            state
+                .gateway
+                .directory()
+                .known_name(name)
+                .map(McpEndpoint::Server)
         }
     };
     let is_shown = || caller.is_some_and(|caller| state.shows_server(&caller.principal, name));

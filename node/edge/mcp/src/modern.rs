@@ -84,6 +84,7 @@ async fn discover(context: &MessageContext<'_>, message: &Message<'_>) -> Result
     let answer = match context
         .state
         .gateway
+        .introductions()
         .introduce(&context.endpoint, Era::Modern, &context.principal)
         .await
     {
@@ -256,7 +257,7 @@ async fn listen(
         .into(),
     );
     // From here on, no change is missed.
-    let notices = context.state.gateway.notices(&context.endpoint);
+    let notices = context.state.gateway.subscriptions().notices(&context.endpoint);
     let client = McpClient {
         era: Era::Modern,
         url_era,
@@ -265,6 +266,7 @@ async fn listen(
     };
     let gateway = &context.state.gateway;
     let subscribed = gateway
+        .subscriptions()
         .subscribe(&context.endpoint, &client, &wanted.updates_of)
         .await;
     let uris: Vec<&str> = subscribed.uris().collect();

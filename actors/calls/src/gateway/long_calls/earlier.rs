@@ -10,16 +10,16 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::Era;
 use troupe_runtime::Deadline;
 
+use super::LongCallReader;
 use super::{META_KEY, error_result};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
-use crate::gateway::Gateway;
 use crate::gateway::refusal::GatewayRefusal;
 
 /// The key of `_meta` with the ID of a call that has ended. Programs take [`META_KEY`] as a reason to repeat their call.
 const ENDED_META_KEY: &str = "troupe/earlierCall";
 
-impl Gateway {
+impl LongCallReader {
     /// A tool error, which no client takes for the result of a new call. `takes_task` is whether the client can get a task.
     pub(in crate::gateway) async fn about_earlier_call(
         &self,
@@ -65,12 +65,9 @@ impl Gateway {
         endpoint: &McpEndpoint,
         principal: &Principal,
     ) -> Option<String> {
-        let principal = self.principal_at(principal, endpoint);
+        let principal = self.directory.principal_at(principal, endpoint);
         let at_once = Deadline::within(std::time::Duration::ZERO);
-        let looking = self
-            .parts
-            .upstreams
-            .look_at_long_call(call.id, &principal, at_once);
+        let looking = self.upstreams.look_at_long_call(call.id, &principal, at_once);
         let (_, outcome) = looking.await.ok()?;
         let RawReply::Result(result) = outcome?.reply.ok()? else {
             return None;

@@ -13,19 +13,20 @@ use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::{LongCall, LongCallId};
 use troupe_protocol::mcp::{Era, Profile};
 
-use crate::gateway::{ClientRequest, Gateway, input};
+use super::LongCallReader;
+use crate::gateway::{ClientRequest, input};
 
 /// Changes the parameters of a question on their way to a legacy client; `None` leaves them as they are.
 type AdaptParams<'a> = &'a (dyn Fn(&RawValue) -> Option<Box<RawValue>> + Sync);
 
-impl Gateway {
+impl LongCallReader {
     /// The questions of the call that this client can answer.
     pub(in crate::gateway) async fn open_questions(
         &self,
         id: LongCallId,
         request: &ClientRequest,
     ) -> Vec<OpenQuestion> {
-        match self.parts.upstreams.gate().stored_results() {
+        match self.upstreams.gate().stored_results() {
             Some(stored) => stored.questions(id, profile_of(request)).await,
             None => Vec::new(),
         }
@@ -35,7 +36,7 @@ impl Gateway {
     pub(in crate::gateway) async fn take_answers(&self, id: LongCallId, request: &ClientRequest) {
         let params = request.params.as_deref();
         let responses = params.and_then(|params| edit::member(params, "inputResponses"));
-        let Some(stored) = self.parts.upstreams.gate().stored_results() else {
+        let Some(stored) = self.upstreams.gate().stored_results() else {
             return;
         };
         let Some(responses) = responses else {
@@ -51,7 +52,7 @@ impl Gateway {
 
     /// Waits until the call has questions for this modern client. Returns them as the member `inputRequests`.
     pub(super) async fn next_input_requests(&self, id: LongCallId, request: &ClientRequest) -> String {
-        if let Some(stored) = self.parts.upstreams.gate().stored_results()
+        if let Some(stored) = self.upstreams.gate().stored_results()
             && request.client.era == Era::Modern
         {
             return input_requests(&stored.next_questions(id, profile_of(request), &[]).await);
@@ -67,7 +68,7 @@ impl Gateway {
         time: Duration,
         adapt: AdaptParams<'_>,
     ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
-        let stored = self.parts.upstreams.gate().stored_results();
+        let stored = self.upstreams.gate().stored_results();
         let Some(stored) = stored else {
             return self.wait_for(id, request, time).await;
         };

@@ -15,8 +15,9 @@ use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
+use super::TaskTracker;
 use super::{TaskTable, mapping};
-use crate::gateway::{Gateway, McpClient};
+use crate::gateway::McpClient;
 
 const RPC: Rpc<TaskOwnerRequest, TaskOwnerResponse> = Rpc::new("tasks");
 /// Timeout for the answers of other nodes.
@@ -61,7 +62,7 @@ fn told(table: &TaskTable, request: &TaskOwnerRequest) -> TaskOwnerResponse {
     }
 }
 
-impl Gateway {
+impl TaskTracker {
     /// Asks other nodes for the task in the parameters if this node does not know the task.
     pub(crate) async fn learn_of_task(
         &self,
@@ -69,8 +70,8 @@ impl Gateway {
         client: &McpClient,
         params: Option<&RawValue>,
     ) {
-        let tasks = &self.parts.tasks;
-        let cluster = &self.parts.sessions.shared.cluster;
+        let tasks = &self.tasks;
+        let cluster = &self.sessions.shared.cluster;
         let Some(id) = params.and_then(mapping::id_of) else {
             return;
         };

@@ -4,12 +4,9 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use futures::StreamExt;
-use futures::future::BoxFuture;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
-use tokio::time::timeout;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage};
 use troupe_protocol::mcp::extensions;
@@ -18,18 +15,16 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 
 use super::mapping::{self, RELATED_TASK};
-use super::of_long_call::task_of;
-use crate::answer::GatewayResponse;
+use crate::gateway::ClientRequest;
 use crate::gateway::refusal::GatewayRefusal;
-use crate::gateway::{ClientRequest, Gateway};
 
 /// What the methods of notifications about tasks begin with, in both eras.
 const TASKS_NOTIFICATIONS: &str = "notifications/tasks";
 /// How many tasks are on a page of `tasks/list`.
-const PAGE_TASKS: usize = 50;
+pub const PAGE_TASKS: usize = 50;
 /// Maximum number of concurrent `tasks/get` for a page, and their timeout.
-const AT_ONCE_MAX: usize = 8;
-const CAPTURE_TIME_MAX: Duration = Duration::from_secs(5);
+pub const AT_ONCE_MAX: usize = 8;
+pub const CAPTURE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// A request about a task, with the parameters for the task's server.
 pub(crate) struct AboutTask {
@@ -171,7 +166,7 @@ pub(crate) async fn telling<Answered>(
 }
 
 /// The tools of a modern server for legacy clients: each supports calls as tasks.
-fn for_legacy(tools: &[Descriptor]) -> Vec<Descriptor> {
+pub fn for_legacy(tools: &[Descriptor]) -> Vec<Descriptor> {
     let changed = |tool: &Descriptor| {
         let raw = mapping::tool_for_legacy(&tool.raw)?;
         Some(Descriptor {
@@ -183,103 +178,6 @@ fn for_legacy(tools: &[Descriptor]) -> Vec<Descriptor> {
         .iter()
         .map(|tool| changed(tool).unwrap_or_else(|| tool.clone()))
         .collect()
-}
-
-impl Gateway {
-    /// Whether one of these servers has long calls, or supports tool calls as tasks according to its last known capabilities.
-    pub(crate) fn any_has_tasks(&self, mut servers: impl Iterator<Item = ServerName>) -> bool {
-        servers.any(|server| {
-            let info = self.parts.upstreams.info(&server);
-            info.is_some_and(|info| server_has(&info)) || self.has_long_calls(server.as_str())
-        })
-    }
-
-    /// A server's tools for legacy clients of `/mcp` and virtual servers; `None` if they are unchanged.
-    pub(crate) fn tools_with_tasks(
-        &self,
-        server: &ServerName,
-        tools: &[Descriptor],
-    ) -> Option<Vec<Descriptor>> {
-        let info = self.parts.upstreams.info(server)?;
-        (info.era == Era::Modern && server_has(&info)).then(|| for_legacy(tools))
-    }
-
-    /// The client's long calls at these servers, then its other tasks there that this node knows; each newest first.
-    pub(crate) async fn list_tasks(
-        &self,
-        request: &ClientRequest,
-        is_part: impl Fn(&ServerName) -> bool,
-    ) -> Result<GatewayResponse, GatewayRefusal> {
-        let principal = &*request.client.principal;
-        let mut long_calls = self.parts.upstreams.long_calls(Some(principal)).await?;
-        long_calls.retain(|call| self.makes_tasks_for(&call.server));
-        let mut own: Vec<(ServerName, Box<str>)> = Vec::new();
-        for call in long_calls.iter().rev() {
-            own.push((call.server.clone(), call.id.to_string().into()));
-        }
-        own.extend(self.parts.tasks.of_owner(&principal.identity()));
-        own.retain(|(server, _)| is_part(server));
-        let cursor = request
-            .params
-            .as_deref()
-            .and_then(|params| edit::member(params, "cursor"));
-        if let Some(cursor) = cursor {
-            let is_last = |(server, id): &(ServerName, Box<str>)| {
-                json_string(&names::exposed_name(server.as_str(), id)) == cursor.get()
-            };
-            let last = own.iter().position(is_last);
-            let last = last.ok_or_else(|| {
-                GatewayRefusal::InvalidParams(
-                    "params.cursor must be the nextCursor of the previous page".to_owned(),
-                )
-            })?;
-            own.drain(..=last);
-        }
-        let has_more = own.len() > PAGE_TASKS;
-        own.truncate(PAGE_TASKS);
-        let next = if has_more { own.last() } else { None };
-        let next = next.map(|(server, id)| names::exposed_name(server.as_str(), id));
-        let looking = own
-            .into_iter()
-            .map(|(server, id)| -> BoxFuture<'_, Option<Box<str>>> {
-                if let Some(call) = long_calls.iter().find(|call| call.id.to_string() == *id) {
-                    let task: Box<str> = task_of(call, None).to_string().into();
-                    return Box::pin(std::future::ready(Some(task)));
-                }
-                let params = format!("{{\"taskId\":{}}}", json_string(&id));
-                let look = ClientRequest {
-                    endpoint: request.endpoint.clone(),
-                    client: request.client.clone(),
-                    method: method::TASKS_GET.into(),
-                    params: mapping::raw(&params).map(Into::into),
-                    notifications: None,
-                    session: request.session.clone(),
-                    param_headers: None,
-                    in_script: None,
-                    disconnected: None,
-                };
-                Box::pin(async move {
-                    let seen = self.forward(&server, look, None, None, |_| None);
-                    match timeout(CAPTURE_TIME_MAX, seen).await {
-                        Ok(Ok(GatewayResponse::Result(task))) => Some(task),
-                        // The task has expired, or its server is unavailable.
-                        _ => None,
-                    }
-                })
-            });
-        let looking: Vec<BoxFuture<'_, Option<Box<str>>>> = looking.collect();
-        let tasks: Vec<Option<Box<str>>> = futures::stream::iter(looking)
-            .buffered(AT_ONCE_MAX)
-            .collect()
-            .await;
-        let tasks: Vec<Box<str>> = tasks.into_iter().flatten().collect();
-        let next = next.map_or_else(String::new, |next| {
-            format!(",\"nextCursor\":{}", json_string(&next))
-        });
-        Ok(GatewayResponse::Result(
-            format!("{{\"tasks\":[{}]{next}}}", tasks.join(",")).into(),
-        ))
-    }
 }
 
 #[cfg(test)]

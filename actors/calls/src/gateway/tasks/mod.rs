@@ -21,9 +21,10 @@
 mod elsewhere;
 pub(super) mod exposed;
 mod mapping;
-mod of_legacy;
-pub(super) mod of_long_call;
+pub(super) mod of_legacy;
+pub mod of_long_call;
 mod of_modern;
+pub(super) mod support;
 mod table;
 
 use std::sync::Arc;
@@ -34,21 +35,33 @@ pub(super) use mapping::{created_id, id_of, legacy_server_has, tools_for_legacy}
 pub(super) use table::TaskTable;
 
 use serde_json::value::RawValue;
+use table::Task;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_connections::upstream::{Envelope, Params};
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::Profile;
 use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, method};
+use troupe_protocol::server::ServerName;
 
 use super::exchange::{Exchange, source_of};
 use super::permitted::denied;
 use super::refusal::GatewayRefusal;
-use super::{Gateway, McpClient, options_within};
+use super::{McpClient, options_within};
+use crate::sessions::messages::SessionsHandle;
 use troupe_connections::upstream::CallOptions;
 
 /// Timeout for the result of a task, including the time that the client takes to answer requests for input.
 const CALL_TIME_MAX: Duration = Duration::from_secs(3_600);
 
-impl Gateway {
+/// Knows whose each task is, on whichever node it began.
+pub(super) struct TaskTracker {
+    pub upstreams: UpstreamsHandle,
+    pub sessions: SessionsHandle,
+    pub tasks: Arc<TaskTable>,
+}
+
+impl TaskTracker {
     /// Checks whether this client may make requests about the task in the parameters. Returns the tool whose call created the task
     /// if access rules must still allow the tool; they need not for `tasks/cancel`.
     ///
@@ -66,7 +79,7 @@ impl Gateway {
                 let tool = task.and_then(|task| task.tool);
                 let principal = &exchange.client.principal;
                 let server = exchange.server;
-                let gate = self.parts.upstreams.gate();
+                let gate = self.upstreams.gate();
                 if exchange.method == method::TASKS_CANCEL {
                     Ok(None)
                 } else if tool.is_some() || gate.shows_all_tools(principal, server.as_str()) {
@@ -82,7 +95,7 @@ impl Gateway {
 
     /// Options of a request about the client's task.
     fn options_about_task(&self, exchange: &Exchange<'_>) -> CallOptions {
-        let timeout = self.parts.upstreams.call_timeout(exchange.server);
+        let timeout = self.upstreams.call_timeout(exchange.server);
         CallOptions {
             source: source_of(exchange.endpoint),
             task_tool: exchange.task_tool.clone(),
@@ -100,7 +113,7 @@ impl Gateway {
             method::TASKS_LIST => {
                 let owner = exchange.client.principal.identity();
                 let is_own = |id: &str| {
-                    let task = self.parts.tasks.find(exchange.server, id, &owner);
+                    let task = self.tasks.find(exchange.server, id, &owner);
                     task.is_ok_and(|task| task.is_some())
                 };
                 if let Some(shown) = mapping::tasks_shown(result, is_own) {
@@ -110,6 +123,45 @@ impl Gateway {
             _ => {}
         }
         reply
+    }
+
+    /// The task that the parameters name, if this node knows it.
+    fn own_task(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<&RawValue>,
+    ) -> Result<(String, Option<Task>), GatewayRefusal> {
+        let id = params.and_then(mapping::id_of).ok_or_else(|| {
+            GatewayRefusal::InvalidParams("params.taskId is required and must be a string".to_owned())
+        })?;
+        let owner = exchange.client.principal.identity();
+        let task = self.tasks.find(exchange.server, &id, &owner);
+        let task = task.map_err(|_| GatewayRefusal::InvalidParams(format!("task {id} does not exist")))?;
+        Ok((id.into_owned(), task))
+    }
+
+    /// The client's capabilities when it created the task of a request.
+    pub(crate) fn profile_of_task(
+        &self,
+        server: &ServerName,
+        client: &McpClient,
+        method: &str,
+        params: Option<&RawValue>,
+    ) -> Option<Profile> {
+        if !method.starts_with("tasks/") {
+            return None;
+        }
+        let id = params.and_then(mapping::id_of)?;
+        let task = self.tasks.find(server, &id, &client.principal.identity());
+        task.ok().flatten().map(|task| task.profile)
+    }
+
+    pub(crate) fn note_task(&self, exchange: &Exchange<'_>, created: &RawValue) {
+        if let Some(id) = mapping::created_id(created) {
+            let owner = exchange.client.principal.identity();
+            self.tasks
+                .begun(exchange.server, &id, &owner, exchange.profile, exchange.tool);
+        }
     }
 }
 

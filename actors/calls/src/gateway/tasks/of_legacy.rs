@@ -15,22 +15,31 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use troupe_connections::upstream::{CallOptions, QuestionsTo, ServerQuestion};
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code, edit};
-use troupe_protocol::mcp::{ListKind, Profile, method};
-use troupe_protocol::server::ServerName;
+use troupe_protocol::mcp::{ListKind, method};
 use troupe_runtime::Deadline;
+use troupe_runtime::OpaqueArc;
 
 use super::CALL_TIME_MAX;
+use super::TaskTracker;
 use super::mapping::{self, TaskSupport};
 use super::table::Task;
+use crate::gateway::connector::ServerConnector;
 use crate::gateway::exchange::Exchange;
 use crate::gateway::refusal::GatewayRefusal;
-use crate::gateway::{Gateway, McpClient};
+use crate::sessions::messages::SessionsHandle;
 use crate::suspended::QUESTION_BATCH_WINDOW;
 
 /// Timeout for the first request for input after a task has the status `input_required`.
 const ASK_TIMEOUT: Duration = Duration::from_millis(1_000);
 
-impl Gateway {
+/// Serves the tasks of legacy servers to modern clients.
+pub(in crate::gateway) struct LegacyTasks {
+    pub sessions: SessionsHandle,
+    pub connector: OpaqueArc<ServerConnector>,
+    pub task_tracker: OpaqueArc<TaskTracker>,
+}
+
+impl LegacyTasks {
     /// The parameters for a tool call of this modern client at a legacy server.
     ///
     /// # Errors
@@ -47,7 +56,7 @@ impl Gateway {
         let name = edit::string_member(&given, "name");
         let tools = exchange
             .upstream
-            .list(ListKind::Tools, self.deadline(exchange.server))
+            .list(ListKind::Tools, self.connector.deadline(exchange.server))
             .await?;
         let tool = tools.iter().find(|tool| Some(&*tool.name) == name.as_deref());
         let support = tool.map_or(TaskSupport::Forbidden, |tool| TaskSupport::of(&tool.raw));
@@ -68,7 +77,7 @@ impl Gateway {
         };
         match mapping::created_for_modern(result) {
             Some(created) => {
-                self.note_task(exchange, &created);
+                self.task_tracker.note_task(exchange, &created);
                 RawReply::Result(created)
             }
             None => reply,
@@ -84,7 +93,7 @@ impl Gateway {
         if !mapping::client_knows(&exchange.client.capabilities) {
             return Err(GatewayRefusal::NeedsTasks);
         }
-        let (id, task) = self.own_task(exchange, params.as_deref())?;
+        let (id, task) = self.task_tracker.own_task(exchange, params.as_deref())?;
         match exchange.method {
             method::TASKS_GET => self.look_at(exchange, &id, task.as_ref()).await,
             method::TASKS_UPDATE => self.update(exchange, &id, task.as_ref(), params.as_deref()).await,
@@ -132,12 +141,12 @@ impl Gateway {
             deadline: Deadline::within(CALL_TIME_MAX),
             timeout: None,
             questions: Some(to),
-            ..self.options_about_task(exchange)
+            ..self.task_tracker.options_about_task(exchange)
         };
         let upstream = exchange.upstream.clone();
         let params = task_params(id);
         let listening = InputListener(task.clone());
-        self.parts.sessions.finish(Box::pin(async move {
+        self.sessions.finish(Box::pin(async move {
             let request = upstream.request(method::TASKS_RESULT, params, options);
             listening.until(request, questions).await;
         }));
@@ -196,49 +205,9 @@ impl Gateway {
         method: &str,
         id: &str,
     ) -> Result<RawReply, GatewayRefusal> {
-        let options = self.options_about_task(exchange);
+        let options = self.task_tracker.options_about_task(exchange);
         let asked = exchange.upstream.request(method, task_params(id), options);
         Ok(asked.await?)
-    }
-
-    /// The task that the parameters name, if this node knows it.
-    pub(super) fn own_task(
-        &self,
-        exchange: &Exchange<'_>,
-        params: Option<&RawValue>,
-    ) -> Result<(String, Option<Task>), GatewayRefusal> {
-        let id = params.and_then(mapping::id_of).ok_or_else(|| {
-            GatewayRefusal::InvalidParams("params.taskId is required and must be a string".to_owned())
-        })?;
-        let owner = exchange.client.principal.identity();
-        let task = self.parts.tasks.find(exchange.server, &id, &owner);
-        let task = task.map_err(|_| GatewayRefusal::InvalidParams(format!("task {id} does not exist")))?;
-        Ok((id.into_owned(), task))
-    }
-
-    /// The client's capabilities when it created the task of a request.
-    pub(crate) fn profile_of_task(
-        &self,
-        server: &ServerName,
-        client: &McpClient,
-        method: &str,
-        params: Option<&RawValue>,
-    ) -> Option<Profile> {
-        if !method.starts_with("tasks/") {
-            return None;
-        }
-        let id = params.and_then(mapping::id_of)?;
-        let task = self.parts.tasks.find(server, &id, &client.principal.identity());
-        task.ok().flatten().map(|task| task.profile)
-    }
-
-    pub(super) fn note_task(&self, exchange: &Exchange<'_>, created: &RawValue) {
-        if let Some(id) = mapping::created_id(created) {
-            let owner = exchange.client.principal.identity();
-            self.parts
-                .tasks
-                .begun(exchange.server, &id, &owner, exchange.profile, exchange.tool);
-        }
     }
 }
 

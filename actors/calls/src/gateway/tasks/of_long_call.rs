@@ -4,90 +4,126 @@
 
 use std::sync::Arc;
 
+use futures::StreamExt;
+use futures::future::BoxFuture;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
+use tokio::time::timeout;
 use troupe_connections::upstream::LongCallOutcome;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_outbound::StillRunning;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, json_string};
 use troupe_protocol::long_call::{LongCall, LongCallState};
-use troupe_protocol::mcp::{Descriptor, Era, Profile, method};
+use troupe_protocol::mcp::names;
+use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::OpaqueArc;
 
+use super::TaskTable;
+use super::exposed::AT_ONCE_MAX;
+use super::exposed::CAPTURE_TIME_MAX;
+use super::exposed::PAGE_TASKS;
+use super::support::TaskDeclarations;
 use super::{CALL_TIME_MAX, exposed, mapping};
 use crate::answer::GatewayResponse;
 use crate::gateway::aggregate::with_member;
+use crate::gateway::call_tool::RequestForwarder;
+use crate::gateway::long_calls::LongCallReader;
 use crate::gateway::long_calls::questions::input_requests;
+use crate::gateway::permitted::ServerDirectory;
 use crate::gateway::refusal::{CHECK_FIRST, GatewayRefusal};
-use crate::gateway::{ClientRequest, Gateway, call_tool};
+use crate::gateway::{ClientRequest, call_tool};
 use crate::translation::bridge;
 
 const POLL_INTERVAL_MS: u64 = 1_000;
 
-impl Gateway {
-    /// Whether the server has long calls, and no tasks of its own.
-    pub(crate) fn makes_tasks_for(&self, server: &ServerName) -> bool {
-        let has_own = || {
-            self.parts
-                .upstreams
-                .info(server)
-                .is_some_and(|info| exposed::server_has(&info))
-        };
-        self.has_long_calls(server.as_str()) && !has_own()
-    }
+/// Answers requests about tasks that no single server has: lists, and Troupe's long calls.
+pub(in crate::gateway) struct ExposedTasks {
+    pub upstreams: UpstreamsHandle,
+    pub tasks: Arc<TaskTable>,
+    pub directory: OpaqueArc<ServerDirectory>,
+    pub long_calls: OpaqueArc<LongCallReader>,
+    pub task_declarations: OpaqueArc<TaskDeclarations>,
+    pub forwarder: OpaqueArc<RequestForwarder>,
+}
 
-    /// The tool with this own name for legacy clients, which request tasks only of tools that allow it; `None` if it is unchanged.
-    pub(crate) fn tool_with_long_calls(
+impl ExposedTasks {
+    /// The client's long calls at these servers, then its other tasks there that this node knows; each newest first.
+    pub(crate) async fn list_tasks(
         &self,
-        server: &ServerName,
-        name: &str,
-        tool: &Descriptor,
-    ) -> Option<Descriptor> {
-        let raw = self.with_optional_task(server, name, &tool.raw)?;
-        Some(Descriptor {
-            name: tool.name.clone(),
-            raw: raw.into(),
-        })
-    }
-
-    /// The same for a server's list. The new list bypasses the cache of exposed lists, which does not know `answer_within`.
-    pub(crate) fn list_with_long_calls(
-        &self,
-        server: &str,
-        tools: Arc<Vec<Descriptor>>,
-    ) -> Arc<Vec<Descriptor>> {
-        let Some(server) = self
-            .known_name(server)
-            .filter(|server| self.makes_tasks_for(server))
-        else {
-            return tools;
-        };
-        let shown = |tool: &Descriptor| {
-            self.tool_with_long_calls(&server, &tool.name, tool)
-                .unwrap_or_else(|| tool.clone())
-        };
-        Arc::new(tools.iter().map(shown).collect())
-    }
-
-    /// The same for a server's own page.
-    pub(crate) fn page_with_long_calls(&self, server: &ServerName, reply: RawReply) -> RawReply {
-        let change =
-            |tool: &RawValue| self.with_optional_task(server, &edit::string_member(tool, "name")?, tool);
-        let changed = match &reply {
-            RawReply::Result(page) if self.makes_tasks_for(server) => {
-                mapping::with_changed_tools(page, change)
-            }
-            _ => None,
-        };
-        changed.map_or(reply, RawReply::Result)
-    }
-
-    fn with_optional_task(&self, server: &ServerName, name: &str, tool: &RawValue) -> Option<Box<RawValue>> {
-        if !self.makes_tasks_for(server) {
-            return None;
+        request: &ClientRequest,
+        is_part: impl Fn(&ServerName) -> bool,
+    ) -> Result<GatewayResponse, GatewayRefusal> {
+        let principal = &*request.client.principal;
+        let mut long_calls = self.upstreams.long_calls(Some(principal)).await?;
+        long_calls.retain(|call| self.task_declarations.makes_tasks_for(&call.server));
+        let mut own: Vec<(ServerName, Box<str>)> = Vec::new();
+        for call in long_calls.iter().rev() {
+            own.push((call.server.clone(), call.id.to_string().into()));
         }
-        self.parts.upstreams.answer_within(server, name)?;
-        mapping::with_optional_tasks(tool)
+        own.extend(self.tasks.of_owner(&principal.identity()));
+        own.retain(|(server, _)| is_part(server));
+        let cursor = request
+            .params
+            .as_deref()
+            .and_then(|params| edit::member(params, "cursor"));
+        if let Some(cursor) = cursor {
+            let is_last = |(server, id): &(ServerName, Box<str>)| {
+                json_string(&names::exposed_name(server.as_str(), id)) == cursor.get()
+            };
+            let last = own.iter().position(is_last);
+            let last = last.ok_or_else(|| {
+                GatewayRefusal::InvalidParams(
+                    "params.cursor must be the nextCursor of the previous page".to_owned(),
+                )
+            })?;
+            own.drain(..=last);
+        }
+        let has_more = own.len() > PAGE_TASKS;
+        own.truncate(PAGE_TASKS);
+        let next = if has_more { own.last() } else { None };
+        let next = next.map(|(server, id)| names::exposed_name(server.as_str(), id));
+        let looking = own
+            .into_iter()
+            .map(|(server, id)| -> BoxFuture<'_, Option<Box<str>>> {
+                if let Some(call) = long_calls.iter().find(|call| call.id.to_string() == *id) {
+                    let task: Box<str> = task_of(call, None).to_string().into();
+                    return Box::pin(std::future::ready(Some(task)));
+                }
+                let params = format!("{{\"taskId\":{}}}", json_string(&id));
+                let look = ClientRequest {
+                    endpoint: request.endpoint.clone(),
+                    client: request.client.clone(),
+                    method: method::TASKS_GET.into(),
+                    params: mapping::raw(&params).map(Into::into),
+                    notifications: None,
+                    session: request.session.clone(),
+                    param_headers: None,
+                    in_script: None,
+                    disconnected: None,
+                };
+                Box::pin(async move {
+                    let seen = self.forwarder.forward(&server, look, None, None, |_| None);
+                    match timeout(CAPTURE_TIME_MAX, seen).await {
+                        Ok(Ok(GatewayResponse::Result(task))) => Some(task),
+                        // The task has expired, or its server is unavailable.
+                        _ => None,
+                    }
+                })
+            });
+        let looking: Vec<BoxFuture<'_, Option<Box<str>>>> = looking.collect();
+        let tasks: Vec<Option<Box<str>>> = futures::stream::iter(looking)
+            .buffered(AT_ONCE_MAX)
+            .collect()
+            .await;
+        let tasks: Vec<Box<str>> = tasks.into_iter().flatten().collect();
+        let next = next.map_or_else(String::new, |next| {
+            format!(",\"nextCursor\":{}", json_string(&next))
+        });
+        Ok(GatewayResponse::Result(
+            format!("{{\"tasks\":[{}]{next}}}", tasks.join(",")).into(),
+        ))
     }
 
     /// `tasks/get`, `tasks/result`, `tasks/update` and `tasks/cancel`.
@@ -112,21 +148,22 @@ impl Gateway {
             let task_id = call.id.to_string();
             let of_task = |params: &RawValue| mapping::related(params, &task_id);
             (call, outcome) = self
+                .long_calls
                 .wait_and_ask(call.id, request, CALL_TIME_MAX, &of_task)
                 .await?;
         }
         let mut questions = Vec::new();
         if outcome.is_none() && requested == method::TASKS_UPDATE {
-            self.take_answers(call.id, request).await;
+            self.long_calls.take_answers(call.id, request).await;
         } else if outcome.is_none() && requested == method::TASKS_GET {
-            questions = self.open_questions(call.id, request).await;
+            questions = self.long_calls.open_questions(call.id, request).await;
         }
         let carries_outcome = matches!(
             (era, requested),
             (Era::Legacy, method::TASKS_RESULT) | (Era::Modern, method::TASKS_GET)
         );
         if carries_outcome && let Some(ended) = outcome.take() {
-            let upstreams = &self.parts.upstreams;
+            let upstreams = &self.upstreams;
             let is_declared = request.is_notice_declared();
             let told = upstreams.with_structured_notice(&call, &request.client.principal, ended, is_declared);
             outcome = Some(told.await);
@@ -138,14 +175,15 @@ impl Gateway {
             return Box::pin(self.follow(request, &call, &own)).await;
         }
         if requested == method::TASKS_CANCEL && outcome.is_none() {
-            let principal = self.principal_at(&request.client.principal, &request.endpoint);
+            let principal = self
+                .directory
+                .principal_at(&request.client.principal, &request.endpoint);
             call = self
-                .parts
                 .upstreams
                 .cancel_long_call(call.id, Some(&*principal))
                 .await?;
         }
-        let answer = outcome.map(|outcome| self.answer_of(request, &call.server, outcome));
+        let answer = outcome.map(|outcome| self.long_calls.answer_of(request, &call.server, outcome));
         let garbled = || GatewayRefusal::of_protocol(&call.server, "the result of the tool is not an object");
         let mut task = task_of(&call, answer.as_ref());
         if !questions.is_empty() {
@@ -196,21 +234,25 @@ impl Gateway {
         let server = &call.server;
         let client = &request.client;
         let id = call.id.to_string();
-        if self.parts.tasks.get(server, own).is_none() {
+        if self.tasks.get(server, own).is_none() {
             let owner = client.principal.identity();
             let profile = Profile::of(&client.capabilities);
-            self.parts
-                .tasks
+            self.tasks
                 .begun(server, own, &owner, profile, Some(call.tool.as_str()));
         }
         let mut forwarded = request.clone();
         forwarded.client.principal = Arc::new(
-            self.principal_at(&client.principal, &request.endpoint)
+            self.directory
+                .principal_at(&client.principal, &request.endpoint)
                 .into_owned(),
         );
         let params = with_member(request.params.as_deref(), "taskId", json_string(own));
-        let address = |uri: &str| self.address_in(&request.endpoint, server, uri);
-        let result = match self.forward(server, forwarded, params, None, address).await? {
+        let address = |uri: &str| self.long_calls.address_in(&request.endpoint, server, uri);
+        let result = match self
+            .forwarder
+            .forward(server, forwarded, params, None, address)
+            .await?
+        {
             GatewayResponse::Result(result) => result,
             error @ GatewayResponse::Error { .. } => return Ok(error),
         };

@@ -21,10 +21,11 @@ use troupe_protocol::server::ServerName;
 
 use super::{CALL_TIME_MAX, mapping};
 use crate::endpoint::McpEndpoint;
+use crate::gateway::McpClient;
 use crate::gateway::exchange::Exchange;
+use crate::gateway::exchange::RequestExchanger;
 use crate::gateway::input::{self, InputRequest};
 use crate::gateway::refusal::GatewayRefusal;
-use crate::gateway::{Gateway, McpClient};
 use crate::sessions::session::Session;
 
 /// The interval between two `tasks/get`, in milliseconds: the server's `pollIntervalMs` within these bounds.
@@ -32,7 +33,7 @@ const POLL_MS_MIN: u64 = 50;
 const POLL_MS_USUAL: u64 = 500;
 const POLL_MS_MAX: u64 = 5_000;
 
-impl Gateway {
+impl RequestExchanger {
     /// Handles tool calls as tasks and requests about tasks; returns `None` for other requests.
     pub(crate) async fn task_of_modern(
         &self,
@@ -79,7 +80,7 @@ impl Gateway {
         let Some(created) = mapping::created_for_legacy(result) else {
             return Ok(reply);
         };
-        self.note_task(exchange, &created);
+        self.task_tracker.note_task(exchange, &created);
         Ok(RawReply::Result(created))
     }
 
@@ -89,7 +90,7 @@ impl Gateway {
         session: &Session,
         params: Option<&RawValue>,
     ) -> Result<RawReply, GatewayRefusal> {
-        let (id, _) = self.own_task(exchange, params)?;
+        let (id, _) = self.task_tracker.own_task(exchange, params)?;
         match exchange.method {
             method::TASKS_RESULT => self.result_of(exchange, session, &id).await,
             method::TASKS_CANCEL => match self.about(exchange, method::TASKS_CANCEL, &id, None).await? {
@@ -168,7 +169,7 @@ impl Gateway {
             params.push_str(responses);
         }
         params.push('}');
-        let options = self.options_about_task(exchange);
+        let options = self.task_tracker.options_about_task(exchange);
         let asked = exchange.upstream.request(method, mapping::raw(&params), options);
         Ok(asked.await?)
     }

@@ -216,7 +216,7 @@ impl Viewer<'_> {
             .retain(|server| state.shows_server(principal, server.as_str()));
         state
             .gateway
-            .shows_virtual_server(principal, &summary.name)
+            .directory().shows_virtual_server(principal, &summary.name)
             .then_some(summary)
     }
 

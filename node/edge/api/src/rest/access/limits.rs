@@ -74,7 +74,7 @@ async fn limits_of(
 ) -> Page<CallerLimit> {
     let is_shown = |server: &str| match server.parse() {
         Ok(name) if state.virtual_servers.get(server).is_some() => {
-            state.gateway.shows_virtual_server(reader, &name)
+            state.gateway.directory().shows_virtual_server(reader, &name)
         }
         Ok(_) => state.shows_server(reader, server),
         Err(_) => true, // a pattern

@@ -61,7 +61,7 @@ async fn show_virtual_server(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<VirtualDetail>> {
     let name = ServerName::new(&name)?;
-    let detail = state.gateway.describe_virtual(name.as_str()).await;
+    let detail = state.gateway.virtual_endpoints().describe_virtual(name.as_str()).await;
     let detail = detail.ok_or(VirtualServerError::NotFound(name))?;
     Ok(Json(state.viewer(&caller.principal).virtual_detail(detail)))
 }
@@ -83,7 +83,7 @@ async fn put_virtual_server(
     let put = set_usable(&state, name.as_str(), &definition, &caller.principal.name).await;
     audited.ended(&put);
     let server = put?;
-    Ok(Json(state.gateway.detail_of(&server).await))
+    Ok(Json(state.gateway.virtual_endpoints().detail_of(&server).await))
 }
 
 /// Sets a virtual server, unless the tools of its servers show that an item could never be used.
@@ -99,7 +99,7 @@ async fn set_usable(
         .await?;
     state
         .gateway
-        .check_virtual(&prepared.record)
+        .virtual_endpoints().check_virtual(&prepared.record)
         .await
         .map_err(ObjectError::of)?;
     state.setups.store(prepared).await
@@ -116,7 +116,7 @@ pub(crate) async fn check_planned(state: &ApiState, plan: &ApplyPlan) -> Result<
             && let Ok(name) = ServerName::new(name)
             && let Ok(server) = VirtualServer::checked(name, definition.clone(), "")
             && server.servers().iter().all(stays)
-            && let Err(error) = state.gateway.check_virtual(&server).await
+            && let Err(error) = state.gateway.virtual_endpoints().check_virtual(&server).await
         {
             return Err(SetupError::Invalid(format!(
                 "virtual_servers.{}: {error}",
