@@ -145,7 +145,7 @@ pub struct OpenApiSource {
         deserialize_with = "optional_text_or_json",
         skip_serializing_if = "Option::is_none"
     )]
-    #[schema(value_type = Option<Object>)]
+    #[schema(value_type = Option<Value>)]
     pub document: Option<String>,
     /// URL from which the document is fetched once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -159,7 +159,7 @@ pub struct OpenApiSource {
     /// Credentials for the security schemes of the document, by the names of the schemes: a key, a token, or
     /// `USER:PASSWORD`. `null` removes a credential.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schema(value_type = BTreeMap<String, String>)]
+    #[schema(value_type = BTreeMap<String, Option<String>>)]
     pub security: BTreeMap<String, Option<ClearText>>,
     /// Parts of the document that were left out. Only within the node.
     #[serde(skip)]
@@ -208,7 +208,7 @@ pub struct ServerPatch {
     pub grpc: Option<GrpcSource>,
     /// HTTP headers to set; `null` removes a header.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schema(value_type = BTreeMap<String, String>)]
+    #[schema(value_type = BTreeMap<String, Option<String>>)]
     pub headers: BTreeMap<String, Option<ClearText>>,
     /// Names of the client's HTTP headers to pass on to an MCP server with a URL. Replaces all names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -224,7 +224,7 @@ pub struct ServerPatch {
     pub cwd: Option<String>,
     /// Environment variables to set; `null` removes a variable.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schema(value_type = BTreeMap<String, String>)]
+    #[schema(value_type = BTreeMap<String, Option<String>>)]
     pub env: BTreeMap<String, Option<ClearText>>,
     /// Labels of the server. Replaces all labels.
     #[serde(default, skip_serializing_if = "Option::is_none")]
