@@ -11,12 +11,15 @@ use troupe_protocol::access::Principal;
 pub(crate) const SCRIPTS_MAX: usize = 16;
 
 pub(crate) const SCRIPTS_OF_CALLER_MAX: usize = 4;
+/// Processes that wait for their changes. Further scripts run again from their beginning instead.
+const SUSPENDED_MAX: usize = 16;
 
 /// Starts scripts. Cheap to clone.
 #[derive(Clone)]
 pub struct ScriptLauncher {
     pub(crate) program: PathBuf,
     places: Arc<Semaphore>,
+    suspended: Arc<Semaphore>,
     /// By the identities of the callers that have scripts.
     places_of_callers: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
 }
@@ -27,6 +30,7 @@ impl ScriptLauncher {
         Self {
             program,
             places: Arc::new(Semaphore::new(SCRIPTS_MAX)),
+            suspended: Arc::new(Semaphore::new(SUSPENDED_MAX)),
             places_of_callers: Arc::default(),
         }
     }
@@ -34,6 +38,10 @@ impl ScriptLauncher {
     pub(crate) async fn place(&self, principal: &Principal) -> Option<[OwnedSemaphorePermit; 2]> {
         let of_caller = self.places_of(principal).acquire_owned().await.ok()?;
         Some([of_caller, Arc::clone(&self.places).acquire_owned().await.ok()?])
+    }
+
+    pub(crate) fn permit_to_wait(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.suspended).try_acquire_owned().ok()
     }
 
     fn places_of(&self, principal: &Principal) -> Arc<Semaphore> {

@@ -3,6 +3,7 @@
 //! Each script runs in a process of its own, as a calculation does. The way in makes its calls ([`ScriptHost`]).
 
 use std::io::{self, Write as _};
+use std::path::Path;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
@@ -11,6 +12,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Child;
+use tokio::process::{ChildStdin, ChildStdout};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 use troupe_outbound::{LocalCall, ScriptHost};
 use troupe_policy::CallContext;
@@ -77,25 +80,73 @@ pub(super) async fn run(
         );
         return refused(Code::TooManyRequests, reason);
     };
-    // The same time zone on every node, because a script may continue on another one.
-    let process = match hidden_command(&scripts.program, COMMAND).env("TZ", "UTC").spawn() {
-        Ok(process) => process,
-        Err(error) => return refused(Code::Internal, format!("cannot start the script: {error}")),
+    let suspended = host
+        .take_process()
+        .and_then(|process| process.downcast::<SuspendedScript>().ok());
+    let process = match suspended {
+        Some(suspended) => suspended.process,
+        None => match ScriptProcess::spawn(&scripts.program) {
+            Ok(process) => process,
+            Err(error) => return refused(Code::Internal, format!("cannot start the script: {error}")),
+        },
     };
     let mut run = ScriptRun {
         services,
         principal,
         host,
         deadline,
-        report: ScriptReport::default(),
+        process,
     };
     let left = deadline.remaining();
     let time_max = left - REPORT_TIMEOUT.min(left / 5);
-    let ended = timeout(time_max, run.drive(process, code)).await;
+    let ended = timeout(time_max, run.drive(code)).await;
     match ended.unwrap_or(Err(ScriptError::Deadline)) {
         // The call record must not show a pause as a failure.
-        Err(ScriptError::Suspended) => said("The script waits for calls that have not been made yet."),
-        ended => run.report.into_result(ended),
+        Err(ScriptError::Suspended) => {
+            if let Some(permit) = scripts.permit_to_wait() {
+                host.keep_process(Box::new(SuspendedScript {
+                    process: run.process,
+                    _permit: permit,
+                }));
+            }
+            said("The script waits for calls that have not been made yet.")
+        }
+        ended => run.process.report.into_result(ended),
+    }
+}
+
+/// The process of a script, and what it has done so far.
+struct ScriptProcess {
+    /// Ends the process when it is dropped.
+    _child: Child,
+    input: ChildStdin,
+    output: BufReader<ChildStdout>,
+    report: ScriptReport,
+    /// What the script waits for while it is suspended.
+    pending: Option<RequestBatch>,
+}
+
+struct RequestBatch {
+    requests: Vec<HostRequest>,
+    calls: Vec<ScriptCall>,
+}
+
+struct SuspendedScript {
+    process: ScriptProcess,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl ScriptProcess {
+    fn spawn(program: &Path) -> io::Result<Self> {
+        // The same time zone on every node, because a script may continue on another one.
+        let mut child = hidden_command(program, COMMAND).env("TZ", "UTC").spawn()?;
+        Ok(Self {
+            input: child.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?,
+            output: BufReader::new(child.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?),
+            _child: child,
+            report: ScriptReport::default(),
+            pending: None,
+        })
     }
 }
 
@@ -105,23 +156,24 @@ struct ScriptRun<'a> {
     principal: &'a Principal,
     host: &'a dyn ScriptHost,
     deadline: Deadline,
-    report: ScriptReport,
+    process: ScriptProcess,
 }
 
 impl ScriptRun<'_> {
     /// Serves the process until the script ends, and returns what the script returned.
-    async fn drive(&mut self, mut process: Child, code: String) -> Result<Option<String>, ScriptError> {
-        let mut input = process.stdin.take().ok_or(ScriptError::Died)?;
-        let mut output = BufReader::new(process.stdout.take().ok_or(ScriptError::Died)?);
+    async fn drive(&mut self, code: String) -> Result<Option<String>, ScriptError> {
         let start = self.host.start();
-        let mut to_send = Some(format!("{}\n", json!(StartMessage { code, start })));
+        let mut to_send = Some(match self.process.pending.take() {
+            Some(batch) => self.answer(batch).await?,
+            None => format!("{}\n", json!(StartMessage { code, start })),
+        });
         loop {
             if let Some(line) = to_send.take() {
-                let sent = input.write_all(line.as_bytes()).await;
+                let sent = self.process.input.write_all(line.as_bytes()).await;
                 sent.map_err(|_| ScriptError::Died)?;
             }
             let mut line = Vec::new();
-            let mut limited = (&mut output).take(MESSAGE_BYTES_MAX);
+            let mut limited = (&mut self.process.output).take(MESSAGE_BYTES_MAX);
             let received = limited.read_until(b'\n', &mut line).await;
             if limited.limit() == 0 {
                 return Err(ScriptError::MessageTooLarge);
@@ -131,9 +183,12 @@ impl ScriptRun<'_> {
             }
             let message = serde_json::from_slice::<ScriptMessage>(&line);
             match message.map_err(|error| ScriptError::Unreadable(error.to_string()))? {
-                ScriptMessage::Print(text) => self.report.print(&text),
-                ScriptMessage::File(file) => self.report.add_file(file, create_file)?,
-                ScriptMessage::Wants(wants) => to_send = Some(self.answer(wants).await?),
+                ScriptMessage::Print(text) => self.process.report.print(&text),
+                ScriptMessage::File(file) => self.process.report.add_file(file, create_file)?,
+                ScriptMessage::Wants(requests) => {
+                    let calls = self.process.report.begin_calls(&requests)?;
+                    to_send = Some(self.answer(RequestBatch { requests, calls }).await?);
+                }
                 ScriptMessage::Returned(text) => return Ok(text),
                 ScriptMessage::Failed(error) => return Err(ScriptError::Thrown(error)),
                 ScriptMessage::OutOfTime => return Err(ScriptError::OutOfTime),
@@ -143,21 +198,23 @@ impl ScriptRun<'_> {
     }
 
     /// The line with the answers to a batch.
-    async fn answer(&mut self, wants: Vec<HostRequest>) -> Result<String, ScriptError> {
-        let calls = self.report.begin_calls(&wants)?;
-        let mut outcomes = self.host.call(calls).await.ok_or(ScriptError::Suspended)?;
+    async fn answer(&mut self, batch: RequestBatch) -> Result<String, ScriptError> {
+        let Some(mut outcomes) = self.host.call(batch.calls.clone()).await else {
+            self.process.pending = Some(batch);
+            return Err(ScriptError::Suspended);
+        };
         for (index, outcome) in outcomes.iter_mut().enumerate() {
             for notice in outcome.result.iter().flat_map(notices_of) {
-                self.report.add_notice(index, notice);
+                self.process.report.add_notice(index, notice);
             }
             if let Some(reason) = outcome.result.as_ref().ok().and_then(failure_of) {
                 outcome.result = Err(reason);
             }
         }
-        self.report.end_calls(&outcomes);
+        self.process.report.end_calls(&outcomes);
         let mut outcomes = outcomes.into_iter();
         let mut answers = Vec::new();
-        for want in wants {
+        for want in batch.requests {
             let mut answer = match want {
                 HostRequest::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
                 HostRequest::Result(name) => self.stored(&name).await,
@@ -169,7 +226,7 @@ impl ScriptRun<'_> {
             let answer = answer
                 .and_then(truncation::require_whole)
                 .map(|result| value_of(&result));
-            answers.push(self.report.encode(&answer)?);
+            answers.push(self.process.report.encode(&answer)?);
         }
         Ok(format!("[{}]\n", answers.join(",")))
     }

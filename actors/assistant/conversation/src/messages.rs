@@ -114,6 +114,7 @@ pub enum ConversationMessage {
         number: u32,
         planned: Vec<PlannedCall>,
         stage: PreparedContent,
+        waiting: Option<Box<WaitingScript>>,
     },
     /// The turn has exceeded its time limit.
     TurnTimedOut { turn_id: TurnId },

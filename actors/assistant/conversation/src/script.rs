@@ -1,8 +1,9 @@
 //! The calls of a script in a conversation.
 //!
 //! A script runs in stages. A stage makes the calls that only read, and ends at calls that may change something or need an approval.
-//! Those become calls of the turn, so they are approved, stored and shown like all others. The next stage runs the script again from
-//! its beginning, with the stored outcomes. So a script survives a pause and the death of its node, and repeats no change.
+//! Those become calls of the turn, so they are approved, stored and shown like all others. The next stage continues the process.
+//! After a pause for an approval or the death of its node, it runs the script again from its beginning, with the stored outcomes. So a
+//! script repeats no change.
 
 use std::collections::BTreeMap;
 use std::collections::VecDeque;
@@ -14,6 +15,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use troupe_outbound::ResultUse;
+use troupe_outbound::SuspendedProcess;
 use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::ToolCall;
@@ -50,7 +52,7 @@ pub(crate) struct ScriptStage {
     /// The outcomes that no earlier stage has, each with the checksum of its call.
     outcomes: Vec<(u32, ScriptOutcome)>,
     /// The calls with which the stage ended.
-    wanted: Vec<ScriptCall>,
+    pub wanted: Vec<ScriptCall>,
     /// The arguments that the turn has instead, by the place in `wanted`, if long strings became documents.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub with_references: BTreeMap<usize, Value>,
@@ -65,6 +67,24 @@ struct ScriptProgress {
     has_diverged: bool,
     /// The size of the results that the stage has read.
     read_bytes: usize,
+    /// The outcomes that the suspended batch of calls has already.
+    answered: Vec<(u32, ScriptOutcome)>,
+    process: Option<SuspendedProcess>,
+}
+
+/// How a stage has ended that waits for calls of the turn.
+pub(crate) struct ScriptSuspension {
+    pub stage: ScriptStage,
+    pub planned: Vec<PlannedCall>,
+    pub waiting: Option<WaitingScript>,
+}
+
+/// A script whose process waits for its next stage.
+#[derive(Debug)]
+pub(crate) struct WaitingScript {
+    process: SuspendedProcess,
+    /// Stands for all earlier stages, because the process asks again only for its last batch of calls.
+    pub stage: ScriptStage,
 }
 
 /// How a script's call is made.
@@ -83,7 +103,7 @@ pub(crate) struct StageHost {
 }
 
 impl StageHost {
-    /// `stages` are the earlier ones, oldest first. `made` are the script's calls in the turn, with their whole results.
+    /// `stages` are the earlier ones, oldest first. `made` are the calls for which the last one waited, with their whole results.
     pub fn new(tools: TurnTools, stages: Vec<ScriptStage>, made: &[ToolCall]) -> Self {
         let first_start = stages.first().and_then(|stage| stage.start);
         let start = first_start.unwrap_or_else(|| ScriptStart {
@@ -112,6 +132,12 @@ impl StageHost {
         }
     }
 
+    pub fn continuing(tools: TurnTools, waiting: WaitingScript, made: &[ToolCall]) -> Self {
+        let host = Self::new(tools, vec![waiting.stage], made);
+        host.keep_process(waiting.process);
+        host
+    }
+
     pub fn tools(&self) -> &TurnTools {
         &self.tools
     }
@@ -120,10 +146,7 @@ impl StageHost {
     ///
     /// # Errors
     /// When the script did not repeat the calls of its earlier stages.
-    pub fn suspension(
-        &self,
-        result: &Value,
-    ) -> Result<Option<(ScriptStage, Vec<PlannedCall>)>, Box<CallFailure>> {
+    pub fn suspension(&self, result: &Value) -> Result<Option<ScriptSuspension>, Box<CallFailure>> {
         let progress = std::mem::take(&mut *self.progress.lock());
         if progress.has_diverged {
             return Err(Box::new(CallFailure::not_done(Code::CallCancelled, DIVERGED)));
@@ -136,7 +159,23 @@ impl StageHost {
             );
             return Err(Box::new(CallFailure::not_done(Code::CallCancelled, detail)));
         }
-        Ok((!progress.planned.is_empty()).then_some((progress.stage, progress.planned)))
+        if progress.planned.is_empty() {
+            return Ok(None);
+        }
+        let waiting = progress.process.map(|process| WaitingScript {
+            process,
+            stage: ScriptStage {
+                start: Some(self.start),
+                outcomes: progress.answered,
+                wanted: progress.stage.wanted.clone(),
+                ..ScriptStage::default()
+            },
+        });
+        Ok(Some(ScriptSuspension {
+            stage: progress.stage,
+            planned: progress.planned,
+            waiting,
+        }))
     }
 
     fn plan(&self, call: &ScriptCall) -> ScriptCallPlan {
@@ -285,8 +324,17 @@ impl ScriptHost for StageHost {
             .add_call(SERVER_NAME, READ_RESULT, None, clock::now());
     }
 
+    fn keep_process(&self, process: SuspendedProcess) {
+        self.progress.lock().process = Some(process);
+    }
+
+    fn take_process(&self) -> Option<SuspendedProcess> {
+        self.progress.lock().process.take()
+    }
+
     fn call(&self, calls: Vec<ScriptCall>) -> BoxFuture<'_, Option<Vec<ScriptOutcome>>> {
         Box::pin(async move {
+            let checksums: Vec<u32> = calls.iter().map(checksum).collect();
             let mut calls = VecDeque::from(calls);
             let mut outcomes = self.replay(&mut calls)?;
             let is_read = |call: &&ScriptCall| !matches!(self.plan(call), ScriptCallPlan::Change(_));
@@ -300,6 +348,7 @@ impl ScriptHost for StageHost {
             if calls.is_empty() {
                 return Some(outcomes);
             }
+            self.progress.lock().answered = checksums.into_iter().zip(outcomes).collect();
             self.suspend(calls);
             None
         })
@@ -308,9 +357,7 @@ impl ScriptHost for StageHost {
 
 /// The outcomes of the calls with which a stage ended: the last ones that were made, in which refused calls come last.
 fn outcomes_of(stage: &ScriptStage, made: &[ToolCall]) -> Vec<(u32, ScriptOutcome)> {
-    let mut last: Vec<&ToolCall> = made[made.len().saturating_sub(stage.wanted.len())..]
-        .iter()
-        .collect();
+    let mut last: Vec<&ToolCall> = made.iter().collect();
     let mut outcomes = Vec::new();
     for (index, call) in stage.wanted.iter().enumerate() {
         let arguments = stage

@@ -25,4 +25,6 @@ pub use builtin::{BuiltinError, BuiltinServer};
 pub use error::{EarlierCall, StillRunning, UpstreamError, on_path, retry_in};
 pub use local_call::{LocalCall, ProgressReceiver, ResultUse};
 pub use options::{ConnectOptions, EraPolicy, FilePersistence, TestFiles};
-pub use script_host::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
+pub use script_host::{
+    SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart, SuspendedProcess,
+};

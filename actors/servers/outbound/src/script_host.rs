@@ -38,11 +38,19 @@ pub trait ScriptHost: Send + Sync + 'static {
     fn start(&self) -> ScriptStart;
 
     /// Makes the calls for which the script waits, and returns their outcomes in the same order. Calls that may change something
-    /// run in that order. `None` suspends the script: the host runs it again later, from its beginning.
+    /// run in that order. `None` suspends the script: the host continues it later, or runs it again from its beginning.
     fn call(&self, calls: Vec<ScriptCall>) -> BoxFuture<'_, Option<Vec<ScriptOutcome>>>;
 
     /// The script reads a stored result, which is no call.
     fn note_stored_result(&self) {}
+
+    /// Offers the process of a suspended script. It ends when it is dropped.
+    fn keep_process(&self, _process: SuspendedProcess) {}
+
+    /// The process that continues instead of a new one. It asks again for the calls at which it was suspended.
+    fn take_process(&self) -> Option<SuspendedProcess> {
+        None
+    }
 }
 
 impl std::fmt::Debug for dyn ScriptHost {
@@ -50,3 +58,6 @@ impl std::fmt::Debug for dyn ScriptHost {
         f.write_str("ScriptHost")
     }
 }
+
+/// The process of a script, which only the tool that runs scripts can use.
+pub type SuspendedProcess = Box<dyn std::any::Any + Send + Sync>;

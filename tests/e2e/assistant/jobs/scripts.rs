@@ -1,6 +1,7 @@
 //! The changes of a script in a chat are approved, shown and reported like all others.
 
 use serde_json::{Value, json};
+use troupe_tests::process;
 use troupe_tests::{Node, NodeOptions};
 
 use super::chat::{Chat, approval, changes, last_result, proposed, runs};
@@ -161,4 +162,43 @@ async fn one_decision_covers_a_loop(node: &Node, script: &Script) {
             "{result}"
         );
     }
+}
+
+#[tokio::test]
+async fn a_script_that_need_not_pause_keeps_its_process() {
+    let Some(studio) = parts::script("studio") else {
+        return;
+    };
+    let script = Script::start(200_000, 0).await;
+    let node = Node::start().await;
+    node.add_server_with("studio", &[], &studio).await;
+    script.connect_model(&node).await;
+    let code = r#"const results = [];
+        for (const branch of ["one", "two"]) results.push(await Promise.all([call("studio__list_deployments", {}), call("studio__deploy", { branch })]));
+        return results.flat().join("|")"#;
+    script.restart([runs(code), Step::Says("Done.")]);
+    let chat = Chat::open(&node.api).await;
+    chat.allow(&["studio/deploy"]).await;
+    let processes_during = async |branch: &str| {
+        eventually("the deployment begins", SETTLED_WITHIN, async || {
+            let begun = node.call_tool("studio", "list_deployments", json!({})).await;
+            begun["content"][0]["text"]
+                .as_str()?
+                .contains(branch)
+                .then_some(())
+        })
+        .await;
+        let mut processes = process::descendants(node.pid());
+        processes.retain(|pid| process::command_line(*pid).contains("run-script"));
+        node.call_tool("studio", "finish_deployments", json!({})).await;
+        processes
+    };
+    let watch = async {
+        let first = processes_during("one").await;
+        assert_eq!(first.len(), 1);
+        assert_eq!(processes_during("two").await, first);
+    };
+    tokio::join!(chat.say("Deploy both."), watch);
+    let result = last_result(&script);
+    assert!(result.contains("|Deployed one.|one|Deployed two."), "{result}");
 }

@@ -68,6 +68,8 @@ pub(crate) struct CurrentTurn {
     pub deadline: Deadline,
     pub timer: TimerHandle,
     pub is_resumed: bool,
+    /// The script that waits for its changes, with the number of its call. A pause of the turn ends its process.
+    pub waiting_script: Option<(u32, Box<WaitingScript>)>,
 }
 
 impl CurrentTurn {
@@ -171,6 +173,7 @@ impl ConversationActor {
             principal,
             work: Vec::new(),
             forms: Vec::new(),
+            waiting_script: None,
             streamed: Arc::new(Mutex::new(said)),
             deadline: Deadline::within(within),
             timer: ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id }),

@@ -301,9 +301,11 @@ impl ConversationActor {
                 number,
                 planned,
                 stage,
+                waiting,
             } if self.is_current(turn_id) => {
                 if let Some(current) = &mut self.current {
                     current.may_hold = false;
+                    current.waiting_script = waiting.map(|waiting| (number, waiting));
                 }
                 self.store_with_next_step(Some(stage));
                 let effects = self.state.script_waits(number, &planned, clock::now());

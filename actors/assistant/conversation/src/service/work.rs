@@ -70,11 +70,16 @@ struct ScriptSoFar {
     step: usize,
     /// Whether the turn was interrupted.
     is_resumed: bool,
+    waiting: Option<Box<WaitingScript>>,
 }
 
 enum FinishedCall {
     Result(Value),
-    ScriptWaits(Vec<PlannedCall>, PreparedContent),
+    ScriptWaits {
+        planned: Vec<PlannedCall>,
+        stage: PreparedContent,
+        waiting: Option<Box<WaitingScript>>,
+    },
 }
 
 impl ConversationActor {
@@ -116,7 +121,7 @@ impl ConversationActor {
             .last_turn()
             .and_then(|turn| turn.calls.get(number as usize));
         let script = call.filter(|call| is_script(&call.server, &call.tool));
-        let script = script.map(|_| self.script_so_far(number));
+        let mut script = script.map(|_| self.script_so_far(number));
         let forms = self.form_asker(number, ctx);
         let Some(current) = self.current.as_mut() else {
             return;
@@ -124,6 +129,12 @@ impl ConversationActor {
         let Some(call) = call.cloned() else {
             return;
         };
+        if let Some(script) = &mut script
+            && let Some((waiting_number, waiting)) = current.waiting_script.take()
+            && waiting_number == number
+        {
+            script.waiting = Some(waiting);
+        }
         if !wait_of(&call).is_zero() {
             current.extend(wait_of(&call), ctx);
         }
@@ -183,6 +194,7 @@ impl ConversationActor {
             made: made.map(|(number, call)| (number, call.clone())).collect(),
             turns: standing.map(|turn| turn.id).collect(),
             step: self.state.steps_written(),
+            waiting: None,
             is_resumed: self.current.as_ref().is_some_and(|current| current.is_resumed),
         }
     }
@@ -203,12 +215,17 @@ impl CallWork {
             _ => began.elapsed().as_millis() as u64,
         };
         let (outcome, kept) = match called {
-            Ok(FinishedCall::ScriptWaits(planned, stage)) => {
+            Ok(FinishedCall::ScriptWaits {
+                planned,
+                stage,
+                waiting,
+            }) => {
                 return ConversationMessage::ScriptWaits {
                     turn_id,
                     number,
                     planned,
                     stage,
+                    waiting,
                 };
             }
             Ok(FinishedCall::Result(mut result)) => {
@@ -328,7 +345,7 @@ impl CallWork {
             wait_for_servers(&self.shared.services.router).await;
         }
         let is_further = !script.made.is_empty();
-        let stages = if is_further {
+        let stages = if is_further && script.waiting.is_none() {
             self.stages(&script.turns)?
         } else {
             Vec::new()
@@ -344,10 +361,22 @@ impl CallWork {
                 call,
             )
         };
-        let made: Vec<ToolCall> = script.made.into_iter().map(whole).collect();
+        let last_stage = script
+            .waiting
+            .as_ref()
+            .map(|waiting| &waiting.stage)
+            .or(stages.last());
+        let earlier_calls = script
+            .made
+            .len()
+            .saturating_sub(last_stage.map_or(0, |stage| stage.wanted.len()));
+        let made: Vec<ToolCall> = script.made.into_iter().skip(earlier_calls).map(whole).collect();
         let mut tools = self.tools().await;
         tools.forms = self.extras.forms.clone();
-        let host = Arc::new(StageHost::new(tools, stages, &made));
+        let host = Arc::new(match script.waiting {
+            Some(waiting) => StageHost::continuing(tools, *waiting, &made),
+            None => StageHost::new(tools, stages, &made),
+        });
         let extras = CallExtras {
             script: Some(host.clone()),
             is_further,
@@ -359,7 +388,12 @@ impl CallWork {
         store_reads(contents, conversation, reads)
             .await
             .map_err(|error| not_made(Problem::from(&error)))?;
-        let Some((mut stage, mut planned)) = host.suspension(&result)? else {
+        let Some(ScriptSuspension {
+            mut stage,
+            mut planned,
+            mut waiting,
+        }) = host.suspension(&result)?
+        else {
             return Ok(FinishedCall::Result(result));
         };
         for (place, call) in planned.iter_mut().enumerate() {
@@ -367,6 +401,9 @@ impl CallWork {
                 self.store_long_strings(&mut call.route.arguments).await?;
                 stage.with_references.insert(place, call.route.arguments.clone());
             }
+        }
+        if let Some(waiting) = &mut waiting {
+            waiting.stage.with_references.clone_from(&stage.with_references);
         }
         check(
             &mut planned,
@@ -382,7 +419,11 @@ impl CallWork {
             .prepare(key, &stage)
             .await
             .map_err(|error| not_made(Problem::from(&error)))?;
-        Ok(FinishedCall::ScriptWaits(planned, stage))
+        Ok(FinishedCall::ScriptWaits {
+            planned,
+            stage,
+            waiting: waiting.map(Box::new),
+        })
     }
 
     /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
