@@ -6,7 +6,7 @@ use troupe_documents::DocumentError;
 use troupe_documents::DocumentsHandle;
 use troupe_documents::ExcerptLength;
 use troupe_documents::ExcerptStart;
-use troupe_policy::guards::without_notices;
+use troupe_policy::guards::notices_of;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Code;
@@ -85,9 +85,16 @@ pub(super) async fn result(
         return json!({ "content": result["content"], "isError": true });
     }
     let result = match truncation::require_whole(result) {
-        Ok(result) => without_notices(&result).unwrap_or(result),
+        Ok(result) => result,
         Err(reason) => return refused(Code::ArgumentsInvalid, reason),
     };
+    // Such as a masked part. The receiver would not learn of it.
+    if let Some(notice) = notices_of(&result).first() {
+        return refused(
+            Code::ArgumentsInvalid,
+            format!("the result has a notice, which would be lost: {notice}"),
+        );
+    }
     let blocks = result["content"]
         .as_array()
         .map(Vec::as_slice)

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::fmt::strtime;
+use jiff::tz::TimeZone;
 use rquickjs::{Ctx, Exception, Function};
 
 const SOURCE: &str = include_str!("locale.js");
@@ -35,5 +36,8 @@ fn parse_in_zone(text: &str, zone: &str) -> Result<Timestamp, jiff::Error> {
     if let Ok(time) = text.parse() {
         return Ok(time);
     }
-    Ok(text.parse::<DateTime>()?.in_tz(zone)?.timestamp())
+    // A change of the clocks skips an hour, or repeats it.
+    TimeZone::get(zone)?
+        .to_ambiguous_timestamp(text.parse::<DateTime>()?)
+        .unambiguous()
 }

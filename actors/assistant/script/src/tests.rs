@@ -200,6 +200,10 @@ fn dates_have_time_zones_and_names_are_in_alphabetical_order() {
             "Friday 2027-01-01 05:00",
         ),
         (
+            "(() => { try { parseDate('2026-03-29 02:30', 'Europe/Berlin') } catch (error) { return /gap/.test(error.message) } })()",
+            "true",
+        ),
+        (
             "parseDate('2026-07-01 09:00', 'Europe/Berlin').toISOString()",
             "2026-07-01T07:00:00.000Z",
         ),

@@ -209,6 +209,19 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
         assert_read(script, "a guard has changed");
     }
 
+    run_command("guard set listed --find email --place results --server files").await;
+    std::fs::write(node.scratch().join("files/to.txt"), "office@example.com").unwrap();
+    let mails_result = Step::Reads(|request| mails_file(&json!(name_of(&texts(request, "tool")[0]))));
+    run(
+        &api,
+        script,
+        vec![
+            calls("files__read_text_file", json!({ "path": "to.txt" })),
+            mails_result,
+        ],
+    )
+    .await;
+    assert_read(script, "the result has a notice");
     run_command("access deny everyone troupe --tool read_document").await;
     run(&api, script, vec![mails_file(&id)]).await;
     assert_read(script, "requires the right to call troupe/read_document");
