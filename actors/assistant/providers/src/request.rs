@@ -170,7 +170,13 @@ impl FunctionTool {
             text => text.to_owned(),
         };
         let parameters = if quirks.simple_schemas || !parameters::is_plain_object(&self.parameters) {
-            parameters::accepted_everywhere(&self.parameters, quirks.free_objects)
+            let mut rewritten = parameters::accepted_everywhere(&self.parameters, quirks.free_objects);
+            if quirks.declares_null
+                && let Some(rewritten) = &mut rewritten
+            {
+                parameters::declare_null(rewritten, &self.parameters);
+            }
+            rewritten
         } else {
             Some(self.parameters.clone())
         };

@@ -48,7 +48,8 @@ pub enum LanguageModelCommand {
     ///
     /// Bedrock: the URL is `https://bedrock-runtime.REGION.amazonaws.com/openai/v1`, and the command is `python3 -c "from
     /// aws_bedrock_token_generator import provide_token; print(provide_token())"`, which needs the package
-    /// aws-bedrock-token-generator and `AWS_REGION`. A long-term API key needs only --key-file.
+    /// aws-bedrock-token-generator and `AWS_REGION`. A long-term API key needs only --key-file. For Claude, use
+    /// `https://bedrock-mantle.REGION.api.aws/anthropic/v1` with `--api anthropic`.
     Add(ConnectModelArgs),
     /// Choose the default model, the fallback model, or the instructions for all conversations.
     Set(SetModelsArgs),

@@ -79,6 +79,26 @@ pub(super) fn accepted_everywhere(schema: &Value, free_objects: FreeObjects) -> 
     }
 }
 
+/// Adds `null` to the rewritten arguments for which it means something else than no value. A grammar allows only what is declared.
+pub(super) fn declare_null(rewritten: &mut Value, schema: &Value) {
+    let reader = SchemaReader { root: schema };
+    let members = whole(reader);
+    for (accepted, own) in names::of_properties(&members) {
+        let original = &members["properties"][own];
+        if !reader.accepts_null(original) || original.get("default") == Some(&Value::Null) {
+            continue;
+        }
+        let Some(property) = rewritten["properties"].get_mut(&accepted) else {
+            continue;
+        };
+        let null = json!({ "type": "null" });
+        match property.get_mut("anyOf").and_then(Value::as_array_mut) {
+            Some(alternatives) => alternatives.push(null),
+            None => *property = json!({ "anyOf": [property.take(), null] }),
+        }
+    }
+}
+
 /// The members of a tool's whole schema, which describes one object.
 fn whole(reader: SchemaReader<'_>) -> SchemaMembers {
     let mut members = reader.members(reader.root, &mut Vec::new());

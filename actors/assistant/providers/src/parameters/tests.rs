@@ -276,3 +276,18 @@ fn no_schema_breaks_a_rule_of_any_provider() {
         }
     }
 }
+
+#[test]
+fn null_is_declared_where_it_is_not_the_default() {
+    let schema = json!({ "type": "object", "properties": {
+        "assignee": { "type": ["string", "null"] },
+        "limit": { "type": ["integer", "null"], "default": null },
+    } });
+    let mut rewritten = written(&schema);
+    declare_null(&mut rewritten, &schema);
+    assert_eq!(
+        rewritten["properties"]["assignee"],
+        json!({ "anyOf": [{ "type": "string" }, { "type": "null" }] })
+    );
+    assert_eq!(rewritten["properties"]["limit"], json!({ "type": "integer" }));
+}
