@@ -36,6 +36,9 @@ pub struct ChatClientInfo {
     /// Whether the answer is read aloud. A language model is told so, and a request for approval is worded for listening.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_spoken: bool,
+    /// Whether the person spoke before the previous answer was read to its end. The message then approves no call.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub interrupts_answer: bool,
 }
 
 /// The tools among which Troupe chooses for a question.

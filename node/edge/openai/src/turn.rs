@@ -36,6 +36,7 @@ pub struct Continuation {
     pub conversation: Option<ConversationId>,
     /// Whether the answer is read aloud.
     pub is_spoken: bool,
+    pub interrupts_answer: bool,
 }
 
 /// A turn in progress. Dropping it before its end cancels the turn.
@@ -91,6 +92,7 @@ impl RunningTurn {
             thread: thread::before(model, &said),
             conversation: continuation.conversation,
             is_spoken: continuation.is_spoken,
+            interrupts_answer: continuation.interrupts_answer,
         };
         let until = Instant::now() + state.config.conversation.turn_timeout_ms.millis();
         let Continuation { after, is_stored, .. } = continuation;

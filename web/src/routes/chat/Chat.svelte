@@ -52,6 +52,8 @@
   let aloud: { turnId: string; pause?: ApprovalRequest | null } | null = null;
   /** What the person has said while an answer was running. It is sent when that answer has ended. */
   let unsent = $state.raw<{ words: string; conversationId: string } | null>(null);
+  /** Whether the person began to speak before the last answer had ended. Their words then approve nothing. */
+  let interruptsAnswer = false;
   let dropping = $state(false);
   let composer = $state<Composer>();
 
@@ -165,6 +167,7 @@
   }
 
   function speechStarted() {
+    interruptsAnswer ||= player.stage !== "off" || conversation?.open !== undefined;
     player.stop();
     // Further changes must wait for the words. Other answers go on, because the sound may be only a noise.
     if (conversation?.open?.calls.some((call) => call.may_change)) void interrupt();
@@ -180,7 +183,9 @@
   async function askAloud(words: string) {
     const is_spoken = voiceSettings.values.answersAloud;
     const after = conversation?.turns.at(-1)?.id;
-    if ((await ask(words, { is_spoken })) && is_spoken) askedAloud = { words: words.trim(), after };
+    const interrupts_answer = interruptsAnswer;
+    interruptsAnswer = false;
+    if ((await ask(words, { is_spoken, interrupts_answer })) && is_spoken) askedAloud = { words: words.trim(), after };
   }
 
   async function interrupt() {

@@ -197,6 +197,18 @@ impl ConversationActor {
         was_running
     }
 
+    /// The person speaks. If the turn waits for a running change, the next owner must not begin further calls either.
+    pub async fn interrupt(&mut self, ctx: &Context<Self>) -> bool {
+        let was_running = self.break_off(ConversationState::interrupted, ctx).await;
+        if let Some(turn) = self.state.running_turn() {
+            let key = ContentStore::key(self.id, turn.id, ContentName::Interruption);
+            if let Err(error) = self.shared.trees.contents.put(key, &true).await {
+                tracing::warn!(conversation = %self.id, %error, "cannot store the interruption of a turn");
+            }
+        }
+        was_running
+    }
+
     /// Whether the turn's time limit is reached. It does not apply during a long call.
     pub fn is_out_of_time(&self) -> bool {
         let is_over = self
@@ -357,6 +369,10 @@ impl ConversationActor {
             may_hold: false,
         };
         self.take(turn, said, ctx);
+        let interruption = ContentStore::key(self.id, turn_id, ContentName::Interruption);
+        if self.shared.trees.contents.get(&interruption) == Some(true) {
+            self.state.mark_interrupted();
+        }
         let long_calls = self.shared.open_long_calls(&self.state);
         if has_had_its_time && long_calls.is_empty() {
             // The person may have found another way in the meantime.

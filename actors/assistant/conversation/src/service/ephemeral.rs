@@ -81,6 +81,8 @@ pub struct NewTurn {
     pub conversation: Option<ConversationId>,
     /// Whether the answer is read aloud.
     pub is_spoken: bool,
+    /// Whether the person has cut off the previous answer.
+    pub interrupts_answer: bool,
 }
 
 impl ConversationsHandle {
@@ -176,8 +178,9 @@ impl ConversationsHandle {
             scope: turn.scope.clone(),
             instructions: turn.instructions.clone(),
             model: turn.model.clone(),
-            client: turn.is_spoken.then(|| ChatClientInfo {
-                is_spoken: true,
+            client: (turn.is_spoken || turn.interrupts_answer).then(|| ChatClientInfo {
+                is_spoken: turn.is_spoken,
+                interrupts_answer: turn.interrupts_answer,
                 ..ChatClientInfo::default()
             }),
             ..MessageDetails::default()

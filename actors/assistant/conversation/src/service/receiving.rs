@@ -62,7 +62,14 @@ impl ConversationActor {
             } => {
                 if answers.is_some() {
                     // A decision names no client.
-                    details.client = self.state.last_turn().and_then(|turn| turn.client.clone());
+                    details.client =
+                        self.state
+                            .last_turn()
+                            .and_then(|turn| turn.client.clone())
+                            .map(|client| ChatClientInfo {
+                                interrupts_answer: false,
+                                ..client
+                            });
                 }
                 let turn = PendingTurn::new(turn_id, correlation_id, &details, *principal);
                 return self.begin_turn(turn, &text, details, reply, ctx).await;
@@ -91,9 +98,7 @@ impl ConversationActor {
             ConversationMessage::Cancel(reply) => {
                 reply.send(self.break_off(ConversationState::cancelled, ctx).await);
             }
-            ConversationMessage::Interrupt(reply) => {
-                reply.send(self.break_off(ConversationState::interrupted, ctx).await)
-            }
+            ConversationMessage::Interrupt(reply) => reply.send(self.interrupt(ctx).await),
             ConversationMessage::Read(reply) => {
                 if let Some(conversation) = self.read() {
                     reply.send(conversation);
@@ -168,6 +173,7 @@ impl ConversationActor {
         let turn_id = turn.turn_id;
         self.take(turn, String::new(), ctx);
         self.asker = Some((reply, turn_id));
+        self.state.expire_unheard_request(details.client.as_ref());
         let effects = self.state.said(text, details.attachments, clock::now());
         let replaces = replaced.as_ref().map(|replaced| replaced.first);
         let effects = replacing::noted(effects, replaces, details.client.as_ref());

@@ -43,4 +43,20 @@ impl ConversationState {
         effects.push(self.finish(TurnStatus::Cancelled, ANSWER.to_owned(), None));
         effects
     }
+
+    /// The person spoke before this node took the turn over. Precedes [`resume`](Self::resume).
+    pub fn mark_interrupted(&mut self) {
+        if let Some(running) = &mut self.running {
+            running.is_interrupted = true;
+        }
+    }
+
+    /// Words that cut off a request for approval may mean something before it. A yes then brings the request again.
+    pub fn expire_unheard_request(&mut self, client: Option<&ChatClientInfo>) {
+        if client.is_some_and(|client| client.interrupts_answer)
+            && let Some(waiting) = &mut self.waiting
+        {
+            waiting.request.expires_at = Timestamp::from_unix_ms(0);
+        }
+    }
 }

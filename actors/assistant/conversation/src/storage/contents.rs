@@ -54,6 +54,8 @@ pub(crate) enum ContentName {
     Memo,
     /// The reads that no turn shows.
     Reads,
+    /// Exists if the person spoke while a change was running.
+    Interruption,
 }
 
 #[derive(Clone)]
@@ -76,6 +78,7 @@ impl ContentStore {
             ContentName::Result(call) => format!("{id}/{turn}/result/{call:06}"),
             ContentName::Stage(step) => format!("{id}/{turn}/stage/{step:06}"),
             ContentName::Memo => format!("{id}/{turn}/memo"),
+            ContentName::Interruption => format!("{id}/{turn}/interruption"),
             ContentName::Reads => format!("{id}/{turn}/reads"),
         }
     }

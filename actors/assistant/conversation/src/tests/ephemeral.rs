@@ -20,6 +20,7 @@ fn asks(text: &str, thread: Option<ThreadKey>) -> NewTurn {
     NewTurn {
         conversation: None,
         is_spoken: false,
+        interrupts_answer: false,
         model: None,
         history: Vec::new(),
         earlier_attachments: Vec::new(),

@@ -59,6 +59,8 @@ pub struct RealtimeClient {
     answering: Option<RunningResponse>,
     /// The turn of a response that was stopped, until its running change has ended.
     interrupted: FuturesOrdered<BoxFuture<'static, ()>>,
+    /// Whether the person has not heard the end of the last answer.
+    is_answer_cut: bool,
     /// When the client last sent something.
     heard: Instant,
     _place: LiveClient,
@@ -110,6 +112,7 @@ impl RealtimeClient {
             pending: PendingAnswer::default(),
             answering: None,
             interrupted: FuturesOrdered::new(),
+            is_answer_cut: false,
             heard: Instant::now(),
             state,
             caller,
@@ -228,6 +231,10 @@ impl RealtimeClient {
                     return Err(OpenAiRefusal::new(Code::ModelMissing, better.detail));
                 }
                 self.talk.on(ClientEvent::SessionUpdate { session })
+            }
+            ClientEvent::ItemTruncate { .. } => {
+                self.is_answer_cut = true;
+                self.talk.on(event)
             }
             other => self.talk.on(other),
         }
@@ -389,6 +396,7 @@ impl RealtimeClient {
         let continuation = Continuation {
             conversation: self.talk.continue_conversation(&mut said),
             is_spoken: modality == Modality::Audio,
+            interrupts_answer: self.is_answer_cut,
             ..Continuation::default()
         };
         let bytes = said.bytes;
@@ -397,6 +405,7 @@ impl RealtimeClient {
         let begun = RunningTurn::begin_after(&self.state, &self.caller.principal, model, said, continuation);
         let turn = traced(&self.state, "response.create", trace, begun).await?;
         self.talk.set_conversation(turn.conversation_id(), messages);
+        self.is_answer_cut = false;
         let conversation = turn.conversation_id().to_string();
         let spoken = SpokenResponse::new(
             modality,
@@ -437,6 +446,7 @@ impl RealtimeClient {
                 let _ = turn.until_ended().await;
             }));
         }
+        self.is_answer_cut = true;
         let events = answering.spoken.stop(why);
         self.talk.take_in(answering.spoken.into_output());
         events

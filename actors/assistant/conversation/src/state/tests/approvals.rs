@@ -114,3 +114,43 @@ fn a_script_continues_after_its_calls_with_a_decision_or_a_message() {
         assert_eq!(played.call_answered(1, "seen"), THINK);
     }
 }
+
+#[test]
+fn words_that_cut_off_a_request_do_not_approve_it() {
+    let mut played = paused(vec![asking("send")]);
+    let client = ChatClientInfo {
+        interrupts_answer: true,
+        ..ChatClientInfo::default()
+    };
+    played.state.expire_unheard_request(Some(&client));
+    assert_eq!(played.say("yes"), []);
+    assert_eq!(played.last().status, TurnStatus::ApprovalNeeded);
+    assert_eq!(played.say("yes"), [TurnEffect::Call { number: 0 }]);
+}
+
+#[test]
+fn an_interrupted_turn_begins_no_call_on_its_next_node() {
+    let mut played = paused(vec![asking("build"), asking("deploy")]);
+    played.decide(APPROVE);
+    let mut next = played.crashed().with_model();
+    next.state.mark_interrupted();
+    next.state.rejoined(0);
+    assert_eq!(next.state.resume(|_| false), []);
+    assert!(!next.answered("built").contains(&TurnEffect::Call { number: 1 }));
+    assert_eq!(next.last().status, TurnStatus::Cancelled);
+}
+
+#[test]
+fn a_remark_belongs_to_the_first_call_after_it() {
+    let mut played = paused(vec![asking("send"), asking("fax")]);
+    played.decide(APPROVE);
+    for played in [played.crashed(), played] {
+        let remarks: Vec<_> = played
+            .last()
+            .calls
+            .iter()
+            .map(|call| call.remark.as_deref())
+            .collect();
+        assert_eq!(remarks, [Some("I will."), None]);
+    }
+}
