@@ -244,6 +244,9 @@ pub struct ToolCall {
     /// Form with which the server asks for input, until the user has replied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub form: Option<CallForm>,
+    /// What the language model wrote just before this call. The answer of the turn begins with these remarks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remark: Option<String>,
 }
 
 /// A result that has rows. `/api/v1/results/{name}/rows` returns them.

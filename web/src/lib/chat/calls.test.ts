@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ProposedCall, ToolCall } from "$lib/types";
-import { allowableTools, shareOf, summaryOf, withoutBase64 } from "./calls";
+import { allowableTools, groupedByRemarks, shareOf, summaryOf, withoutBase64, withoutRemarks } from "./calls";
 
 const call = (change: Partial<ToolCall>): ToolCall => ({ server: "time", tool: "now", arguments: {}, result: {}, failed: false, duration_ms: 20, ...change });
 const at = (ms: number) => new Date(Date.UTC(2026, 0, 1) + ms).toISOString();
@@ -39,4 +39,11 @@ it("offers to allow only tools whose approval a conversation can replace", () =>
 it("shows no Base64 of a file", () => {
   const result = { content: [{ type: "resource", resource: { mimeType: "application/pdf", blob: "QUJD" } }, { type: "audio", data: "QUJD" }] };
   expect(JSON.stringify(withoutBase64({ result }))).not.toContain("QUJD");
+});
+
+it("moves remarks from the answer to the calls that they announce", () => {
+  const calls = [call({ remark: "I will read." }), call({}), call({ remark: "I will draw." })];
+  expect(groupedByRemarks(calls).map((group) => group.length)).toEqual([2, 1]);
+  expect(withoutRemarks("I will read.\n\nI will draw.\n\nHere it is.", calls)).toBe("Here it is.");
+  expect(withoutRemarks("A corrected answer.", calls)).toBe("A corrected answer.");
 });

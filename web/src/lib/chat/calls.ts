@@ -101,3 +101,22 @@ export function withoutBase64({ result, files }: Pick<ToolCall, "result" | "file
   });
   return { ...result, content };
 }
+
+/** The calls of a turn in groups, each of which begins at a remark of the model. */
+export function groupedByRemarks(calls: ToolCall[]): ToolCall[][] {
+  const groups: ToolCall[][] = [];
+  for (const call of calls) {
+    if (call.remark || groups.length === 0) groups.push([]);
+    groups.at(-1)?.push(call);
+  }
+  return groups;
+}
+
+/** An answer without the remarks that stand with its calls. */
+export function withoutRemarks(answer: string, calls: ToolCall[]): string {
+  let rest = answer;
+  for (const { remark } of calls) {
+    if (remark && rest.trimStart().startsWith(remark)) rest = rest.trimStart().slice(remark.length).trimStart();
+  }
+  return rest;
+}

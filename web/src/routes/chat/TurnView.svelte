@@ -6,7 +6,7 @@
   import { ACCOUNT_NEEDED, serversWithoutAccount } from "$lib/accounts/needed";
   import { errorHref } from "$lib/manual/addresses";
   import { piecesOf } from "$lib/chat/answer";
-  import { changesOf, countsOf } from "$lib/chat/calls";
+  import { changesOf, countsOf, groupedByRemarks, withoutRemarks } from "$lib/chat/calls";
   import { usageText } from "$lib/chat/models";
   import { isFinal, wordsOf } from "$lib/chat/turns";
   import { now } from "$lib/clock.svelte";
@@ -51,7 +51,8 @@
   const SLOW_MS = 1_000;
   const FIRST_CHANGES = 5;
   const final = $derived(isFinal(turn.status));
-  const waiting = $derived(!final && turn.answer === "" && turn.calls.every((call) => call.failed || call.result !== null));
+  const words = $derived(withoutRemarks(wordsOf(turn), turn.calls));
+  const waiting = $derived(!final && words === "" && turn.calls.every((call) => call.failed || call.result !== null));
   const waitsAfterCalls = $derived(waiting && turn.calls.length > 0);
   /** The time of calls and of pauses does not count. */
   const waitingSince = $derived(waitsAfterCalls ? Date.now() : Date.parse(turn.at));
@@ -66,9 +67,9 @@
   const feature = $derived(last && final ? featureOf(turn) : null);
   const isOnlyAccounts = $derived(withoutAccount.length > 0 && turn.status === "failed" && turn.calls.every((call) => call.problem?.code === ACCOUNT_NEEDED));
   /** Above forms the first paragraph is enough: the rest names the same tools. The card for accounts replaces the answer. */
-  const answer = $derived(isOnlyAccounts ? "" : offers.length > 0 ? (turn.answer.split("\n\n")[0] ?? "") : wordsOf(turn));
+  const answer = $derived(isOnlyAccounts ? "" : offers.length > 0 ? (turn.answer.split("\n\n")[0] ?? "") : words);
   /** What is copied and read aloud. */
-  const text = $derived(approval ? turn.answer : wordsOf(turn));
+  const text = $derived(approval ? turn.answer : words);
   const pieces = $derived(final ? piecesOf(answer, turn.calls) : [{ text: answer }]);
   let opened = $state.raw<FoundPassage | null>(null);
 
@@ -91,7 +92,14 @@
     <Logo class="mt-0.5 hidden size-7 shrink-0 sm:block" />
     <div class="min-w-0 flex-1 space-y-2">
       {#if turn.screen}<ScreenCard screen={turn.screen} askedAt={turn.at} />{/if}
-      {#if turn.calls.length > 0 || (final && turn.route && session.may("operator"))}<CallLine {turn} />{/if}
+      {#each groupedByRemarks(turn.calls) as calls, index (index)}
+        <div>
+          {#if calls[0]?.remark}<div class="text-muted"><Markdown text={calls[0].remark} sources={sources.length} oncite={(number) => (opened = sources[number - 1] ?? null)} /></div>{/if}
+          <CallLine {turn} {calls} showsRoutes={index === 0} />
+        </div>
+      {:else}
+        {#if final && turn.route && session.may("operator")}<CallLine {turn} calls={[]} showsRoutes />{/if}
+      {/each}
       {#if changes.length > 0}
         <div class="panel text-ink" role="group" aria-label="Changes">
           <p class="px-3 pt-2 text-xs break-words"><span class="font-semibold">Calls that may change data</span>{#if changes.length > FIRST_CHANGES}: {countsOf(changes)}{/if}</p>

@@ -125,7 +125,13 @@ impl ConversationState {
             FlowStep::McpCallRefused { .. }
             | FlowStep::McpCallStarted { .. }
             | FlowStep::McpResponseReady { .. }
-            | FlowStep::McpCallFailed { .. } => apply_to_calls(step, at, turn, running),
+            | FlowStep::McpCallFailed { .. } => {
+                let known_calls = turn.calls.len();
+                apply_to_calls(step, at, turn, running.as_deref_mut());
+                if let Some(added) = turn.calls.get_mut(known_calls) {
+                    added.remark = running.and_then(RunningTurn::take_remark);
+                }
+            }
             FlowStep::AnswerReady {
                 status,
                 text,
@@ -434,6 +440,7 @@ fn new_call(server: String, tool: String, arguments: Value, question: Option<Str
         files: Vec::new(),
         table: None,
         form: None,
+        remark: None,
     }
 }
 

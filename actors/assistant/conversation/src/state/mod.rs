@@ -110,6 +110,8 @@ struct RunningTurn {
     calls: Vec<RunningCall>,
     /// What the model has written of the answer.
     said: String,
+    /// How much of that stands with calls.
+    remarked_bytes: usize,
     replies: u32,
     tokens: u64,
     /// Whether the model cannot be asked any more.
@@ -181,6 +183,13 @@ impl RunningTurn {
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }
+    }
+
+    /// What the model has written since its last call.
+    fn take_remark(&mut self) -> Option<String> {
+        let start = std::mem::replace(&mut self.remarked_bytes, self.said.len());
+        let remark = self.said.get(start..)?.trim();
+        (!remark.is_empty()).then(|| remark.to_owned())
     }
 
     /// Whether a call has failed or was refused. A model's mistakes are no calls.
