@@ -1,7 +1,8 @@
 // Voice: Chromium's microphone plays a question that the node itself has spoken; its words become a message of the chat,
 // and the answer is read out.
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { createReadStream, readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
@@ -36,6 +37,24 @@ async function recording(node) {
   return file;
 }
 
+/** Shares a screen that shows this text. A headless browser has no screen of its own. */
+async function shareScreen(page, text) {
+  await page.evaluate((text) => {
+    navigator.mediaDevices.getDisplayMedia = async () => {
+      const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 120 });
+      const context = canvas.getContext("2d");
+      setInterval(() => {
+        Object.assign(context, { fillStyle: "white" }).fillRect(0, 0, canvas.width, canvas.height);
+        Object.assign(context, { fillStyle: "black", font: "32px sans-serif" }).fillText(text, 20, 70);
+      }, 100);
+      return canvas.captureStream();
+    };
+  }, text);
+  await page.getByRole("button", { name: "Attach" }).click();
+  await page.getByRole("button", { name: "Take a screenshot" }).click();
+  await page.getByRole("button", { name: "Use screenshot" }).click();
+}
+
 describe("voice", { skip: whyAbsent("speech") }, () => {
   let node;
   let browser;
@@ -52,8 +71,8 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
   });
 
   /** Its audio repeats until the test ends the loop of `globalThis.audio`, so that no answer ends before the test has seen it. */
-  async function pageWithMicrophone() {
-    const page = await loggedIn(browser, node);
+  async function pageWithMicrophone(at = node) {
+    const page = await loggedIn(browser, at);
     await page.evaluate(() => {
       globalThis.Audio = class extends Audio {
         constructor(source) {
@@ -121,6 +140,35 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     assertNoComplaints(page, "hands-free");
   });
 
+  test("the microphone button leads from a new node to a spoken answer", async (t) => {
+    let allowDownloads;
+    const allowed = new Promise((resolve) => (allowDownloads = resolve));
+    const mirror = createServer((request, response) => allowed.then(() => createReadStream(join(node.models, request.url)).pipe(response)));
+    await new Promise((resolve) => mirror.listen(0, "127.0.0.1", resolve));
+    t.after(() => mirror.close());
+    const fresh = await TroupeNode.startWith(() => ({ TROUPE_MODELS_MIRROR_URL: `http://127.0.0.1:${mirror.address().port}` }));
+    t.after(() => fresh.stop());
+    await fresh.addServer("time", servers.time);
+    // The tests have the library of ONNX Runtime, but not the archive that a node would download.
+    const runtime = readdirSync(node.models).find((name) => name.startsWith("libonnxruntime"));
+    symlinkSync(join(node.models, runtime), join(fresh.models, runtime));
+
+    const page = await pageWithMicrophone(fresh);
+    await page.evaluate(() => void Object.defineProperty(navigator, "languages", { value: ["de"] }));
+    await page.getByRole("button", { name: "Set up voice" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: /^Install/ }).click();
+    await page.getByRole("progressbar", { name: "Download" }).waitFor();
+    allowDownloads();
+    await page.getByRole("button", { name: "Speak" }).hover();
+    await page.mouse.down();
+    await page.getByText(/only English.*whisper-base/).waitFor();
+    await page.locator("form bdi").getByText(/tokyo/i).waitFor();
+    await page.mouse.up();
+    await assertAnswered(page);
+    await eventually("the first sound", 30_000, () => page.evaluate(() => globalThis.audio?.currentTime > 0));
+    await page.close();
+  });
+
   test("without permission for the microphone, the page explains how to allow it", async (t) => {
     const refusing = await launch(FAKE_DEVICE, `${ANSWER_TO_PROMPTS}=deny`);
     t.after(() => refusing.close());
@@ -176,11 +224,12 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
       }
       let finishWriting;
       const end = new Promise((resolve) => (finishWriting = resolve));
-      replies.push(deploysAndMails("stable"), { content: ["The branch is live. I have not sent the mail to the team ", end] });
+      await shareScreen(page, "The stable branch is ready");
+      replies.push(calling(["troupe__look_at_screen", {}]), deploysAndMails("stable"), { content: ["The branch is live. I have not sent the mail to the team ", end] });
       const asked = page.waitForRequest("**/v1/audio/speech");
       await speak();
       assert.match((await asked).postDataJSON().input, /^May I use deploy on studio with branch “stable”, and then use send mail/i);
-      assert.match(lastRequest, /Your answer is read aloud/);
+      assert.match(lastRequest, /Your answer is read aloud.*stable branch is ready/);
       await page.getByRole("button", { name: "Approve" }).click();
       await eventually("the deployment", 30_000, () => deploymentsOf("stable"));
       await speak();

@@ -157,7 +157,7 @@ async fn fetch(models: &Models, name: Option<String>, output: Output) -> Result<
         if names.is_empty() {
             "All models are installed.".to_owned()
         } else {
-            format!("Models are in {folder}. Restart a running node to use them.")
+            format!("Models are in {folder}. A running node uses them at once, except that search by meaning needs a restart.")
         }
     })?;
     Ok(ExitCode::SUCCESS)

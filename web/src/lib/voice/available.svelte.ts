@@ -1,5 +1,5 @@
 // Whether the node offers speech recognition and speech output. Requested once, at the first use.
-import { modelNames, SPEECH_MODELS, TRANSCRIPTION_MODELS } from "./openai";
+import { modelNames, MULTILINGUAL_MODEL, SPEECH_MODELS, TRANSCRIPTION_MODELS } from "./openai";
 
 class Speech {
   #names = $state.raw<string[] | null>(null);
@@ -8,6 +8,11 @@ class Speech {
   /** Whether speech recognition is available; null while unknown. */
   get listens(): boolean | null {
     return this.#has(TRANSCRIPTION_MODELS);
+  }
+
+  /** Whether the browser names another language than English, and the node would take that language for English. */
+  get mayMishear(): boolean {
+    return this.#has([MULTILINGUAL_MODEL]) === false && navigator.languages.some((language) => !language.startsWith("en"));
   }
 
   /** Whether speech output is available; null while unknown. */

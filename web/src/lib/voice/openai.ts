@@ -6,7 +6,7 @@ import { type Voice, VOICES } from "./voices";
 
 const TRANSCRIPTION_MODEL = "moonshine-tiny-en";
 /** Speech recognition needs one of these models. */
-export const TRANSCRIPTION_MODELS = [TRANSCRIPTION_MODEL, "whisper-base"];
+export const TRANSCRIPTION_MODELS = [TRANSCRIPTION_MODEL, MULTILINGUAL_MODEL];
 const SPEECH_MODEL = "hibari";
 const USUAL_VOICE = "heart";
 const VOICES_MODEL = "kokoro";

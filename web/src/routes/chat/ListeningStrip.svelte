@@ -2,7 +2,9 @@
   // What the page hears: how loud it is, the words so far, or why it hears nothing.
   import MicOff from "@lucide/svelte/icons/mic-off";
   import X from "@lucide/svelte/icons/x";
+  import { speech } from "$lib/voice/available.svelte";
   import type { Listening } from "$lib/voice/listening.svelte";
+  import { MULTILINGUAL_MODEL } from "$lib/voice/openai";
   import { voiceSettings } from "$lib/voice/settings.svelte";
 
   let { listening }: { listening: Listening } = $props();
@@ -36,6 +38,7 @@
       <button type="button" class="btn btn-quiet btn-small btn-icon -m-1" aria-label="Dismiss" onclick={() => (listening.problem = null)}><X class="size-4" aria-hidden="true" /></button>
     </div>
   {:else if listening.stage !== "off"}
+    {#if speech.mayMishear}<p class="text-muted mb-1 text-xs">This node understands only English. For other languages, an administrator can install the model {MULTILINGUAL_MODEL}.</p>{/if}
     <div class="panel mb-2 flex min-h-11 items-center gap-3 px-3 py-2 text-sm">
       <svg viewBox="0 0 {4 * BARS} {HEIGHT}" class={["h-6 w-32 shrink-0", listening.speaking ? "text-accent" : "text-line-strong"]} aria-hidden="true">
         <path d={bars} stroke="currentColor" stroke-width="2" stroke-linecap="round" />
