@@ -28,7 +28,7 @@ DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/car
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
 .PHONY: check test-long test-day test-catalog test-kubernetes
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-model bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -168,6 +168,12 @@ bench-homes: ## what copies of servers' files cost their callers and the network
 	$(CARGO) build --workspace --bins --test cluster
 	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" \
 	    $(CARGO) test --workspace --test cluster -- --ignored --test-threads=1 homes::costs::
+
+bench-model: ## how many of ten questions a small real model answers from 80 tools, beside the last release; builds that release once
+	tests/setup npm pypi granite
+	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
+	$(CARGO) build --workspace --bins --test assistant
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture small_model::
 
 bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
 	$(CARGO) run --profile dist -- bench company

@@ -82,6 +82,27 @@ pub fn llama_server(port: u16) -> Option<CommandLine> {
     command("llama", "llama/bin/llama-server", &arguments)
 }
 
+/// llama.cpp's server with Granite 4.0 350M.
+pub fn granite_server(port: u16) -> Option<CommandLine> {
+    let model = fetched("granite", "granite/granite.gguf")?.display().to_string();
+    let port = port.to_string();
+    command(
+        "llama",
+        "llama/bin/llama-server",
+        &[
+            "--model",
+            &model,
+            "--port",
+            &port,
+            "--jinja",
+            "--ctx-size",
+            "32768",
+            "--parallel",
+            "1",
+        ],
+    )
+}
+
 /// `mcp-server-time`: dual-era, 2 tools.
 pub fn time() -> Option<CommandLine> {
     command("pypi", "pypi/bin/mcp-server-time", &["--local-timezone", "UTC"])
@@ -146,6 +167,11 @@ pub fn filesystem(folder: &Path) -> Option<CommandLine> {
 /// npm `server-memory`, which keeps its graph in the file named by `MEMORY_FILE_PATH`: legacy, 9 tools.
 pub fn memory() -> Option<CommandLine> {
     command("npm", "npm/node_modules/.bin/mcp-server-memory", &[])
+}
+
+/// The MCP server for Apache ECharts.
+pub fn charts() -> Option<CommandLine> {
+    command("npm", "npm/node_modules/.bin/mcp-echarts", &[])
 }
 
 /// The folder with the npm packages, which a sandbox has to allow for the servers that a shell starts.

@@ -9,5 +9,6 @@ mod office;
 mod private_reads;
 mod regenerating;
 mod scripts;
+mod small_model;
 mod tokens;
 mod whole_values;

@@ -257,3 +257,43 @@ return Object.entries(totals).map(([supplier, total]) => `${{supplier}} ${{total
         Step::Reads(repeats_the_last_result),
     ]
 }
+
+pub fn totals_by_region() -> Vec<Step> {
+    vec![
+        describes(&["sqlite__read_query"]),
+        Step::Reads(|request| {
+            reads_database(&format!(
+                "SELECT * FROM {}",
+                word(&question(request), |word| word == "customers")
+            ))
+        }),
+        Step::Reads(|request| {
+            let question = question(request);
+            let rows = result(request, 0);
+            let sheet = word_after(&question, "Table");
+            let [customer, amount] = ["customer", "amount"].map(|name| word(&question, |word| word == name));
+            let [id, region] = ["id", "region"].map(|name| word(&rows, |word| word == name));
+            queries(&format!(
+                "SELECT {region}, sum({amount}) FROM {sheet} JOIN {} ON {id} = {customer} GROUP BY 1",
+                name_of(&rows)
+            ))
+        }),
+        Step::Reads(repeats_the_last_result),
+    ]
+}
+
+/// The question has all names. The script reads pages and changes single tickets, as the API of a help desk would require.
+pub fn ticket_closing() -> Vec<Step> {
+    vec![
+        describes(&["sqlite__read_query", "sqlite__write_query"]),
+        runs(
+            r#"const query = "SELECT id FROM tickets WHERE status = 'solved' LIMIT 25";
+            let closed = 0;
+            for (let ids; (ids = JSON.stringify(await call("sqlite__read_query", { query })).match(/\d+/g)); closed += ids.length) {
+              for (const id of ids) await call("sqlite__write_query", { query: `UPDATE tickets SET status = 'closed' WHERE id = ${id}` });
+            }
+            return `Closed ${closed}`;"#,
+        ),
+        Step::Reads(repeats_the_last_result),
+    ]
+}

@@ -88,15 +88,19 @@ pub fn write_invoices(folder: &Path) -> Cents {
     totals
 }
 
-/// Fills the database with 400 products, of which 7 have a wrong price. Returns the ID of the price list, and its prices.
-pub async fn add_products(node: &Node) -> (Value, Cents) {
+/// Fills the database with products, some of which have a wrong price. Returns the ID of the price list, and its prices.
+pub async fn add_products(node: &Node, count: usize, wrong: usize) -> (Value, Cents) {
     let mut random = fastrand::Rng::with_seed(3);
     let mut sheet = "article_no,list_price\n".to_owned();
     let mut rows = Vec::new();
     let mut prices = Cents::new();
-    for number in 100..500 {
+    for number in 100..100 + count {
         let cents = random.u64(100..20_000);
-        let stored = if number % 57 == 13 { cents + 50 } else { cents };
+        let stored = if (number * wrong) % count < wrong {
+            cents + 50
+        } else {
+            cents
+        };
         sheet += &format!("SKU{number},{}\n", euros(cents));
         rows.push(format!("('SKU{number}', 'Product {number}', {})", euros(stored)));
         prices.insert(format!("SKU{number}"), cents);
@@ -118,4 +122,14 @@ pub async fn add_products(node: &Node) -> (Value, Cents) {
     })
     .await;
     (id, prices)
+}
+
+/// Makes a table in the database, whose rows are these expressions of `n`, from 1 to `count`.
+pub async fn add_table(node: &Node, name: &str, columns: &str, count: usize) {
+    let numbers = format!(
+        "WITH RECURSIVE numbers(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < {count})"
+    );
+    let query = format!("CREATE TABLE {name} AS {numbers} SELECT {columns} FROM numbers");
+    node.call_tool("sqlite", "create_table", json!({ "query": query }))
+        .await;
 }

@@ -24,7 +24,9 @@ async fn run(node: &Node, script: &Script, name: &str, message: Value, steps: Ve
     let chat = Chat::open(&node.api).await;
     let mut turn = chat.send(message).await;
     if turn["status"] == "approval_needed" {
-        turn = chat.decide(&approval(&turn)).await;
+        let mut decision = approval(&turn);
+        decision["for_this_answer"] = json!(true);
+        turn = chat.decide(&decision).await;
     }
     let requests = script.requests();
     let answer = turn["answer"].as_str().unwrap();
@@ -97,18 +99,18 @@ async fn track(node: &Node, script: &Script, depot: &str, orders: u32) -> usize 
     input_tokens
 }
 
-async fn correct_prices(node: &Node, script: &Script) -> usize {
-    let (sheet, prices) = office::add_products(node).await;
+async fn correct_prices(node: &Node, script: &Script, count: usize, wrong: usize) -> usize {
+    let (sheet, prices) = office::add_products(node, count, wrong).await;
     let message = json!({ "text": "Correct the database from this list.", "attachments": [sheet] });
     let (answer, input_tokens) = run(
         node,
         script,
-        "a sheet of 400 rows",
+        &format!("a sheet of {count} rows"),
         message,
         model::price_correction(),
     )
     .await;
-    assert_eq!(answer, "I corrected 7 prices.");
+    assert_eq!(answer, format!("I corrected {wrong} prices."));
     let query = "SELECT group_concat(sku || ' ' || unit_price, ' ') AS prices FROM products";
     let stored = node
         .call_tool("sqlite", "read_query", json!({ "query": query }))
@@ -140,7 +142,7 @@ async fn jobs_with_much_data_are_right_and_take_few_tokens() {
     .await;
     assert_states(&answer, &costs);
     sum += track(&node, &script, "Kiel", 40).await;
-    sum += correct_prices(&node, &script).await;
+    sum += correct_prices(&node, &script, 400, 7).await;
     let message = json!({ "text": "Add up the files in the folder invoices by supplier." });
     let (answer, input_tokens) = run(&node, &script, "40 invoices", message, model::invoice_totals()).await;
     assert_states(&answer, &totals);
@@ -150,4 +152,72 @@ async fn jobs_with_much_data_are_right_and_take_few_tokens() {
     let with_fifth = sum + track(&node, &script, "Hamburg", 200).await;
     report::figure("input tokens of all five jobs", with_fifth, "none");
     assert!(sum <= TOKENS_MAX, "{sum} input tokens");
+}
+
+/// With all descriptions in each request, these three jobs take 120,000 input tokens.
+#[tokio::test]
+async fn descriptions_on_demand_halve_the_tokens() {
+    let script = Script::start(200_000, 0).await;
+    let node = Node::start().await;
+    if office::add_servers(&node).await.is_none() {
+        return;
+    }
+    node.add_server_with("charts", &[], &parts::charts().unwrap())
+        .await;
+    script.connect_model(&node).await;
+    let mut sum = correct_prices(&node, &script, 150, 17).await;
+
+    office::add_table(
+        &node,
+        "customers",
+        "n AS id, iif(n % 3, 'North', 'South') AS region",
+        1_500,
+    )
+    .await;
+    let orders: Vec<String> = (0..15_000)
+        .map(|number| format!("{},2", number % 1_500 + 1))
+        .collect();
+    let file = super::whole_values::upload(
+        &node.api,
+        "orders.csv",
+        format!("customer,amount\n{}", orders.join("\n")),
+    )
+    .await;
+    let message = json!({ "text": "Add up these orders by region. The database has the table customers.", "attachments": [file] });
+    let (answer, input_tokens) = run(
+        &node,
+        &script,
+        "a join of 15,000 rows",
+        message,
+        model::totals_by_region(),
+    )
+    .await;
+    assert_states(
+        &answer,
+        &Cents::from([("North".into(), 2_000_000), ("South".into(), 1_000_000)]),
+    );
+    sum += input_tokens;
+
+    office::add_table(
+        &node,
+        "tickets",
+        "n AS id, iif(n % 3, 'open', 'solved') AS status",
+        243,
+    )
+    .await;
+    let message =
+        json!({ "text": "In the table tickets, give each id with the status solved the status closed." });
+    let (answer, input_tokens) = run(&node, &script, "81 tickets", message, model::ticket_closing()).await;
+    assert!(answer.contains("Closed 81"), "{answer}");
+    let query = "SELECT count(*) AS closed FROM tickets WHERE status = 'closed'";
+    let stored = node
+        .call_tool("sqlite", "read_query", json!({ "query": query }))
+        .await;
+    assert_eq!(
+        figures(stored["content"][0]["text"].as_str().unwrap()),
+        [("closed", 81.0)]
+    );
+    sum += input_tokens;
+    report::figure("input tokens of the three jobs", sum, 60_000);
+    assert!(sum <= 60_000, "{sum} input tokens");
 }

@@ -16,7 +16,7 @@ const DONE: Step = Step::Says("Done.");
 const ALL_ROWS: &str =
     r#"const { rows } = await call("troupe__query_tables", { sql: "SELECT name, total FROM customers" });"#;
 
-async fn upload(api: &Api, name: &str, content: impl AsRef<[u8]>) -> Value {
+pub async fn upload(api: &Api, name: &str, content: impl AsRef<[u8]>) -> Value {
     let upload = api.request(Method::POST, &format!("/api/v1/documents?name={name}"));
     let id = Answer::of(upload.body(content.as_ref().to_vec())).await.ok()["id"].clone();
     let path = format!("/api/v1/documents/{}", id.as_str().unwrap());
@@ -147,12 +147,23 @@ async fn a_script_exports_all_rows(node: &Node, script: &Script, files: &Path, e
 }
 
 async fn a_chart_is_mailed(node: &Node, script: &Script) {
+    node.add_server_with("charts", &[], &parts::charts().unwrap())
+        .await;
+    let data: Vec<Value> = (1..=30)
+        .map(|day| json!({ "category": format!("May {day}"), "value": day * 7 % 31 }))
+        .collect();
     let mails_it =
         Step::Reads(|request| mails_file(&json!(word_after(&texts(request, "tool")[0], "document"))));
     let turn = run(
         &node.api,
         script,
-        vec![calls("studio__draw_chart", json!({})), mails_it],
+        vec![
+            calls(
+                "charts__generate_bar_chart",
+                json!({ "data": data, "width": 1_200 }),
+            ),
+            mails_it,
+        ],
     )
     .await;
     let path = format!(
@@ -163,6 +174,7 @@ async fn a_chart_is_mailed(node: &Node, script: &Script) {
     let chart = download.bytes().await.unwrap();
     assert!(chart.len() > 80_000);
     assert_read(script, &sent(&chart));
+    node.api.delete("/api/v1/servers/charts").await.ok();
 }
 
 async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &Value) {
