@@ -15,6 +15,7 @@ use tokio::process::Child;
 use tokio::process::{ChildStdin, ChildStdout};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
+use troupe_outbound::ScriptCall;
 use troupe_outbound::{LocalCall, ScriptHost};
 use troupe_policy::CallContext;
 use troupe_policy::guards::notices_of;

@@ -12,6 +12,7 @@ use troupe_protocol::id::{CorrelationId, TurnId};
 use super::error::ConversationError;
 use super::state::{CallResult, ModelReply, ScreenResult};
 use super::storage::contents::PreparedContent;
+use crate::script::WaitingScript;
 use troupe_router::responder::{PlannedCall, Response};
 use troupe_runtime::Reply;
 use troupe_tool_calls::CallFailure;

@@ -81,10 +81,10 @@ pub(crate) struct ScriptSuspension {
 
 /// A script whose process waits for its next stage.
 #[derive(Debug)]
-pub(crate) struct WaitingScript {
+pub struct WaitingScript {
     process: SuspendedProcess,
     /// Stands for all earlier stages, because the process asks again only for its last batch of calls.
-    pub stage: ScriptStage,
+    pub(crate) stage: ScriptStage,
 }
 
 /// How a script's call is made.

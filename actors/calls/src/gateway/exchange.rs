@@ -166,12 +166,9 @@ impl RequestExchanger {
             let checked = upstream.check_params(params.as_deref(), &given, self.connector.deadline(server));
             checked.await.map_err(GatewayRefusal::HeaderMismatch)?;
         }
+        let tracker = &self.task_tracker;
         if method.starts_with("tasks/") {
-            boxed(|| {
-                self.task_tracker
-                    .learn_of_task(server, &client, params.as_deref())
-            })
-            .await;
+            boxed(|| tracker.learn_of_task(server, &client, params.as_deref())).await;
         }
         if upstream.is_of_account() {
             params = account_link::without_response(params.map(Params::into_text)).map(Params::from);
@@ -190,8 +187,7 @@ impl RequestExchanger {
         };
         let envelope = Envelope::of(params.as_ref());
         let profile = match info.era {
-            Era::Legacy => self
-                .task_tracker
+            Era::Legacy => tracker
                 .profile_of_task(server, &client, &method, params.as_deref())
                 .unwrap_or_else(|| profile_of(&client, session.as_deref(), notifications.is_some())),
             Era::Modern => Profile::NONE,
@@ -238,15 +234,14 @@ impl RequestExchanger {
             is_notice_declared,
         };
         exchange.task_tool = self.task_tracker.check_task(&exchange, params.as_deref())?;
-        let may_tell_of_tasks =
-            client.era == info.era && tasks::may_tell_of_tasks(&method, &client, envelope);
+        let tells_of_tasks = client.era == info.era && tasks::may_tell_of_tasks(&method, &client, envelope);
         let reply = tokio::select! {
             biased;
             // Otherwise the client would seem to wait, and its next equal call would run a second time.
             () = cancelled(if is_long { disconnected } else { None }) => Err(GatewayRefusal::Disconnected),
             reply = self.between_eras(&exchange, info.era, session, params) => reply,
         }?;
-        if may_tell_of_tasks {
+        if tells_of_tasks {
             return Ok(self.task_tracker.seen_task(&exchange, reply));
         }
         Ok(reply)

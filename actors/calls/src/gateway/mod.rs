@@ -44,7 +44,7 @@ mod resolve;
 mod script;
 mod skills;
 pub mod subscriptions;
-pub mod tasks;
+mod tasks;
 mod unavailable;
 pub mod url_elicitation;
 mod virtual_server;

@@ -1,6 +1,9 @@
 //! The changes of a script in a chat are approved, shown and reported like all others.
 
 use serde_json::{Value, json};
+use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::eventually;
+use troupe_tests::parts;
 use troupe_tests::process;
 use troupe_tests::{Node, NodeOptions};
 

@@ -1,6 +1,7 @@
 //! Jobs with much data get right results, and the data does not pass through the model.
 
 use serde_json::{Value, json};
+use troupe_tests::parts;
 use troupe_tests::{Node, report};
 
 use super::chat::{Chat, approval};

@@ -5,6 +5,7 @@ import { wav } from "./sound";
 import { type Voice, VOICES } from "./voices";
 
 const TRANSCRIPTION_MODEL = "moonshine-tiny-en";
+export const MULTILINGUAL_MODEL = "whisper-base";
 /** Speech recognition needs one of these models. */
 export const TRANSCRIPTION_MODELS = [TRANSCRIPTION_MODEL, MULTILINGUAL_MODEL];
 const SPEECH_MODEL = "hibari";

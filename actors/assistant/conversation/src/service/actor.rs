@@ -20,8 +20,11 @@ use super::work::{CallStart, wait_of};
 use super::write_failures::UnwrittenEnd;
 use crate::eviction::ActorActivity;
 use crate::messages::{ConversationMessage, ConversationReply, MessageDetails};
+use crate::script::WaitingScript;
 use crate::service::context::{ConversationContext, EventSender};
 use crate::state::{ConversationState, TurnEffect};
+use crate::storage::contents::ContentName;
+use crate::storage::contents::ContentStore;
 use crate::storage::fitting;
 
 /// The actor of one conversation.

@@ -2,6 +2,7 @@
 
 use tokio::time::Instant;
 use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::conversation::ChatClientInfo;
 use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::TurnId;
 use troupe_runtime::clock;
@@ -61,15 +62,7 @@ impl ConversationActor {
                 reply,
             } => {
                 if answers.is_some() {
-                    // A decision names no client.
-                    details.client =
-                        self.state
-                            .last_turn()
-                            .and_then(|turn| turn.client.clone())
-                            .map(|client| ChatClientInfo {
-                                interrupts_answer: false,
-                                ..client
-                            });
+                    details.client = self.client_of_decision();
                 }
                 let turn = PendingTurn::new(turn_id, correlation_id, &details, *principal);
                 return self.begin_turn(turn, &text, details, reply, ctx).await;
@@ -128,6 +121,15 @@ impl ConversationActor {
         }
         self.acknowledge();
         self.end_if_overtaken()
+    }
+
+    /// A decision names no client, and is never given by mistake during speech.
+    fn client_of_decision(&self) -> Option<ChatClientInfo> {
+        let client = self.state.last_turn()?.client.clone()?;
+        Some(ChatClientInfo {
+            interrupts_answer: false,
+            ..client
+        })
     }
 
     async fn change_title_or_pin(

@@ -23,6 +23,8 @@ use crate::calling::files::keep_files;
 use crate::calling::received::{ReceivedData, store_reads};
 use crate::calling::references;
 use crate::calling::toolbox::TurnTools;
+use crate::script::ScriptSuspension;
+use crate::script::WaitingScript;
 use crate::script::{ScriptStage, StageHost};
 use crate::service::context::ConversationContext;
 use crate::state::{CallResult, ScreenRequest};

@@ -22,7 +22,7 @@ mod elsewhere;
 pub(super) mod exposed;
 mod mapping;
 pub(super) mod of_legacy;
-pub mod of_long_call;
+pub(super) mod of_long_call;
 mod of_modern;
 pub(super) mod support;
 mod table;

@@ -1,6 +1,7 @@
 //! Pauses for approvals, replaced turns, and scripts that wait.
 
 use super::*;
+use troupe_protocol::conversation::ChatClientInfo;
 
 const APPROVE: ApprovalChoice<'_> = ApprovalChoice::Approve { rejected: &[] };
 const THINK: [TurnEffect; 1] = [TurnEffect::Think { may_call: true }];
