@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use troupe_multimodal::vision::decode::{DecodedPicture, PictureBounds, decode_within};
 use troupe_runtime::blocking;
 
-/// Largest file that is sent as it is.
-const FILE_BYTES_MAX: usize = 1024 * 1024;
+/// In Base64 and beside its text, a picture must fit into the 1 MiB that MCP's Python SDK accepts for a message.
+const FILE_BYTES_MAX: usize = 700_000;
 /// Anthropic refuses longer sides in a request with many pictures.
 const SIDE_PIXELS_MAX: u32 = 2_000;
 /// A photograph of 64 megapixels, or a screenshot of a long page.
@@ -62,12 +62,21 @@ impl Picture {
         // JPEG has no transparency, and black text on nothing would become black on black.
         let mut page = RgbaImage::from_pixel(image.width(), image.height(), Rgba([u8::MAX; 4]));
         imageops::overlay(&mut page, &image.into_rgba8(), 0, 0);
-        let mut jpeg = Vec::new();
-        let page = DynamicImage::from(page).into_rgb8();
-        JpegEncoder::new_with_quality(&mut jpeg, JPEG_QUALITY)
-            .encode_image(&page)
-            .ok()?;
-        Some(Self::encoded(ImageFormat::Jpeg, &jpeg))
+        let mut page = DynamicImage::from(page).into_rgb8();
+        loop {
+            let mut jpeg = Vec::new();
+            JpegEncoder::new_with_quality(&mut jpeg, JPEG_QUALITY)
+                .encode_image(&page)
+                .ok()?;
+            if jpeg.len() <= FILE_BYTES_MAX {
+                return Some(Self::encoded(ImageFormat::Jpeg, &jpeg));
+            }
+            page = imageops::thumbnail(
+                &page,
+                (page.width() * 4 / 5).max(1),
+                (page.height() * 4 / 5).max(1),
+            );
+        }
     }
 
     fn encoded(format: ImageFormat, file: &[u8]) -> Self {
