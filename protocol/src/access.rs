@@ -188,6 +188,9 @@ pub struct Principal {
     /// `is_restricted`.
     #[serde(skip)]
     pub calls_document_tool: bool,
+    /// The documents that are attached in the conversation that makes this call. A short name means them first.
+    #[serde(skip)]
+    pub attached_documents: Vec<crate::document::DocumentId>,
     /// The virtual server through which the principal makes this request.
     #[serde(skip)]
     pub via: Option<Arc<Via>>,
@@ -269,6 +272,7 @@ impl Principal {
             acts_for: None,
             is_restricted: false,
             calls_document_tool: false,
+            attached_documents: Vec::new(),
             via: None,
             client_headers: BTreeMap::new(),
             earlier_reads: None,

@@ -1,5 +1,9 @@
 //! What people give to be read: files, the passages that they are cut into, and where they are kept.
 
+mod sync;
+
+pub use sync::{SYNC_REPORT_INTERVAL, SyncFailure, SyncReport, SyncState, SyncTarget};
+
 use std::fmt;
 use std::str::FromStr;
 
@@ -108,6 +112,9 @@ pub struct Document {
     pub id: DocumentId,
     /// File name.
     pub name: String,
+    /// Address of the document: `COLLECTION/PATH`, or `COLLECTION/NAME` if it has no path.
+    #[serde(default)]
+    pub address: String,
     /// Path in the collection, such as `2024/report.pdf`; absent if the upload gave none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
@@ -186,11 +193,33 @@ pub struct FoundPassage {
     pub passage: Passage,
     /// Path of the document, or its name if it has no path.
     pub name: String,
+    /// Address of the document: `COLLECTION/PATH`, or `COLLECTION/NAME` if it has no path.
+    #[serde(default)]
+    pub address: String,
     /// Relevance, from 0 to 1. Compare only results of the same search.
     pub score: f32,
     /// Words of the query that the passage is about because its document begins with them, such as the customer of a contract.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
+}
+
+impl FoundPassage {
+    /// The document as a citation names it. Results that release 0.4 has stored have no address.
+    pub fn cited_name(&self) -> &str {
+        if self.address.is_empty() {
+            &self.name
+        } else {
+            cited_address(&self.address)
+        }
+    }
+}
+
+/// An address as citations show it: without the collection, if that is the reader's personal one.
+pub fn cited_address(address: &str) -> &str {
+    match address.split_once('/') {
+        Some((CollectionName::PERSONAL, path)) => path,
+        _ => address,
+    }
 }
 
 /// A document that is attached to a question.
@@ -209,6 +238,9 @@ pub struct Attachment {
 pub struct DocumentList {
     /// The documents.
     pub documents: Vec<Document>,
+    /// The `offset` of the next page; absent on the last page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_offset: Option<usize>,
 }
 
 /// Passages of one document in order.
@@ -270,6 +302,12 @@ pub struct Collection {
     pub may_manage: bool,
     /// Number of documents.
     pub documents: u32,
+    /// Whether the owner has been removed. Administrators can then take the collection over, or remove it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_orphaned: bool,
+    /// State of the sync, if the collection mirrors a folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sync: Option<SyncState>,
 }
 
 /// Collections, by name.
@@ -296,6 +334,9 @@ pub struct CollectionPatch {
     /// Callers who lose their right. The change fails if one of them has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remove: Vec<String>,
+    /// Whether the caller becomes the owner. Only administrators can, and only if the owner has been removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub take_over: bool,
 }
 
 /// Options for the removal of a collection.
@@ -348,6 +389,31 @@ pub struct DocumentsQuery {
     /// in the audit log.
     #[serde(default)]
     pub all: bool,
+    /// Only documents in this folder and its subfolders: `COLLECTION/FOLDER`.
+    pub folder: Option<String>,
+    /// Maximum number of documents. Default: all.
+    #[param(value_type = Option<usize>, minimum = 1)]
+    pub limit: Option<std::num::NonZeroUsize>,
+    /// Number of documents to skip.
+    #[serde(default)]
+    pub offset: usize,
+}
+
+/// The name of a document.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct LookupQuery {
+    /// Address, path, file name or ID.
+    pub name: String,
+}
+
+/// Moves a document within its collection.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DocumentPatch {
+    /// New path, which no other document may have.
+    pub path: String,
 }
 
 /// Options for the download of a document.

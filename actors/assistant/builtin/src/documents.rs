@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::{Value, json};
+use troupe_documents::retain_folder;
 use troupe_outbound::BuiltinError;
 use troupe_outbound::ResultUse;
 use troupe_protocol::access::Principal;
@@ -36,12 +37,18 @@ struct SearchDocuments {
     collection: Option<CollectionName>,
     #[serde(default)]
     limit: Option<u32>,
+    #[serde(default)]
+    folder: Option<String>,
 }
 
 #[derive(Deserialize)]
 struct ListDocuments {
     #[serde(default)]
     collection: Option<CollectionName>,
+    #[serde(default)]
+    folder: Option<String>,
+    #[serde(default)]
+    offset: usize,
 }
 
 #[derive(Deserialize)]
@@ -60,6 +67,7 @@ pub async fn search(
         query,
         documents: wanted,
         collection,
+        folder,
         limit,
     } = read(arguments)?;
     let wanted = match documents.find_all(&wanted, principal).await {
@@ -68,6 +76,7 @@ pub async fn search(
     };
     let search = SearchRequest {
         text: query,
+        folder,
         collection,
         documents: wanted,
         limit: Some(limit.unwrap_or(PASSAGES_DEFAULT)),
@@ -190,8 +199,17 @@ pub fn list(
     principal: &Principal,
     result_use: ResultUse,
 ) -> Result<Value, BuiltinError> {
-    let ListDocuments { collection } = read(arguments)?;
-    let listed = documents.list(collection.as_ref(), principal);
+    let ListDocuments {
+        collection,
+        folder,
+        offset,
+    } = read(arguments)?;
+    let mut listed = documents.list(collection.as_ref(), principal);
+    if let Err(error) = retain_folder(&mut listed, folder.as_deref(), |document| {
+        document.address.clone()
+    }) {
+        return Ok(failure(&error));
+    }
     if listed.is_empty() {
         return Ok(said("There are no documents."));
     }
@@ -200,6 +218,7 @@ pub fn list(
             "id": document.id,
             "name": document.path.as_ref().unwrap_or(&document.name),
             "collection": document.collection,
+            "address": document.address,
             "status": document.status,
             "pages": document.pages,
         })
@@ -209,12 +228,22 @@ pub fn list(
     } else {
         listed.len()
     };
-    let shown: Vec<Value> = listed.iter().take(count).map(shown).collect();
+    let shown: Vec<Value> = listed.iter().skip(offset).take(count).map(shown).collect();
     let mut result = structured(
         Value::Array(shown.clone()),
         json!({ "documents": shown, "total": listed.len() }),
     );
-    if listed.len() > count {
+    let end = offset.saturating_add(count);
+    if end < listed.len() {
+        result["structuredContent"]["next_offset"] = end.into();
+        let more = format!(
+            "These are documents {} to {end} of {}. For more, call list_documents with the offset {end}.",
+            offset + 1,
+            listed.len()
+        );
+        if let Some(blocks) = result["content"].as_array_mut() {
+            blocks.push(json!({ "type": "text", "text": more }));
+        }
         truncation::mark(
             &mut result,
             "list the documents within a script, which gets all of them",
@@ -254,7 +283,7 @@ fn describe_similar(pictures: &[SimilarPicture]) -> String {
         } else {
             "somewhat similar"
         };
-        let name = picture.document.path.as_ref().unwrap_or(&picture.document.name);
+        let name = cited_address(&picture.document.address);
         format!("- {name}: {how} ({:.2})", picture.likeness)
     };
     let lines: Vec<String> = pictures.iter().map(line).collect();

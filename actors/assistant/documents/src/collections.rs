@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, PROPAGATION_TIMEOUT};
@@ -16,7 +17,15 @@ use super::view::DocumentsView;
 impl DocumentsHandle {
     /// The collections that the principal may search or manages, by name.
     pub fn collections(&self, principal: &Principal) -> Vec<Collection> {
-        self.view().visible_collections(principal)
+        let view = self.view();
+        let mut collections = view.visible_collections(principal);
+        for collection in &mut collections {
+            // The status names unreadable records by itself.
+            collection.sync = self
+                .sync_state(&view.collections[&collection.name], principal)
+                .unwrap_or_default();
+        }
+        collections
     }
 
     /// Whether the principal knows of this collection, and it has no documents.
@@ -42,6 +51,14 @@ impl DocumentsHandle {
         }
         let change = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
+            if patch.take_over && !known.owner.is(principal) {
+                if !known.lacks_owner(&self.view().policy.load()) {
+                    return Err(DocumentError::HasOwner(name.clone()));
+                }
+                known.owner = Uploader::of(principal);
+                known.is_orphaned = false;
+                known.taken_over_at = Some(clock::now());
+            }
             known.apply(patch, &self.view().policy.load())?;
             Ok(())
         };
@@ -51,7 +68,10 @@ impl DocumentsHandle {
         // Not looked up in the view: an administrator no longer sees another owner's collection once it is private.
         let view = self.view();
         let policy = view.policy.load_full();
-        Ok(changed.shown(view.count_in(name), principal, &policy))
+        Ok(Collection {
+            sync: self.sync_state(&changed, principal)?,
+            ..changed.shown(view.count_in(name), principal, &policy)
+        })
     }
 
     /// Removes a collection, and its documents with all their versions, in one write.
@@ -134,6 +154,18 @@ impl DocumentsHandle {
         let mut private = Vec::new();
         let mut kept = BTreeSet::new();
         for known in collections {
+            if let Some(mut sync) = trees.sync(&known.name)?
+                && identities.contains(&sync.reporter)
+            {
+                sync.forget_paths();
+                sync.reporter.clear();
+                let exists = |stored: Option<CollectionRecord>| {
+                    stored
+                        .and(Some(None))
+                        .ok_or_else(|| DocumentError::NoCollection(known.name.to_string()))
+                };
+                trees.put_sync(&known.name, &sync, exists).await?;
+            }
             let mut changed = known.clone();
             forget(&mut changed)?;
             if changed != known {
@@ -188,7 +220,7 @@ impl DocumentsHandle {
         if !known.shows_to(principal, &policy) {
             return Err(DocumentError::NoCollection(known.name.to_string()));
         }
-        if known.is_managed_by(principal) {
+        if known.is_managed_by(principal, &policy) {
             Ok(())
         } else {
             Err(DocumentError::NotManaged(known.name.clone()))
@@ -196,7 +228,7 @@ impl DocumentsHandle {
     }
 
     /// Waits for a collection that another node has just created or changed.
-    async fn catch_up(&self) {
+    pub(crate) async fn catch_up(&self) {
         // Without a majority, the write that follows gives the reason.
         let _ = self
             .shared

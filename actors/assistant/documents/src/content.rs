@@ -140,7 +140,7 @@ impl DocumentsHandle {
         deadline: Deadline,
     ) -> Result<AttachmentContent, DocumentError> {
         let tools = &self.shared.tools;
-        let name = entry.record.name.clone();
+        let name = entry.record.cited_name();
         let file = tools.files.path(&entry.record.file, deadline).await?;
         let mut pages = 0;
         let mut remarks = String::new();
@@ -203,7 +203,7 @@ impl DocumentsHandle {
         let tables = if entry.record.is_sheet() {
             self.describe_tables(
                 &[id],
-                super::querying::named_with_ids,
+                |table| super::querying::naming::with_id(&table.entry),
                 bytes_max,
                 principal,
                 deadline,
@@ -267,7 +267,7 @@ fn excerpt(
     start: ExcerptStart,
     length: ExcerptLength,
 ) -> Result<DocumentExcerpt, DocumentError> {
-    let name = entry.record.title().to_owned();
+    let name = entry.record.cited_name();
     let (offset, begin) = match start {
         ExcerptStart::Offset(offset) => {
             let begin = text.char_indices().nth(offset);

@@ -12,6 +12,7 @@ use troupe_store::{StoreError, WriteError};
 /// Readers and writers of one collection. An audit entry has room for about so many.
 pub(crate) const RIGHTS_MAX: usize = 32;
 
+pub(crate) const SYNC_REPORT_BYTES_MAX: usize = 80 * 1024;
 /// Longest path of a document, in bytes.
 pub const PATH_BYTES_MAX: usize = 1_024;
 
@@ -23,9 +24,25 @@ pub enum DocumentError {
     /// The document does not exist, or the principal cannot see it.
     #[error("document {0} does not exist, or you do not have access to it")]
     NotFound(DocumentId),
-    /// No document that the principal can see has this name, or several have it before their extension.
+    /// No document that the principal can see has this name.
     #[error("{name:?} is not the name of exactly one document that you can read; {}", offer(.candidates))]
     UnknownName { name: String, candidates: Vec<String> },
+    #[error("{name:?} fits several documents; {}", offer(.candidates))]
+    AmbiguousName { name: String, candidates: Vec<String> },
+    #[error("no document that you can read is in the folder {0:?}; name a folder as COLLECTION/FOLDER")]
+    NoFolder(String),
+    #[error(
+        "document {0} has no path, or a newer version; only the present version of a document with a path can move"
+    )]
+    NotMovable(DocumentId),
+    #[error("another document has the path {0:?}; remove it, or choose another path")]
+    PathTaken(String),
+    #[error("collection {0} has an owner; only the collections of removed users can be taken over")]
+    HasOwner(CollectionName),
+    #[error("the report of a sync has {0} bytes; the limit is {SYNC_REPORT_BYTES_MAX}")]
+    ReportTooLarge(usize),
+    #[error(transparent)]
+    Format(#[from] troupe_protocol::cluster::FormatError),
     /// Reading the file has failed.
     #[error("{name} cannot be read: {reason}")]
     Failed { name: String, reason: String },
@@ -175,10 +192,14 @@ pub enum NameFault {
 impl Coded for DocumentError {
     fn code(&self) -> Code {
         match self {
-            Self::NotFound(_) | Self::NoCollection(_) | Self::UnknownName { .. } => Code::DocumentNotFound,
+            Self::NotFound(_)
+            | Self::NoCollection(_)
+            | Self::NoFolder(_)
+            | Self::UnknownName { .. }
+            | Self::AmbiguousName { .. } => Code::DocumentNotFound,
             Self::Query(QueryError::TooSlow) => Code::DeadlineExceeded,
             Self::Query(_) | Self::NoPage { .. } | Self::NothingToSee(_) => Code::ArgumentsInvalid,
-            Self::ForeignCollection(_) | Self::NotManaged(_) => Code::Forbidden,
+            Self::ForeignCollection(_) | Self::NotManaged(_) | Self::HasOwner(_) => Code::Forbidden,
             Self::NotEmpty(_) => Code::StillInUse,
             Self::Closed(_) => Code::WriteConflict,
             Self::Kind(_) => Code::DocumentKindUnknown,
@@ -192,6 +213,9 @@ impl Coded for DocumentError {
             | Self::Encoding(_)
             | Self::Question { .. }
             | Self::Path(_)
+            | Self::NotMovable(_)
+            | Self::PathTaken(_)
+            | Self::ReportTooLarge(_)
             | Self::Rights(_)
             | Self::NotToBeShared
             | Self::NotToBeRemoved => Code::InvalidField,
@@ -199,6 +223,7 @@ impl Coded for DocumentError {
             Self::TooLarge { .. } => Code::BodyTooLarge,
             Self::Copies(_) => Code::NoQuorum,
             Self::NotReady(_) => Code::DeadlineExceeded,
+            Self::Format(error) => error.code(),
             Self::Write(error) => error.code(),
             Self::Store(error) => error.code(),
         }

@@ -18,6 +18,7 @@ use super::meaning::SearchedSegment;
 use super::quoting::{self, QuoteCandidate, SURE_MIN};
 use super::rerank::{self, RERANK_TOP_K};
 use super::view::DocumentEntry;
+use crate::lookup::retain_folder;
 use troupe_runtime::Deadline;
 use troupe_words::analysis;
 use troupe_words::letters;
@@ -51,6 +52,8 @@ pub struct SearchRequest {
     pub documents: Vec<DocumentId>,
     /// How many passages at most.
     pub limit: Option<u32>,
+    /// Only in this folder; see [`retain_folder`].
+    pub folder: Option<String>,
 }
 
 /// What a search found.
@@ -104,12 +107,16 @@ impl DocumentsHandle {
         {
             return Err(DocumentError::NoCollection(collection.to_string()));
         }
+        retain_folder(&mut entries, search.folder.as_deref(), |entry| {
+            entry.record.address()
+        })?;
         let question = self.question(search.text.trim()).await;
         let limit = search
             .limit
             .unwrap_or(FOUND_PASSAGES_DEFAULT)
             .clamp(1, FOUND_PASSAGES_MAX) as usize;
         let (entries, searched): (Vec<_>, Vec<_>) = entries.into_iter().filter_map(searched).unzip();
+        let question = question.with_addresses(entries.iter().map(|entry| entry.address_terms()));
         let is_read_again = self.shared.reranker.is_there();
         let candidates = if is_read_again {
             limit.max(RERANK_TOP_K)
@@ -144,6 +151,7 @@ impl DocumentsHandle {
                 passages.push(FoundPassage {
                     passage,
                     name: entry.record.title().to_owned(),
+                    address: entry.record.address(),
                     score: found.score,
                     subject: subject.map(|subject| subject.words.clone()),
                 });
@@ -255,6 +263,7 @@ impl DocumentsHandle {
             passages.extend(passage.map(|passage| FoundPassage {
                 passage,
                 name: entry.record.title().to_owned(),
+                address: entry.record.address(),
                 score: 0.0,
                 subject: None,
             }));

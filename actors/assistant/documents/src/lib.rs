@@ -18,7 +18,7 @@
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_reconciler`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
-//! - `collections`: their rights and removal, and the erasure of a person
+//! - `collections`: their rights and removal, and the erasure of a person; `handle::sync`: how fresh they are
 //! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
 //! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
@@ -73,6 +73,7 @@ pub use error::DocumentError;
 pub use excerpt::Excerpt;
 pub use finding::{SearchRequest, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
+pub use lookup::retain_folder;
 pub use meaning::{PassageSearch, QdrantSettings};
 pub use produced::ProducedFiles;
 pub use querying::CHECK_THE_PAGE;

@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
+use std::sync::OnceLock;
 
 use troupe_policy::PolicyHandle;
 use troupe_protocol::access::{Principal, Role};
@@ -16,6 +17,7 @@ use super::index::IndexSegment;
 use super::record::{
     ChangedRecord, CollectionRecord, CollectionRight, DerivedFiles, DocumentRecord, ProcessingStage,
 };
+use crate::index::AddressTerms;
 
 /// A document, and its passages if this node has loaded them.
 #[derive(Debug, Clone)]
@@ -25,6 +27,7 @@ pub struct DocumentEntry {
     /// The text and index that `segment` belongs to, while the newer ones of the record are being loaded. A document that gets
     /// its vectors later, or is read again, thus never disappears from searches.
     earlier: Option<DerivedFiles>,
+    address_terms: OnceLock<AddressTerms>,
 }
 
 impl DocumentEntry {
@@ -38,6 +41,12 @@ impl DocumentEntry {
     /// The text and index that readers use.
     pub fn derived(&self) -> Option<&DerivedFiles> {
         self.earlier.as_ref().or_else(|| self.record.derived())
+    }
+
+    pub fn address_terms(&self) -> AddressTerms {
+        self.address_terms
+            .get_or_init(|| AddressTerms::of(&self.record.cited_name()))
+            .clone()
     }
 
     /// The text, as soon as the file is read.
@@ -84,6 +93,15 @@ pub struct DocumentsView {
     pub policy: PolicyHandle,
 }
 
+/// Which documents a short name means first. Neither another person nor a tool can take the name of the caller's own document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum NamePrecedence {
+    Attached,
+    Own,
+    Shared,
+    Produced,
+}
+
 /// The segments that are loaded.
 pub type LoadedSegments = HashMap<BlobId, Arc<IndexSegment>>;
 
@@ -110,6 +128,7 @@ fn entry(
         record,
         segment,
         earlier,
+        address_terms: OnceLock::new(),
     })
 }
 
@@ -227,13 +246,31 @@ impl DocumentsView {
         readable.filter(|entry| entry.record.passing_until.is_none())
     }
 
-    /// The documents that a name of the principal may mean, with the attachments of single questions: the principal's own first, so
-    /// that no shared document takes their place, and then the latest first. Files of conversations come last, because they must not
-    /// take the place of an added document either.
-    pub fn nameable(&self, principal: &Principal) -> Vec<Arc<DocumentEntry>> {
-        let mut shown: Vec<Arc<DocumentEntry>> = self.readable(principal).cloned().collect();
-        shown.sort_by_cached_key(|entry| (entry.record.is_produced(), !entry.record.giver.is(principal)));
-        shown
+    /// The documents that a name of the principal may mean, with the attachments of single questions: the nearest first, and of those
+    /// the latest.
+    pub fn nameable(&self, principal: &Principal) -> Vec<(NamePrecedence, Arc<DocumentEntry>)> {
+        let attached = principal
+            .attached_documents
+            .iter()
+            .filter_map(|id| self.documents.get(id));
+        let attached: HashSet<DocumentId> = attached
+            .map(|entry| entry.record.replaced_by().unwrap_or(entry.record.id))
+            .collect();
+        let mut nameable = Vec::new();
+        for entry in self.readable(principal) {
+            let precedence = if attached.contains(&entry.record.id) {
+                NamePrecedence::Attached
+            } else if entry.record.is_produced() {
+                NamePrecedence::Produced
+            } else if entry.record.giver.is(principal) {
+                NamePrecedence::Own
+            } else {
+                NamePrecedence::Shared
+            };
+            nameable.push((precedence, Arc::clone(entry)));
+        }
+        nameable.sort_by_key(|(precedence, _)| *precedence);
+        nameable
     }
 
     /// All documents, without replaced versions.

@@ -347,6 +347,11 @@ impl Policy {
         self.user(id?)
     }
 
+    /// Whether the identity is that of a user who no longer exists. A policy that has not been loaded knows of no removal.
+    pub fn is_removed_user(&self, identity: &str) -> bool {
+        self.keys.is_some() && identity.starts_with("account:") && self.user_of(identity).is_none()
+    }
+
     /// All users, in no order.
     pub fn users(&self) -> impl Iterator<Item = &User> {
         self.users.values()

@@ -102,6 +102,7 @@ impl ApprovalPolicy {
                 .load()
                 .depends_on_reads()
                 .then(|| received.reads.clone()),
+            attached_documents: received.attachments.clone(),
             ..caller.clone()
         }
     }

@@ -25,12 +25,16 @@ pub(crate) struct ReceivedData {
     pub reads: Vec<EarlierRead>,
     /// The person's messages that may have a URL.
     messages: Vec<String>,
+    pub attachments: Vec<DocumentId>,
 }
 
 impl ReceivedData {
     pub fn in_turns<'a>(turns: impl Iterator<Item = &'a Turn>) -> Self {
         let mut received = Self::default();
         for turn in turns {
+            received
+                .attachments
+                .extend(turn.attachments.iter().map(|attachment| attachment.id));
             if turn.question.contains(':') {
                 received.messages.push(turn.question.clone());
             }

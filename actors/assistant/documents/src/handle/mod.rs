@@ -1,5 +1,6 @@
 //! The handle with which the rest of the node uses documents.
 
+mod sync;
 pub(crate) mod upload;
 
 use std::collections::HashSet;
@@ -135,7 +136,11 @@ impl DocumentsHandle {
         let view = self.view();
         let mut visible = view.visible(principal);
         visible.any(|entry| {
-            let names = [entry.record.name.as_str(), entry.record.title()];
+            let names = [
+                entry.record.name.as_str(),
+                entry.record.title(),
+                &entry.record.address(),
+            ];
             name.is_none_or(|name| names.iter().any(|known| known.eq_ignore_ascii_case(name)))
         })
     }

@@ -1,5 +1,6 @@
-//! Adding files as documents.
+//! Adding files as documents, and giving them their paths.
 
+use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -111,6 +112,59 @@ impl DocumentsHandle {
             }
         }
         self.store(record, new.file, principal).await
+    }
+
+    /// Gives a document another path in its collection. Its ID and versions stay. Another extension may have its file read again.
+    ///
+    /// # Errors
+    /// When the principal may not write to the collection, the document has no path, or the new path is invalid or taken.
+    #[boxed_future]
+    pub async fn move_to(
+        &self,
+        id: DocumentId,
+        path: &str,
+        principal: &Principal,
+    ) -> Result<Document, DocumentError> {
+        let entry = self.version(id, principal).await?;
+        let record = &entry.record;
+        let (target, _) = self.next_version(path, &record.collection, principal).await?;
+        let name = file_name(target.path.rsplit('/').next().unwrap_or_default())?;
+        let mut new_media_type = None;
+        if Path::new(&name).extension() != Path::new(&record.name).extension() {
+            let renamed = NewDocument {
+                name: name.clone(),
+                media_type: None,
+                encoding: record.charset().map(str::to_owned),
+                path: None,
+                collection: record.collection.clone(),
+                file: self.file_of(&entry).await?.1,
+                is_passing: false,
+            };
+            new_media_type = Some(media_type_of(&name, &renamed)?).filter(|new| *new != record.media_type);
+        }
+        let admit = |moved: &mut DocumentRecord, collection: Option<&CollectionRecord>| {
+            if let Some(collection) = collection {
+                // The rights of the person who added it stay as they are.
+                self.admit(&mut moved.clone(), collection, principal)?;
+            }
+            if let Some(media_type) = &new_media_type {
+                moved.media_type.clone_from(media_type);
+                moved.stage = ProcessingStage::Reading { progress: 0.0 };
+            }
+            Ok(())
+        };
+        self.shared
+            .tools
+            .trees
+            .move_versions(id, &name, &target, admit)
+            .await?;
+        self.shown(|view| {
+            view.documents
+                .get(&id)
+                .is_none_or(|entry| entry.record.title() == target.path)
+        })
+        .await;
+        self.get(id, principal).await
     }
 
     /// The version that an upload to this path would be, and the present one.

@@ -17,6 +17,8 @@ mod vectors;
 pub mod whole;
 mod words;
 
-pub use search::{CANDIDATES, LexicalScores, PassageMatch, PassageSimilarity, SearchQuery, search};
+pub use search::{
+    AddressTerms, CANDIDATES, LexicalScores, PassageMatch, PassageSimilarity, SearchQuery, search,
+};
 pub use segment::{IndexSegment, PassageText, indexed};
 pub use vectors::PassageVectors;

@@ -73,7 +73,7 @@ pub fn promote(
         let terms = terms(written).collect();
         words.push(QuestionWord { written, terms });
     }
-    let documents = best_documents(segments, &words);
+    let documents = best_documents(segments, &words, question);
     let top = found.first().map_or(0.0, |first| first.score);
     let mut subjects = Vec::new();
     let mut named_share = 0.0;
@@ -107,12 +107,18 @@ pub fn promote(
     subjects
 }
 
-/// The documents with the most and the rarest of these words in any of their passages, each with its share of what the first has.
-fn best_documents(segments: &[&IndexSegment], words: &[QuestionWord<'_>]) -> Vec<(usize, f32)> {
+/// The documents with the most and the rarest of these words in their address or passages, each with its share of what the first has.
+fn best_documents(
+    segments: &[&IndexSegment],
+    words: &[QuestionWord<'_>],
+    question: &SearchQuery,
+) -> Vec<(usize, f32)> {
     let mut weights = vec![0.0_f32; segments.len()];
     for word in words {
         let with_it: Vec<usize> = (0..segments.len())
-            .filter(|at| word.is_in(segments[*at]))
+            .filter(|at| {
+                word.is_in(segments[*at]) || word.terms.iter().any(|term| question.is_in_address(*at, *term))
+            })
             .collect();
         let rarity = bm25::inverse_document_frequency(segments.len() as f32, with_it.len() as f32);
         for at in with_it {

@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::sync::Arc;
 
 use rayon::prelude::*;
 
@@ -28,6 +29,24 @@ const SYNONYMS_MAX: usize = 32;
 /// What such a word counts beside one of the question.
 const SYNONYM_WEIGHT: f32 = 0.25;
 
+/// What a word in a document's address counts for each passage, as a share of the most that a word can count.
+const ADDRESS_WEIGHT: f32 = 0.8;
+
+/// The words of a document's address. They are no part of its segment, which equal files share and which a move leaves alone.
+#[derive(Debug, Clone)]
+pub struct AddressTerms(Arc<[TermHash]>);
+
+impl AddressTerms {
+    /// The terms without the file's extension.
+    pub fn of(address: &str) -> Self {
+        let stem = address
+            .rsplit_once('.')
+            .filter(|(_, extension)| !extension.contains(['/', ' ']))
+            .map_or(address, |(stem, _)| stem);
+        Self(terms(&stem.replace(['/', '_'], " ")).collect())
+    }
+}
+
 /// A question, as the ranking needs it.
 #[derive(Debug, Clone, Default)]
 pub struct SearchQuery {
@@ -35,6 +54,8 @@ pub struct SearchQuery {
     terms: Vec<TermHash>,
     synonyms: Vec<TermHash>,
     vector: Option<Vec<i16>>,
+    /// Of each segment that is searched; empty if addresses do not count.
+    addresses: Arc<[AddressTerms]>,
 }
 
 impl SearchQuery {
@@ -51,6 +72,7 @@ impl SearchQuery {
             terms,
             synonyms,
             vector: vector.map(whole),
+            addresses: Arc::default(),
         }
     }
 
@@ -62,6 +84,20 @@ impl SearchQuery {
             }
         }
         self
+    }
+
+    /// Also looks in the addresses of the documents, which are in the order of the searched segments.
+    pub fn with_addresses(self, addresses: impl Iterator<Item = AddressTerms>) -> Self {
+        Self {
+            addresses: addresses.collect(),
+            ..self
+        }
+    }
+
+    pub(super) fn is_in_address(&self, segment: usize, term: TermHash) -> bool {
+        self.addresses
+            .get(segment)
+            .is_some_and(|address| address.0.contains(&term))
     }
 
     /// How many of its words a document has, and how many other words for these.
@@ -119,7 +155,7 @@ pub fn search(segments: &[&IndexSegment], question: &SearchQuery, limit: usize) 
         .fold(
             BestPassages::default,
             |mut best, (number, (segment, postings))| {
-                let words = words(segment, postings, &weights);
+                let words = words(number, segment, postings, question, &weights);
                 best.offer_all(number, &words, segment, question.vector.as_deref());
                 best
             },
@@ -142,9 +178,10 @@ impl LexicalScores {
     /// Goes through these segments' words. Uses all processors; blocks.
     pub fn of(segments: &[&IndexSegment], question: &SearchQuery) -> Self {
         let (postings, weights) = weighed(segments, question);
-        let score =
-            |(segment, postings): (&&IndexSegment, &Vec<&[Posting]>)| words(segment, postings, &weights);
-        let scores: Vec<Vec<f32>> = segments.par_iter().zip(&postings).map(score).collect();
+        let score = |(number, segment): (usize, &&IndexSegment)| {
+            words(number, segment, &postings[number], question, &weights)
+        };
+        let scores: Vec<Vec<f32>> = segments.par_iter().enumerate().map(score).collect();
         let mut best = TopCandidates::default();
         for (segment, scores) in scores.iter().enumerate() {
             for (passage, words) in scores
@@ -219,10 +256,11 @@ fn weighed<'a>(
         })
         .collect();
     let own = question.terms.len();
-    let mut rarities = rarities(segments, &postings, question.sought().count());
-    let score_max = rarities.iter().take(own).sum();
+    let mut rarities = rarities(segments, &postings, question);
+    let score_max = rarities.iter().take(own).map(|rarity| rarity.in_text).sum();
     for rarity in rarities.iter_mut().skip(own) {
-        *rarity *= SYNONYM_WEIGHT;
+        rarity.in_text *= SYNONYM_WEIGHT;
+        rarity.in_address *= SYNONYM_WEIGHT;
     }
     let weights = TermWeights {
         rarities,
@@ -235,24 +273,47 @@ fn weighed<'a>(
 /// The weights of a question's terms over all passages.
 struct TermWeights {
     /// How rare each term is; other words for those of the question count less.
-    rarities: Vec<f32>,
+    rarities: Vec<TermRarity>,
     /// The score of a passage that repeats the whole question.
     score_max: f32,
     /// Of a passage, in terms.
     mean_length: f32,
 }
 
-/// How rare each term is among these passages (inverse document frequency).
-fn rarities(segments: &[&IndexSegment], postings: &[Vec<&[Posting]>], terms: usize) -> Vec<f32> {
+/// How rare a term is among the passages (inverse document frequency).
+struct TermRarity {
+    /// Addresses do not lower it, so a word of a file's name still chooses among the file's passages.
+    in_text: f32,
+    /// Counts all passages of a document whose address has the term.
+    in_address: f32,
+}
+
+fn rarities(
+    segments: &[&IndexSegment],
+    postings: &[Vec<&[Posting]>],
+    question: &SearchQuery,
+) -> Vec<TermRarity> {
     let passages: usize = segments.iter().map(|segment| segment.len()).sum();
-    let mut with_it = vec![0_usize; terms];
-    for postings in postings {
-        for (count, postings) in with_it.iter_mut().zip(postings) {
-            *count += postings.len();
-        }
-    }
     let rarity = |with_it: usize| bm25::inverse_document_frequency(passages as f32, with_it as f32);
-    with_it.into_iter().map(rarity).collect()
+    let mut rarities = Vec::new();
+    for (place, term) in question.sought().enumerate() {
+        let mut in_text = 0;
+        let mut anywhere = 0;
+        for (number, segment) in segments.iter().enumerate() {
+            let count = postings[number][place].len();
+            in_text += count;
+            anywhere += if question.is_in_address(number, term) {
+                segment.len()
+            } else {
+                count
+            };
+        }
+        rarities.push(TermRarity {
+            in_text: rarity(if in_text == 0 { anywhere } else { in_text }),
+            in_address: rarity(anywhere),
+        });
+    }
+    rarities
 }
 
 fn mean_length(segments: &[&IndexSegment]) -> f32 {
@@ -264,9 +325,23 @@ fn mean_length(segments: &[&IndexSegment]) -> f32 {
 }
 
 /// The word score of each passage.
-fn words(segment: &IndexSegment, postings: &[&[Posting]], weights: &TermWeights) -> Vec<f32> {
+fn words(
+    number: usize,
+    segment: &IndexSegment,
+    postings: &[&[Posting]],
+    question: &SearchQuery,
+    weights: &TermWeights,
+) -> Vec<f32> {
     let mut scores = vec![0.0; segment.len()];
-    for (postings, rarity) in postings.iter().zip(&weights.rarities) {
+    for ((postings, rarity), term) in postings.iter().zip(&weights.rarities).zip(question.sought()) {
+        let mut text_weight = rarity.in_text;
+        if question.is_in_address(number, term) {
+            let address_score = ADDRESS_WEIGHT * rarity.in_address;
+            text_weight -= address_score;
+            for score in &mut scores {
+                *score += address_score;
+            }
+        }
         for posting in *postings {
             let passage = usize::from(posting.passage);
             let length = segment.words.lengths.get(passage).copied().unwrap_or_default();
@@ -274,7 +349,7 @@ fn words(segment: &IndexSegment, postings: &[&[Posting]], weights: &TermWeights)
             let frequency =
                 bm25::normalised_frequency(f32::from(posting.count), relative, LENGTH_NORMALISATION);
             if let Some(score) = scores.get_mut(passage) {
-                *score += rarity * bm25::saturated(frequency);
+                *score += text_weight * bm25::saturated(frequency);
             }
         }
     }

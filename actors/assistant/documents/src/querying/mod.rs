@@ -1,5 +1,6 @@
 //! Which documents an SQL statement needs, and their tables in words.
 
+pub(crate) mod naming;
 pub(crate) mod result_tables;
 pub(crate) mod table_list;
 
@@ -14,6 +15,7 @@ use troupe_protocol::document::DocumentId;
 use troupe_protocol::text::shortened;
 use troupe_reading::sql::query::RowLimit;
 
+use self::naming::{StatementNames, TableDocument, named};
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
 use super::record::ProcessingStage;
@@ -43,8 +45,6 @@ const NAMES_MAX: usize = 100;
 /// Rows that a description shows, and the length of their cells.
 const ROWS_SHOWN: usize = 3;
 const CELL_CHARS_MAX: usize = 60;
-/// Characters of a document's ID that tell it from others of the same name.
-const ID_CHARS: usize = 6;
 
 /// Where the rows of a table come from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -55,6 +55,8 @@ pub struct TableSource {
     pub document_id: Option<DocumentId>,
     /// The name of the document or the result.
     pub name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -69,7 +71,12 @@ pub struct TableSource {
 
 impl std::fmt::Display for TableSource {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Table {} is from {}", quoted(&self.table), self.name)?;
+        write!(
+            f,
+            "Table {} is from {}",
+            quoted(&self.table),
+            self.address.as_deref().map_or(self.name.as_str(), cited_address)
+        )?;
         match (&self.sheet, self.page, self.last_page) {
             (Some(sheet), ..) => write!(f, ", sheet {sheet}.")?,
             (None, Some(page), Some(last)) => write!(f, ", pages {page} to {last}.")?,
@@ -89,31 +96,6 @@ fn may_have_tables(entry: &DocumentEntry) -> bool {
         && entry.segment.as_ref().is_none_or(|segment| segment.has_tables())
 }
 
-/// The name of a document whose plain name another one has.
-fn with_id(entry: &DocumentEntry) -> String {
-    let id = entry.record.id.to_string().to_lowercase();
-    let end = id.get(id.len().saturating_sub(ID_CHARS)..).unwrap_or_default();
-    format!("{}_{end}", names::of_file(&entry.record.name))
-}
-
-/// Names documents. Of those with the same name, the first keeps it.
-fn named(entries: Vec<Arc<DocumentEntry>>) -> Vec<QueriedDocument> {
-    let mut taken = HashSet::new();
-    let name = |entry: Arc<DocumentEntry>| match names::of_file(&entry.record.name) {
-        name if taken.insert(name.clone()) => (name, entry),
-        _ => (with_id(&entry), entry),
-    };
-    entries.into_iter().map(name).collect()
-}
-
-/// Names that stay with their documents when others of the same name arrive.
-pub(super) fn named_with_ids(entries: Vec<Arc<DocumentEntry>>) -> Vec<QueriedDocument> {
-    entries
-        .into_iter()
-        .map(|entry| (with_id(&entry), entry))
-        .collect()
-}
-
 /// The first of some names.
 fn listed(names: impl Iterator<Item = String>) -> String {
     let mut names: Vec<String> = names.take(NAMES_MAX + 1).collect();
@@ -121,6 +103,25 @@ fn listed(names: impl Iterator<Item = String>) -> String {
         "…".clone_into(last);
     }
     names.join(", ")
+}
+
+/// The tables that a statement may have meant, if SQLite has missed a short name that fits several documents.
+fn candidates_for(reason: &str, files: &[TableDocument]) -> Option<String> {
+    let table = reason
+        .strip_prefix("no such table: ")?
+        .split_whitespace()
+        .next()?
+        .to_lowercase();
+    let short_name = names::file_in(&table);
+    let sheet = &table[short_name.len()..];
+    if files.iter().any(|file| file.listed_name == short_name) {
+        return None;
+    }
+    let fitting = files.iter().filter(|file| file.short_name == short_name);
+    Some(listed(
+        fitting.map(|file| quoted(&format!("{}{sheet}", file.listed_name))),
+    ))
+    .filter(|names| !names.is_empty())
 }
 
 impl DocumentsHandle {
@@ -140,16 +141,12 @@ impl DocumentsHandle {
     ) -> Result<(Rows, Vec<TableSource>), DocumentError> {
         let documents = self.read_versions(documents, principal, deadline).await?;
         let mut entries = self.with_tables(principal);
-        entries.retain(|entry| documents.is_empty() || documents.contains(&entry.record.id));
+        entries.retain(|(_, entry)| documents.is_empty() || documents.contains(&entry.record.id));
         let files = named(entries);
-        let words = names::words(sql);
-        let mut wanted: HashSet<&str> = words.iter().map(|word| names::file_in(word)).collect();
+        let statement_names = StatementNames::of(sql);
+        let mut needed = statement_names.of_documents(&files);
         // An exported result may come back as a document with its name.
-        wanted.retain(|name| results.iter().all(|result| result.name != *name));
-        // A name with an ID stays valid when the document that had the plain name is removed.
-        let by_id = files.iter().map(|(_, entry)| (with_id(entry), Arc::clone(entry)));
-        let needed = files.iter().cloned().chain(by_id);
-        let needed: Vec<QueriedDocument> = needed.filter(|(name, _)| wanted.remove(name.as_str())).collect();
+        needed.retain(|(name, _)| results.iter().all(|result| result.name != *name));
         if needed.len() > DOCUMENTS_MAX {
             let reason = format!(
                 "the query names {} documents; the limit is {DOCUMENTS_MAX}",
@@ -160,8 +157,7 @@ impl DocumentsHandle {
         let mut loaded: Vec<_> = results.into_iter().flat_map(|result| result.tables).collect();
         for file in &needed {
             let mut tables = self.tables_of(file, principal, deadline).await?;
-            let has_its_name = |(_, entry): &&QueriedDocument| names::of_file(&entry.record.name) == file.0;
-            if files.iter().filter(has_its_name).count() > 1 {
+            if files.iter().filter(|other| other.short_name == file.0).count() > 1 {
                 let note = "Other documents have this name, too. To choose one, put its ID into `documents`.";
                 tables
                     .iter_mut()
@@ -169,7 +165,7 @@ impl DocumentsHandle {
             }
             loaded.extend(tables);
         }
-        let is_used = |(table, _): &&(Bound, TableSource)| words.contains(&table.name);
+        let is_used = |(table, _): &&(Bound, TableSource)| statement_names.has_table(&table.name);
         let (used, sources): (Vec<Bound>, Vec<TableSource>) = loaded.iter().filter(is_used).cloned().unzip();
         let statement = sql.to_owned();
         let tables = used.clone();
@@ -179,12 +175,17 @@ impl DocumentsHandle {
             Err(QueryError::Invalid(reason)) => reason,
             Err(refusal) => return Err(refusal.into()),
         };
-        let help = if reason.starts_with("no such table") {
-            let is_other = |(name, entry): &&QueriedDocument| {
-                needed.iter().all(|(loaded, _)| loaded != name)
-                    && (entry.record.passing_until.is_none() || !documents.is_empty())
+        let help = if let Some(candidates) = candidates_for(&reason, &files) {
+            format!("The name fits several documents; use one of these: {candidates}")
+        } else if reason.starts_with("no such table") {
+            let is_other = |file: &&TableDocument| {
+                needed.iter().all(|(loaded, _)| *loaded != file.listed_name)
+                    && (file.entry.record.passing_until.is_none() || !documents.is_empty())
             };
-            let others = files.iter().filter(is_other).map(|(name, _)| quoted(name));
+            let others = files
+                .iter()
+                .filter(is_other)
+                .map(|file| quoted(&file.listed_name));
             match listed(loaded.iter().map(|(table, _)| quoted(&table.name)).chain(others)) {
                 names if names.is_empty() => "No document has a table".to_owned(),
                 names => format!("Omit `sql` to list the tables: {names}"),
@@ -211,21 +212,30 @@ impl DocumentsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<TableListing, DocumentError> {
-        self.describe_tables(documents, named, LIST_BYTES_MAX, principal, deadline)
-            .await
+        self.describe_tables(
+            documents,
+            |table| table.listed_name.clone(),
+            LIST_BYTES_MAX,
+            principal,
+            deadline,
+        )
+        .await
     }
 
     /// As [`list_tables`](Self::list_tables), with these names and in about so many bytes.
     pub(super) async fn describe_tables(
         &self,
         documents: &[DocumentId],
-        named: fn(Vec<Arc<DocumentEntry>>) -> Vec<QueriedDocument>,
+        name_of: fn(&TableDocument) -> String,
         bytes_max: usize,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<TableListing, DocumentError> {
         let documents = self.read_versions(documents, principal, deadline).await?;
-        let mut files = named(self.with_tables(principal));
+        let mut files: Vec<QueriedDocument> = named(self.with_tables(principal))
+            .into_iter()
+            .map(|file| (name_of(&file), file.entry))
+            .collect();
         files.retain(|(_, entry)| {
             if documents.is_empty() {
                 entry.record.passing_until.is_none()
@@ -243,7 +253,7 @@ impl DocumentsHandle {
             let is_cheap =
                 file.1.text().is_some() && file_bytes + record.size_bytes <= LISTED_FILES_BYTES_MAX;
             if text.len() >= bytes_max || (documents.is_empty() && !is_cheap) {
-                other_files.push(record.title().to_owned());
+                other_files.push(record.cited_name());
                 continue;
             }
             file_bytes += record.size_bytes;
@@ -290,15 +300,9 @@ impl DocumentsHandle {
         Ok(present)
     }
 
-    /// The documents that may have tables, in the order in which they get their names.
-    fn with_tables(&self, principal: &Principal) -> Vec<Arc<DocumentEntry>> {
+    fn with_tables(&self, principal: &Principal) -> Vec<(NamePrecedence, Arc<DocumentEntry>)> {
         let mut entries = self.view().nameable(principal);
-        entries.retain(|entry| may_have_tables(entry));
-        // A report often has the name of the workbook that it was made from.
-        entries.sort_by_cached_key(|entry| {
-            let is_foreign = !entry.record.giver.is(principal);
-            (entry.record.is_produced(), is_foreign, !entry.record.is_sheet())
-        });
+        entries.retain(|(_, entry)| may_have_tables(entry));
         entries
     }
 
@@ -338,6 +342,7 @@ impl DocumentsHandle {
                 table: name.clone(),
                 document_id: Some(entry.record.id),
                 name: entry.record.title().to_owned(),
+                address: Some(entry.record.address()),
                 sheet: sheets[number].map(str::to_owned),
                 page,
                 last_page: entry

@@ -56,6 +56,7 @@ impl DocumentsHandle {
                 let source = TableSource {
                     table: bound.name.clone(),
                     document_id: None,
+                    address: None,
                     name: format!("the tool result {name}"),
                     sheet: None,
                     page: None,

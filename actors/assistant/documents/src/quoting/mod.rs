@@ -128,7 +128,11 @@ pub fn weighed(terms: &[QuestionTerm], statements: Vec<Statement>) -> Vec<QuoteC
 /// The statements of passages, with the place of each passage as their source.
 pub fn statements_of(passages: &[FoundPassage]) -> Vec<Statement> {
     let of_passage = |(at, found): (usize, &FoundPassage)| {
-        let about = format!("{} {}", found.name, found.subject.as_deref().unwrap_or_default());
+        let about = format!(
+            "{} {}",
+            found.cited_name(),
+            found.subject.as_deref().unwrap_or_default()
+        );
         statements(at, &about, found.passage.heading.as_deref(), &found.passage.text)
     };
     passages.iter().enumerate().flat_map(of_passage).collect()
@@ -186,7 +190,7 @@ pub fn beginning(number: usize, first: &FoundPassage) -> String {
     let doubts = said.last().map(Statement::doubts).unwrap_or_default();
     let texts: Vec<String> = said.into_iter().map(|line| line.text).collect();
     let text = escape_markdown(&shortened_between_words(&texts.join(" "), BEGINNING_CHARS_MAX));
-    let name = escape_markdown(&first.name);
+    let name = escape_markdown(first.cited_name());
     let source = escape_markdown(&source(first, first.passage.heading.as_slice()));
     format!("{name} begins:\n\n{text}{doubts} [{number}]\n\n[{number}] {source}")
 }
@@ -194,7 +198,7 @@ pub fn beginning(number: usize, first: &FoundPassage) -> String {
 /// The source of a statement below these headings, as `contract.pdf, page 4 (Terms › Notice)`.
 pub fn source(found: &FoundPassage, headings: &[String]) -> String {
     let page = found.passage.page.map(|page| format!(", page {page}"));
-    let place = format!("{}{}", found.name, page.unwrap_or_default());
+    let place = format!("{}{}", found.cited_name(), page.unwrap_or_default());
     match without_groups(&headings.join(BETWEEN_HEADINGS)).as_str() {
         "" => place,
         headings => format!("{place} ({headings})"),

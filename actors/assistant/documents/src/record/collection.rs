@@ -37,6 +37,9 @@ pub struct CollectionRecord {
     /// Whether its removal has begun. It then takes no documents, which would outlive it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_closed: bool,
+    /// When an administrator became the owner. The audit log, which leaves out owners, records a change of this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_over_at: Option<Timestamp>,
 }
 
 impl CollectionRecord {
@@ -49,6 +52,7 @@ impl CollectionRecord {
             writers: Vec::new(),
             is_orphaned: false,
             is_closed: false,
+            taken_over_at: None,
         }
     }
 
@@ -59,6 +63,10 @@ impl CollectionRecord {
 
     pub fn is_private(&self) -> bool {
         !self.shared && !self.has_named_rights()
+    }
+
+    pub fn lacks_owner(&self, policy: &Policy) -> bool {
+        self.is_orphaned || policy.is_removed_user(self.owner.identity())
     }
 
     /// No role makes a reader, but an administrator who reads may also write.
@@ -85,8 +93,9 @@ impl CollectionRecord {
 
     /// Whether the principal may change the rights and remove the collection: the owner, and administrators unless it is the
     /// owner's private one.
-    pub fn is_managed_by(&self, principal: &Principal) -> bool {
-        self.owner.is(principal) || (principal.may(Role::Admin) && (self.is_orphaned || !self.is_private()))
+    pub fn is_managed_by(&self, principal: &Principal, policy: &Policy) -> bool {
+        self.owner.is(principal)
+            || (principal.may(Role::Admin) && (self.lacks_owner(policy) || !self.is_private()))
     }
 
     /// Whether the principal may know of it.
@@ -94,7 +103,7 @@ impl CollectionRecord {
         if principal.is_restricted && !principal.calls_document_tool {
             return self.owner.is(principal);
         }
-        self.is_managed_by(principal) || self.right_of(principal, policy) >= CollectionRight::Read
+        self.is_managed_by(principal, policy) || self.right_of(principal, policy) >= CollectionRight::Read
     }
 
     /// Gives readers and writers their present names, and forgets those that have been removed.
@@ -174,7 +183,7 @@ impl CollectionRecord {
 
     /// As the API returns it to the principal, without the user.
     pub fn shown(&self, documents: u32, principal: &Principal, policy: &Policy) -> Collection {
-        let may_manage = self.is_managed_by(principal);
+        let may_manage = self.is_managed_by(principal, policy);
         let names = |list: &[PinnedCaller]| -> Vec<String> {
             let present = list.iter().filter_map(|pinned| policy.present(pinned));
             present.map(|pinned| pinned.caller.to_string()).collect()
@@ -197,6 +206,8 @@ impl CollectionRecord {
             may_write: self.right_of(principal, policy) == CollectionRight::Write,
             may_manage,
             documents,
+            is_orphaned: self.lacks_owner(policy),
+            sync: None,
         }
     }
 }

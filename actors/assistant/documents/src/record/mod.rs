@@ -2,11 +2,13 @@
 //! record names and every node has. State: **replicated**.
 
 mod collection;
+mod sync;
 mod trees;
 
 use serde::{Deserialize, Serialize};
 use troupe_multimodal::embedding::OwnModel;
 use troupe_protocol::access::{KeyId, Principal};
+use troupe_protocol::document::cited_address;
 use troupe_protocol::document::{CollectionName, Document, DocumentId, DocumentStatus};
 use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
@@ -15,6 +17,7 @@ use troupe_reading::Kind;
 use troupe_store::BlobId;
 
 pub use collection::{CollectionRecord, CollectionRight};
+pub use sync::SyncRecord;
 pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
@@ -192,9 +195,18 @@ impl DocumentRecord {
         std::iter::once(&self.file).chain(derived).chain(early)
     }
 
-    /// The path, or else the name: what citations show.
+    /// The path, or else the name.
     pub fn title(&self) -> &str {
         self.version.as_ref().map_or(&self.name, |version| &version.path)
+    }
+
+    /// Only documents without a path can share their address.
+    pub fn address(&self) -> String {
+        format!("{}/{}", self.collection, self.title())
+    }
+
+    pub fn cited_name(&self) -> String {
+        cited_address(&self.address()).to_owned()
     }
 
     /// The present version, unless this is it.
@@ -281,6 +293,7 @@ impl DocumentRecord {
         Document {
             id: self.id,
             name: self.name.clone(),
+            address: self.address(),
             path: self.version.as_ref().map(|version| version.path.clone()),
             version: self.version.as_ref().map_or(1, |version| version.number),
             replaced_by: self.replaced_by(),

@@ -9,12 +9,14 @@ use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Rest
 use troupe_store::replicated::{RecordKey, WRITE_TIMEOUT};
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
+use super::SyncRecord;
 use super::{CollectionRecord, DocumentRecord, PathVersion, ProcessingStage};
 use crate::error::DocumentError;
 
 pub const DOCUMENTS_TREE: &str = "documents";
 const COLLECTIONS_TREE: &str = "document_collections";
 const PATHS_TREE: &str = "document_paths";
+const SYNCS_TREE: &str = "document_syncs";
 const SCHEMA_VERSION: u16 = 1;
 /// Attempts of a change when another writer changes the record at the same time.
 const CHANGE_TRIES: u32 = 16;
@@ -50,6 +52,7 @@ pub struct DocumentTrees {
     collections: ReplicatedTree<CollectionRecord>,
     /// The versions of each path, oldest first. Uploads to one path take turns by a guard on this record.
     paths: ReplicatedTree<Vec<DocumentId>>,
+    syncs: ReplicatedTree<SyncRecord>,
 }
 
 impl DocumentTrees {
@@ -60,6 +63,7 @@ impl DocumentTrees {
             documents: store.replicated(DOCUMENTS_TREE, SCHEMA_VERSION, DOCUMENTS_LIFE_CYCLE),
             collections: store.replicated(COLLECTIONS_TREE, SCHEMA_VERSION, COLLECTIONS_LIFE_CYCLE),
             paths: store.replicated(PATHS_TREE, SCHEMA_VERSION, PATHS_LIFE_CYCLE),
+            syncs: store.replicated(SYNCS_TREE, SCHEMA_VERSION, DOCUMENTS_LIFE_CYCLE),
         }
     }
 
@@ -195,6 +199,55 @@ impl DocumentTrees {
         Ok(())
     }
 
+    /// Gives all versions of a document the path of `target`. `admit` decides on the collection, and completes the present version.
+    ///
+    /// # Errors
+    /// When the document is no present version, the path is taken, `admit` refuses, or the write fails.
+    pub async fn move_versions(
+        &self,
+        id: DocumentId,
+        name: &str,
+        target: &PathVersion,
+        admit: impl Fn(&mut DocumentRecord, Option<&CollectionRecord>) -> Result<(), DocumentError>,
+    ) -> Result<(), DocumentError> {
+        let write = |batch: &mut RecordBatch| -> Result<(), DocumentError> {
+            let document = self
+                .documents
+                .get(&id.to_string())?
+                .ok_or(DocumentError::NotFound(id))?;
+            let source = document.version.ok_or(DocumentError::NotMovable(id))?;
+            let ids = self.guarded_versions(batch, &source.key)?;
+            if ids.last() != Some(&id) {
+                return Err(DocumentError::NotMovable(id));
+            }
+            if source.key != target.key {
+                if !self.guarded_versions(batch, &target.key)?.is_empty() {
+                    return Err(DocumentError::PathTaken(target.path.clone()));
+                }
+                self.paths.remove_into(batch, &source.key);
+                self.paths.put_into(batch, &target.key, &ids)?;
+            }
+            let collection = self.guarded_collection(batch, &document.collection)?;
+            for key in ids.iter().map(ToString::to_string) {
+                let Some(mut known) = self.documents.get_versioned(&key)? else {
+                    continue;
+                };
+                if known.value.id == id {
+                    admit(&mut known.value, collection.as_ref())?;
+                }
+                name.clone_into(&mut known.value.name);
+                if let Some(version) = &mut known.value.version {
+                    version.path.clone_from(&target.path);
+                    version.key.clone_from(&target.key);
+                }
+                self.documents.guard_into(batch, &key, Some(known.version));
+                self.documents.put_into(batch, &key, &known.value)?;
+            }
+            Ok(())
+        };
+        self.write_decided(write).await
+    }
+
     /// Sets the stage of a document, unless its encoding has changed since `read`. Returns whether the document still exists.
     ///
     /// # Errors
@@ -255,14 +308,19 @@ impl DocumentTrees {
         self.write_decided(write).await
     }
 
-    /// Removes a document with all its versions. `is_last`: whether its collection goes, too, unless that has readers or writers.
+    /// Removes a document with all its versions. `is_last`: whether its collection goes, too, unless that has rights or a sync.
     ///
     /// # Errors
     /// When the write fails.
     pub async fn remove(&self, document: &DocumentRecord, is_last: bool) -> Result<(), WriteError> {
         let remove = |batch: &mut RecordBatch| -> Result<(), WriteError> {
             let mut ids = vec![document.id];
-            if let Some(version) = &document.version {
+            // It may have moved since it was read.
+            let key = document.id.to_string();
+            let stored = self.documents.get_versioned(&key)?;
+            self.documents
+                .guard_into(batch, &key, stored.as_ref().map(|stored| stored.version));
+            if let Some(version) = stored.and_then(|stored| stored.value.version) {
                 let versions = self.guarded_versions(batch, &version.key)?;
                 // Otherwise the path has gone to a new document meanwhile.
                 if versions.contains(&document.id) {
@@ -276,6 +334,7 @@ impl DocumentTrees {
             if is_last
                 && let Some(known) = self.guarded_collection(batch, &document.collection)?
                 && !known.has_named_rights()
+                && self.sync(&known.name)?.is_none()
             {
                 self.collections.remove_into(batch, known.name.as_str());
             }
@@ -336,6 +395,31 @@ impl DocumentTrees {
         self.write_decided(write).await
     }
 
+    /// # Errors
+    /// When the record cannot be read.
+    pub fn sync(&self, name: &CollectionName) -> Result<Option<SyncRecord>, StoreError> {
+        self.syncs.get(name.as_str())
+    }
+
+    /// Stores a report. `admit` decides on the collection as it is at the write, and returns one that is to be created.
+    ///
+    /// # Errors
+    /// When `admit` refuses, or the write fails.
+    pub async fn put_sync(
+        &self,
+        name: &CollectionName,
+        record: &SyncRecord,
+        admit: impl Fn(Option<CollectionRecord>) -> Result<Option<CollectionRecord>, DocumentError>,
+    ) -> Result<(), DocumentError> {
+        let write = |batch: &mut RecordBatch| -> Result<(), DocumentError> {
+            if let Some(new) = admit(self.guarded_collection(batch, name)?)? {
+                self.collections.put_into(batch, name.as_str(), &new)?;
+            }
+            Ok(self.syncs.put_into(batch, name.as_str(), record)?)
+        };
+        self.write_decided(write).await
+    }
+
     /// Removes a closed collection with these documents in one write, unless it has changed since.
     ///
     /// # Errors
@@ -350,6 +434,9 @@ impl DocumentTrees {
         let version = self.collections.version_of(name, closed);
         self.collections.guard_into(&mut batch, name, version);
         self.collections.remove_into(&mut batch, name);
+        if self.sync(&closed.name)?.is_some() {
+            self.syncs.remove_into(&mut batch, name);
+        }
         for document in documents {
             self.documents.remove_into(&mut batch, &document.id.to_string());
             if let Some(version) = document.version.as_ref()

@@ -184,7 +184,9 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
     let other = bed.put("b/lease.txt", "The rent is 10 euros.", &ada).await;
     let ambiguous = bed.documents.find("lease.txt", &ada).await.unwrap_err();
     assert!(
-        ambiguous.to_string().ends_with("a/lease.txt, b/lease.txt"),
+        ambiguous
+            .to_string()
+            .ends_with("team/a/lease.txt, team/b/lease.txt"),
         "{ambiguous}"
     );
 

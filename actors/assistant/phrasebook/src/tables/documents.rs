@@ -106,6 +106,10 @@ fn of_listing<'a>(ask: &Ask<'a>, tool: &Arc<ToolDocument>, result: &Value) -> Ve
         let mut passage = table["passage"].as_object()?.clone();
         passage.extend([
             ("name".to_owned(), table["name"].clone()),
+            (
+                "address".to_owned(),
+                json!(table["address"].as_str().unwrap_or_default()),
+            ),
             ("score".to_owned(), json!(1.0)),
         ]);
         Some((table["table"].as_str()?.to_owned(), Value::Object(passage)))

@@ -62,8 +62,7 @@ fn tool_of(name: &str, title: &str, description: &str, properties: Value, requir
 }
 
 fn for_reading() -> Vec<Value> {
-    let document =
-        json!({"type": "string", "minLength": 1, "maxLength": 255, "description": "File name or ID"});
+    let document = json!({"type": "string", "minLength": 1, "maxLength": 1100, "description": "COLLECTION/PATH, file name or ID"});
     let offset = json!({"type": "integer", "minimum": 0, "description": "Characters to skip"});
     let length =
         json!({"type": "integer", "minimum": 1, "maximum": READ_CHARS_MAX, "default": READ_CHARS_DEFAULT});

@@ -71,8 +71,9 @@ fn indexed() -> Vec<Value> {
             "description": "Search the uploaded documents (contracts, reports, manuals, mails, notes, scans) for what they say about something. Answers with the passages that fit, each with its document and page.",
             "inputSchema": {"type": "object", "properties": {
                 "query": {"type": "string", "minLength": 1, "maxLength": 2000, "description": "The question, or what to look for, in plain words"},
-                "documents": {"type": "array", "items": {"type": "string", "maxLength": 255, "description": "ID or file name"}, "maxItems": 16, "description": "Only in these documents"},
+                "documents": {"type": "array", "items": {"type": "string", "maxLength": 1100, "description": "ID, COLLECTION/PATH or file name"}, "maxItems": 16, "description": "Only in these documents"},
                 "collection": {"type": "string", "description": "Only in this collection"},
+                "folder": {"type": "string", "description": "Only below COLLECTION/FOLDER"},
                 "limit": {"type": "integer", "minimum": 1, "maximum": 50, "default": 5, "description": "How many passages to return at most"},
             }, "required": ["query"], "additionalProperties": false},
             "annotations": read_only,
@@ -83,6 +84,8 @@ fn indexed() -> Vec<Value> {
             "description": "List the uploaded documents with their IDs, collections and pages.",
             "inputSchema": {"type": "object", "properties": {
                 "collection": {"type": "string", "description": "Only documents of this collection"},
+                "folder": {"type": "string", "description": "Only below COLLECTION/FOLDER"},
+                "offset": {"type": "integer", "minimum": 0, "description": "Documents to skip"},
             }, "additionalProperties": false},
             "annotations": read_only,
         }),
@@ -91,7 +94,7 @@ fn indexed() -> Vec<Value> {
             "title": "Find similar images",
             "description": "Find the images among the uploaded documents that look like a given image: the same image, another photo of the same thing, or a similar one.",
             "inputSchema": {"type": "object", "properties": {
-                "picture": {"type": "string", "minLength": 1, "maxLength": 255, "description": "ID or file name of the image"},
+                "picture": {"type": "string", "minLength": 1, "maxLength": 1100, "description": "ID, COLLECTION/PATH or file name of the image"},
             }, "required": ["picture"], "additionalProperties": false},
             "annotations": read_only,
         }),

@@ -1,4 +1,6 @@
-//! Documents: upload, search and sharing.
+//! Documents: upload and search.
+
+mod collections;
 
 use axum::{
     Json,
@@ -7,9 +9,11 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderValue, StatusCode, header};
+use troupe_documents::retain_folder;
 use troupe_documents::{NewDocument, SearchRequest};
 use troupe_edge::body::{BodyLimits, content_length, read_body_of};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_protocol::document::{DocumentPatch, LookupQuery};
 use troupe_protocol::{
     access::Role,
     document::{
@@ -34,12 +38,12 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(list_documents, add_document))
         .routes(routes!(check_upload))
         .routes(routes!(search_documents))
-        .routes(routes!(show_document, remove_document))
+        .routes(routes!(look_up_document))
+        .routes(routes!(show_document, move_document, remove_document))
         .routes(routes!(give_file))
         .routes(routes!(show_passages))
         .routes(routes!(show_similar))
-        .routes(routes!(list_collections))
-        .routes(routes!(change_collection, remove_collection))
+        .merge(collections::routes())
 }
 
 /// Lists the documents that the caller can read, latest first, without replaced versions. An administrator lists all
@@ -54,17 +58,75 @@ async fn list_documents(
     ApiQuery(query): ApiQuery<DocumentsQuery>,
 ) -> ApiResult<Json<DocumentList>> {
     let collection = query.collection.as_ref();
-    if !query.all {
-        let mut documents = state.documents.list(collection, &caller.principal);
-        owners::name_users(&state, &mut documents);
-        return Ok(Json(DocumentList { documents }));
-    }
-    check_all(&caller)?;
-    let subject = collection.map_or("all", CollectionName::as_str);
-    state.audit(&caller, "document.list_all", subject, &Ok::<(), String>(()));
-    let mut documents = state.documents.list_all(collection);
+    let mut documents = if query.all {
+        check_all(&caller)?;
+        let subject = collection.map_or("all", CollectionName::as_str);
+        state.audit(&caller, "document.list_all", subject, &Ok::<(), String>(()));
+        state.documents.list_all(collection)
+    } else {
+        state.documents.list(collection, &caller.principal)
+    };
+    retain_folder(&mut documents, query.folder.as_deref(), |document| {
+        document.address.clone()
+    })?;
+    let end = query
+        .limit
+        .map_or(usize::MAX, |limit| query.offset.saturating_add(limit.get()));
+    let next_offset = (end < documents.len()).then_some(end);
+    let mut documents: Vec<Document> = documents.into_iter().take(end).skip(query.offset).collect();
     owners::name_users(&state, &mut documents);
-    Ok(Json(DocumentList { documents }))
+    Ok(Json(DocumentList {
+        documents,
+        next_offset,
+    }))
+}
+
+/// Returns the document that a name means. A name that fits several documents is refused with their addresses.
+#[utoipa::path(
+    get,
+    path = "/api/v1/documents/lookup",
+    tag = "documents",
+    params(LookupQuery),
+    responses((status = 200, body = Document))
+)]
+async fn look_up_document(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<LookupQuery>,
+) -> ApiResult<Json<Document>> {
+    let id = state.documents.find_listed(&query.name, &caller.principal)?;
+    let mut found = state.documents.get(id, &caller.principal).await?;
+    owners::name_users(&state, [&mut found]);
+    Ok(Json(found))
+}
+
+/// Moves a document to another path in its collection. Its ID, versions and citations stay.
+#[utoipa::path(
+    patch,
+    path = "/api/v1/documents/{id}",
+    tag = "documents",
+    params(("id" = DocumentId, Path)),
+    request_body = DocumentPatch,
+    responses((status = 200, body = Document))
+)]
+async fn move_document(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+    ApiJson(patch): ApiJson<DocumentPatch>,
+) -> ApiResult<Json<Document>> {
+    let id = document(&id)?;
+    let audited = state.auditing(&caller, "document.move", &id.to_string());
+    let moved = state
+        .documents
+        .move_to(id, &patch.path, &caller.principal)
+        .await
+        .map_err(ApiError::from);
+    // The path is private, and errors repeat it.
+    audited.ended(&moved.as_ref().map_err(|error| &error.problem().title));
+    let mut moved = moved?;
+    owners::name_users(&state, [&mut moved]);
+    Ok(Json(moved))
 }
 
 /// Only administrators can request private documents of other users.
@@ -190,6 +252,8 @@ struct SearchQuery {
     /// Maximum number of passages.
     #[param(minimum = 1, maximum = 50)]
     limit: Option<u32>,
+    /// Search only this folder and its subfolders: `COLLECTION/FOLDER`.
+    folder: Option<String>,
 }
 
 /// Searches documents by words and by meaning, and returns the best passages.
@@ -221,6 +285,7 @@ fn search_of(query: &str) -> ApiResult<SearchRequest> {
         };
         match &*name {
             "q" => search.text = value.into_owned(),
+            "folder" => search.folder = Some(value.into_owned()),
             "collection" => {
                 search.collection = Some(value.parse().map_err(|error| malformed(format!("{error}")))?);
             }
@@ -233,7 +298,7 @@ fn search_of(query: &str) -> ApiResult<SearchRequest> {
             }
             _ => {
                 return Err(invalid(
-                    "is unknown; allowed: q, collection, document, limit".to_owned(),
+                    "is unknown; allowed: q, collection, document, limit, folder".to_owned(),
                 ));
             }
         }
@@ -353,74 +418,6 @@ async fn show_similar(
     let documents = pictures.iter_mut().map(|picture| &mut picture.document);
     owners::name_users(&state, documents);
     Ok(Json(SimilarPictures { pictures }))
-}
-
-/// Lists the collections that the caller can search or manages, except `personal`, which every user has.
-#[utoipa::path(
-    get, path = "/api/v1/collections", tag = "documents", responses((status = 200, body = CollectionList))
-)]
-async fn list_collections(State(state): State<ApiState>, caller: Caller) -> Json<CollectionList> {
-    let mut collections = state.documents.collections(&caller.principal);
-    owners::name_users_of_collections(&state, &mut collections);
-    Json(CollectionList { collections })
-}
-
-/// Changes who can read and write a collection.
-#[utoipa::path(
-    patch, path = "/api/v1/collections/{name}", tag = "documents", params(("name" = CollectionName, Path)),
-    request_body = CollectionPatch, responses((status = 200, body = Collection))
-)]
-async fn change_collection(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiPath(name): ApiPath<String>,
-    ApiJson(patch): ApiJson<CollectionPatch>,
-) -> ApiResult<Json<Collection>> {
-    let name = collection(&name)?;
-    let action = match patch.shared {
-        Some(true) => "collection.share",
-        Some(false) => "collection.unshare",
-        None => "collection.change",
-    };
-    let audited = state.auditing(&caller, action, name.as_str());
-    // The patch may name a user or group that has just been added.
-    state.access.refresh().await;
-    let changed = state
-        .documents
-        .change_rights(&name, &patch, &caller.principal)
-        .await;
-    audited.ended(&changed);
-    let mut changed = changed?;
-    owners::name_users_of_collections(&state, [&mut changed]);
-    Ok(Json(changed))
-}
-
-/// Removes a collection. One that has documents requires `with_documents=true`.
-#[utoipa::path(
-    delete, path = "/api/v1/collections/{name}", tag = "documents",
-    params(("name" = CollectionName, Path), RemoveCollectionQuery),
-    responses((status = 204, description = "removed"))
-)]
-async fn remove_collection(
-    State(state): State<ApiState>,
-    caller: Caller,
-    ApiPath(name): ApiPath<String>,
-    ApiQuery(query): ApiQuery<RemoveCollectionQuery>,
-) -> ApiResult<StatusCode> {
-    let name = collection(&name)?;
-    let audited = state.auditing(&caller, "collection.remove", name.as_str());
-    let removed = state
-        .documents
-        .remove_collection(&name, query.with_documents, &caller.principal)
-        .await;
-    audited.ended(&removed);
-    removed?;
-    Ok(StatusCode::NO_CONTENT)
-}
-
-fn collection(name: &str) -> ApiResult<CollectionName> {
-    name.parse()
-        .map_err(|error| ApiError::new(Code::InvalidField, format!("{error}")))
 }
 
 fn document(id: &str) -> ApiResult<DocumentId> {

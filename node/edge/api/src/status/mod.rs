@@ -7,6 +7,7 @@ pub(crate) mod setup;
 pub(crate) mod sharing;
 pub(crate) mod sponsored_keys;
 pub(crate) mod warnings;
+mod watched_folders;
 pub(crate) mod withdrawal;
 
 use axum::{Json, extract::State};
@@ -50,9 +51,16 @@ async fn show_status(State(state): State<ApiState>, caller: Caller) -> Json<Node
     let mut status = status_of(&state).await;
     status
         .warnings
-        .extend(findings::warnings(&state, &caller.principal).await);
+        .extend(warnings_for(&state, &caller.principal).await);
     status.warnings.sort_by_key(Warning::harm_order);
     Json(status)
+}
+
+/// The warnings that depend on what the principal may know.
+pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Warning> {
+    let mut warnings = findings::warnings(state, principal).await;
+    warnings.extend(watched_folders::warnings(state, principal));
+    warnings
 }
 
 /// Combines the published states of the node's parts.

@@ -183,9 +183,14 @@ pub fn grid(header: &[String], rows: &[Vec<String>]) -> String {
 
 /// "2 of 8 rows (Customer: Miller)"
 pub fn scope(table: &Table<'_>, selection: &Selection, count: usize) -> String {
+    let parts = if table.parts > 1 {
+        format!(" in {} tables", table.parts)
+    } else {
+        String::new()
+    };
     match selection.said() {
-        said if said.is_empty() => counted(count, "row"),
-        said => format!("{count} of {} ({said})", counted(table.rows, "row")),
+        said if said.is_empty() => counted(count, "row") + &parts,
+        said => format!("{count} of {}{parts} ({said})", counted(table.rows, "row")),
     }
 }
 

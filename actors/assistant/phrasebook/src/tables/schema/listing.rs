@@ -34,6 +34,7 @@ struct Listed {
     #[serde(default)]
     unsure: Vec<String>,
     totals: Vec<Vec<Value>>,
+    address: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -94,7 +95,11 @@ fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
         source,
         quoted(&first.table),
         first.name.clone(),
-        first.name.clone(),
+        first
+            .address
+            .as_deref()
+            .map_or(first.name.as_str(), cited_address)
+            .to_owned(),
         first.own().map(column).collect(),
     );
     let doubts: BTreeSet<&String> = parts.iter().flat_map(|part| &part.doubts).collect();
@@ -131,6 +136,7 @@ fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
         "({})",
         parts.iter().map(select).collect::<Vec<_>>().join(" UNION ALL ")
     );
+    table.parts = parts.len();
     table.columns.push(Column::new(PART, Kind::Text));
     table
 }

@@ -62,6 +62,8 @@ pub struct Table<'a> {
     pub totals: Vec<Vec<Value>>,
     /// The number of rows, after the survey.
     pub rows: usize,
+    /// The tables of its file whose rows it has together.
+    pub parts: usize,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -167,6 +169,7 @@ impl<'a> Table<'a> {
             unsure: Vec::new(),
             totals,
             rows: 0,
+            parts: 1,
         }
     }
 

@@ -76,7 +76,7 @@ pub(super) async fn show_overview(
         let shared = shared_warnings(&state, &state.cluster.status().await).await;
         overview.warnings.extend(shared.into_iter().map(Attention::from));
         overview.warnings.extend(status::call_warnings(&state).await);
-        let findings = status::findings::warnings(&state, &caller.principal).await;
+        let findings = status::warnings_for(&state, &caller.principal).await;
         overview
             .warnings
             .extend(findings.into_iter().map(Attention::from));

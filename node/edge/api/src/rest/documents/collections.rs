@@ -1,0 +1,148 @@
+//! Collections of documents: their rights, their removal, and their sync.
+
+use crate::owners;
+use crate::state::ApiState;
+use axum::{
+    Json,
+    body::Body,
+    extract::{Request, State},
+    response::{IntoResponse, Response},
+};
+use http::{HeaderValue, StatusCode, header};
+use troupe_documents::retain_folder;
+use troupe_documents::{NewDocument, SearchRequest};
+use troupe_edge::body::{BodyLimits, content_length, read_body_of};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_protocol::document::{DocumentPatch, LookupQuery};
+use troupe_protocol::document::{SyncReport, SyncTarget};
+use troupe_protocol::{
+    access::Role,
+    document::{
+        Collection, CollectionList, CollectionName, CollectionPatch, Document, DocumentFileQuery, DocumentId,
+        DocumentList, DocumentsQuery, FoundPassages, NewDocumentQuery, PassageList, PassagesQuery,
+        RemoveCollectionQuery, SimilarPictures, UploadCheckQuery,
+    },
+    error::Code,
+};
+use url::form_urlencoded;
+use utoipa::IntoParams;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_collections))
+        .routes(routes!(change_collection, remove_collection))
+        .routes(routes!(show_sync_target, report_sync))
+}
+
+/// Lists the collections that the caller can search or manages, except `personal`, which every user has.
+#[utoipa::path(
+    get, path = "/api/v1/collections", tag = "documents", responses((status = 200, body = CollectionList))
+)]
+async fn list_collections(State(state): State<ApiState>, caller: Caller) -> Json<CollectionList> {
+    let mut collections = state.documents.collections(&caller.principal);
+    owners::name_users_of_collections(&state, &mut collections);
+    Json(CollectionList { collections })
+}
+
+/// Changes who can read and write a collection, or takes over that of a removed user.
+#[utoipa::path(
+    patch, path = "/api/v1/collections/{name}", tag = "documents", params(("name" = CollectionName, Path)),
+    request_body = CollectionPatch, responses((status = 200, body = Collection))
+)]
+async fn change_collection(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(patch): ApiJson<CollectionPatch>,
+) -> ApiResult<Json<Collection>> {
+    let name = collection(&name)?;
+    let action = match patch.shared {
+        Some(true) => "collection.share",
+        Some(false) => "collection.unshare",
+        None => "collection.change",
+    };
+    let audited = state.auditing(&caller, action, name.as_str());
+    // The patch may name a user or group that has just been added.
+    state.access.refresh().await;
+    let changed = state
+        .documents
+        .change_rights(&name, &patch, &caller.principal)
+        .await;
+    audited.ended(&changed);
+    let mut changed = changed?;
+    owners::name_users_of_collections(&state, [&mut changed]);
+    Ok(Json(changed))
+}
+
+/// Removes a collection. One that has documents requires `with_documents=true`.
+#[utoipa::path(
+    delete, path = "/api/v1/collections/{name}", tag = "documents",
+    params(("name" = CollectionName, Path), RemoveCollectionQuery),
+    responses((status = 204, description = "removed"))
+)]
+async fn remove_collection(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<RemoveCollectionQuery>,
+) -> ApiResult<StatusCode> {
+    let name = collection(&name)?;
+    let audited = state.auditing(&caller, "collection.remove", name.as_str());
+    let removed = state
+        .documents
+        .remove_collection(&name, query.with_documents, &caller.principal)
+        .await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Returns what a sync must know before it reads files: the limits, and the last report.
+#[utoipa::path(
+    get,
+    path = "/api/v1/collections/{name}/sync",
+    tag = "documents",
+    params(("name" = CollectionName, Path)),
+    responses((status = 200, body = SyncTarget))
+)]
+async fn show_sync_target(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<SyncTarget>> {
+    let file_bytes_max = state.config.documents.file_bytes_max.count() as u64;
+    Ok(Json(
+        state
+            .documents
+            .sync_target(&collection(&name)?, file_bytes_max, &caller.principal)
+            .await?,
+    ))
+}
+
+/// Stores the report of a sync, and creates the collection if it does not exist.
+#[utoipa::path(
+    put,
+    path = "/api/v1/collections/{name}/sync",
+    tag = "documents",
+    params(("name" = CollectionName, Path)),
+    request_body = SyncReport,
+    responses((status = 204, description = "stored"))
+)]
+async fn report_sync(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(report): ApiJson<SyncReport>,
+) -> ApiResult<StatusCode> {
+    state
+        .documents
+        .report_sync(&collection(&name)?, report, &caller.principal)
+        .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn collection(name: &str) -> ApiResult<CollectionName> {
+    name.parse()
+        .map_err(|error| ApiError::new(Code::InvalidField, format!("{error}")))
+}
