@@ -1,15 +1,18 @@
 //! `troupe document …`
 //!
 //! # Layout
-//! - here: the commands, and documents by name; `words`: what they print
+//! - here: the commands; `words`: what they print
 //! - `upload`: one file; `folder`: the files of a folder; `add`: several files
-//! - `plan`: how a collection differs from a folder; `sync`: removes the difference
+//! - `filter`: the files that belong; `comparison`, `plan`: how a collection differs from a folder; `sync`: removes the difference
 //! - `collection`: rights and removal
 
 mod add;
 mod collection;
+mod comparison;
+mod filter;
 mod folder;
 mod plan;
+mod progress;
 mod sync;
 mod upload;
 mod words;
@@ -42,7 +45,7 @@ pub enum DocumentCommand {
     /// 128 MiB of text, the first 32 images, and 1,000 embedded files, nested up to 3 deep. Formulas without a stored value
     /// are not computed: open the workbook in a spreadsheet program and save it first.
     ///
-    /// Of a folder, the command adds the files that `troupe document sync` would add, each with its path in the folder.
+    /// Of a folder, the command adds all files in a supported format that are not hidden, each with its path in the folder.
     ///
     /// If a file cannot be added, the command still adds the other files, lists the failures and exits with code 1.
     Add(add::AddArgs),
@@ -50,9 +53,10 @@ pub enum DocumentCommand {
     ///
     /// A new file is added, a changed file becomes the next version of its document, and the document of a deleted file is
     /// removed, even if another person added it: give each folder its own collection. Documents without a path stay.
+    /// A file that was renamed or moved keeps its document.
     ///
     /// Hidden and empty files, lock files, symbolic links and files without the extension of a supported format are
-    /// skipped. A folder or file that is empty or cannot be read removes nothing.
+    /// skipped. A folder or file that is empty or cannot be read removes nothing; --yes confirms that a subfolder is empty.
     ///
     /// If the collection still differs from the folder afterwards, the command lists the failures and exits with code 1.
     Sync(sync::SyncArgs),
@@ -61,6 +65,15 @@ pub enum DocumentCommand {
         /// List only the documents in this collection.
         #[arg(long, short, value_name = "NAME")]
         collection: Option<String>,
+        /// List only the documents in this folder and its subfolders.
+        #[arg(long, value_name = "COLLECTION/FOLDER")]
+        folder: Option<String>,
+        /// Maximum number of documents [default: all].
+        #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+        limit: Option<u32>,
+        /// Number of documents to skip.
+        #[arg(long)]
+        offset: Option<u32>,
         /// List the documents of all users, including private ones (administrators only; recorded in the audit log).
         #[arg(long)]
         all: bool,
@@ -73,7 +86,10 @@ pub enum DocumentCommand {
         /// Search only this collection.
         #[arg(long, short, value_name = "NAME")]
         collection: Option<String>,
-        /// Search only this document (ID, path or file name); can be repeated.
+        /// Search only this folder and its subfolders.
+        #[arg(long, value_name = "COLLECTION/FOLDER")]
+        folder: Option<String>,
+        /// Search only this document (ID, COLLECTION/PATH or short name); can be repeated.
         #[arg(long, value_name = "DOCUMENT")]
         document: Vec<String>,
         /// Maximum number of passages.
@@ -82,12 +98,12 @@ pub enum DocumentCommand {
     },
     /// Show the status and the first passages of a document.
     Show {
-        /// ID, path or file name of the document.
+        /// ID, COLLECTION/PATH or short name of the document.
         document: String,
     },
     /// Save the file of a document.
     Download {
-        /// ID, path or file name of the document.
+        /// ID, COLLECTION/PATH or short name of the document.
         document: String,
         /// Path of the new file.
         file: PathBuf,
@@ -96,14 +112,14 @@ pub enum DocumentCommand {
     ///
     /// This needs the local models. Add images again if they were added before the models were installed.
     Similar {
-        /// ID, path or file name of the image.
+        /// ID, COLLECTION/PATH or short name of the image.
         document: String,
     },
     /// Remove a document with all its versions from all nodes.
     ///
     /// The user who added the document, the owner and the writers of its collection, and administrators can remove it.
     Remove {
-        /// ID, path or file name of the document.
+        /// ID, COLLECTION/PATH or short name of the document.
         document: String,
     },
     /// List collections of documents, change who can read and write one, or remove it.
@@ -116,20 +132,37 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
     match command {
         DocumentCommand::Add(args) => return add::run(client, &args, output).await,
         DocumentCommand::Sync(args) => return sync::run(client, &args, output).await,
-        DocumentCommand::List { collection, all } => {
+        DocumentCommand::List {
+            collection,
+            folder,
+            limit,
+            offset,
+            all,
+        } => {
             let mut query: Vec<_> = collection.into_iter().map(|name| ("collection", name)).collect();
+            query.extend(folder.map(|folder| ("folder", folder)));
+            query.extend(limit.map(|limit| ("limit", limit.to_string())));
+            query.extend(offset.map(|offset| ("offset", offset.to_string())));
             query.extend(all.then(|| ("all", "true".to_owned())));
             let listed = client.get(&["documents"], &query).await?;
+            let next_offset = listed["next_offset"].as_u64();
             output.show(listed, |list: DocumentList| table(&list, true))?;
+            if let Some(offset) = next_offset {
+                output.note(&format!(
+                    "There are more documents; continue with --offset {offset}."
+                ));
+            }
         }
         DocumentCommand::Search {
             text,
             collection,
+            folder,
             document,
             limit,
         } => {
             let mut query = vec![("q", text.join(" ")), ("limit", limit.to_string())];
             query.extend(collection.map(|name| ("collection", name)));
+            query.extend(folder.map(|folder| ("folder", folder)));
             for document in document {
                 query.push(("document", id_of(client, &document).await?.to_string()));
             }
@@ -152,11 +185,7 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
             let similar = client.get(&["documents", &id, "similar"], &[]).await?;
             output.show(similar, describe_similar)?;
         }
-        DocumentCommand::Remove { document } => {
-            let id = id_of(client, &document).await?.to_string();
-            let answer = client.delete(&["documents", &id]).await?;
-            output.show(answer, |_: Value| format!("removed {document}"))?;
-        }
+        DocumentCommand::Remove { document } => remove(client, &document, output).await?,
         DocumentCommand::Collection(args) => collection::run(client, args, output).await?,
     }
     Ok(ExitCode::SUCCESS)
@@ -177,54 +206,48 @@ async fn download(client: &Client, document: &str, file: &Path, output: Output) 
     output.show(saved, |_: Value| format!("saved {}", file.display()))
 }
 
-/// Resolves the ID, path or file name of a document to its ID.
+/// Resolves the ID, COLLECTION/PATH or short name of a document to its ID.
 async fn id_of(client: &Client, document: &str) -> Result<DocumentId, CliError> {
     if let Ok(id) = document.parse() {
         return Ok(id);
     }
-    find(&list(client, None).await?, document)
+    Ok(look_up(client, document).await?.id)
 }
 
-/// The documents that the caller can read, in one collection or in all.
-async fn list(client: &Client, collection: Option<&str>) -> Result<Vec<Document>, CliError> {
-    let query = Vec::from_iter(collection.map(|name| ("collection", name.to_owned())));
+async fn look_up(client: &Client, name: &str) -> Result<Document, CliError> {
+    upload::document_of(
+        client
+            .get(&["documents", "lookup"], &[("name", name.to_owned())])
+            .await?,
+    )
+}
+
+/// A removal cannot be undone, so it needs the extension and the right case.
+async fn remove(client: &Client, name: &str, output: Output) -> Result<(), CliError> {
+    let (id, removed) = match name.parse::<DocumentId>() {
+        Ok(id) => (id, name.to_owned()),
+        Err(_) => {
+            let found = look_up(client, name).await?;
+            if !folder::composed(&found.address).ends_with(&folder::composed(name)) && found.name != name {
+                return Err(CliError::Failed(format!(
+                    "no document has exactly the name {name:?}; did you mean {}?",
+                    found.address
+                )));
+            }
+            (found.id, cited_address(&found.address).to_owned())
+        }
+    };
+    let answer = client.delete(&["documents", &id.to_string()]).await?;
+    output.show(answer, |_: Value| format!("removed {removed}"))
+}
+
+/// The documents that the caller can read in a collection.
+async fn list(client: &Client, collection: &str) -> Result<Vec<Document>, CliError> {
+    let query = [("collection", collection.to_owned())];
     let listed = client.get(&["documents"], &query).await?;
     let listed: DocumentList =
         serde_json::from_value(listed).map_err(|error| CliError::unknown_format(&error))?;
     Ok(listed.documents)
-}
-
-fn find(documents: &[Document], name: &str) -> Result<DocumentId, CliError> {
-    // `a.txt` means the file at the top of a folder, even if subfolders have files of this name.
-    let path = folder::composed(name);
-    let is_labelled = |document: &&Document| [name, path.as_str()].contains(&label(document));
-    let mut named: Vec<&Document> = documents.iter().filter(is_labelled).collect();
-    if named.is_empty() {
-        named.extend(documents.iter().filter(|document| document.name == name));
-    }
-    match named.as_slice() {
-        [document] => Ok(document.id),
-        [] => Err(CliError::Failed(format!(
-            "no document has the ID or name {name:?}; see `troupe document list`"
-        ))),
-        all => {
-            let mut ids = Vec::new();
-            for document in all {
-                let path = document.path.as_ref().map(|path| format!(": {path}"));
-                ids.push(format!(
-                    "{} ({}{})",
-                    document.id,
-                    document.collection,
-                    path.unwrap_or_default()
-                ));
-            }
-            Err(CliError::Failed(format!(
-                "{} documents are named {name:?}; use one of these IDs: {}",
-                ids.len(),
-                ids.join(", ")
-            )))
-        }
-    }
 }
 
 #[cfg(test)]

@@ -44,7 +44,7 @@ type Failures = Vec<(PathBuf, String)>;
 pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Result<ExitCode, CliError> {
     let has_folders = args.files.iter().any(|file| file.is_dir());
     let collection = args.collection.as_deref().unwrap_or(CollectionName::PERSONAL);
-    let known = match super::list(client, Some(collection)).await {
+    let known = match super::list(client, collection).await {
         Err(error) if args.replace || has_folders => return Err(error),
         // The upload reports the error.
         listed => listed.unwrap_or_default(),
@@ -144,12 +144,19 @@ fn files_of(
             }
             continue;
         }
-        for (path, file) in read_folder(given, failures, output).files {
-            let former = known
+        let folder = read_folder(given, failures, output);
+        let (plan, unread) =
+            ChecksumCache::default().compare(&folder, &by_path(known), &mut ProgressNotes::new(output));
+        failures.extend(
+            unread
                 .iter()
-                .find(|document| document.path.as_ref() == Some(&path));
-            let differs = |former: &Document| file.checksum().ok().as_ref() != Some(&former.sha256);
-            if !args.replace && former.is_some_and(differs) {
+                .map(|(path, reason)| (given.join(path), reason.clone())),
+        );
+        for (path, file) in folder.files {
+            if unread.contains_key(&path) {
+                continue;
+            }
+            if !args.replace && plan.replace.contains(&path) {
                 let reason = format!("the document {path} exists already; to replace it, add --replace");
                 failures.push((file.location, reason));
             } else {
@@ -183,16 +190,14 @@ fn replaced_path(file: &Path, known: &[Document]) -> Result<Option<String>, Stri
 
 /// Lists a folder, and reports what it leaves out.
 fn read_folder(root: &Path, failures: &mut Failures, output: Output) -> LocalFolder {
-    let folder = LocalFolder::read(root).unwrap_or_else(|error| {
+    let folder = LocalFolder::read(root, &FileFilter::default()).unwrap_or_else(|error| {
         failures.push((root.to_owned(), error.to_string()));
         LocalFolder::default()
     });
     for (path, reason) in &folder.skipped {
         output.note(&format!("skipped {} ({reason})", root.join(path).display()));
     }
-    for (path, reason) in &folder.failures {
-        failures.push((root.join(path), reason.clone()));
-    }
+
     folder
 }
 

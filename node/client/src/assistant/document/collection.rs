@@ -28,6 +28,9 @@ pub struct CollectionArgs {
     /// Take the right of WHO away; can be repeated.
     #[arg(long, requires = "name", value_name = "WHO")]
     withdraw: Vec<String>,
+    /// Become the owner of the collection of a removed user (administrators only; recorded in the audit log).
+    #[arg(long, requires = "name", conflicts_with = "remove")]
+    take_over: bool,
     /// Remove the collection, which must be empty.
     #[arg(long, requires = "name", conflicts_with_all = ["share", "unshare", "reader", "writer", "withdraw"])]
     remove: bool,
@@ -42,6 +45,7 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
         add_readers: args.reader,
         add_writers: args.writer,
         remove: args.withdraw,
+        take_over: args.take_over,
     };
     match args.name {
         Some(name) if args.remove => {
@@ -60,7 +64,11 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
             |mut list: CollectionList| {
                 list.collections
                     .retain(|known| name.as_ref().is_none_or(|name| known.name.as_str() == name));
-                describe_collections(&list)
+                let mut text = describe_collections(&list);
+                for collection in &list.collections {
+                    text += &describe_state(collection, name.is_some());
+                }
+                text
             },
         ),
     }
@@ -69,6 +77,9 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
 fn describe_rights(collection: &Collection, patch: &CollectionPatch) -> String {
     let name = &collection.name;
     let mut lines = Vec::new();
+    if patch.take_over {
+        lines.push(format!("You now own {name}."));
+    }
     if collection.shared {
         // A withdrawal does not keep anyone from a collection that everyone reads.
         let when = if patch.remove.is_empty() { "now" } else { "still" };
@@ -109,4 +120,64 @@ pub(super) fn describe_collections(list: &CollectionList) -> String {
         ]);
     }
     table.or("no collections; create one with `troupe document add FILE --collection NAME`")
+}
+
+/// What the table does not show: a missing owner, and how fresh the collection is.
+fn describe_state(collection: &Collection, lists_failures: bool) -> String {
+    let name = &collection.name;
+    let mut lines = Vec::new();
+    if collection.is_orphaned {
+        lines.push(format!(
+            "The owner of {name} was removed. An administrator can use --take-over or --remove."
+        ));
+    }
+    if let Some(sync) = &collection.sync {
+        let report = &sync.report;
+        let source = if report.source.is_empty() {
+            "a folder"
+        } else {
+            &report.source
+        };
+        lines.push(format!(
+            "{name} mirrors {source}. Last complete sync: {}.",
+            sync.completed_at.map_or_else(|| "never".to_owned(), ago)
+        ));
+        if !report.exclude.is_empty() {
+            lines.push(format!("  It leaves out {}", report.exclude.join(", ")));
+        }
+        let reported = ago(sync.reported_at);
+        if sync.is_silent {
+            lines.push(format!(
+                "  The folder is no longer watched; the sync last reported {reported}."
+            ));
+        }
+        if report.is_unfinished {
+            lines.push(format!("  A sync was at work {reported}, and has not finished."));
+        }
+        lines.extend(
+            report
+                .error
+                .iter()
+                .map(|error| format!("  The sync failed {reported}: {error}")),
+        );
+        if report.failed > 0 {
+            lines.push(format!(
+                "  The sync could not mirror {} {reported}.",
+                counted(report.failed, "file")
+            ));
+        }
+        if lists_failures {
+            lines.extend(
+                report
+                    .failures
+                    .iter()
+                    .map(|failure| format!("  - {}: {}", failure.file, failure.error)),
+            );
+        }
+    }
+    let mut text = String::new();
+    for line in lines {
+        text.extend(["\n", &printable(&line)]);
+    }
+    text
 }

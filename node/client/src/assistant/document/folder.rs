@@ -11,6 +11,7 @@ use std::{
 use sha2::{Digest, Sha256};
 use unicode_normalization::UnicodeNormalization;
 
+use super::filter::FileFilter;
 use crate::error::CliError;
 
 /// The node reads any text, but the keys, programs and videos in a folder must not be sent to it on trial.
@@ -20,11 +21,13 @@ const EXTENSIONS: [&str; 37] = [
     "mht", "mhtml", "png", "jpg", "jpeg", "webp", "gif", "bmp", "tif", "tiff",
 ];
 pub(super) const CHANGED: &str = "the file changed while it was read";
+pub(super) const EXCLUDED: &str = "excluded";
+pub(super) const EMPTY_FOLDER: &str = "empty folder";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LocalFile {
     pub location: PathBuf,
-    size_bytes: u64,
+    pub size_bytes: u64,
     modified: Option<SystemTime>,
 }
 
@@ -55,7 +58,7 @@ impl LocalFile {
     }
 }
 
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct LocalFolder {
     pub files: BTreeMap<String, LocalFile>,
     /// Files and subfolders that are left out on purpose, with the reason.
@@ -72,13 +75,13 @@ enum FolderEntry {
 
 impl LocalFolder {
     /// Lists a folder. One without files is an error, because a disk that is not mounted looks the same.
-    pub fn read(root: &Path) -> Result<Self, CliError> {
+    pub fn read(root: &Path, filter: &FileFilter) -> Result<Self, CliError> {
         let failed = |reason: String| CliError::Failed(format!("the folder {} {reason}", root.display()));
         let mut folder = Self::default();
-        let listed = folder.list(root, "");
+        let listed = folder.list(root, "", filter);
         let mut pending = listed.map_err(|error| failed(format!("cannot be read: {error}")))?;
         while let Some((location, path)) = pending.pop() {
-            match folder.list(&location, &path) {
+            match folder.list(&location, &path, filter) {
                 Ok(subfolders) => pending.extend(subfolders),
                 Err(error) => {
                     folder.failures.insert(path, error.to_string());
@@ -93,20 +96,25 @@ impl LocalFolder {
     }
 
     /// Takes the entries of one folder, and returns its subfolders.
-    fn list(&mut self, location: &Path, parent: &str) -> io::Result<Vec<(PathBuf, String)>> {
+    fn list(
+        &mut self,
+        location: &Path,
+        parent: &str,
+        filter: &FileFilter,
+    ) -> io::Result<Vec<(PathBuf, String)>> {
         let mut subfolders = Vec::new();
         let mut is_empty = true;
         for entry in fs::read_dir(location)? {
             let entry = entry?;
             let name = composed(&entry.file_name().to_string_lossy());
             is_empty &= name.starts_with('.');
-            let examined = examine(&entry, &name);
+
             let path = if parent.is_empty() {
                 name
             } else {
                 format!("{parent}/{name}")
             };
-            match examined {
+            match examine(&entry, &path, filter) {
                 Ok(FolderEntry::Folder) => subfolders.push((entry.path(), path)),
                 Ok(FolderEntry::File(_)) if self.files.contains_key(&path) => {
                     let reason = "two files have this name in different Unicode forms; rename one";
@@ -124,13 +132,14 @@ impl LocalFolder {
             }
         }
         if is_empty {
-            self.skipped.insert(parent.to_owned(), "empty folder");
+            self.skipped.insert(parent.to_owned(), EMPTY_FOLDER);
         }
         Ok(subfolders)
     }
 }
 
-fn examine(entry: &DirEntry, name: &str) -> io::Result<FolderEntry> {
+fn examine(entry: &DirEntry, path: &str, filter: &FileFilter) -> io::Result<FolderEntry> {
+    let name = path.rsplit('/').next().unwrap_or(path);
     if name.starts_with('.') {
         return Ok(FolderEntry::Skipped("hidden"));
     }
@@ -138,14 +147,18 @@ fn examine(entry: &DirEntry, name: &str) -> io::Result<FolderEntry> {
         return Ok(FolderEntry::Skipped("lock file"));
     }
     let kind = entry.file_type()?;
+    if filter.excludes(path, kind.is_dir()) {
+        return Ok(FolderEntry::Skipped(EXCLUDED));
+    }
     if kind.is_symlink() {
         return Ok(FolderEntry::Skipped("symbolic link"));
     }
     let extension = name
         .rsplit_once('.')
         .map(|(_, extension)| extension.to_lowercase());
-    let is_supported =
-        kind.is_file() && extension.is_some_and(|extension| EXTENSIONS.contains(&extension.as_str()));
+    let is_supported = kind.is_file()
+        && (extension.is_some_and(|extension| EXTENSIONS.contains(&extension.as_str()))
+            || filter.includes(path));
     if !is_supported && !kind.is_dir() {
         return Ok(FolderEntry::Skipped("unsupported format"));
     }
@@ -192,7 +205,7 @@ mod tests {
             ("new.txt", ""),
             ("share/.DS_Store", "f"),
         ]);
-        let folder = LocalFolder::read(root.path()).unwrap();
+        let folder = LocalFolder::read(root.path(), &FileFilter::default()).unwrap();
         assert_eq!(Vec::from_iter(folder.files.keys()), ["A.PDF", "B\u{fc}ro/b.txt"]);
         let skipped = folder
             .skipped
@@ -209,7 +222,7 @@ mod tests {
         assert_eq!(Vec::from_iter(skipped), wanted);
         assert!(folder.failures.is_empty());
         for without_files in ["share", "missing", "A.PDF"] {
-            assert!(LocalFolder::read(&root.path().join(without_files)).is_err());
+            assert!(LocalFolder::read(&root.path().join(without_files), &FileFilter::default()).is_err());
         }
     }
 
@@ -223,7 +236,7 @@ mod tests {
         symlink(outside.path().join("secret.txt"), root.path().join("out.txt")).unwrap();
         symlink(root.path(), root.path().join("circle")).unwrap();
         fs::write(root.path().join(std::ffi::OsStr::from_bytes(b"\xff.txt")), "d").unwrap();
-        let folder = LocalFolder::read(root.path()).unwrap();
+        let folder = LocalFolder::read(root.path(), &FileFilter::default()).unwrap();
         assert_eq!(Vec::from_iter(folder.files.keys()), ["a.txt"]);
         assert_eq!(Vec::from_iter(folder.skipped.keys()), ["circle", "out.txt"]);
         assert_eq!(
@@ -235,7 +248,7 @@ mod tests {
     #[test]
     fn a_file_that_has_changed_has_no_checksum() {
         let root = folder_with(&[("a.txt", "abc")]);
-        let folder = LocalFolder::read(root.path()).unwrap();
+        let folder = LocalFolder::read(root.path(), &FileFilter::default()).unwrap();
         let file = &folder.files["a.txt"];
         assert!(file.checksum().unwrap().starts_with("ba7816bf8f01cfea"));
         fs::write(&file.location, "abcd").unwrap();

@@ -1,6 +1,7 @@
 //! What makes a collection equal to a folder. Pure.
 
-use std::collections::BTreeMap;
+use super::folder::EMPTY_FOLDER;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Checksums of files, by path.
 pub(super) type Checksums = BTreeMap<String, String>;
@@ -14,6 +15,8 @@ pub(super) struct SyncPlan {
     pub unchanged: Vec<String>,
     /// Documents that stay because their file or one of its folders was not read, with the reason.
     pub kept: Vec<(String, String)>,
+    /// The former path of each document that moves, by its new path.
+    pub moves: BTreeMap<String, String>,
 }
 
 impl SyncPlan {
@@ -27,19 +30,62 @@ impl SyncPlan {
                 Some(_) => plan.replace.push(path.clone()),
             }
         }
+        let mut vanished: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
         for path in documents.keys().filter(|path| !files.contains_key(*path)) {
             let folders = path.match_indices('/').map(|(end, _)| &path[..end]);
-            match folders.chain([path.as_str()]).find_map(|part| unread.get(part)) {
+            let reason = folders.chain([path.as_str()]).find_map(|part| unread.get(part));
+            // A move often leaves an empty folder behind.
+            if reason.is_none_or(|reason| reason == EMPTY_FOLDER) {
+                vanished.entry(&documents[path]).or_default().push(path);
+            }
+            match reason {
                 Some(reason) => plan.kept.push((path.clone(), reason.clone())),
                 None => plan.remove.push(path.clone()),
             }
         }
+        plan.find_moves(files, &vanished);
         plan
+    }
+
+    /// With several files of the same bytes, it would be a guess which went where.
+    fn find_moves(&mut self, files: &Checksums, vanished: &BTreeMap<&String, Vec<&String>>) {
+        let mut appeared: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
+        for path in &self.add {
+            appeared.entry(&files[path]).or_default().push(path);
+        }
+        for (checksum, targets) in appeared {
+            if let [target] = targets[..]
+                && let Some([source]) = vanished.get(checksum).map(Vec::as_slice)
+            {
+                self.moves.insert(target.clone(), (*source).clone());
+            }
+        }
+        let sources: BTreeSet<&String> = self.moves.values().collect();
+        self.add.retain(|path| !self.moves.contains_key(path));
+        self.remove.retain(|path| !sources.contains(path));
+        self.kept.retain(|(path, _)| !sources.contains(path));
+    }
+
+    pub fn has_changes(&self) -> bool {
+        self.add.len() + self.replace.len() + self.remove.len() + self.moves.len() > 0
+    }
+
+    /// Takes out the steps for these paths.
+    pub fn drop_steps(&mut self, paths: &BTreeMap<String, String>) {
+        for steps in [
+            &mut self.add,
+            &mut self.replace,
+            &mut self.remove,
+            &mut self.unchanged,
+        ] {
+            steps.retain(|path| !paths.contains_key(path));
+        }
+        self.moves.retain(|path, _| !paths.contains_key(path));
     }
 
     /// Whether more than half of the documents would go, which suggests the wrong folder.
     pub fn removes_most(&self) -> bool {
-        self.remove.len() > self.replace.len() + self.unchanged.len() + self.kept.len()
+        self.remove.len() > self.replace.len() + self.unchanged.len() + self.kept.len() + self.moves.len()
     }
 }
 
@@ -57,7 +103,7 @@ mod tests {
 
     #[test]
     fn only_differences_are_touched() {
-        let plan = SyncPlan::new(&map("a=1 b=2 c=3"), &map(""), &map("a=1 b=1 d=3"));
+        let plan = SyncPlan::new(&map("a=1 b=2 c=3"), &map(""), &map("a=1 b=1 d=4"));
         assert!(!plan.removes_most());
         assert_eq!(
             [plan.unchanged, plan.replace, plan.add, plan.remove],
@@ -83,5 +129,13 @@ mod tests {
         assert!(removes_most("a=2 x=1 y=1 z=1", "a=1 b=1 c=1"));
         assert!(!removes_most("a=2", "a=1 b=1"));
         assert!(!removes_most("a=1", ""));
+    }
+
+    #[test]
+    fn only_a_single_pair_with_equal_bytes_is_a_move() {
+        let plan = SyncPlan::new(&map("x=1 y=2 z=2 v=3"), &map("c=denied"), &map("a=1 b=2 c/d=3"));
+        assert_eq!(plan.moves, map("x=a"));
+        assert_eq!(plan.add, ["v", "y", "z"]);
+        assert_eq!(plan.remove, ["b"]);
     }
 }

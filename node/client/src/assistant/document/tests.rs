@@ -18,7 +18,13 @@ fn document(number: u8, name: &str) -> Document {
 fn owners_are_users_or_keys_without_a_user() {
     let mut documents = vec![document(1, "a.txt"), document(2, "b.txt")];
     documents[0].user = Some("Ada".to_owned());
-    let shown = table(&DocumentList { documents }, true);
+    let shown = table(
+        &DocumentList {
+            documents,
+            next_offset: None,
+        },
+        true,
+    );
     let rows: Vec<&str> = shown.lines().map(str::trim_end).collect();
     assert!(rows[1].ends_with("Ada"), "{shown}");
     assert!(rows[2].ends_with("ada"), "{shown}");
@@ -47,33 +53,6 @@ fn the_help_names_every_format() {
         }
     }
     assert!(checked >= 20, "only {checked} formats were found");
-}
-
-#[test]
-fn documents_are_found_by_name() {
-    let documents = [document(1, "a.txt"), document(2, "b.txt"), document(3, "b.txt")];
-    assert_eq!(find(&documents, "a.txt").unwrap(), documents[0].id);
-    let missing = find(&documents, "c.txt").unwrap_err().to_string();
-    assert!(missing.contains("troupe document list"), "{missing}");
-    let ambiguous = find(&documents, "b.txt").unwrap_err().to_string();
-    assert!(ambiguous.contains(&documents[2].id.to_string()), "{ambiguous}");
-}
-
-#[test]
-fn a_path_has_precedence_over_a_name() {
-    let mut documents = [1, 2, 3].map(|number| document(number, "a.txt"));
-    for (document, path) in documents
-        .iter_mut()
-        .zip(["a.txt", "old/a.txt", "B\u{fc}ro/a.txt"])
-    {
-        document.path = Some(path.to_owned());
-    }
-    for (name, number) in [("a.txt", 0), ("old/a.txt", 1), ("Bu\u{308}ro/a.txt", 2)] {
-        assert_eq!(find(&documents, name).unwrap(), documents[number].id);
-    }
-    assert_eq!(find(&documents[1..2], "a.txt").unwrap(), documents[1].id);
-    let ambiguous = find(&documents[1..], "a.txt").unwrap_err().to_string();
-    assert!(ambiguous.contains("old/a.txt"), "{ambiguous}");
 }
 
 #[test]

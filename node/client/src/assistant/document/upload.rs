@@ -82,6 +82,6 @@ pub async fn read(client: &Client, id: DocumentId, output: Output) -> Result<Doc
     }
 }
 
-fn document_of(answer: Value) -> Result<Document, CliError> {
+pub(super) fn document_of(answer: Value) -> Result<Document, CliError> {
     serde_json::from_value(answer).map_err(|error| CliError::unknown_format(&error))
 }

@@ -32,7 +32,7 @@ pub(super) fn table(list: &DocumentList, with_owners: bool) -> String {
         };
         let cells = [
             document.id.to_string(),
-            shortened(label(document), if document.path.is_some() { 100 } else { 40 }),
+            label(document).to_owned(),
             document.collection.to_string(),
             status,
             or_dash(document.pages),
@@ -40,7 +40,7 @@ pub(super) fn table(list: &DocumentList, with_owners: bool) -> String {
             ago(document.created_at),
         ];
         let owner = with_owners.then(|| owner(document.user.as_ref(), &document.owner));
-        table.row(cells.into_iter().chain(owner));
+        table.whole_row(cells.into_iter().chain(owner));
     }
     table.or("no documents; add one with `troupe document add FILE`")
 }
@@ -64,7 +64,9 @@ pub(super) fn describe_found(found: FoundPassages) -> String {
         let _ = writeln!(
             text,
             "{:.2}  {}{page}{heading}  [{}]",
-            found.score, found.name, passage.document_id
+            found.score,
+            found.cited_name(),
+            passage.document_id
         );
         let _ = writeln!(text, "{}\n", truncated(&passage.text));
     }
@@ -111,6 +113,7 @@ pub(super) fn describe_one(shown: &Value) -> String {
         .collect();
     let mut text = describe(DocumentList {
         documents: vec![document],
+        next_offset: None,
     });
     if !notes.is_empty() {
         let _ = writeln!(text, "\n{}", notes.join("\n"));

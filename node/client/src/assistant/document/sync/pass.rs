@@ -1,0 +1,356 @@
+//! One comparison of the folder with the collection, and the changes that follow from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::{StreamExt, stream};
+use troupe_protocol::document::{Document, DocumentPatch, DocumentStatus, SyncTarget};
+use troupe_protocol::{error::Code, text::counted};
+
+use super::FolderMirror;
+use super::outcome::SyncOutcome;
+use crate::assistant::document::comparison::{ChecksumCache, beyond_limits, by_path};
+use crate::assistant::document::folder::{CHANGED, EMPTY_FOLDER, LocalFile, LocalFolder, composed};
+use crate::assistant::document::list;
+use crate::assistant::document::progress::ProgressNotes;
+use crate::assistant::document::upload::{self, fails_for_all};
+use crate::assistant::offer::{self, ModelWork};
+use crate::error::CliError;
+
+/// So many files of the default maximum size fit into the node's memory for requests.
+const UPLOADS_AT_ONCE: usize = 3;
+const STAYS: &str = "the earlier version stays in the collection";
+
+/// What a pass leaves for the next one.
+#[derive(Default)]
+pub(super) struct SyncMemory {
+    checksums: ChecksumCache,
+    /// Pictures in which the node has found no text, with its words.
+    pictures_without_text: BTreeMap<String, (LocalFile, String)>,
+}
+
+pub(super) struct SyncPass<'a> {
+    mirror: &'a FolderMirror<'a>,
+    folder: &'a LocalFolder,
+    memory: &'a mut SyncMemory,
+    /// By path, as the changes have left them so far.
+    documents: BTreeMap<String, Document>,
+    outcome: SyncOutcome,
+    progress: ProgressNotes,
+}
+
+impl<'a> SyncPass<'a> {
+    pub async fn plan(
+        mirror: &'a FolderMirror<'a>,
+        folder: &'a LocalFolder,
+        target: &SyncTarget,
+        memory: &'a mut SyncMemory,
+    ) -> Result<Self, CliError> {
+        let listed = list(mirror.client, &mirror.args.collection).await?;
+        let documents = by_path(&listed);
+        let mut progress = ProgressNotes::new(mirror.output);
+        let (mut plan, failures) = memory.checksums.compare(folder, &documents, &mut progress);
+        let mut skipped = BTreeMap::new();
+        memory
+            .pictures_without_text
+            .retain(|path, (file, _)| folder.files.get(path) == Some(&*file));
+        for (path, (_, reason)) in &memory.pictures_without_text {
+            skipped.insert(path.clone(), reason.clone());
+        }
+        plan.drop_steps(&skipped);
+        skipped.extend(
+            folder
+                .skipped
+                .iter()
+                .map(|(path, reason)| (path.clone(), (*reason).to_owned())),
+        );
+        let outcome = SyncOutcome {
+            plan,
+            failures,
+            skipped,
+            unreadable: BTreeSet::new(),
+        };
+        let mut pass = Self {
+            mirror,
+            folder,
+            memory,
+            documents,
+            outcome,
+            progress,
+        };
+        if mirror.is_first {
+            pass.warn_of_namesakes(&listed);
+        }
+        pass.hold_unconfirmed_removals()?;
+        for (path, reason) in beyond_limits(&pass.outcome.plan, folder, target) {
+            if folder.files[&path].size_bytes > target.file_bytes_max && !pass.documents.contains_key(&path) {
+                pass.outcome.unreadable.insert(path.clone());
+            }
+            pass.fail(path, CliError::Failed(reason))?;
+        }
+        pass.outcome.drop_failed_steps();
+        Ok(pass)
+    }
+
+    pub fn has_changes(&self) -> bool {
+        self.outcome.plan.has_changes()
+    }
+
+    pub async fn run(mut self) -> Result<SyncOutcome, CliError> {
+        if !self.mirror.args.dry_run {
+            self.move_documents().await?;
+            self.upload().await?;
+            self.remove().await?;
+            self.outcome.drop_failed_steps();
+        }
+        self.verify().await?;
+        self.outcome.drop_failed_steps();
+        Ok(self.outcome)
+    }
+
+    fn warn_of_namesakes(&self, listed: &[Document]) {
+        let names: BTreeSet<&str> = self
+            .folder
+            .files
+            .keys()
+            .filter_map(|path| path.rsplit('/').next())
+            .collect();
+        for Document { name, id, path, .. } in listed {
+            if path.is_none() && names.contains(composed(name).as_str()) {
+                self.mirror.output.note(&format!(
+                    "warning: {name} also exists without a path, and answers use both; to remove it, run `troupe document remove {id}`"
+                ));
+            }
+        }
+    }
+
+    fn hold_unconfirmed_removals(&mut self) -> Result<(), CliError> {
+        let args = self.mirror.args;
+        let is_confirmed = args.yes && self.mirror.is_first;
+        let SyncOutcome { plan, failures, .. } = &mut self.outcome;
+        for (path, reason) in &plan.kept {
+            if reason != EMPTY_FOLDER {
+                failures.insert(
+                    path.clone(),
+                    format!("{reason}; {STAYS} until you restore or delete the file or folder"),
+                );
+            } else if is_confirmed {
+                plan.remove.push(path.clone());
+            } else {
+                failures.insert(
+                    path.clone(),
+                    format!("{reason}, perhaps a missing disk; {STAYS} until you sync with --yes"),
+                );
+            }
+        }
+        if is_confirmed || !plan.removes_most() {
+            return Ok(());
+        }
+        let reason = format!(
+            "the sync would remove {} of {} from {}; if {} is the right folder, run the command again with --yes",
+            plan.remove.len(),
+            counted(self.documents.len(), "document"),
+            args.collection,
+            args.folder.display()
+        );
+        if args.dry_run {
+            self.mirror.output.note(&format!("warning: {reason}"));
+            return Ok(());
+        }
+        // The files of a wrong folder must not reach the readers of the collection.
+        if self.mirror.is_first && !self.mirror.is_source {
+            return Err(CliError::Failed(reason));
+        }
+        for path in &plan.remove {
+            failures.insert(path.clone(), reason.clone());
+        }
+        Ok(())
+    }
+
+    /// Notes the failure of one file, unless all others would fail, too.
+    fn fail(&mut self, path: String, error: CliError) -> Result<(), CliError> {
+        if fails_for_all(&error) {
+            return Err(error);
+        }
+        let reason = if self.documents.contains_key(&path) {
+            format!("{error}; {STAYS}")
+        } else {
+            if error.has_code(Code::DocumentKindUnknown) {
+                self.outcome.unreadable.insert(path.clone());
+            }
+            error.to_string()
+        };
+        self.outcome.failures.insert(path, reason);
+        Ok(())
+    }
+
+    async fn move_documents(&mut self) -> Result<(), CliError> {
+        let moves = self.outcome.plan.moves.clone();
+        for (done, (path, former)) in moves.iter().enumerate() {
+            self.progress.note("moved", done, moves.len());
+            let id = self.documents[former].id.to_string();
+            match self
+                .mirror
+                .client
+                .patch(&["documents", &id], &DocumentPatch { path: path.clone() })
+                .await
+            {
+                Ok(moved) => {
+                    self.documents.insert(path.clone(), upload::document_of(moved)?);
+                }
+                Err(error) => {
+                    self.fail(path.clone(), error)?;
+                    self.fail(
+                        former.clone(),
+                        CliError::Failed(format!("it cannot move to {path}")),
+                    )?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn upload(&mut self) -> Result<(), CliError> {
+        let mirror = self.mirror;
+        let plan = &self.outcome.plan;
+        // A file whose reading has failed may be readable now, for example with the local models.
+        let is_retried =
+            |path: &&String| mirror.is_first && self.documents[*path].status == DocumentStatus::Failed;
+        let mut uploads = Vec::new();
+        for path in plan
+            .add
+            .iter()
+            .chain(&plan.replace)
+            .chain(plan.unchanged.iter().filter(is_retried))
+        {
+            let file = &self.folder.files[path];
+            let path = path.clone();
+            let options = [
+                ("collection", mirror.args.collection.clone()),
+                ("path", path.clone()),
+            ];
+            uploads.push(async move { (path, upload::add(mirror.client, &file.location, &options).await) });
+        }
+        let total = uploads.len();
+        let mut running = stream::iter(uploads)
+            .buffer_unordered(UPLOADS_AT_ONCE)
+            .enumerate();
+        while let Some((done, (path, uploaded))) = running.next().await {
+            self.progress.note("uploaded", done + 1, total);
+            match uploaded {
+                Ok(document) => {
+                    self.documents.insert(path, document);
+                }
+                Err(error) => self.fail(path, error)?,
+            }
+        }
+        Ok(())
+    }
+
+    async fn remove(&mut self) -> Result<(), CliError> {
+        let paths = self.outcome.plan.remove.clone();
+        if paths.is_empty() {
+            return Ok(());
+        }
+        // The uploads may have taken long.
+        let now = LocalFolder::read(&self.mirror.args.folder, &self.mirror.filter)?;
+        for (done, path) in paths.iter().enumerate() {
+            self.progress.note("removed", done, paths.len());
+            if now.files.contains_key(path) {
+                self.outcome.failures.insert(path.clone(), CHANGED.to_owned());
+            } else {
+                self.remove_document(path).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn remove_document(&mut self, path: &str) -> Result<(), CliError> {
+        match self
+            .mirror
+            .client
+            .delete(&["documents", &self.documents[path].id.to_string()])
+            .await
+        {
+            Err(error) if !error.has_code(Code::DocumentNotFound) => self.fail(path.to_owned(), error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Waits until the documents are read, and reports each that cannot be searched or differs from its file.
+    async fn verify(&mut self) -> Result<(), CliError> {
+        let FolderMirror {
+            client,
+            output,
+            args,
+            is_first,
+            ..
+        } = *self.mirror;
+        let plan = &self.outcome.plan;
+        let mut paths = plan.unchanged.clone();
+        if !args.dry_run {
+            paths.extend(
+                plan.add
+                    .iter()
+                    .chain(&plan.replace)
+                    .chain(plan.moves.keys())
+                    .cloned(),
+            );
+        }
+        let mut has_unread_images = false;
+        for (done, path) in paths.iter().enumerate() {
+            let mut document = self.documents[path].clone();
+            if !document.status.is_final() && !args.dry_run {
+                self.progress.note("read", done, paths.len());
+                document = match upload::read(client, document.id, output).await {
+                    Ok(document) => document,
+                    Err(error) if fails_for_all(&error) => return Err(error),
+                    Err(error) => {
+                        self.outcome.failures.insert(path.clone(), error.to_string());
+                        continue;
+                    }
+                };
+                upload::print_notes(&document, output);
+            }
+            has_unread_images |= upload::has_unread_images(&document);
+            let checksum = self.memory.checksums.get(path, &self.folder.files[path]);
+            let failure = match document.problem {
+                _ if !checksum.is_ok_and(|checksum| checksum == document.sha256) => {
+                    // Its size and time may be the same.
+                    self.memory.checksums.forget(path);
+                    CHANGED.to_owned()
+                }
+                _ if document.replaced_by.is_some() => "another upload has replaced the document".to_owned(),
+                Some(problem) if document.media_type.starts_with("image/") => {
+                    self.skip_picture(path, problem.detail).await?;
+                    continue;
+                }
+                Some(problem) => {
+                    self.outcome.unreadable.insert(path.clone());
+                    format!("{}: {}", problem.code, problem.detail)
+                }
+                None if document.status == DocumentStatus::Ready => continue,
+                None => "the document is still being read".to_owned(),
+            };
+            self.outcome.failures.insert(path.clone(), failure);
+        }
+        if has_unread_images && is_first {
+            offer::note(client, ModelWork::Images, output).await;
+        }
+        Ok(())
+    }
+
+    async fn skip_picture(&mut self, path: &str, reason: String) -> Result<(), CliError> {
+        // Only what this sync has added goes: answers may cite an earlier document.
+        if self.outcome.plan.add.iter().any(|added| added == path) {
+            self.remove_document(path).await?;
+        }
+        self.memory
+            .pictures_without_text
+            .insert(path.to_owned(), (self.folder.files[path].clone(), reason.clone()));
+        self.outcome
+            .plan
+            .drop_steps(&BTreeMap::from([(path.to_owned(), reason.clone())]));
+        self.outcome.skipped.insert(path.to_owned(), reason);
+        Ok(())
+    }
+}
