@@ -1,6 +1,6 @@
 // Documents in the browser: given with a question, read, cited, found again, taken away.
 import assert from "node:assert/strict";
-import { truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { act, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
@@ -225,6 +225,26 @@ test("a collection is shared with a group, whose member adds a file, and is dele
   await dialog.getByRole("button", { name: "Delete" }).click();
   await owner.getByRole("row", { name: /spring-offer\.txt/ }).waitFor({ state: "detached" });
   assertNoComplaints(owner, "a collection");
+});
+
+test("a collection shows its folders, and how fresh it is", async () => {
+  const folder = join(node.folder, "sites");
+  for (const [site, hour] of [["Riga", "seven"], ["Turku", "nine"]]) {
+    mkdirSync(join(folder, site), { recursive: true });
+    writeFileSync(join(folder, site, "Opening hours of the gate, the canteen and the workshop.md"), `The gate opens at ${hour}.`);
+  }
+  await node.cli("document", "sync", folder, "--collection", "sites");
+  const page = await loggedIn(browser, node, { route: "/documents" });
+  const folders = page.getByRole("navigation", { name: "Folders" });
+  await folders.getByRole("button", { name: "sites" }).click();
+  await page.getByText(`Mirrors ${folder}. Last complete sync:`).waitFor();
+  await assertAccessibleOnAllScreens(page, "library-folders");
+  await folders.getByRole("button", { name: "Turku" }).click();
+  await page.getByLabel("Search in this folder").fill("gate");
+  const found = page.getByRole("region", { name: "Found passages" });
+  await found.getByText("sites/Turku/Opening hours").waitFor();
+  assert.doesNotMatch(await found.innerText(), /seven/);
+  assertNoComplaints(page, "folders");
 });
 
 longTest("the page of a picture shows similar pictures", { skip: whyAbsent("vision") }, async () => {

@@ -32,6 +32,8 @@ pub struct SyncReport {
     pub unreadable: usize,
     /// The first of the files that differ.
     pub failures: Vec<SyncFailure>,
+    /// Whether a removal of most documents waits for a confirmation.
+    pub awaits_confirmation: bool,
 }
 
 impl SyncReport {

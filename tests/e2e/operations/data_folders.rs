@@ -272,6 +272,18 @@ async fn documents(api: &Api, expected: &Value) {
             found.to_string().contains(id).then_some(())
         })
         .await;
+        let address = shown["address"].as_str().expect("an address");
+        assert_eq!(
+            api.get(&format!("/api/v1/documents/lookup?name={address}"))
+                .await
+                .ok()["id"],
+            id
+        );
+        let found = api
+            .get(&format!("/api/v1/documents/search?q={address}"))
+            .await
+            .ok();
+        assert_eq!(found["passages"][0]["document_id"], id, "{address}");
         eventually(&format!("the state of {document}"), SOON, async || {
             let shown = api.get(&format!("/api/v1/documents/{id}")).await.ok();
             (shown["status"] == document["status"] && shown["passages"] == document["passages"]).then_some(())

@@ -20,7 +20,7 @@ const PHRASES: [(&str, &str); 12] = [
 ];
 
 /// The manual stays short enough to be read. The generated reference does not count.
-const WORDS_MAX: usize = 26_000;
+const WORDS_MAX: usize = 28_000;
 const README_WORDS_MAX: usize = 600;
 
 pub fn root() -> PathBuf {

@@ -1,6 +1,7 @@
 <script lang="ts">
   // A passage with its context: on its page for a PDF document, otherwise in the extracted text.
   import { link } from "svelte-spa-router";
+  import { citedName } from "$lib/documents/addresses";
   import { document, fileUrl, passages } from "$lib/documents/api";
   import { Resource } from "$lib/resource.svelte";
   import type { Document, FoundPassage, Passage } from "$lib/types";
@@ -21,7 +22,7 @@
   $effect(() => void cited.load((signal) => Promise.all([document(passage.document_id, signal), passages(passage.document_id, passage.number, signal)])));
 </script>
 
-<Dialog title={passage.name} wide {onclose}>
+<Dialog title={citedName(passage)} wide {onclose}>
   {#if cited.error}<div class="mb-3"><Problem error={cited.error} what="The surrounding text could not be loaded" /></div>{/if}
   {#if !known && !cited.error}
     <Loading />

@@ -125,4 +125,14 @@ mod tests {
         let file = transparent_png(400, 300);
         assert_eq!(Picture::prepared(&file[..file.len() / 2]), None);
     }
+
+    #[test]
+    fn a_dense_page_fits_into_a_message_of_one_mebibyte() {
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut file = Cursor::new(Vec::new());
+        image::GrayImage::from_fn(1_000, 1_400, |_, _| image::Luma([random.u8(..)]))
+            .write_to(&mut file, ImageFormat::Png)
+            .unwrap();
+        assert!(Picture::prepared(file.get_ref()).unwrap().data.len() < 950_000);
+    }
 }

@@ -25,6 +25,7 @@ use std::{
 use clap::Subcommand;
 use http::HeaderMap;
 use serde_json::{Value, json};
+use troupe_protocol::document::cited_address;
 use troupe_protocol::document::{Document, DocumentId, DocumentList};
 
 pub use self::upload::{add, has_unread_images, print_notes, read};

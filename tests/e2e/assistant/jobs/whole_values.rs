@@ -238,3 +238,31 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
     run(&api, script, vec![mails_file(&id)]).await;
     assert_read(script, "requires the right to call troupe/read_document");
 }
+
+#[tokio::test]
+async fn a_short_name_means_the_attached_document() {
+    let script = Script::start(200_000, 0).await;
+    let node = Node::start().await;
+    script.connect_model(&node).await;
+    let attached = upload(&node.api, "budget.csv", "Item,Amount\nRent,4711\n").await;
+    upload(
+        &node.api,
+        "budget.csv&path=budget.csv&collection=office",
+        "Item,Amount\nRent,1\n",
+    )
+    .await;
+    for call in [
+        calls(
+            "troupe__query_tables",
+            json!({ "sql": "SELECT Amount FROM budget" }),
+        ),
+        calls("troupe__read_document", json!({ "document": "budget.csv" })),
+    ] {
+        script.restart([call, DONE]);
+        Chat::open(&node.api)
+            .await
+            .send(json!({ "text": "Look.", "attachments": [attached] }))
+            .await;
+        assert_read(&script, "4711");
+    }
+}

@@ -1,5 +1,7 @@
 //! A library for a team: collections with rights, which mirror folders.
 
+mod addresses;
+mod freshness;
 mod rights;
 mod sync;
 

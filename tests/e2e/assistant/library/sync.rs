@@ -15,7 +15,7 @@ use crate::documents::read;
 
 const LOCKED: &[u8] = include_bytes!("../../../../actors/assistant/reading/samples/locked.pdf");
 
-async fn sync(node: &Node, folder: &Path, options: &[&str]) -> Printed {
+pub(super) async fn sync(node: &Node, folder: &Path, options: &[&str]) -> Printed {
     let command = [
         "document",
         "sync",
@@ -27,7 +27,7 @@ async fn sync(node: &Node, folder: &Path, options: &[&str]) -> Printed {
 }
 
 /// The IDs of the documents, by path.
-async fn ids(node: &Node) -> BTreeMap<String, Value> {
+pub(super) async fn ids(node: &Node) -> BTreeMap<String, Value> {
     let mut ids = BTreeMap::new();
     for document in documents(&node.api, "depot").await {
         ids.insert(

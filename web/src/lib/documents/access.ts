@@ -26,7 +26,7 @@ export function mayRemove(document: Pick<Document, "collection">, collections: C
 }
 
 /** Only the differences, so that changes by others stay. A caller in both lists becomes a writer. */
-export function changeOfRights({ readers: oldReaders = [], writers: oldWriters = [] }: Rights, { readers = [], writers = [] }: Rights): Required<Omit<CollectionPatch, "shared">> {
+export function changeOfRights({ readers: oldReaders = [], writers: oldWriters = [] }: Rights, { readers = [], writers = [] }: Rights): Required<Omit<CollectionPatch, "shared" | "take_over">> {
   const without = (callers: string[], ...others: string[][]) => callers.filter((caller) => !others.flat().includes(caller));
   return {
     add_readers: without(readers, writers, oldReaders),

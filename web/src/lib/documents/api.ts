@@ -24,8 +24,8 @@ export function removeDocument(id: string): Promise<void> {
   return del(path`/documents/${id}`);
 }
 
-export async function searchDocuments(q: string, signal?: AbortSignal): Promise<FoundPassage[]> {
-  return (await get<{ passages: FoundPassage[] }>("/documents/search", { q, limit: 20 }, { signal })).passages;
+export async function searchDocuments(q: string, folder: string, signal?: AbortSignal): Promise<FoundPassage[]> {
+  return (await get<{ passages: FoundPassage[] }>("/documents/search", { q, folder, limit: 20 }, { signal })).passages;
 }
 
 /** A passage and its neighbours. */

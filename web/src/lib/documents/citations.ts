@@ -1,5 +1,6 @@
 // The sources of an answer: the passages that its tools returned, in the order of their numbers in the text. Pure.
 import type { FoundPassage, Turn } from "$lib/types";
+import { citedName } from "./addresses";
 
 export function citationsOf(turn: Pick<Turn, "calls">): FoundPassage[] {
   return turn.calls.flatMap(({ result }) => {
@@ -14,9 +15,9 @@ function isPassage(passage: Partial<FoundPassage> | null): boolean {
 }
 
 /** An answer without its closing list of sources, which is there for clients that show only text. */
-export function withoutSourceList(text: string, sources: Pick<FoundPassage, "name">[]): string {
+export function withoutSourceList(text: string, sources: Pick<FoundPassage, "name" | "address">[]): string {
   const start = text.lastIndexOf("\n\n");
-  const isSource = (line: string) => sources.some(({ name }, index) => line.replaceAll("\\", "").startsWith(`[${index + 1}] ${name}`));
+  const isSource = (line: string) => sources.some((source, index) => line.replaceAll("\\", "").startsWith(`[${index + 1}] ${citedName(source)}`));
   return start > 0 && text.slice(start).trim().split("\n").every(isSource) ? text.slice(0, start) : text;
 }
 

@@ -5,6 +5,7 @@
   import Upload from "@lucide/svelte/icons/upload";
   import { link } from "svelte-spa-router";
   import { collectionNameOf, mayRemove, readersOf } from "$lib/documents/access";
+  import { inFolder } from "$lib/documents/addresses";
   import { ACCEPTED, collections, documents, removeDocument, searchDocuments } from "$lib/documents/api";
   import { Attachments } from "$lib/documents/attachments.svelte";
   import { dropZone } from "$lib/documents/drop";
@@ -20,13 +21,16 @@
   import Search from "../../components/Search.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import RowMenu from "../../components/RowMenu.svelte";
+  import RowsFooter from "../../components/RowsFooter.svelte";
   import Table from "../../components/Table.svelte";
   import FileTray from "../chat/FileTray.svelte";
   import Collections from "./Collections.svelte";
+  import FolderNavigation from "./FolderNavigation.svelte";
   import FoundPassages from "./FoundPassages.svelte";
 
   const LOOK_EVERY_MS = 1_500;
   const SEARCH_AFTER_MS = 200;
+  const PAGE_ROWS = 100;
 
   const list = new Resource<{ documents: Document[]; collections: Collection[] }>();
   const found = new Resource<FoundPassage[]>();
@@ -36,8 +40,11 @@
   let opened = $state.raw<FoundPassage | null>(null);
   let dropping = $state(false);
   let chosen = $state("");
+  let folder = $state.raw<string[]>([]);
+  let shown = $state(PAGE_ROWS);
   let picker: HTMLInputElement;
 
+  const rows = $derived(inFolder(list.data?.documents ?? [], folder));
   const writable = $derived(list.data?.collections.filter(({ may_write }) => may_write).map(({ name }) => name) ?? []);
   const target = $derived(writable.includes(chosen) ? chosen : "");
   const isReading = $derived(list.data?.documents.some(({ status }) => status === "reading" || status === "indexing") ?? false);
@@ -47,8 +54,9 @@
   $effect(() => poll(LOOK_EVERY_MS, () => (isReading || given.isBusy) && read(), list));
   $effect(() => {
     const asked = question.trim();
+    const within = folder.join("/");
     if (asked === "") return found.clear();
-    const later = setTimeout(() => void found.load((signal) => searchDocuments(asked, signal)), SEARCH_AFTER_MS);
+    const later = setTimeout(() => void found.load((signal) => searchDocuments(asked, within, signal)), SEARCH_AFTER_MS);
     return () => clearTimeout(later);
   });
 
@@ -63,6 +71,7 @@
     given.add(files, target);
     await given.settled().catch(() => {}); // the tray says what is wrong
     given.clear();
+    folder = []; // so that the new files are listed
     read();
   }
 </script>
@@ -86,10 +95,12 @@
       <button type="button" class="btn btn-primary" onclick={() => picker.click()}><Upload class="size-4" aria-hidden="true" />Add files</button>
     </header>
     <FileTray attachments={given} />
-    <Search bind:value={question} label="Search in all documents" />
+    <Search bind:value={question} label={folder.length > 0 ? "Search in this folder" : "Search in all documents"} />
+    <FolderNavigation documents={list.data?.documents ?? []} bind:folder />
     {#if question.trim() !== ""}
       <FoundPassages {found} onopen={(passage) => (opened = passage)} />
     {:else}
+      {#if folder.length > 0}<Collections collections={list.data?.collections.filter(({ name }) => name === folder[0]) ?? []} onchanged={read} />{/if}
       <section class={["panel", dropping && "outline-accent outline-2"]} aria-label="All documents">
         {#if list.error}
           <div class="p-4"><Problem error={list.error} again={read} /></div>
@@ -103,13 +114,13 @@
           <Table label="Documents">
             <thead><tr><th scope="col">Name</th><th scope="col">Owner</th><th scope="col">Access</th><th scope="col">Status</th><th scope="col" class="num">Pages</th><th scope="col" class="num">Size</th><th scope="col" class="num">Added</th><th scope="col"><span class="sr-only">Actions</span></th></tr></thead>
             <tbody>
-              {#each list.data.documents as document (document.id)}
+              {#each rows.slice(0, shown) as document (document.id)}
                 {@const collection = collectionNameOf(document)}
                 {@const name = document.path ?? document.name}
                 {@const owner = document.user ?? document.owner}
                 <tr>
-                  <td class="max-w-80">
-                    <a class="link block truncate" href="/documents/{document.id}" use:link title={name}><bdi>{name}</bdi></a>
+                  <td class="max-w-80 min-w-40">
+                    <a class="link block wrap-anywhere" href="/documents/{document.id}" use:link title={document.address}><bdi>{folder.length > 1 ? name.split("/").slice(folder.length - 1).join("/") : name}</bdi></a>
                     {#if (document.version ?? 1) > 1}<span class="text-muted block text-xs">Version {document.version}</span>{/if}
                     {#if document.problem}<span class="text-bad block text-xs">{document.problem.detail}</span>{/if}
                     {#if document.notes}<span class="text-muted block text-xs">{document.notes.join(" ")}</span>{/if}
@@ -130,9 +141,10 @@
               {/each}
             </tbody>
           </Table>
+          {#if rows.length > PAGE_ROWS}<RowsFooter bind:shown step={PAGE_ROWS} total={rows.length} one="document" />{/if}
         {/if}
       </section>
-      <Collections collections={list.data?.collections ?? []} onchanged={read} />
+      {#if folder.length === 0}<Collections collections={list.data?.collections ?? []} onchanged={read} />{/if}
     {/if}
   </div>
 </div>

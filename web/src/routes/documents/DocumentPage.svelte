@@ -51,7 +51,7 @@
           {@const collection = collectionNameOf(known.data)}
           <p class="text-muted flex flex-wrap items-center gap-x-3 gap-y-1 text-sm">
             <StatusBadge {status} />
-            {#if path}<span class="wrap-anywhere"><bdi>{path}</bdi>, version {version}</span>{/if}
+            {#if path}<span class="wrap-anywhere"><bdi>{known.data.address}</bdi>, version {version}</span>{/if}
             <span>{size(size_bytes)}</span>
             {#if pages}<span>{plural(pages, "page")}</span>{/if}
             <span>{plural(passages, "passage")}</span>

@@ -1,5 +1,6 @@
 <script lang="ts">
   // Results of a search in the documents.
+  import { citedName } from "$lib/documents/addresses";
   import type { Resource } from "$lib/resource.svelte";
   import type { FoundPassage } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
@@ -21,7 +22,7 @@
       {#each found.data as passage (`${passage.document_id}/${passage.number}`)}
         <li>
           <button type="button" class="hover:bg-raised block w-full px-4 py-3 text-left -outline-offset-2" onclick={() => onopen(passage)}>
-            <span class="text-accent text-sm font-medium"><bdi>{passage.name}</bdi></span>
+            <span class="text-accent text-sm font-medium wrap-anywhere"><bdi>{citedName(passage)}</bdi></span>
             <span class="text-muted text-xs">{passage.page ? `page ${passage.page}` : ""} {passage.heading ?? ""}</span>
             <span class="mt-1 line-clamp-3 text-sm leading-relaxed">{passage.text}</span>
           </button>

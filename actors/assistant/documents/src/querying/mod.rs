@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::DocumentId;
+use troupe_protocol::document::cited_address;
 use troupe_protocol::text::shortened;
 use troupe_reading::sql::query::RowLimit;
 
@@ -22,6 +23,7 @@ use super::record::ProcessingStage;
 use super::view::DocumentEntry;
 use crate::querying::result_tables::ResultTables;
 use crate::querying::table_list::TableListing;
+use crate::view::NamePrecedence;
 use troupe_reading::Kind;
 use troupe_reading::sql::database::Database;
 use troupe_reading::sql::names;

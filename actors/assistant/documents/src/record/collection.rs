@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use troupe_policy::{PinnedCaller, Policy};
 use troupe_protocol::access::{Principal, Role, RuleCaller};
 use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
+use troupe_protocol::time::Timestamp;
 
 use super::Uploader;
 use crate::error::RIGHTS_MAX;

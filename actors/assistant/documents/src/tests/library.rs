@@ -53,6 +53,7 @@ impl Bed {
     async fn grant(&self, callers: [&[&str]; 3], by: &Principal) -> Result<Collection, DocumentError> {
         let [add_readers, add_writers, remove] = callers.map(texts);
         let patch = CollectionPatch {
+            take_over: false,
             shared: None,
             add_readers,
             add_writers,

@@ -10,7 +10,11 @@ use clap::Args;
 use serde_json::json;
 use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
 
+use super::comparison::ChecksumCache;
+use super::comparison::by_path;
+use super::filter::FileFilter;
 use super::folder::{LocalFolder, composed};
+use super::progress::ProgressNotes;
 use super::upload::{self, fails_for_all};
 use super::words::{describe, label, owner};
 use crate::assistant::offer::{self, ModelWork};

@@ -7,6 +7,8 @@ use troupe_protocol::document::{Collection, CollectionList, CollectionPatch};
 use super::words::owner;
 use crate::client::Client;
 use crate::error::CliError;
+use crate::output::ago;
+use crate::output::counted;
 use crate::output::{Output, Table};
 
 #[derive(Debug, Args)]
@@ -163,7 +165,7 @@ fn describe_state(collection: &Collection, lists_failures: bool) -> String {
         if report.failed > 0 {
             lines.push(format!(
                 "  The sync could not mirror {} {reported}.",
-                counted(report.failed, "file")
+                counted(report.failed as u64, "file")
             ));
         }
         if lists_failures {
@@ -177,7 +179,7 @@ fn describe_state(collection: &Collection, lists_failures: bool) -> String {
     }
     let mut text = String::new();
     for line in lines {
-        text.extend(["\n", &printable(&line)]);
+        text.extend(["\n", &line.replace(char::is_control, " ")]);
     }
     text
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::Value;
+use troupe_protocol::document::cited_address;
 
 use super::{Column, Kind, Source, Table, literal, quoted};
 

@@ -188,6 +188,10 @@ impl FolderMirror<'_> {
             .report
             .as_ref()
             .is_some_and(|last| last.source == self.report.source);
+        self.report.awaits_confirmation = target
+            .report
+            .as_ref()
+            .is_some_and(|last| last.awaits_confirmation);
         self.follow_patterns(&target)?;
         let folder = match self.folder.clone() {
             Some(folder) => folder,
@@ -201,15 +205,16 @@ impl FolderMirror<'_> {
         // Reported first, so that a sync that is killed leaves no collection that looks complete.
         let unfinished = SyncReport {
             is_unfinished: true,
-            ..self.report.clone()
+            ..pass.planned().to_report(self.report.clone())
         };
-        if pass.has_changes() && target.takes_reports {
+        if pass.planned().plan.has_changes() && target.takes_reports {
             self.send(&unfinished).await?;
         }
         let outcome = tokio::select! {
             outcome = pass.run() => outcome,
             error = self.repeat(&unfinished), if target.takes_reports => Err(error),
         };
+        self.report.awaits_confirmation = unfinished.awaits_confirmation;
         self.is_source = target.takes_reports;
         let outcome = outcome?;
         if target.takes_reports {

@@ -26,6 +26,7 @@ pub(super) struct SyncOutcome {
     /// The failures in whose place no former content answers, and which a further sync would not mend.
     pub unreadable: BTreeSet<String>,
     pub skipped: BTreeMap<String, String>,
+    pub awaits_confirmation: bool,
 }
 
 impl SyncOutcome {
@@ -34,6 +35,7 @@ impl SyncOutcome {
     }
 
     pub fn to_report(&self, mut report: SyncReport) -> SyncReport {
+        report.awaits_confirmation = self.awaits_confirmation;
         report.failed = self.failures.len();
         report.unreadable = self.unreadable.len();
         let mut failures = Vec::from_iter(&self.failures);

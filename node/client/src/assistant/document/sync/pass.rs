@@ -68,6 +68,7 @@ impl<'a> SyncPass<'a> {
             failures,
             skipped,
             unreadable: BTreeSet::new(),
+            awaits_confirmation: false,
         };
         let mut pass = Self {
             mirror,
@@ -91,8 +92,9 @@ impl<'a> SyncPass<'a> {
         Ok(pass)
     }
 
-    pub fn has_changes(&self) -> bool {
-        self.outcome.plan.has_changes()
+    /// What the pass is going to do, and what it already knows to fail.
+    pub fn planned(&self) -> &SyncOutcome {
+        &self.outcome
     }
 
     pub async fn run(mut self) -> Result<SyncOutcome, CliError> {
@@ -142,7 +144,9 @@ impl<'a> SyncPass<'a> {
                 );
             }
         }
-        if is_confirmed || !plan.removes_most() {
+        // Files that were added since must not turn a removal that waits into a small one.
+        let is_waiting = self.mirror.report.awaits_confirmation && !plan.remove.is_empty();
+        if is_confirmed || !(is_waiting || plan.removes_most()) {
             return Ok(());
         }
         let reason = format!(
@@ -157,12 +161,13 @@ impl<'a> SyncPass<'a> {
             return Ok(());
         }
         // The files of a wrong folder must not reach the readers of the collection.
-        if self.mirror.is_first && !self.mirror.is_source {
+        if !self.mirror.is_source {
             return Err(CliError::Failed(reason));
         }
         for path in &plan.remove {
             failures.insert(path.clone(), reason.clone());
         }
+        self.outcome.awaits_confirmation = true;
         Ok(())
     }
 
