@@ -46,6 +46,7 @@ const KEEPALIVE: Duration = Duration::from_secs(15);
 /// Number of unanswered probes after which the connection is closed.
 const KEEPALIVE_RETRIES: u32 = 3;
 /// Maximum time for sent data without an acknowledgement.
+#[cfg(target_os = "linux")]
 const USER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Why a request got no response.
@@ -92,6 +93,7 @@ impl Http1Pool {
         connector.set_keepalive(Some(KEEPALIVE));
         connector.set_keepalive_interval(Some(KEEPALIVE));
         connector.set_keepalive_retries(Some(KEEPALIVE_RETRIES));
+        #[cfg(target_os = "linux")]
         connector.set_tcp_user_timeout(Some(USER_TIMEOUT));
         Self {
             origin,
