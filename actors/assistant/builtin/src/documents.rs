@@ -6,6 +6,7 @@ use troupe_documents::retain_folder;
 use troupe_outbound::BuiltinError;
 use troupe_outbound::ResultUse;
 use troupe_protocol::access::Principal;
+use troupe_protocol::document::cited_address;
 use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
 use troupe_reading::tables::unsure::Unsure;
 use troupe_runtime::Deadline;

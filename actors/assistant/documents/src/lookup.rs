@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use troupe_protocol::access::Principal;
-use troupe_protocol::document::{CollectionName, DocumentId};
+use troupe_protocol::document::DocumentId;
 use unicode_normalization::UnicodeNormalization;
 
 use crate::error::DocumentError;

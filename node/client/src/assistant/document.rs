@@ -29,7 +29,7 @@ use troupe_protocol::document::cited_address;
 use troupe_protocol::document::{Document, DocumentId, DocumentList};
 
 pub use self::upload::{add, has_unread_images, print_notes, read};
-use self::words::{describe_found, describe_one, describe_similar, label, table};
+use self::words::{describe_found, describe_one, describe_similar, table};
 use super::offer::{self, ModelWork};
 use crate::client::Client;
 use crate::error::CliError;

@@ -64,7 +64,8 @@ fn all(state: &OpenAiState, caller: &Caller) -> Vec<Model> {
         .filter(|server| {
             state
                 .gateway
-                .directory().shows_virtual_server(&caller.principal, &server.name)
+                .directory()
+                .shows_virtual_server(&caller.principal, &server.name)
         });
     let chats = others.map(|server| {
         let created = server.updated_at.unix_ms().div_euclid(1_000);

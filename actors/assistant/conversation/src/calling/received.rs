@@ -6,6 +6,7 @@
 use serde_json::Value;
 use troupe_protocol::access::EarlierRead;
 use troupe_protocol::conversation::Turn;
+use troupe_protocol::document::DocumentId;
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;

@@ -4,7 +4,6 @@ pub(crate) mod naming;
 pub(crate) mod result_tables;
 pub(crate) mod table_list;
 
-use std::collections::HashSet;
 use std::fmt::Write;
 use std::sync::Arc;
 

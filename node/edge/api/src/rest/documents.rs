@@ -17,9 +17,8 @@ use troupe_protocol::document::{DocumentPatch, LookupQuery};
 use troupe_protocol::{
     access::Role,
     document::{
-        Collection, CollectionList, CollectionName, CollectionPatch, Document, DocumentFileQuery, DocumentId,
-        DocumentList, DocumentsQuery, FoundPassages, NewDocumentQuery, PassageList, PassagesQuery,
-        RemoveCollectionQuery, SimilarPictures, UploadCheckQuery,
+        CollectionName, Document, DocumentFileQuery, DocumentId, DocumentList, DocumentsQuery, FoundPassages,
+        NewDocumentQuery, PassageList, PassagesQuery, SimilarPictures, UploadCheckQuery,
     },
     error::Code,
 };

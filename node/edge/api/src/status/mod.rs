@@ -13,6 +13,7 @@ pub(crate) mod withdrawal;
 use axum::{Json, extract::State};
 use troupe_edge::{Caller, certificates::CertificateStore};
 use troupe_multimodal::speech::language::LanguageHint;
+use troupe_protocol::access::Principal;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Remedy, Warning, WarningScope},

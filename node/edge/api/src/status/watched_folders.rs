@@ -1,6 +1,10 @@
 //! Collections that no longer follow their watched folders. The warnings name no file, and only collections that the reader knows.
 
+use crate::state::ApiState;
 use troupe_protocol::access::Principal;
+use troupe_protocol::api::Remedy;
+use troupe_protocol::api::Warning;
+use troupe_protocol::api::WarningScope;
 use troupe_protocol::text::counted;
 
 const SHOWN_MAX: usize = 10;

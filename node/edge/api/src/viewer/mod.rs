@@ -216,7 +216,8 @@ impl Viewer<'_> {
             .retain(|server| state.shows_server(principal, server.as_str()));
         state
             .gateway
-            .directory().shows_virtual_server(principal, &summary.name)
+            .directory()
+            .shows_virtual_server(principal, &summary.name)
             .then_some(summary)
     }
 

@@ -2,30 +2,14 @@
 
 use crate::owners;
 use crate::state::ApiState;
-use axum::{
-    Json,
-    body::Body,
-    extract::{Request, State},
-    response::{IntoResponse, Response},
-};
-use http::{HeaderValue, StatusCode, header};
-use troupe_documents::retain_folder;
-use troupe_documents::{NewDocument, SearchRequest};
-use troupe_edge::body::{BodyLimits, content_length, read_body_of};
+use axum::{Json, extract::State};
+use http::StatusCode;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
-use troupe_protocol::document::{DocumentPatch, LookupQuery};
 use troupe_protocol::document::{SyncReport, SyncTarget};
 use troupe_protocol::{
-    access::Role,
-    document::{
-        Collection, CollectionList, CollectionName, CollectionPatch, Document, DocumentFileQuery, DocumentId,
-        DocumentList, DocumentsQuery, FoundPassages, NewDocumentQuery, PassageList, PassagesQuery,
-        RemoveCollectionQuery, SimilarPictures, UploadCheckQuery,
-    },
+    document::{Collection, CollectionList, CollectionName, CollectionPatch, RemoveCollectionQuery},
     error::Code,
 };
-use url::form_urlencoded;
-use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<ApiState> {

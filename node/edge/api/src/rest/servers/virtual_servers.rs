@@ -61,7 +61,11 @@ async fn show_virtual_server(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<VirtualDetail>> {
     let name = ServerName::new(&name)?;
-    let detail = state.gateway.virtual_endpoints().describe_virtual(name.as_str()).await;
+    let detail = state
+        .gateway
+        .virtual_endpoints()
+        .describe_virtual(name.as_str())
+        .await;
     let detail = detail.ok_or(VirtualServerError::NotFound(name))?;
     Ok(Json(state.viewer(&caller.principal).virtual_detail(detail)))
 }
@@ -99,7 +103,8 @@ async fn set_usable(
         .await?;
     state
         .gateway
-        .virtual_endpoints().check_virtual(&prepared.record)
+        .virtual_endpoints()
+        .check_virtual(&prepared.record)
         .await
         .map_err(ObjectError::of)?;
     state.setups.store(prepared).await
