@@ -14,7 +14,7 @@ pub struct Target {
     /// system service runs, /var/lib/troupe].
     #[arg(long, global = true, env = "TROUPE_DATA", value_name = "DIR", help_heading = GENERAL_OPTIONS)]
     pub data: Option<PathBuf>,
-    /// URL of the node, such as http://127.0.0.1:7500 [default: read from the data folder].
+    /// URL of the node, such as http://127.0.0.1:7500 [default: that of `troupe login`, or else of the data folder].
     #[arg(long, global = true, env = "TROUPE_NODE", value_name = "URL", help_heading = GENERAL_OPTIONS)]
     pub node: Option<String>,
     /// API key for the node [default: the key in the data folder; with --node but no --data: no key].

@@ -24,6 +24,7 @@ mod rejoin;
 mod separator;
 mod service;
 mod stop;
+mod units;
 mod up;
 
 use std::{path::PathBuf, process::ExitCode};
@@ -35,6 +36,7 @@ use troupe_client::assistant::{ask, document, language_model, screen};
 use troupe_client::client::Client;
 use troupe_client::cluster::{actor, call, event, log, node, record, status, warning};
 use troupe_client::error::CliError;
+use troupe_client::login;
 use troupe_client::mcp_clients::{client_config, connect};
 use troupe_client::output::Output;
 use troupe_client::servers::{account, catalog, secret, server, setup, tool, virtual_server};
@@ -206,6 +208,14 @@ enum Command {
     /// If a node runs, the command checks the settings and folders of that node. An optional part that is absent is a note,
     /// a warning needs attention, and an error gives the exit code 1.
     Doctor(doctor::DoctorArgs),
+    /// Remember another node and an API key for later commands.
+    ///
+    /// The command asks for the key, or reads it from standard input, and saves it in ~/.config/troupe/login.json, which only you
+    /// can read. --node and --data override the login. `troupe client add` uses only its node, so give the client a key of its own
+    /// with --key. The commands up, stop, doctor, service, model and connect ignore the login.
+    Login(login::LoginArgs),
+    /// Forget the node and the key of `troupe login`.
+    Logout,
     /// Print the script that completes commands and flags in a shell.
     Completions(help::completions::CompletionsArgs),
     /// Parse a document from standard input; the node starts this command for each document.
@@ -247,12 +257,8 @@ const VALUES: [(&str, &str); 4] = [
 
 /// Parses the command line and runs the command.
 pub fn run() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match parse() {
         Ok(cli) => cli,
-        Err(error) if error.kind() == ErrorKind::DisplayHelp => {
-            let grouped = help::grouped(help::examples::added(Cli::command())).try_get_matches();
-            return wrong_line(&grouped.err().unwrap_or(error));
-        }
         Err(error) => return wrong_line(&error),
     };
     let output = Output {
@@ -262,6 +268,8 @@ pub fn run() -> ExitCode {
         None => up::run(&cli.target, up::UpArgs::default()),
         Some(Command::Up(args)) => up::run(&cli.target, args),
         Some(Command::Stop(args)) => in_runtime(stop::run(&cli.target, args, output)),
+        Some(Command::Login(args)) => in_runtime(login::log_in(&cli.target, args, output)),
+        Some(Command::Logout) => login::log_out(output),
         Some(Command::Completions(args)) => help::completions::run(&args, output),
         Some(Command::Doctor(args)) => in_runtime(doctor::run(&cli.target, args, output)),
         Some(Command::Model(command)) => in_runtime(model::run(&cli.target, command, output)),
@@ -288,7 +296,8 @@ pub fn run() -> ExitCode {
             orphans::end_orphans_of_run(&run);
             return ExitCode::SUCCESS;
         }
-        Some(Command::Backup(args)) => in_runtime(backup::run(&cli.target, args, output)),
+        Some(Command::Backup(args)) => login::with_saved(&cli.target, output)
+            .and_then(|target| in_runtime(backup::run(&target, args, output))),
         Some(Command::Node(node::NodeCommand::Recover(args))) => {
             in_runtime(node_recover::run(&cli.target, args, output))
         }
@@ -308,6 +317,30 @@ pub fn run() -> ExitCode {
     }
 }
 
+fn parse() -> Result<Cli, clap::Error> {
+    let cli = match Cli::try_parse() {
+        Err(error) if error.kind() == ErrorKind::DisplayHelp => {
+            let mut troupe = help::grouped(help::examples::added(Cli::command()));
+            if words().iter().skip(1).any(|word| word == "-h") {
+                troupe = help::short::shortened(troupe);
+            }
+            return Err(troupe.try_get_matches().err().unwrap_or(error));
+        }
+        parsed => parsed?,
+    };
+    match units::missing_unit(Cli::command, &words()) {
+        Some(fault) => Err(clap::Error::raw(ErrorKind::InvalidValue, fault + "\n")),
+        None => Ok(cli),
+    }
+}
+
+fn words() -> Vec<String> {
+    std::env::args_os()
+        .skip(1)
+        .map(|word| word.to_string_lossy().into_owned())
+        .collect()
+}
+
 /// Prints why the command line is invalid, with a corrected one if `--` is missing before the command of a server.
 fn wrong_line(error: &clap::Error) -> ExitCode {
     let printed = error.render().to_string();
@@ -320,10 +353,9 @@ fn wrong_line(error: &clap::Error) -> ExitCode {
         // A closed pipe is no error.
         let _ = error.print();
     }
-    let words = std::env::args_os().skip(1);
-    let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
+
     if error.kind() == ErrorKind::UnknownArgument
-        && let Some(tip) = separator::tip(&Cli::command(), &words)
+        && let Some(tip) = separator::tip(&Cli::command(), &words())
     {
         eprintln!("\ntip: {tip}");
     }
@@ -331,7 +363,7 @@ fn wrong_line(error: &clap::Error) -> ExitCode {
 }
 
 async fn ask_node(target: &Target, command: Command, output: Output) -> Result<ExitCode, CliError> {
-    let client = Client::find(target)?;
+    let client = Client::find(&login::with_saved(target, output)?)?;
     let outcome = match command {
         Command::Status => status::run(&client, output).await,
         Command::Warning(command) => warning::run(&client, command, output).await,
@@ -368,6 +400,8 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         | Command::Completions(_)
         | Command::Backup(_)
         | Command::Doctor(_)
+        | Command::Login(_)
+        | Command::Logout
         | Command::Model(_)
         | Command::Connect(_)
         | Command::Client(_)

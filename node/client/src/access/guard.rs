@@ -17,6 +17,7 @@ use troupe_protocol::{
 };
 
 use crate::client::Client;
+use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::output::{Output, Table, or_dash};
 use crate::tool_name;
@@ -130,8 +131,8 @@ pub struct SetArgs {
     /// Send requests to the webhook without a signature.
     #[arg(long, conflicts_with = "secret", help_heading = "Webhook")]
     unset_secret: bool,
-    /// Timeout of the webhook in milliseconds [default: 5000].
-    #[arg(long, value_name = "MS", help_heading = "Webhook")]
+    /// Timeout of the webhook, such as 30s [default: 5000].
+    #[arg(long, visible_alias = "timeout", value_name = "DURATION", value_parser = milliseconds::<u32>, help_heading = "Webhook")]
     timeout_ms: Option<u32>,
     /// Allow calls when the webhook does not respond.
     #[arg(long, help_heading = "Webhook")]

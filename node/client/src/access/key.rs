@@ -16,13 +16,14 @@ use troupe_protocol::{
 use url::{Host, Url};
 
 use crate::client::Client;
+use crate::duration;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, duration, or_dash};
 use crate::unknown_names::{self, ReferencedNames};
 use crate::{Target, tool_details, tool_name};
 
 /// Maximum lifetime of a key with an expiry, in hours: a century.
-const HOURS_MAX: i64 = 100 * 366 * 24;
+const HOURS_MAX: u64 = 100 * 366 * 24;
 
 #[derive(Debug, Subcommand)]
 pub enum KeyCommand {
@@ -127,25 +128,13 @@ pub fn role(text: &str) -> Result<Role, String> {
 fn end(text: &str) -> Result<Timestamp, String> {
     let invalid =
         || "expected a period such as 12h or 90d, or a time such as 2027-01-31T00:00:00Z".to_owned();
-    let hours = |unit: char| match unit {
-        'h' => Some(1),
-        'd' => Some(24),
-        'w' => Some(7 * 24),
-        _ => None,
-    };
-    let unit = text
-        .chars()
-        .next_back()
-        .and_then(|unit| Some((unit, hours(unit)?)));
-    let Some((unit, hours)) = unit else {
+    let Some(period) = duration::with_unit(text) else {
         return text.parse().map_err(|_| invalid());
     };
-    let count: i64 = text.trim_end_matches(unit).parse().map_err(|_| invalid())?;
-    let hours = count
-        .checked_mul(hours)
-        .filter(|hours| (1..=HOURS_MAX).contains(hours));
-    let span = jiff::SignedDuration::from_hours(hours.ok_or_else(invalid)?);
-    Ok((crate::system::now() + span).into())
+    if period.is_zero() || period.as_secs() / 3_600 > HOURS_MAX {
+        return Err(invalid());
+    }
+    Ok((crate::system::now() + period).into())
 }
 
 fn tools_shown(text: &str) -> Result<ToolsShown, String> {

@@ -21,6 +21,7 @@ use super::{
     tool_details, tool_name,
     unknown_names::{self, ReferencedNames},
 };
+use crate::duration;
 
 pub mod approval;
 pub mod audit;
@@ -192,7 +193,7 @@ pub struct RuleArgs {
     /// Name of the rule. To edit a rule, add it again with its name, or with its ID as the name.
     #[arg(long)]
     name: Option<String>,
-    /// End of the rule: a date such as 2030-01-31, which begins at midnight UTC, or a time such as 2030-01-31T18:00:00+01:00.
+    /// End of the rule: a duration such as 2h, a date such as 2030-01-31, which begins at midnight UTC, or a time such as 2030-01-31T18:00:00+01:00.
     ///
     /// An allow rule that has ended allows nothing, and still closes its servers.
     #[arg(long, value_name = "DATE", value_parser = end)]
@@ -221,10 +222,13 @@ impl FromStr for CallerList {
 }
 
 fn end(text: &str) -> Result<Timestamp, String> {
+    if let Some(end) = duration::from_now(text).filter(|end| *end > crate::system::now()) {
+        return Ok(end.into());
+    }
     let at = text
         .parse::<jiff::Timestamp>()
         .or_else(|_| format!("{text}T00:00:00Z").parse());
-    match at.map_err(|_| "expected a date such as 2030-01-31, or a time such as 2030-01-31T18:00:00+01:00")? {
+    match at.map_err(|_| "expected a date such as 2030-01-31, a time such as 2030-01-31T18:00:00+01:00, or a duration such as 2h")? {
         at if at <= crate::system::now() => Err("the time has passed".to_owned()),
         at => Ok(at.into()),
     }

@@ -15,6 +15,7 @@ use super::secret::read_value;
 use super::server::log::{self, LogArgs};
 use super::server::login::{origin, renewal_warning};
 use crate::client::Client;
+use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, or_dash};
 
@@ -61,8 +62,8 @@ pub struct ConnectArgs {
     /// Use localhost instead of 127.0.0.1 in the link, and so in the redirect URI, as Slack and Salesforce require.
     #[arg(long, conflicts_with = "client_id")]
     localhost: bool,
-    /// Maximum time to wait for the login in the browser, in milliseconds.
-    #[arg(long, value_name = "MS", default_value_t = 600_000)]
+    /// Maximum time to wait for the login in the browser, such as 30s.
+    #[arg(long, visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>, default_value_t = 600_000)]
     wait_ms: u64,
 }
 

@@ -163,7 +163,7 @@ fn describe_removed(name: &str, servers: &[String]) -> String {
 }
 
 /// Reads a value from standard input or from a prompt.
-pub(super) fn read_value(name: &str) -> Result<String, CliError> {
+pub(crate) fn read_value(name: &str) -> Result<String, CliError> {
     let failed = |error: io::Error| CliError::Failed(format!("cannot read the value: {error}"));
     let value = if io::stdin().is_terminal() {
         rpassword::prompt_password(format!("value of {name} (not shown): ")).map_err(failed)?

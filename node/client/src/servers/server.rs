@@ -30,6 +30,7 @@ use troupe_protocol::{
 
 use super::held_tools;
 use crate::client::Client;
+use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::header_option::header_value;
 use crate::output::{Output, counted, or_dash};
@@ -64,7 +65,7 @@ pub enum ServerCommand {
         /// Name of the server.
         name: String,
     },
-    /// Move a server with a command to another node, which becomes its home.
+    /// Move a server with a command to another node, and keep it there while that node is up.
     ///
     /// Running calls finish first, and the private home folder of a sandboxed server moves with it. If the server does not
     /// start there, it goes back.
@@ -147,18 +148,18 @@ pub struct AddArgs {
     wait: WaitArgs,
     #[command(flatten)]
     process: process::ProcessArgs,
-    /// Timeout of tool calls in milliseconds [default: upstream.call_timeout_ms in cluster.toml].
-    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
+    /// Timeout of tool calls, such as 30s [default: upstream.call_timeout_ms in cluster.toml].
+    #[arg(long, visible_alias = "call-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     call_timeout_ms: Option<u64>,
-    /// Timeout of calls to one tool in milliseconds, such as search=600000; can be repeated [default:
+    /// Timeout of calls to one tool, such as search=10m; can be repeated [default:
     /// --call-timeout-ms].
-    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout, help_heading = headings::TIMEOUTS)]
+    #[arg(long = "tool-timeout-ms", visible_alias = "tool-timeout", value_name = "TOOL=DURATION", value_parser = tool_timeout, help_heading = headings::TIMEOUTS)]
     tool_timeouts_ms: Vec<(String, u32)>,
     #[command(flatten)]
     long_calls: answer_within::AnswerWithinArgs,
-    /// Timeout in milliseconds for starting the server and installing its packages [default: upstream.start_timeout_ms
+    /// Timeout for starting the server and installing its packages [default: upstream.start_timeout_ms
     /// in cluster.toml].
-    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
+    #[arg(long, visible_alias = "start-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     start_timeout_ms: Option<u64>,
     /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
     /// the same user or key; per_session: calls in the same MCP session [default: shared, but each user has a separate
@@ -294,9 +295,9 @@ pub(super) fn key_value(text: &str) -> Result<(String, String), String> {
 
 fn tool_timeout(text: &str) -> Result<(String, u32), String> {
     let (tool, ms) = text.rsplit_once('=').unwrap_or_default();
-    match ms.parse() {
+    match milliseconds(ms) {
         Ok(ms) if !tool.is_empty() => Ok((tool.to_owned(), ms)),
-        _ => Err("expected TOOL=MILLISECONDS, such as search=600000".to_owned()),
+        _ => Err("expected TOOL=DURATION, such as search=10m".to_owned()),
     }
 }
 

@@ -1,8 +1,9 @@
 //! The text of `troupe --help`: examples, then the commands in groups. `examples` adds examples to the help of each command, and
-//! `completions` describes the commands to a shell.
+//! `completions` describes the commands to a shell. `short` is the help for `-h`.
 
 pub mod completions;
 pub mod examples;
+pub mod short;
 
 use std::fmt::Write as _;
 
@@ -21,7 +22,12 @@ const EXAMPLES: [(&str, &str); 4] = [
 
 /// The headings with their commands. Each command that is not hidden belongs to one group.
 const GROUPS: [(&str, &[&str]); 8] = [
-    ("Node", &["up", "stop", "status", "log", "doctor", "service"]),
+    (
+        "Node",
+        &[
+            "up", "stop", "status", "log", "doctor", "service", "login", "logout",
+        ],
+    ),
     (
         "MCP server",
         &[

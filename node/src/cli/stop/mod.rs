@@ -40,7 +40,7 @@ pub struct StopArgs {
     #[arg(long, env = "TROUPE_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
     /// Maximum time to wait for the node, in seconds. After this time, the command fails and the node continues to stop.
-    #[arg(long, value_name = "SECONDS", default_value_t = 60)]
+    #[arg(long, value_name = "SECONDS", value_parser = troupe_client::duration::seconds, default_value_t = 60)]
     timeout: u32,
     /// First wait until no long call runs on the node, at most for this time [default: 3600]. If one still runs then, the command
     /// fails and the node keeps running.

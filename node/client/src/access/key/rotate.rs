@@ -12,6 +12,7 @@ use troupe_protocol::{
 use super::{all_keys, find};
 use crate::Target;
 use crate::client::{ADMIN_KEY_FILE, Client, data_folder};
+use crate::duration;
 use crate::error::CliError;
 use crate::output::Output;
 use crate::text_file::{FileAccess, TextFile};
@@ -29,16 +30,11 @@ pub struct RotateArgs {
 
 fn period(text: &str) -> Result<Duration, String> {
     let invalid = || "expected 0, or a period such as 30m, 12h or 7d, at most 30d".to_owned();
-    let (count, unit_s) = match text.char_indices().next_back() {
-        Some((end, 'm')) => (&text[..end], 60),
-        Some((end, 'h')) => (&text[..end], 3_600),
-        Some((end, 'd')) => (&text[..end], 24 * 3_600),
-        Some((end, 'w')) => (&text[..end], 7 * 24 * 3_600),
-        _ if text == "0" => (text, 1),
-        _ => return Err(invalid()),
+    let period = if text == "0" {
+        Some(Duration::ZERO)
+    } else {
+        duration::with_unit(text)
     };
-    let count: u64 = count.parse().map_err(|_| invalid())?;
-    let period = count.checked_mul(unit_s).map(Duration::from_secs);
     period
         .filter(|period| *period <= KeyRotation::OVERLAP_MAX)
         .ok_or_else(invalid)

@@ -131,6 +131,11 @@ struct ListedClient {
 pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
         ClientCommand::Add(args) => {
+            // An agent must not get the key with which a person administers the cluster.
+            let target = &Target {
+                key: target.key.clone(),
+                ..crate::login::with_saved(target, output)?
+            };
             if args.server.is_some() || target.key.is_some() {
                 check(target, args.server.as_deref(), output).await?;
             }

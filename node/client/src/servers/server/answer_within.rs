@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use clap::Args;
 use troupe_protocol::server::Operation;
 
-use super::{headings, process::duration_ms};
+use super::headings;
+use crate::duration::duration_ms;
 
 #[derive(Debug, Args)]
 pub struct AnswerWithinArgs {

@@ -22,6 +22,7 @@ use url::Url;
 use super::{local_files, note_consequences, read_input, start};
 use crate::Readers;
 use crate::client::Client;
+use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::output::Output;
 
@@ -42,11 +43,11 @@ pub struct ImportArgs {
     /// repeated [default: keep manually added servers].
     #[arg(long, value_name = "NAME")]
     replace: Vec<String>,
-    /// Maximum time to wait until the imported servers are online, in milliseconds; 0 disables waiting. With --sandbox, the
+    /// Maximum time to wait until the imported servers are online, such as 30s; 0 disables waiting. With --sandbox, the
     /// default is five minutes.
     #[arg(
         long,
-        value_name = "MS",
+        visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>,
         default_value_t = 10_000,
         default_value_if("sandbox", "true", "300000")
     )]

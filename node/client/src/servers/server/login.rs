@@ -15,6 +15,7 @@ use url::Url;
 
 use super::{headings, key_value};
 use crate::client::Client;
+use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::output::Output;
 
@@ -64,8 +65,8 @@ pub struct LoginArgs {
     /// OAuth scope to request; can be repeated [default: chosen by the server].
     #[arg(long = "scope", value_name = "SCOPE")]
     scopes: Vec<String>,
-    /// Maximum time to wait for the login, in milliseconds.
-    #[arg(long, value_name = "MS", default_value_t = 600_000)]
+    /// Maximum time to wait for the login, such as 30s.
+    #[arg(long, visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>, default_value_t = 600_000)]
     wait_ms: u64,
 }
 

@@ -6,6 +6,7 @@ use troupe_protocol::{address::is_on_this_machine, server::SandboxChange};
 
 use super::headings;
 use crate::client::Client;
+use crate::duration::duration_ms;
 
 #[derive(Debug, Args)]
 pub struct ProcessArgs {
@@ -92,17 +93,4 @@ impl SandboxArgs {
         };
         (change != SandboxChange::default()).then_some(change)
     }
-}
-
-pub(super) fn duration_ms(text: &str) -> Result<u64, String> {
-    if matches!(text, "never" | "0") {
-        return Ok(0);
-    }
-    let duration = text
-        .parse::<jiff::Span>()
-        .and_then(|span| span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()));
-    let ms = duration
-        .ok()
-        .and_then(|duration| u64::try_from(duration.as_millis()).ok());
-    ms.ok_or_else(|| "expected a duration such as 30s, 10m or 2h, or `never`".to_owned())
 }

@@ -19,6 +19,7 @@ use super::{
     tool_timeout,
 };
 use crate::client::Client;
+use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::header_option::header_value;
 use crate::output::Output;
@@ -55,18 +56,18 @@ pub struct SetArgs {
     /// Remove a permission of the sandbox: a path, a host, or a name of --install-env; can be repeated.
     #[arg(long, value_name = "PATH|HOST", help_heading = headings::SANDBOX)]
     disallow: Vec<String>,
-    /// Timeout of tool calls in milliseconds; 0 selects upstream.call_timeout_ms in cluster.toml.
-    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
+    /// Timeout of tool calls, such as 30s; 0 selects upstream.call_timeout_ms in cluster.toml.
+    #[arg(long, visible_alias = "call-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     call_timeout_ms: Option<u64>,
-    /// Timeout of calls to one tool in milliseconds, such as search=600000; 0 selects the server's timeout
+    /// Timeout of calls to one tool, such as search=10m; 0 selects the server's timeout
     /// (--call-timeout-ms). Can be repeated.
-    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout, help_heading = headings::TIMEOUTS)]
+    #[arg(long = "tool-timeout-ms", visible_alias = "tool-timeout", value_name = "TOOL=DURATION", value_parser = tool_timeout, help_heading = headings::TIMEOUTS)]
     tool_timeouts_ms: Vec<(String, u32)>,
     #[command(flatten)]
     long_calls: AnswerWithinArgs,
-    /// Timeout in milliseconds for starting the server and installing its packages; 0 selects upstream.start_timeout_ms
+    /// Timeout for starting the server and installing its packages; 0 selects upstream.start_timeout_ms
     /// in cluster.toml.
-    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
+    #[arg(long, visible_alias = "start-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     start_timeout_ms: Option<u64>,
     /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
     /// the same user or key; per_session: calls in the same MCP session.

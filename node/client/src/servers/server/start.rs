@@ -12,6 +12,7 @@ use troupe_protocol::{
 
 use super::{describe_probed, openapi_document, status_name};
 use crate::client::Client;
+use crate::duration::milliseconds;
 use crate::error::CliError;
 use crate::output::Output;
 use crate::servers::held_tools;
@@ -28,8 +29,8 @@ const SLOW_FROM_MS: f64 = 1_000.0;
 /// How long a command waits for a server that it starts.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct WaitArgs {
-    /// Maximum time to wait until the server is online, in milliseconds; 0 disables waiting.
-    #[arg(long, value_name = "MS", default_value_t = 60_000)]
+    /// Maximum time to wait until the server is online, such as 30s; 0 disables waiting.
+    #[arg(long, visible_alias = "wait", value_name = "DURATION", value_parser = milliseconds::<u64>, default_value_t = 60_000)]
     wait_ms: u64,
     /// Exit with status 1 if the server is not online within --wait-ms. Without this option, an offline server is no
     /// failure.

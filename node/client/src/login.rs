@@ -1,0 +1,116 @@
+//! `troupe login` and `troupe logout`: a remembered node and key, for commands that name neither a node nor a data folder.
+
+use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::{env, fs};
+
+use clap::Args;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::client::{Client, NODE_FILE, data_folder};
+use crate::error::CliError;
+use crate::output::Output;
+use crate::servers::secret::read_value;
+use crate::target::Target;
+use crate::text_file::{FileAccess, TextFile};
+
+#[derive(Debug, Args)]
+pub struct LoginArgs {
+    /// URL of the node, such as https://troupe.example.org.
+    url: String,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SavedLogin {
+    node: String,
+    key: String,
+}
+
+fn path() -> Option<PathBuf> {
+    let chosen = env::var_os("XDG_CONFIG_HOME")
+        .map(PathBuf::from)
+        .filter(|folder| folder.is_absolute());
+    Some(
+        chosen
+            .or_else(|| Some(env::home_dir()?.join(".config")))?
+            .join("troupe/login.json"),
+    )
+}
+
+pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<ExitCode, CliError> {
+    let path =
+        path().ok_or_else(|| CliError::Usage("set HOME, so that the login can be saved".to_owned()))?;
+    let key = match &target.key {
+        Some(key) => key.clone(),
+        None => read_value("the API key")?.trim().to_owned(),
+    };
+    let login = SavedLogin { node: args.url, key };
+    let client = Client::find(&Target {
+        node: Some(login.node.clone()),
+        key: Some(login.key.clone()),
+        ..target.clone()
+    })?;
+    let me = client.get(&["me"], &[]).await?;
+    TextFile::read(&path)?.replace(&json!(login).to_string(), FileAccess::Owner)?;
+    for variable in ["TROUPE_DATA", "TROUPE_NODE"] {
+        if env::var_os(variable).is_some() {
+            output.note(&format!(
+                "warning: commands ignore the login while {variable} is set"
+            ));
+        }
+    }
+    let answer = json!({ "node": login.node, "name": me["name"], "role": me["role"] });
+    output.show(answer, |_: Value| {
+        format!(
+            "Commands now use {} with the key {}, which is saved in {}.",
+            login.node,
+            me["name"],
+            path.display()
+        )
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+pub fn log_out(output: Output) -> Result<ExitCode, CliError> {
+    if let Some(path) = path()
+        && let Err(error) = fs::remove_file(&path)
+        && error.kind() != ErrorKind::NotFound
+    {
+        return Err(CliError::Failed(format!(
+            "cannot delete {}: {error}",
+            path.display()
+        )));
+    }
+    output.show(json!({ "node": null }), |_: Value| {
+        "Commands use the node on this machine. A saved key stays valid until you revoke it.".to_owned()
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The target with the remembered node, unless it names one itself. The remembered key goes to no other node.
+pub fn with_saved(target: &Target, output: Output) -> Result<Target, CliError> {
+    let mut target = target.clone();
+    if target.node.is_some() || target.data.is_some() {
+        return Ok(target);
+    }
+    let Some(path) = path().filter(|path| path.exists()) else {
+        return Ok(target);
+    };
+    let login: SavedLogin = serde_json::from_str(TextFile::read(&path)?.text()).map_err(|_| {
+        CliError::Failed(format!(
+            "{} is damaged; run `troupe login` or `troupe logout`",
+            path.display()
+        ))
+    })?;
+    if data_folder(&target).is_ok_and(|folder| folder.join(NODE_FILE).exists()) {
+        output.note(&format!(
+            "using {}, not the node on this machine; see `troupe logout`",
+            login.node
+        ));
+    }
+    target.node = Some(login.node);
+    target.key.get_or_insert(login.key);
+    Ok(target)
+}
