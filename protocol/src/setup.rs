@@ -301,6 +301,9 @@ pub struct ApplySetup {
     /// Servers and users that get back what a removal within seven days has taken: `NAME`, `servers.NAME` or `users.NAME`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub restore: Vec<String>,
+    /// Whether a command stands behind the files. They then have only renames, and no source gets the renamed objects.
+    #[serde(skip)]
+    pub is_command: bool,
 }
 
 /// The setup of a cluster as text.
@@ -522,4 +525,12 @@ pub struct ManagedObject {
     pub name: String,
     /// Name of the source.
     pub source: String,
+}
+
+/// Renames a server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RenameServer {
+    /// New name of the server.
+    pub name: crate::server::ServerName,
 }

@@ -95,6 +95,7 @@ impl Setups {
             files,
             source: request.source.clone(),
             prune: request.prune,
+            is_command: request.is_command,
             restore: request.restore.iter().cloned().collect(),
             by: by.to_owned(),
             tools,

@@ -56,6 +56,9 @@ impl Setups {
         let renames = renames.map_err(|fault| files.error(&[fault]))?;
         for rename in &renames {
             sources.remove(&rename.new_id());
+            if order.is_command {
+                continue;
+            }
             let mut record = sources.remove(&rename.old_id()).unwrap_or_default();
             if record.source.is_empty() {
                 record.source.clone_from(&order.source);
@@ -100,10 +103,8 @@ impl Setups {
             }
             followers.retain(|id| !files.has(id));
             if !followers.is_empty() {
-                notes.push(format!(
-                    "objects outside the files that get the new names: {}; also change the files that have them",
-                    listed(&Vec::from_iter(&followers))
-                ));
+                let followers = listed(&Vec::from_iter(&followers));
+                notes.push(if order.is_command { format!("objects that get the new name: {followers}; also change any setup file that has them") } else { format!("objects outside the files that get the new names: {followers}; also change the files that have them") });
             }
             before = draft.export();
         }
@@ -168,7 +169,7 @@ fn renames_of(
         let name = &rename.old;
         let text = if exists {
             format!("exists, and is another object than {table}.{name}; remove one of the two, or this line")
-        } else if !files.has(&new) {
+        } else if !files.has(&new) && !order.is_command {
             format!("is not in the files; rename the table {table}.{name}, or remove this line")
         } else if files.has(&old) || is_taken {
             format!("the files use the name {name} again; apply the rename first, on its own")

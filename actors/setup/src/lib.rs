@@ -81,6 +81,7 @@ struct ApplyOptions {
     by: String,
     /// The tools that servers have listed.
     tools: Vec<Arc<ToolDocument>>,
+    is_command: bool,
 }
 
 /// Tables that are one object, without a name.

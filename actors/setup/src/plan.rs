@@ -127,7 +127,9 @@ impl Setups {
         let mut batch = draft.take_batch()?;
         let owned = sources_after(order, &draft, &sources, &objects, &objects_after);
         note_adopted(source, &sources, &owned, &objects, &mut report);
-        note_unmanaged(&after, &owned, &objects_after, &provisioned, &mut report);
+        if !order.is_command {
+            note_unmanaged(&after, &owned, &objects_after, &provisioned, &mut report);
+        }
         self.store_sources(&mut batch, &renamed.stored_sources, &owned)?;
         self.note_secrets(wanted, &draft, &mut report);
         Ok(ApplyPlan {

@@ -60,6 +60,16 @@ pub enum ServerCommand {
     Test(AddArgs),
     /// Change a server. Options that you leave out keep their values.
     Set(Box<set::SetArgs>),
+    /// Rename a server.
+    ///
+    /// It keeps its secrets, personal accounts and files, and rules, limits and keys get the new name. Clients must use the new
+    /// names of its tools. Running long calls are interrupted. Rename a server of a setup file in that file.
+    Rename {
+        /// Name of the server.
+        name: String,
+        /// New name of the server.
+        new_name: String,
+    },
     /// Restart a server, or reconnect to it. Running calls finish first.
     Restart {
         /// Name of the server.
@@ -317,6 +327,9 @@ pub async fn run(
             Ok(ExitCode::SUCCESS)
         }
         ServerCommand::Set(args) => set::run(client, readers, *args, output).await,
+        ServerCommand::Rename { name, new_name } => {
+            super::setup::rename_server(client, &name, &new_name, output).await
+        }
         ServerCommand::Restart { name } => restart(client, &name, output).await,
         ServerCommand::Move(args) => placement::move_server(client, args, output).await,
         ServerCommand::RevertFiles(args) => placement::revert_files(client, args, output).await,

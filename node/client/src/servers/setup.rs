@@ -135,6 +135,7 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         accept: args.accept,
         digest: args.digest,
         restore: args.restore,
+        is_command: false,
     };
     let answer = match client.post_within(&["setup"], &request, APPLY_TIMEOUT).await {
         // These errors have a line for each finding.
@@ -155,5 +156,22 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
     if args.exit_code && (report.has_extra_objects || !report.changes.is_empty()) {
         return Ok(ExitCode::from(DIFFERS));
     }
+    Ok(ExitCode::SUCCESS)
+}
+
+pub(super) async fn rename_server(
+    client: &Client,
+    old: &str,
+    new: &str,
+    output: Output,
+) -> Result<ExitCode, CliError> {
+    let answer = client
+        .post(&["servers", old, "rename"], &serde_json::json!({ "name": new }))
+        .await?;
+    output.show(answer, |report: SetupReport| {
+        let mut lines = vec![format!("renamed {old} to {new}; its tools are now {new}__TOOL")];
+        lines.extend(report.notes.iter().map(|note| format!("note: {note}")));
+        lines.join("\n")
+    })?;
     Ok(ExitCode::SUCCESS)
 }

@@ -180,6 +180,7 @@ pub const RULES: &[RouteRule] = &[
     rule("PATCH", "/api/v1/servers/{name}", ADMIN_OR_OWNER),
     rule("DELETE", "/api/v1/servers/{name}", ADMIN),
     rule("POST", "/api/v1/servers/{name}/move", ADMIN),
+    rule("POST", "/api/v1/servers/{name}/rename", ADMIN),
     rule("POST", "/api/v1/servers/{name}/revert-files", ADMIN),
     of_server("POST", "/api/v1/servers/{name}/probe", OPERATOR_OR_OWNER),
     of_server("POST", "/api/v1/servers/{name}/restart", OPERATOR_OR_OWNER),

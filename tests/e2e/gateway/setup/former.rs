@@ -106,3 +106,50 @@ async fn renames_change_no_rights_and_a_revert_undoes_them() {
     let escaping = apply(&node, &(other + "[former.servers]\ndeals = 'crm'"), &[]).await;
     assert_has(&escaping.failed(), &["matches only one of the two names"]);
 }
+
+#[tokio::test]
+async fn a_command_renames_a_server_that_no_file_has() {
+    let node = Node::start().await;
+    apply(&node, &company(), &[]).await.ok();
+    let run = async |line: &str| node.cli(&line.split(' ').collect::<Vec<_>>()).await;
+    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/serial.py");
+    node.cli(&[
+        "server",
+        "add",
+        "desk",
+        "--env",
+        "TZ=Asia/Tokyo",
+        "--call-timeout",
+        "5m",
+        "--",
+        "python3",
+        program,
+    ])
+    .await
+    .ok();
+    run("access deny user:ada desk --name out --until 2h").await.ok();
+    for (line, reason) in [
+        ("rename crm sales", "rename it there"),
+        ("rename desk crm", "exists"),
+        ("rename none other", "does not exist"),
+        ("set desk --call-timeout 30", "needs a unit"),
+    ] {
+        assert_has(&run(&format!("server {line}")).await.stderr, &[reason]);
+    }
+    assert_has(
+        &run("server rename desk help").await.ok(),
+        &["renamed desk to help", "rules out"],
+    );
+    node.wait_online("help").await;
+    let exported = export(&node).await;
+    assert_has(
+        &exported,
+        &[
+            "[servers.help]",
+            "call_timeout_ms = 300000",
+            r#"servers = ["help"]"#,
+        ],
+    );
+    assert!(!exported.contains("desk"), "{exported}");
+    assert!(!node.api.get("/api/v1/setup/sources").await.text.contains("help"));
+}

@@ -5,6 +5,7 @@ mod folder;
 use axum::{Json, extract::State};
 use troupe_adapters::openapi::{self, DocumentError, FetchOptions};
 use troupe_policy::audit::{AuditedAction, NewAuditEvent};
+use troupe_protocol::setup::{RenameServer, SetupFile};
 use troupe_protocol::{
     access::{Principal, Role},
     error::Code,
@@ -35,6 +36,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(export_setup, apply_setup))
         .routes(routes!(list_managed))
+        .routes(routes!(rename_server))
 }
 
 /// Returns the setup as one TOML file. Secrets appear by name only, and credentials in clear text are masked.
@@ -68,6 +70,72 @@ async fn apply_setup(
     let mut report = applied?;
     report.text = report.describe(request.dry_run);
     Ok(Json(report))
+}
+
+/// Renames a server, as the table `[former]` of a setup file does. It keeps its secrets, accounts and files, and rules, limits and
+/// keys get the new name.
+#[utoipa::path(
+    post,
+    path = "/api/v1/servers/{name}/rename",
+    tag = "servers",
+    params(("name" = String, Path)),
+    request_body = RenameServer,
+    responses((status = 200, body = SetupReport))
+)]
+async fn rename_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(old): ApiPath<String>,
+    ApiJson(RenameServer { name }): ApiJson<RenameServer>,
+) -> ApiResult<Json<SetupReport>> {
+    let audited = state.auditing(&caller, "server.change", &old);
+    let renamed = Box::pin(rename(&state, &old, name.as_str(), &caller.principal)).await;
+    audited.ended(&renamed.as_ref().map_err(|error| &error.problem().detail));
+    Ok(Json(renamed?))
+}
+
+async fn rename(state: &ApiState, old: &str, new: &str, by: &Principal) -> ApiResult<SetupReport> {
+    if let Some(managed) = state
+        .setups
+        .managed()?
+        .iter()
+        .find(|object| object.table == "servers" && object.name == old)
+    {
+        let detail = format!(
+            "server {old} comes from the setup file {}, which would add it again; rename it there",
+            managed.source
+        );
+        return Err(ApiError::new(Code::InvalidSetup, detail));
+    }
+    if state.registry.view().get(new).is_some() {
+        return Err(ApiError::new(
+            Code::ServerExists,
+            format!("server {new} exists; choose another name"),
+        ));
+    }
+    let text = format!(
+        "former.servers.{} = {}",
+        serde_json::json!(new),
+        serde_json::json!(old)
+    );
+    let request = ApplySetup {
+        source: "server rename".to_owned(),
+        files: vec![SetupFile {
+            name: "rename".to_owned(),
+            text,
+        }],
+        is_command: true,
+        ..ApplySetup::default()
+    };
+    let mut report = apply(state, &request, by).await?;
+    if report.changes.is_empty() {
+        return Err(ApiError::new(
+            Code::ServerNotFound,
+            format!("server {old} does not exist, or is built in"),
+        ));
+    }
+    report.text = report.describe(false);
+    Ok(report)
 }
 
 /// Lists the objects that a setup has applied, with their sources.
