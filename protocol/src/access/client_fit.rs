@@ -18,6 +18,9 @@ pub struct ClientFit {
     pub usable_tools_only: bool,
     /// Arguments that the client adds to its tool calls, and that Troupe removes. At most 16.
     pub dropped_arguments: Vec<String>,
+    /// With `usable_tools_only`: whether the tools for documents are listed only while the cluster has a document.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub hides_unused_document_tools: bool,
 }
 
 impl ClientFit {

@@ -298,7 +298,7 @@ async fn a_client_has_one_key_of_its_own_until_it_is_removed() {
     assert_eq!(home.file(), file);
     let keys = user_keys(&node).await;
     assert_eq!((keys.len(), &keys[0]["name"]), (1, &json!("cursor")));
-    let fit = json!({ "name_length_max": 51, "usable_tools_only": true, "dropped_arguments": [] });
+    let fit = json!({ "name_length_max": 51, "usable_tools_only": true, "dropped_arguments": [], "hides_unused_document_tools": true });
     assert_eq!(keys[0]["client"], fit);
     let id = keys[0]["id"].as_str().unwrap();
     assert!(file.contains(id) && !file.contains("trp_"), "{file}");
@@ -311,6 +311,27 @@ async fn a_client_has_one_key_of_its_own_until_it_is_removed() {
     api.get(&format!("/api/v1/conversations/{conversation}"))
         .await
         .ok();
+
+    let mut client = Bare::start(connect(&node, &["--client-key", id]));
+    let listed = client.ask(1, "tools/list", modern(json!({}))).await.to_string();
+    assert!(
+        listed.contains("run_script") && !listed.contains("list_documents"),
+        "{listed}"
+    );
+    node.cli(&[
+        "document",
+        "add",
+        concat!(env!("CARGO_MANIFEST_DIR"), "/README.md"),
+    ])
+    .await
+    .ok();
+    assert!(
+        client
+            .ask(2, "tools/list", modern(json!({})))
+            .await
+            .to_string()
+            .contains("list_documents")
+    );
 
     // `troupe connect` uses this key, and not the administrator's.
     node.cli(&["key", "revoke", "cursor"]).await.ok();

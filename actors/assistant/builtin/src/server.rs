@@ -221,6 +221,15 @@ impl BuiltinServer for BuiltinTools {
             "look_at_screen" => {
                 (self.services.screens)().is_some_and(|screens| screens.has_source(principal))
             }
+            "search_documents"
+            | "list_documents"
+            | "read_document"
+            | "look_at_picture"
+            | "find_similar_pictures"
+                if principal.client.hides_unused_document_tools && !self.services.documents.has_any() =>
+            {
+                false
+            }
             "find_similar_pictures" => self.services.vision.compares(),
             _ => true,
         }

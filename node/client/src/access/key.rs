@@ -170,6 +170,7 @@ pub async fn run(
                     name_length_max,
                     usable_tools_only,
                     dropped_arguments,
+                    hides_unused_document_tools: false,
                 },
                 user,
                 scope: KeyScope {

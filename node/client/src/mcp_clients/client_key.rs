@@ -56,6 +56,7 @@ pub async fn create(target: &Target, name: &str, entry: &str) -> Result<KeyId, C
     let mut new = NewKey::new(name, Role::User);
     new.for_caller = true;
     new.client.usable_tools_only = true;
+    new.client.hides_unused_document_tools = true;
     new.client.name_length_max = Some(room.max(*ClientFit::NAME_LENGTHS.start()));
     let mut number = 1;
     let made = loop {

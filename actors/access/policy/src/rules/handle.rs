@@ -122,4 +122,9 @@ impl PolicyHandle {
     pub fn list_changes(&self) -> watch::Receiver<u64> {
         self.0.list_changes.subscribe()
     }
+
+    /// Has clients list again, although no rule has changed.
+    pub fn announce_list_change(&self) {
+        self.0.list_changes.send_modify(|changes| *changes += 1);
+    }
 }

@@ -78,7 +78,12 @@ pub(super) struct DocumentsContext {
 
 impl DocumentsContext {
     pub fn publish(&self, view: DocumentsView) {
-        self.view.store(Arc::new(view));
+        let view = Arc::new(view);
+        let before = self.view.swap(Arc::clone(&view));
+        // Some keys list the tools for documents only while there is one.
+        if before.documents.is_empty() != view.documents.is_empty() {
+            view.policy.announce_list_change();
+        }
         self.changes.send_replace(());
     }
 
@@ -208,6 +213,11 @@ impl DocumentsHandle {
     /// The number of documents of all people.
     pub fn count(&self) -> usize {
         self.view().present().count()
+    }
+
+    /// Whether any person has a document.
+    pub fn has_any(&self) -> bool {
+        !self.view().documents.is_empty()
     }
 
     /// The reranking model, which conversations use too.

@@ -59,8 +59,10 @@ async fn create_key(
     State(state): State<ApiState>,
     caller: Caller,
     headers: HeaderMap,
-    ApiJson(new): ApiJson<NewKey>,
+    ApiJson(mut new): ApiJson<NewKey>,
 ) -> ApiResult<impl IntoResponse> {
+    // Release 0.4 could not read such a key. A few more tools are no reason to refuse a client during the upgrade.
+    new.client.hides_unused_document_tools &= state.cluster.membership().format() >= ClusterFormat::V5;
     let is_own = !caller.principal.may(Role::Admin);
     let subject = state.naming_user(
         &caller,
