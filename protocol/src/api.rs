@@ -4,6 +4,7 @@
 //! JSON is snake_case. Lists are a [`Page`]. Errors are [`crate::error`]'s problem document.
 
 mod conversation;
+mod settings;
 mod warning;
 mod withdrawals;
 
@@ -22,6 +23,7 @@ pub use conversation::{
     ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation, OwnInstructions,
     SayAccepted, SayRequest,
 };
+pub use settings::{SharedSetting, SharedSettings, UpgradeStep};
 pub use warning::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 pub use withdrawals::KeptWithdrawals;
 

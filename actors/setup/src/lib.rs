@@ -33,6 +33,7 @@ pub mod references;
 mod rights;
 mod risks;
 mod tools;
+mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -29,6 +29,7 @@ mod network;
 mod oauth;
 mod paths;
 mod secrets;
+mod shared;
 mod store;
 mod telemetry;
 #[cfg(test)]
@@ -60,6 +61,7 @@ pub use media::{EmbeddingConfig, SpeechConfig, VisionConfig};
 pub use network::{Network, socket_address};
 pub use oauth::{AutoSwitch, OauthConfig, ProviderChoice};
 pub use secrets::{SecretSourceConfig, VaultLoginMethod};
+pub use shared::without_secret;
 pub use store::StoreConfig;
 pub use telemetry::{Ratio, TelemetryConfig};
 pub use text::{ApiChoice, HttpUrl, JsonObject, LogFilter, NameChoice, SpokenLanguage};

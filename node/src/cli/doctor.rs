@@ -2,6 +2,7 @@
 
 mod sandbox;
 mod secret_sources;
+mod upgrade;
 mod warnings;
 
 use std::{
@@ -192,6 +193,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
     checks.push(open_files());
     checks.extend(TOOLS.iter().map(|(tool, purpose)| command(tool, purpose)));
     checks.push(clock());
+    checks.extend(upgrade::check(running.as_ref()).await);
     checks
 }
 

@@ -213,6 +213,11 @@ async fn is_as_expected(node: &Node, expected: &Value) {
         .ok();
     conversations(api, expected).await;
     documents(api, expected).await;
+    let guard = json!({ "keep_results_over_bytes": 1_000_000 });
+    api.put("/api/v1/guards/concerned", &guard).await.ok();
+    let steps = api.get("/api/v1/cluster/upgrade-steps").await.text;
+    assert!(steps.contains("concerned"), "{steps}");
+    api.delete("/api/v1/guards/concerned").await.ok();
     let audited = api.get("/api/v1/audit?limit=500").await.ok();
     assert!(items(&audited).len() as u64 >= expected["audit_count"].as_u64().expect("a count"));
     let actions = names(&audited, "action");

@@ -15,7 +15,9 @@ use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{LazyRouter, Port, actor::ListenerActor, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::EdgeHandles};
 use troupe_edge_api::rest::setup;
-use troupe_edge_api::status::{offer_to_history, own_warnings, serve_withdrawals, unencrypted_warning};
+use troupe_edge_api::status::{
+    offer_to_history, own_warnings, serve_settings, serve_withdrawals, unencrypted_warning,
+};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
 use troupe_edge_openai::{OpenAiContext, OpenAiState, SharedBudgets};
@@ -274,6 +276,7 @@ fn issuers(
 fn events_child(state: &ApiState, path: ActorPath, generation: Generation) -> ChildSpec {
     offer_to_history(state);
     serve_withdrawals(state);
+    serve_settings(state);
     let node = state.clone();
     let sources = EventSources {
         registry: state.registry.clone(),

@@ -3,6 +3,7 @@
 pub(crate) mod cluster;
 pub(crate) mod findings;
 pub(crate) mod offers;
+mod settings;
 pub(crate) mod setup;
 pub(crate) mod sharing;
 pub(crate) mod sponsored_keys;
@@ -14,6 +15,7 @@ use axum::{Json, extract::State};
 use troupe_edge::{Caller, certificates::CertificateStore};
 use troupe_multimodal::speech::language::LanguageHint;
 use troupe_protocol::access::Principal;
+use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Remedy, Warning, WarningScope},
@@ -30,6 +32,7 @@ use cluster::counts_of;
 use warnings::shared_warnings;
 
 pub use offers::offer_to_history;
+pub use settings::serve_settings;
 pub use warnings::{own_warnings, unencrypted_warning};
 pub use withdrawal::serve_withdrawals;
 
@@ -39,7 +42,10 @@ pub const BUILTIN_STATUS: HealthStatus = HealthStatus::Online;
 const UNREADABLE_SHOWN_MAX: usize = 100;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show_status))
+    OpenApiRouter::new()
+        .routes(routes!(show_status))
+        .routes(routes!(settings::show_settings))
+        .routes(routes!(list_upgrade_steps))
 }
 
 /// Returns the node's status and warnings.
@@ -57,10 +63,21 @@ async fn show_status(State(state): State<ApiState>, caller: Caller) -> Json<Node
     Json(status)
 }
 
-/// The warnings that depend on what the principal may know.
+/// Lists the upgrade steps that concern the objects of this cluster. A cluster that this release has created has none.
+#[utoipa::path(get, path = "/api/v1/cluster/upgrade-steps", tag = "cluster", responses((status = 200, body = Vec<UpgradeStep>)))]
+async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller) -> ApiResult<Json<Vec<UpgradeStep>>> {
+    // Only a new cluster begins with this default.
+    if troupe_conversation::defaults::confirms_urls(&state.store) {
+        return Ok(Json(Vec::new()));
+    }
+    Ok(Json(state.setups.upgrade_steps().await?))
+}
+
+/// The warnings that only a person who asks gets: they depend on what the principal may know, or need all nodes.
 pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Warning> {
     let mut warnings = findings::warnings(state, principal).await;
     warnings.extend(watched_folders::warnings(state, principal));
+    warnings.extend(settings::warning(state).await);
     warnings
 }
 

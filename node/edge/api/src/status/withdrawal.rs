@@ -111,7 +111,7 @@ pub(crate) async fn of_members(state: &ApiState, cluster: &ClusterStatus) -> Wit
     join_all(requests).await.into_iter().flatten().collect()
 }
 
-fn is_linked(state: &ApiState, node: NodeId) -> bool {
+pub(super) fn is_linked(state: &ApiState, node: NodeId) -> bool {
     node == state.node_id || state.cluster.links().is_some_and(|links| links.is_up(node))
 }
 
