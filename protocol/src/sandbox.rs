@@ -104,6 +104,9 @@ pub struct Restriction {
 }
 
 impl Restriction {
+    /// The name of the only entry of a node that has no sandbox.
+    pub const ALL: &'static str = "all";
+
     /// What a node can enforce with these means, or why it has no sandbox.
     pub fn all(support: Result<SandboxSupport, String>, accepts_proxy: bool) -> Vec<Self> {
         let missing = |name: &str, detail| Self {
@@ -112,7 +115,7 @@ impl Restriction {
             detail,
         };
         let mut all = support.map_or_else(
-            |reason| vec![missing("all", reason)],
+            |reason| vec![missing(Self::ALL, reason)],
             |support| support.restrictions(true),
         );
         for hosts in all

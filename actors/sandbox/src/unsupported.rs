@@ -9,7 +9,7 @@ use troupe_protocol::server::SandboxSupport;
 
 use crate::{LaunchRequest, OnRefusal, Refusal};
 
-const REASON: &str = "the sandbox requires Linux";
+const REASON: &str = "the sandbox requires Linux; on this system, servers, scripts and the readers of documents run unrestricted";
 
 #[derive(Debug)]
 pub struct Launcher;

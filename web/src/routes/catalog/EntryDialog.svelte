@@ -2,7 +2,7 @@
   // An entry of a catalogue: administrators install it, other users request it.
   import { untrack } from "svelte";
   import { push } from "svelte-spa-router";
-  import { ProblemError } from "$lib/api";
+  import { get, ProblemError } from "$lib/api";
   import { catalogs, type EntryChoice, entered, installsAtOnce } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
   import { splitCommand } from "$lib/import/command";
@@ -11,7 +11,7 @@
   import { CLOSED, PERMISSION_TEXTS, type Permission, processChange, processFormOf } from "$lib/sandbox";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { CatalogEntryDetail } from "$lib/types";
+  import type { CatalogEntryDetail, Restriction } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import Loaded from "../../components/Loaded.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -27,6 +27,7 @@
   const id = $props.id();
   const isAdmin = session.may("admin");
   const detail = new Resource<CatalogEntryDetail>();
+  const restrictions = new Resource<Restriction[]>();
   let choice = $state(untrack(() => ({ ...entry })));
   let name = $state("");
   let values = $state<Record<string, string>>({});
@@ -41,14 +42,16 @@
   const setup = $derived(detail.data?.setup);
   const isProcess = $derived(setup != null && setup.via !== "remote");
   const hasSandbox = $derived(setup?.has_sandbox);
+  const lacksSandbox = $derived(hasSandbox && restrictions.data?.some(({ name }) => name === "all"));
   const defaults = $derived(processFormOf(detail.data?.recipe?.permissions ?? CLOSED, IDLE_STOP_MS));
   const advised = $derived(error instanceof ProblemError ? error.sandboxRefusal : null);
 
   $effect(() => () => (isOpen = false));
-  void read().then(() => {
+  void Promise.all([read(), isAdmin && restrictions.load((signal) => get<Restriction[]>("/sandbox", undefined, { signal }))]).then(() => {
     if (!isOpen || !detail.data) return;
     process = structuredClone(defaults);
-    if (atOnce && isAdmin && installsAtOnce(detail.data)) void submit();
+    if (lacksSandbox) process.isSandboxed = false;
+    else if (atOnce && isAdmin && installsAtOnce(detail.data)) void submit();
   });
 
   function read() {
@@ -101,6 +104,7 @@
           {/each}
         </p>
         {#if shown.status !== "active"}<p class="text-warn font-medium">The catalogue marks this version as {shown.status}.</p>{/if}
+        {#if lacksSandbox}<p class="text-warn font-medium">This node has no sandbox. The server and its install scripts would run unrestricted: they could read the node's files and secrets, and reach any host.</p>{/if}
         {#if shown.status_message}<p class="text-warn break-words">{shown.status_message}</p>{/if}
         {#if shown.recipe?.is_tested === false}<p class="font-medium">This server is not tested with Troupe.</p>{/if}
         {#each shown.installed_as as server (server)}<p class="font-medium">Already installed as <a class="link" href={serverHref(server)}>{server}</a>.</p>{/each}
@@ -151,6 +155,6 @@
   {#snippet footer()}
     <span class="text-muted mr-auto text-xs" role="status">{busy && isAdmin ? "Installing and testing the server …" : ""}</span>
     <button type="button" class="btn" onclick={onclose}>{busy ? "Close" : "Cancel"}</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={busy || detail.loading || (isAdmin ? !setup : !detail.data)}>{!isAdmin ? "Request" : detail.data?.installed_as.length ? "Install again" : "Install"}</button>
+    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={busy || detail.loading || restrictions.loading || (isAdmin ? !setup : !detail.data)}>{!isAdmin ? "Request" : detail.data?.installed_as.length ? "Install again" : "Install"}</button>
   {/snippet}
 </Dialog>

@@ -122,7 +122,11 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
         .into_iter()
         .map(|(name, value)| (name, value.into()))
         .collect();
+    let mut sandbox = args.process.sandbox.change_without(client, &args.disallow);
     if let Some(setup) = &detail.setup {
+        if setup.has_sandbox && sandbox.is_none() {
+            sandbox = ask_without_sandbox(client, &setup.endpoint).await?;
+        }
         let is_open = |input: &&SetupInput| input.is_required && !env.contains_key(&input.name);
         ask_for(setup.inputs.iter().filter(is_open), &mut values)?;
         output.note(&format!(
@@ -137,7 +141,7 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
         values,
         env,
         args: args.arguments,
-        sandbox: args.process.sandbox.change_without(client, &args.disallow),
+        sandbox,
         idle_stop_ms: args.process.idle_stop,
     };
     let path = [ENTRIES, &entry.name, "install"];
@@ -155,6 +159,33 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     installed::note_proposal(&name, &proposal, output);
     access::note_closed(client, vec![name], output).await;
     ended
+}
+
+/// On a node without a sandbox, asks whether the command may run unrestricted, and returns that choice.
+async fn ask_without_sandbox(client: &Client, command: &str) -> Result<Option<SandboxChange>, CliError> {
+    // The installation reports whatever makes this fail.
+    let Ok(answer) = client.get(&["sandbox"], &[]).await else {
+        return Ok(None);
+    };
+    let restrictions: Vec<Restriction> = typed(answer)?;
+    let Some(missing) = restrictions.iter().find(|found| found.name == Restriction::ALL) else {
+        return Ok(None);
+    };
+    let danger = format!(
+        "The node has no sandbox ({}). `{}` and its install scripts would run unrestricted: they could read the files and secrets of the node's user, and reach any host.",
+        missing.detail,
+        escaped(command)
+    );
+    if !has_terminal() {
+        return Err(CliError::Failed(format!(
+            "{danger} To accept that, add --no-sandbox"
+        )));
+    }
+    ask_yes(&format!("{danger}\nInstall it?"))?;
+    Ok(Some(SandboxChange {
+        enabled: Some(false),
+        ..SandboxChange::default()
+    }))
 }
 
 /// The list of all tools follows a server's status with a short delay.

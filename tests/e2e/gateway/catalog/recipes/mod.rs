@@ -230,3 +230,17 @@ async fn the_graph_of_memory_outlasts_the_drain_of_its_node() {
     let graph = first_answer(&witness.api, "memory", "read_graph", &json!({})).await;
     assert_has(&graph, &["Open on Mondays."]);
 }
+
+#[tokio::test]
+async fn without_a_sandbox_an_installation_needs_consent() {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tools/without_landlock.py");
+    let node = NodeOptions::default()
+        .runner(vec!["python3".to_owned(), script.to_owned()])
+        .start()
+        .await;
+    assert_has(
+        &run(&node, "catalog install time").await.failed(),
+        &["mcp-server-time", "unrestricted", "--no-sandbox"],
+    );
+    assert_eq!(node.api.get("/api/v1/servers/time").await.status, 404);
+}
