@@ -12,6 +12,8 @@
 //! | `sh needs=WHAT` | Does not run, because a test lacks one of [`blocks::NEEDS`] |
 //! | `text output` | Lines that the block before it prints, in this order; `…` stands for any text |
 //! | `toml desk.toml` | A file with this name |
+//! | `diff desk.toml` | Replaces the lines with `-` in that file by those with `+`; an empty line separates two edits |
+//! | `sh waits` | Keeps running in another terminal, and must have succeeded at the end of the page |
 
 mod blocks;
 mod machine;
@@ -40,7 +42,7 @@ async fn follow(path: &Path, page: &str) -> Result<(), String> {
         let done = machine.perform(step).await;
         done.map_err(|fault| format!("{}: {fault}", path.display()))?;
     }
-    Ok(())
+    machine.finish().await
 }
 
 #[tokio::test]

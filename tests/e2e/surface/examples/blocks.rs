@@ -17,6 +17,8 @@ pub enum Step<'p> {
     Run(Run<'p>),
     Terminal(&'p str),
     File { name: &'p str, text: &'p str },
+    Edit { name: &'p str, text: &'p str },
+    Waiting(&'p str),
 }
 
 pub struct Run<'p> {
@@ -56,6 +58,8 @@ pub fn steps(page: &str) -> Result<Vec<Step<'_>>, String> {
             ("sh", "fails") => run(Ending::Fails),
             ("sh", "until") => run(Ending::SucceedsInTime),
             ("sh", "terminal") => Step::Terminal(text),
+            ("sh", "waits") => Step::Waiting(text),
+            ("diff", name) => Step::Edit { name, text },
             ("text", "output") => match steps.last_mut() {
                 Some(Step::Run(run)) if follows_run => {
                     run.output = text;
@@ -75,6 +79,27 @@ pub fn steps(page: &str) -> Result<Vec<Step<'_>>, String> {
         steps.push(step);
     }
     Ok(steps)
+}
+
+/// The text of a file after these edits. One that removes nothing is appended.
+pub fn edited(mut text: String, edits: &str) -> Result<String, String> {
+    for edit in edits.split("\n\n") {
+        let side = |mark: char| -> String {
+            edit.lines()
+                .filter_map(|line| line.strip_prefix([mark, ' ']))
+                .flat_map(|line| [line, "\n"])
+                .collect()
+        };
+        let before = side('-');
+        if before.is_empty() {
+            text += &side('+');
+        } else if text.contains(&before) {
+            text = text.replace(&before, &side('+'));
+        } else {
+            return Err(format!("the file lacks {before:?}"));
+        }
+    }
+    Ok(text)
 }
 
 /// The first expected line that is not among the printed ones, in order.

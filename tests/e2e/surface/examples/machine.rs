@@ -18,6 +18,7 @@ use troupe_tests::node::free_address;
 use troupe_tests::parts::CommandLine;
 use troupe_tests::{Node, NodeOptions, binary, eventually, files, parts};
 
+use super::blocks::edited;
 use super::blocks::{Ending, Run, Step, missing_line};
 
 const BLOCK_RUNS_WITHIN: Duration = Duration::from_secs(120);
@@ -35,13 +36,13 @@ const LAST_COMMAND: &str = "(the last command)";
 pub struct Machine {
     /// The processes end before their folder is deleted.
     processes: Vec<Child>,
+    waiting: Vec<Child>,
     node: Option<Node>,
     home: TempDir,
     path: String,
     /// What stands in the manual, and what stands for it here.
     places: Vec<(String, String)>,
     shop: JoinHandle<()>,
-    _bytecode: Option<TempDir>,
 }
 
 impl Drop for Machine {
@@ -54,23 +55,30 @@ impl Machine {
     /// Nothing if tests without the programs of the examples are allowed.
     pub async fn start(steps: &[Step<'_>]) -> Option<Self> {
         let texts = steps.iter().map(|step| match step {
-            Step::Run(Run { text, .. }) | Step::Terminal(text) | Step::File { text, .. } => *text,
+            Step::Run(Run { text, .. })
+            | Step::Terminal(text)
+            | Step::Waiting(text)
+            | Step::Edit { text, .. }
+            | Step::File { text, .. } => *text,
         });
         let text = texts.collect::<Vec<_>>().join("\n");
         let home = tempfile::tempdir().unwrap();
-        // Compiling takes seconds, so only a page with a failover pays for it. Writes to a folder in memory would not be seen.
-        let on_disk = || tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-        let bytecode = text.contains("node drill").then(on_disk);
-        let path = install_programs(&home.path().join("bin"), bytecode.as_ref().map(TempDir::path))?;
+        let programs = home.path().join("bin");
+        let mut path = install_programs(&programs)?;
+        // The sandbox installs a package with the real program.
+        if text.contains("catalog install") {
+            fs::remove_file(programs.join("uvx")).unwrap();
+            path = format!("{path}:{}", parts::sandbox()?.display());
+        }
         let (shop, shop_url) = shop().await;
         let mut machine = Self {
             processes: Vec::new(),
+            waiting: Vec::new(),
             node: None,
             home,
             path,
             places: vec![("https://shop.example.com".to_owned(), shop_url)],
             shop,
-            _bytecode: bytecode,
         };
         machine.write_files();
         for (there, line, path) in [
@@ -154,6 +162,17 @@ impl Machine {
                 fs::write(self.work().join(name), self.here(text) + "\n").unwrap();
                 Ok(())
             }
+            Step::Edit { name, text } => {
+                let file = self.work().join(name);
+                fs::write(&file, edited(fs::read_to_string(&file).unwrap(), text)?).unwrap();
+                Ok(())
+            }
+            Step::Waiting(text) => {
+                let mut command = self.command("bash", &self.home.path().join("other-screen"));
+                self.waiting
+                    .push(command.args(["-c", &self.here(text)]).spawn().unwrap());
+                Ok(())
+            }
             Step::Terminal(text) => self.open_terminal(text).await,
             Step::Run(run) if run.ending == Ending::SucceedsInTime => {
                 let look = async || self.run(run).await.inspect_err(|fault| eprintln!("{fault}")).ok();
@@ -165,6 +184,32 @@ impl Machine {
                 .await
                 .map_err(|fault| format!("\n{}\n{fault}", run.text)),
         }
+    }
+
+    pub async fn finish(&mut self) -> Result<(), String> {
+        for process in &mut self.waiting {
+            if !matches!(timeout(BLOCK_RUNS_WITHIN, process.wait()).await, Ok(Ok(status)) if status.success())
+            {
+                return Err(fs::read_to_string(self.home.path().join("other-screen")).unwrap());
+            }
+        }
+        Ok(())
+    }
+
+    /// Fills in what a person copies from the output before.
+    fn with_copied(&self, mut text: String) -> String {
+        for line in fs::read_to_string(self.home.path().join("screen"))
+            .unwrap_or_default()
+            .lines()
+        {
+            if let Some(digest) = line.strip_prefix("digest: ") {
+                text = text.replace("DIGEST", digest);
+            }
+            if let Some((id, _)) = line.split_once("needs your decision") {
+                text = text.replace("REQUEST_ID", id.trim());
+            }
+        }
+        text
     }
 
     /// The text with what stands for its places on this machine.
@@ -186,6 +231,7 @@ impl Machine {
             .stdout(screen.try_clone().unwrap())
             .stderr(screen)
             .env_clear()
+            .envs(std::env::vars().filter(|(name, _)| name.starts_with("SSL_") || name.starts_with("UV_")))
             .env("HOME", self.home.path())
             .env("PATH", &self.path)
             .env("LANG", "C.UTF-8")
@@ -224,7 +270,7 @@ impl Machine {
     }
 
     async fn run(&self, run: &Run<'_>) -> Result<(), String> {
-        let mut text = self.here(run.text);
+        let mut text = self.with_copied(self.here(run.text));
         let mut addresses = ["http://", "https://"]
             .into_iter()
             .flat_map(|scheme| text.split(scheme).skip(1));
@@ -265,16 +311,13 @@ impl Machine {
     }
 }
 
-/// Puts `troupe`, `uvx` and `npx` into a new folder, and returns a `PATH` that begins with it. With `bytecode`, Python finds no compiled
-/// modules and writes them to that folder, as after a real `uvx`.
-fn install_programs(folder: &Path, bytecode: Option<&Path>) -> Option<String> {
-    let variables = bytecode.map(|folder| format!("export PYTHONPYCACHEPREFIX='{}'", folder.display()));
-    let variables = variables.unwrap_or_default();
+/// Puts `troupe`, `uvx` and `npx` into a new folder, and returns a `PATH` that begins with it.
+fn install_programs(folder: &Path) -> Option<String> {
     let time = parts::time()?.join(" ");
     let inspector = parts::inspector()?;
     let node = &inspector[0];
     let programs = Path::new(&inspector[1]).parent()?.display();
-    let uvx = format!("{variables}\n[ \"$1\" = mcp-server-time ] && shift && exec {time} \"$@\"");
+    let uvx = format!("[ \"$1\" = mcp-server-time ] && shift && exec {time} \"$@\"");
     let npx = format!(
         "[ \"$1\" = -y ] && shift\nname=${{1#@modelcontextprotocol/}}; shift\nexec {node} {programs}/mcp-$name \"$@\""
     );
