@@ -27,7 +27,7 @@ WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs C
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: check test-long test-day test-catalog test-kubernetes
+.PHONY: check check-platforms test-image test-long test-day test-catalog test-kubernetes
 .PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-model bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
@@ -57,6 +57,13 @@ check: ## format, clippy, and the tests that the changes since the upstream bran
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	tests/check $(SINCE)
+
+check-platforms: ## compile for macOS and Linux on ARM, with the C code but without linking
+	tests/setup cross
+	export PATH="$(CURDIR)/tests/.cache/zig/bin:$(CURDIR)/tests/.cache/cross/bin:$$PATH"; \
+	for target in aarch64-apple-darwin aarch64-unknown-linux-gnu; do \
+	    cargo-zigbuild check --locked --keep-going --package troupe --target $$target --target-dir "$(TARGET_DIR)/cross"; \
+	done
 
 # All is built at once, as later steps need it: what is built for one crate alone has other features and begins anew.
 test-rust: ## unit and end-to-end tests, or those of the nextest filterset SELECT; needs setup once
@@ -97,6 +104,12 @@ test-browser: ## browser tests in real Chromium; needs setup and test-rust once
 test-packages: ## pack the debug program, install each package elsewhere, ask a question; needs setup and test-rust once
 	tests/in_memory bash -ec 'packages=$$(mktemp -d); trap "rm -rf $$packages" EXIT; \
 	    .ci/package/build --quick "$(or $(TROUPE_BIN),$(DEBUG_BIN))" "$$packages"; .ci/package/try "$$packages"'
+
+test-image: ## build the container image, and install recipes in it as the chart's user; needs root, and a registry unless LOCAL_BASES=1
+	tests/setup sandbox image
+	$(if $(TROUPE_BIN),,$(CARGO) build --workspace --bins)
+	packages=$$(mktemp -d); trap "rm -rf $$packages" EXIT; \
+	    .ci/package/build --quick "$(or $(TROUPE_BIN),$(DEBUG_BIN))" "$$packages"; .ci/package/image "$$packages"
 
 test-upgrade: ## a rolling upgrade from the last release, under load; builds that release once
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"

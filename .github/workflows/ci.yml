@@ -48,3 +48,31 @@ jobs:
             ~/.cargo/registry/cache
             ~/.cargo/registry/index
           key: ${{ steps.dependencies.outputs.cache-primary-key }}
+
+  platforms:
+    name: Build and run on ${{ matrix.runner }}
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Build with the oldest Rust that the README names
+        run: |
+          rustup default "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)"
+          cargo build --locked
+      - name: Start a node, install a server and call it
+        shell: bash
+        run: |
+          export PATH="$PWD/target/debug:$PATH" TROUPE_DATA="$RUNNER_TEMP/data"
+          troupe up &
+          for _ in $(seq 60); do troupe status && break; sleep 1; done
+          troupe catalog install memory --no-sandbox --require-online
+          troupe tool call memory read_graph | grep entities
+          troupe stop

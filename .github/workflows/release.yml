@@ -96,7 +96,6 @@ jobs:
   macos:
     name: Build and test for macOS on ARM
     runs-on: macos-15
-    continue-on-error: true # untested: if this job fails, the release has no packages for macOS
     timeout-minutes: 90
     permissions:
       contents: read

@@ -170,8 +170,10 @@ pub struct ToolChange {
     /// The tool, by its name at the server.
     pub tool: String,
     /// The accepted definition: title, description, schemas and annotations. Empty for a new tool.
+    #[schema(value_type = Object)]
     pub accepted: Value,
     /// The changed definition, which is not accepted yet.
+    #[schema(value_type = Object)]
     pub changed: Value,
     /// Digest of the new definition. Send it to accept the definition.
     pub digest: String,
