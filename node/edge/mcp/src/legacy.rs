@@ -329,17 +329,18 @@ pub(super) async fn open_stream(
         let message = render(&listening, notice)?;
         Some(resumption::notice_event(&listening, &message))
     };
-    let opening = match last_seen {
-        None => resumption::opening_of_notices(&session),
-        Some(LastSeen::Known(id)) if goes_on && let Ok(replayed) = session.replay(id) => {
-            replayed.frames.concat().into()
-        }
+    let opening = if last_seen.is_none() {
+        resumption::opening_of_notices(&session)
+    } else if let Some(LastSeen::Known(id)) = last_seen
+        && goes_on
+        && let Ok(replayed) = session.replay(id)
+    {
+        replayed.frames.concat().into()
+    } else {
         // The missed notices are unknown, so the client must reload everything.
-        Some(_) => {
-            let everything = Notice::everything(session.subscriptions());
-            let frames: Vec<Bytes> = everything.iter().filter_map(&render).collect();
-            frames.concat().into()
-        }
+        let everything = Notice::everything(session.subscriptions());
+        let frames: Vec<Bytes> = everything.iter().filter_map(&render).collect();
+        frames.concat().into()
     };
     Ok(event_stream::of_notices(NoticeStream {
         opening,
