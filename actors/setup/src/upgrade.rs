@@ -1,9 +1,15 @@
 //! The steps of `docs/upgrade.md` that concern the objects of a setup.
 
+use crate::SetupError;
+use crate::Setups;
 use std::collections::BTreeMap;
 
+use troupe_protocol::access::NewAccessRule;
+use troupe_protocol::access::RuleCaller;
+use troupe_protocol::access::RuleEffect;
 use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::setup::Setup;
+use troupe_runtime::try_blocking;
 
 impl Setups {
     /// The steps for a cluster that an earlier release has created.

@@ -145,7 +145,7 @@ pub struct OpenApiSource {
         deserialize_with = "optional_text_or_json",
         skip_serializing_if = "Option::is_none"
     )]
-    #[schema(value_type = Option<Value>)]
+    #[schema(value_type = Option<Object>)]
     pub document: Option<String>,
     /// URL from which the document is fetched once.
     #[serde(default, skip_serializing_if = "Option::is_none")]

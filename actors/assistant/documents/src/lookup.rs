@@ -155,6 +155,7 @@ fn unknown(name: &str, known: &[(NamePrecedence, Arc<DocumentEntry>)]) -> Docume
 
 /// Offers the addresses, and the ID where an address would be refused again.
 fn ambiguous(name: &str, found: &[&DocumentRecord]) -> DocumentError {
+    let are_personal = found.iter().all(|record| record.collection.is_personal());
     let mut candidates = Vec::new();
     for record in found.iter().take(CANDIDATES_MAX) {
         let address = record.address();
@@ -163,6 +164,8 @@ fn ambiguous(name: &str, found: &[&DocumentRecord]) -> DocumentError {
             .any(|other| other.id != record.id && (other.address() == address || other.title() == address));
         candidates.push(if has_rival {
             format!("{} ({address})", record.id)
+        } else if are_personal {
+            record.cited_name()
         } else {
             address
         });

@@ -46,6 +46,7 @@ fn sent(bytes: &[u8]) -> String {
 async fn run(api: &Api, script: &Script, steps: Vec<Step>) -> Value {
     script.restart(steps.into_iter().chain([DONE]));
     let chat = Chat::open(api).await;
+    chat.allow(&["charts/generate_bar_chart"]).await;
     let turn = chat.say("Go ahead.").await;
     if turn["status"] == "approval_needed" {
         chat.decide(&approval(&turn)).await;

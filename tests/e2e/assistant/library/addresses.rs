@@ -102,7 +102,14 @@ async fn a_short_name_never_chooses_between_folders() {
         write(&folder, path, format!("Item,Budget\nRent,{amount}\n"));
     }
     sync(&node, &folder, &[]).await.ok();
-    let call = async |tool: &str, arguments: Value| node.call_tool("troupe", tool, arguments).await;
+    let call = async |tool: &str, arguments: Value| {
+        let path = format!("/api/v1/servers/troupe/tools/{tool}/call");
+        node.api
+            .post(&path, &json!({ "arguments": arguments }))
+            .await
+            .ok()["result"]
+            .take()
+    };
     for (table, documents, amount) in [
         (r#""depot/2025/budget.csv""#, vec![], 112),
         ("budget", vec!["depot/2026/budget.csv"], 222),

@@ -170,6 +170,10 @@ async fn a_removal_that_waits_is_in_the_status_and_holds_nothing_back() {
         .await
     };
     warns("cannot mirror 2 files").await;
+    eventually("the sync has finished", WITHIN, async || {
+        (state(&node).await["report"]["is_unfinished"] == false).then_some(())
+    })
+    .await;
     assert_eq!(
         Vec::from_iter(ids(&node).await.into_keys()),
         ["c.txt", "d.txt", "old/a.txt", "old/b.txt"]

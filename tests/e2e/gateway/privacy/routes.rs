@@ -46,6 +46,7 @@ async fn values_after(segment: &str, node: &Node, things: &Things) -> Vec<String
         "virtual" => "desk",
         "users" => "ada",
         "conversations" => &things.conversation,
+        "collections" => "personal",
         "documents" => &things.document,
         "responses" => &things.response,
         "approvals" => return all("/api/v1/approvals", "id").await,

@@ -175,7 +175,7 @@ impl ConversationActor {
         let turn_id = turn.turn_id;
         self.take(turn, String::new(), ctx);
         self.asker = Some((reply, turn_id));
-        self.state.expire_unheard_request(details.client.as_ref());
+        self.state.mark_unheard_request(details.client.as_ref());
         let effects = self.state.said(text, details.attachments, clock::now());
         let replaces = replaced.as_ref().map(|replaced| replaced.first);
         let effects = replacing::noted(effects, replaces, details.client.as_ref());

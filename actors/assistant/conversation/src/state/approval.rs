@@ -67,6 +67,8 @@ pub(super) struct PausedTurn {
     /// The script that waits for the calls, and the calls that wait for the script.
     pub unfinished: Vec<ProposedCall>,
     pub paused: RunningTurn,
+    /// Whether the person spoke before the request was read to its end.
+    pub is_unheard: bool,
 }
 
 impl PausedTurn {
@@ -85,6 +87,7 @@ impl PausedTurn {
             }
         }
         Some(Self {
+            is_unheard: false,
             request: turn.approval.clone()?,
             routes: turn.route.iter().chain(&turn.further_routes).cloned().collect(),
             unfinished,
@@ -331,7 +334,8 @@ impl ConversationState {
                 made.push(call)
             }
         }
-        if at > request.expires_at && made.iter().any(|call| call.needs_approval) {
+        let is_unheard = self.waiting.as_ref().is_some_and(|waiting| waiting.is_unheard);
+        if (is_unheard || at > request.expires_at) && made.iter().any(|call| call.needs_approval) {
             return self.ask(request.calls.clone(), at).into();
         }
         // A script could catch the error, and ask for its next call.

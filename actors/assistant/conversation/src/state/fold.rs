@@ -85,7 +85,7 @@ impl ConversationState {
             client,
         } = step
         {
-            self.expire_unheard_request(client.as_ref());
+            self.mark_unheard_request(client.as_ref());
             let turn = new_turn(turn_id, correlation_id, at, text);
             self.turns.push_back(Turn {
                 replaces,

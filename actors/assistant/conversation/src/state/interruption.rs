@@ -54,11 +54,11 @@ impl ConversationState {
     }
 
     /// Words that cut off a request for approval may mean something before it. A yes then brings the request again.
-    pub fn expire_unheard_request(&mut self, client: Option<&ChatClientInfo>) {
+    pub fn mark_unheard_request(&mut self, client: Option<&ChatClientInfo>) {
         if client.is_some_and(|client| client.interrupts_answer)
             && let Some(waiting) = &mut self.waiting
         {
-            waiting.request.expires_at = Timestamp::from_unix_ms(0);
+            waiting.is_unheard = true;
         }
     }
 }

@@ -91,10 +91,10 @@ pub(super) fn declare_null(rewritten: &mut Value, schema: &Value) {
         let Some(property) = rewritten["properties"].get_mut(&accepted) else {
             continue;
         };
-        let null = json!({ "type": "null" });
+        let null_type = json!({ "type": "null" });
         match property.get_mut("anyOf").and_then(Value::as_array_mut) {
-            Some(alternatives) => alternatives.push(null),
-            None => *property = json!({ "anyOf": [property.take(), null] }),
+            Some(alternatives) => alternatives.push(null_type),
+            None => *property = json!({ "anyOf": [property.take(), null_type] }),
         }
     }
 }

@@ -6,6 +6,8 @@ use clap::Args;
 use http::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use troupe_protocol::server::Restriction;
+use troupe_protocol::server::SandboxChange;
 use troupe_protocol::{
     server::{
         ClearText, OfficialStatus,

@@ -12,6 +12,7 @@ mod watched_folders;
 pub(crate) mod withdrawal;
 
 use axum::{Json, extract::State};
+use troupe_edge::ApiResult;
 use troupe_edge::{Caller, certificates::CertificateStore};
 use troupe_multimodal::speech::language::LanguageHint;
 use troupe_protocol::access::Principal;

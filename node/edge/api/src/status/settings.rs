@@ -5,11 +5,18 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
+use futures::future::join_all;
 use serde_json::Value;
+use troupe_cluster::Rpc;
 use troupe_config::without_secret;
+use troupe_edge::Caller;
 use troupe_protocol::api::{Remedy, SharedSetting, SharedSettings, Warning, WarningScope};
+use troupe_protocol::id::NodeId;
+use troupe_protocol::wire::AsJson;
+use troupe_runtime::Deadline;
 
 use super::withdrawal::is_linked;
+use crate::state::ApiState;
 
 /// The request is the sender's version. Another release has other settings and defaults, so it gets none.
 const RPC: Rpc<String, AsJson<Option<BTreeMap<String, Value>>>> = Rpc::new("shared_settings");
@@ -86,7 +93,7 @@ pub(super) async fn warning(state: &ApiState) -> Option<Warning> {
         .into_iter()
         .filter(|setting| setting.differs)
     {
-        let own = setting.values.get(&*state.node_name);
+        let own = setting.values.get(&state.node_name.to_string());
         let others: Vec<&str> = setting
             .values
             .iter()

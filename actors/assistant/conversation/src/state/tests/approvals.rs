@@ -123,7 +123,7 @@ fn words_that_cut_off_a_request_do_not_approve_it() {
         interrupts_answer: true,
         ..ChatClientInfo::default()
     };
-    played.state.expire_unheard_request(Some(&client));
+    played.state.mark_unheard_request(Some(&client));
     assert_eq!(played.say("yes"), []);
     assert_eq!(played.last().status, TurnStatus::ApprovalNeeded);
     assert_eq!(played.say("yes"), [TurnEffect::Call { number: 0 }]);

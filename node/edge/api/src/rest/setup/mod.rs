@@ -4,6 +4,8 @@ mod folder;
 
 use axum::{Json, extract::State};
 use troupe_adapters::openapi::{self, DocumentError, FetchOptions};
+use troupe_edge::ApiJson;
+use troupe_edge::ApiPath;
 use troupe_policy::audit::{AuditedAction, NewAuditEvent};
 use troupe_protocol::setup::{RenameServer, SetupFile};
 use troupe_protocol::{
