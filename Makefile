@@ -186,7 +186,7 @@ bench-model: ## how many of ten questions a small real model answers from 80 too
 	tests/setup npm pypi granite
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
 	$(CARGO) build --workspace --bins --test assistant
-	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture small_model::
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture --test-threads=1 small_model::
 
 bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
 	$(CARGO) run --profile dist -- bench company

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::json;
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 use troupe_tests::conversation::last_turn;
 use troupe_tests::node::free_address;
 use troupe_tests::{Api, NodeOptions, eventually, parts, report};
@@ -39,7 +39,27 @@ const QUESTIONS: [(&str, &str); 10] = [
     ("Calculate 37 * 23.", "851"),
 ];
 
-async fn right_answers(options: NodeOptions, model_url: &str) -> usize {
+async fn start_model() -> (Child, String) {
+    let address = free_address();
+    let line = parts::granite_server(address.port()).unwrap();
+    let server = Command::new(&line[0])
+        .args(&line[1..])
+        .stderr(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let url = format!("http://{address}");
+    let health = Api::new(url.clone(), None);
+    eventually("the model is loaded", ANSWER_TIMEOUT, async || {
+        health.try_get("/health").await
+    })
+    .await;
+
+    (server, url)
+}
+
+async fn right_answers(options: NodeOptions) -> usize {
+    let (_server, model_url) = start_model().await;
     let timeout_ms = ANSWER_TIMEOUT.as_millis().to_string();
     let node = options
         .environment("TROUPE_ROUTER_PLANNER_TIMEOUT_MS", "600000")
@@ -61,7 +81,8 @@ async fn right_answers(options: NodeOptions, model_url: &str) -> usize {
     node.call_tool("memory", "create_entities", json!({ "entities": [entity] }))
         .await;
 
-    let model = json!({ "url": model_url, "extra": { "temperature": 0, "max_tokens": 96 } });
+    // With its true context, release 0.4 would send only the best matches.
+    let model = json!({ "url": model_url, "context_tokens": 128_000, "extra": { "temperature": 0, "max_tokens": 96 } });
     node.api.put("/api/v1/language-model", &model).await.ok();
     eventually("the model is connected", ANSWER_TIMEOUT, async || {
         let status = node.api.get("/api/v1/language-model").await.ok();
@@ -90,8 +111,8 @@ async fn right_answers(options: NodeOptions, model_url: &str) -> usize {
             .iter()
             .any(|call| call["failed"] == false && call["result"].to_string().contains(expected));
         let answer = turn["answer"].as_str().unwrap();
-        // Without usage, the phrasebook has answered.
-        let is_right = turn["usage"].is_object() && has_result && answer.contains(expected);
+        assert!(turn["usage"].is_object(), "the phrasebook has answered: {turn:#}");
+        let is_right = has_result && answer.contains(expected);
         right += usize::from(is_right);
         let tools: Vec<_> = calls.iter().filter_map(|call| call["tool"].as_str()).collect();
         println!(
@@ -104,30 +125,19 @@ async fn right_answers(options: NodeOptions, model_url: &str) -> usize {
 
 #[tokio::test]
 #[ignore = "needs a language model: make bench-model"]
-async fn a_small_model_finds_tools_and_answers_from_them() {
-    let released = std::env::var_os("TROUPE_RELEASED").expect("TROUPE_RELEASED names the released program");
-    let address = free_address();
-    let line = parts::granite_server(address.port()).unwrap();
-    let _server = Command::new(&line[0])
-        .args(&line[1..])
-        .stderr(Stdio::null())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    let url = format!("http://{address}");
-    let health = Api::new(url.clone(), None);
-    eventually("the model is loaded", ANSWER_TIMEOUT, async || {
-        health.try_get("/health").await
-    })
-    .await;
-
-    let on_demand = right_answers(NodeOptions::default(), &url).await;
+async fn with_descriptions_on_demand() {
     report::figure(
-        "right answers of 10, with descriptions on demand",
-        on_demand,
+        "right answers of 10, on demand",
+        right_answers(NodeOptions::default()).await,
         "none",
     );
-    let with_all = right_answers(NodeOptions::default().program(released.into()), &url).await;
-    report::figure("right answers of 10, with all descriptions", with_all, "none");
-    assert!(on_demand > 0, "the model answered from no tool");
+}
+
+#[tokio::test]
+#[ignore = "needs a language model: make bench-model"]
+async fn with_all_descriptions() {
+    let released = std::env::var_os("TROUPE_RELEASED").expect("TROUPE_RELEASED names the released program");
+    let right = right_answers(NodeOptions::default().program(released.into())).await;
+    report::figure("right answers of 10, with all descriptions", right, "none");
+    assert!(right > 0, "the model answered from no tool");
 }
