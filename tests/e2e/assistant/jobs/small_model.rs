@@ -82,7 +82,7 @@ async fn right_answers(options: NodeOptions) -> usize {
         .await;
 
     // With its true context, release 0.4 would send only the best matches.
-    let model = json!({ "url": model_url, "context_tokens": 128_000, "extra": { "temperature": 0, "max_tokens": 96 } });
+    let model = json!({ "url": model_url, "context_override": 128_000, "extra": { "temperature": 0, "max_tokens": 96 } });
     node.api.put("/api/v1/language-model", &model).await.ok();
     eventually("the model is connected", ANSWER_TIMEOUT, async || {
         let status = node.api.get("/api/v1/language-model").await.ok();

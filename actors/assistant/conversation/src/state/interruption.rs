@@ -5,7 +5,6 @@ use troupe_protocol::conversation::ChatClientInfo;
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::error::Code;
 use troupe_protocol::error::Problem;
-use troupe_protocol::time::Timestamp;
 use troupe_tools::builtin::general::is_script;
 
 const ANSWER: &str = "I stopped here to listen to you.";
