@@ -7,7 +7,7 @@ use super::call_tool::RequestForwarder;
 use super::connector::ServerConnector;
 use super::counting::RefusalCounter;
 use super::exchange::RequestExchanger;
-use super::introduction::Introductions;
+use super::introduction::EndpointIntroducer;
 use super::links::LinkSealer;
 use super::listings::ListReader;
 use super::listings::OverdueReads;
@@ -194,7 +194,7 @@ fn call_parts(services: &GatewayServices, lookup: &LookupParts, gateway: &Weak<G
 pub(super) fn assemble(services: &GatewayServices, gateway: &Weak<GatewayParts>) -> GatewayParts {
     let lookup = lookup_parts(services);
     let calls = call_parts(services, &lookup, gateway);
-    let introductions = OpaqueArc::new(Introductions {
+    let introducer = OpaqueArc::new(EndpointIntroducer {
         upstreams: services.upstreams.clone(),
         registry: services.registry.clone(),
         virtual_servers: services.virtual_servers.clone(),
@@ -244,7 +244,7 @@ pub(super) fn assemble(services: &GatewayServices, gateway: &Weak<GatewayParts>)
         forwarder: calls.forwarder.clone(),
         exposed_tasks: calls.exposed_tasks.clone(),
         skills: calls.skills.clone(),
-        introductions: introductions.clone(),
+        introducer: introducer.clone(),
     });
     GatewayParts {
         upstreams: services.upstreams.clone(),
@@ -258,7 +258,7 @@ pub(super) fn assemble(services: &GatewayServices, gateway: &Weak<GatewayParts>)
         exchanger: calls.exchanger,
         forwarder: calls.forwarder,
         exposed_tasks: calls.exposed_tasks,
-        introductions,
+        introducer,
         subscriptions,
         retries,
         aggregate,

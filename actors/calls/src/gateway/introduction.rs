@@ -40,7 +40,7 @@ pub struct ServerIntroduction {
 }
 
 /// Tells a client what an endpoint can do.
-pub struct Introductions {
+pub struct EndpointIntroducer {
     pub(super) upstreams: UpstreamsHandle,
     pub(super) registry: RegistryHandle,
     pub(super) virtual_servers: VirtualServersHandle,
@@ -52,7 +52,7 @@ pub struct Introductions {
     pub(super) skills: OpaqueArc<SkillReader>,
 }
 
-impl Introductions {
+impl EndpointIntroducer {
     /// Introduces the endpoint to a client of this era. A server's own endpoint introduces the server, which is
     /// started if need be; only administrators read all of why it cannot be.
     ///

@@ -61,7 +61,7 @@ use connector::ServerConnector;
 use counting::RefusalCounter;
 use exchange::RequestExchanger;
 use futures::future::BoxFuture;
-use introduction::Introductions;
+use introduction::EndpointIntroducer;
 use long_calls::LongCallReader;
 use permitted::ServerDirectory;
 use repeat::RetryClassifier;
@@ -184,7 +184,7 @@ pub(super) struct GatewayParts {
     exchanger: OpaqueArc<RequestExchanger>,
     forwarder: OpaqueArc<RequestForwarder>,
     exposed_tasks: OpaqueArc<ExposedTasks>,
-    introductions: OpaqueArc<Introductions>,
+    introducer: OpaqueArc<EndpointIntroducer>,
     subscriptions: OpaqueArc<ResourceSubscriptions>,
     retries: OpaqueArc<RetryClassifier>,
     aggregate: OpaqueArc<AggregateEndpoint>,
@@ -232,8 +232,8 @@ impl Gateway {
         &self.parts.long_calls
     }
 
-    pub fn introductions(&self) -> &Introductions {
-        &self.parts.introductions
+    pub fn introducer(&self) -> &EndpointIntroducer {
+        &self.parts.introducer
     }
 
     pub fn subscriptions(&self) -> &ResourceSubscriptions {

@@ -25,7 +25,7 @@ use super::GatewayLimits;
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::call_tool::RequestForwarder;
 use super::client_lists::ListClient;
-use super::introduction::Introductions;
+use super::introduction::EndpointIntroducer;
 use super::links::LinkSealer;
 use super::listings::ListReader;
 use super::offers::VirtualOffers;
@@ -59,7 +59,7 @@ pub struct VirtualEndpoints {
     pub(super) forwarder: OpaqueArc<RequestForwarder>,
     pub(super) exposed_tasks: OpaqueArc<ExposedTasks>,
     pub(super) skills: OpaqueArc<SkillReader>,
-    pub(super) introductions: OpaqueArc<Introductions>,
+    pub(super) introducer: OpaqueArc<EndpointIntroducer>,
 }
 
 impl VirtualEndpoints {
@@ -251,7 +251,7 @@ impl VirtualEndpoints {
         }
         if kind == ListKind::Resources
             && let Some(thing) = self
-                .introductions
+                .introducer
                 .listed_instructions(server, &request.client.principal)
         {
             let entry = ExposedItem::of_virtual(kind, client, &thing, &|_: &str| None);
@@ -333,7 +333,7 @@ impl VirtualEndpoints {
         if uri == FULL_INSTRUCTIONS_URI {
             let client = &request.client;
             return Ok(boxed(|| {
-                self.introductions
+                self.introducer
                     .read_instructions(server, &client.principal, client.era)
             })
             .await);

@@ -431,14 +431,14 @@ async fn endpoints_introduce_themselves() {
     let bed = Bed::with(&[]).await;
     let all = bed
         .gateway
-        .introductions()
+        .introducer()
         .introduce(&McpEndpoint::Aggregate, Era::Legacy, &Principal::anonymous())
         .await
         .unwrap();
     assert_eq!(all.server_info["name"], "troupe");
     let one = bed
         .gateway
-        .introductions()
+        .introducer()
         .introduce(&echo(), Era::Legacy, &Principal::anonymous())
         .await
         .unwrap();
@@ -549,7 +549,7 @@ async fn a_virtual_server_offers_only_its_items_as_described() {
     );
     let introduced = bed
         .gateway
-        .introductions()
+        .introducer()
         .introduce(&desk(), Era::Modern, &Principal::anonymous())
         .await
         .unwrap();

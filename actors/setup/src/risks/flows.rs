@@ -105,7 +105,7 @@ pub(super) fn risks(before: &Setup, after: &Setup) -> Vec<SetupRisk> {
     risks
 }
 
-/// The changes that pass because they look like settings. Only the program knows what they do, so the reviewer is told.
+/// The changes that pass because they look like settings. The plan names them, since only the program knows their effect.
 pub(crate) fn notes_on_settings(before: &Setup, after: &Setup) -> Vec<String> {
     let mut notes = Vec::new();
     for (name, server) in &after.servers {

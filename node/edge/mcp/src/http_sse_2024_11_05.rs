@@ -346,7 +346,7 @@ async fn initialize(
     let id = message.id.map_or("null", RawValue::get);
     let gateway = &context.state.gateway;
     let answer = match gateway
-        .introductions()
+        .introducer()
         .introduce(&context.endpoint, Era::Legacy, &context.principal)
         .await
     {

@@ -96,7 +96,7 @@ async fn initialize(context: &MessageContext<'_>, message: &Message<'_>) -> Resu
     let introduction = match context
         .state
         .gateway
-        .introductions()
+        .introducer()
         .introduce(&context.endpoint, Era::Legacy, &context.principal)
         .await
     {

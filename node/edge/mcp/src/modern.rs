@@ -84,7 +84,7 @@ async fn discover(context: &MessageContext<'_>, message: &Message<'_>) -> Result
     let answer = match context
         .state
         .gateway
-        .introductions()
+        .introducer()
         .introduce(&context.endpoint, Era::Modern, &context.principal)
         .await
     {

@@ -132,7 +132,7 @@ async fn the_introduction_has_the_instructions_of_servers() {
     let bed = bed().await;
     let introduced = bed
         .gateway
-        .introductions()
+        .introducer()
         .introduce(&McpEndpoint::Aggregate, Era::Legacy, &Principal::anonymous())
         .await
         .unwrap();
