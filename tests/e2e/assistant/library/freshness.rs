@@ -236,6 +236,7 @@ async fn a_sync_takes_what_belongs_and_fits() {
     // The collection remembers what is excluded.
     for options in [
         &["--include", "*.yaml", "--exclude", "old/"][..],
+        &["--include", "*.yaml", "--exclude", "drafts/"],
         &["--include", "*.yaml"],
     ] {
         let synced = sync(&node, &folder, options).await;
@@ -247,12 +248,19 @@ async fn a_sync_takes_what_belongs_and_fits() {
             Vec::from_iter(ids(&node).await.into_keys()),
             ["a.md", "conf.yaml"]
         );
+        // The pattern of a refused sync does not stay.
+        let refused = sync(&node, &folder, &["--exclude", "*"]).await;
+        assert!(
+            refused.stderr.contains("apart from what is excluded"),
+            "{refused:?}"
+        );
     }
     assert_eq!(sync(&node, &folder, &["--exclude", "[a"]).await.code, Some(2));
     sync(
         &node,
         &folder,
         &[
+            "--exclude=",
             "--exclude",
             "*.yaml",
             "--exclude",

@@ -180,7 +180,9 @@ impl DocumentsHandle {
             format!("The name fits several documents; use one of these: {candidates}")
         } else if reason.starts_with("no such table") {
             let is_other = |file: &&TableDocument| {
-                needed.iter().all(|(loaded, _)| *loaded != file.listed_name)
+                needed
+                    .iter()
+                    .all(|(_, loaded)| loaded.record.id != file.entry.record.id)
                     && (file.entry.record.passing_until.is_none() || !documents.is_empty())
             };
             let others = files

@@ -61,6 +61,20 @@ impl FileFilter {
     }
 }
 
+/// The stored patterns, then the added ones: a new pattern must not publish what an earlier one left out. An empty pattern starts anew.
+pub(super) fn merge_patterns(stored: &[String], added: &[String]) -> Vec<String> {
+    let mut patterns = stored.to_vec();
+    for pattern in added {
+        if pattern.is_empty() {
+            patterns.clear();
+        } else {
+            patterns.retain(|known| known != pattern);
+            patterns.push(pattern.clone());
+        }
+    }
+    patterns
+}
+
 fn compile<'a>(option: &str, patterns: impl Iterator<Item = &'a str>) -> Result<Gitignore, CliError> {
     let invalid =
         |error: ignore::Error| CliError::Usage(format!("{option} needs a pattern as in .gitignore: {error}"));

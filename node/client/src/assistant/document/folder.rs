@@ -22,6 +22,7 @@ const EXTENSIONS: [&str; 37] = [
 ];
 pub(super) const CHANGED: &str = "the file changed while it was read";
 pub(super) const EXCLUDED: &str = "excluded";
+pub(super) const UNSUPPORTED: &str = "unsupported format";
 pub(super) const EMPTY_FOLDER: &str = "empty folder";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,7 +91,11 @@ impl LocalFolder {
         }
         folder.files.retain(|path, _| !folder.failures.contains_key(path));
         if folder.files.is_empty() && folder.failures.is_empty() {
-            return Err(failed("has no files in a supported format".to_owned()));
+            let mut reason = "has no files in a supported format".to_owned();
+            if folder.skipped.values().any(|reason| *reason == EXCLUDED) {
+                reason += ", apart from what is excluded";
+            }
+            return Err(failed(reason));
         }
         Ok(folder)
     }
@@ -160,7 +165,7 @@ fn examine(entry: &DirEntry, path: &str, filter: &FileFilter) -> io::Result<Fold
         && (extension.is_some_and(|extension| EXTENSIONS.contains(&extension.as_str()))
             || filter.includes(path));
     if !is_supported && !kind.is_dir() {
-        return Ok(FolderEntry::Skipped("unsupported format"));
+        return Ok(FolderEntry::Skipped(UNSUPPORTED));
     }
     if entry.file_name().to_str().is_none() {
         return Err(io::Error::other("the name is not valid UTF-8; rename it"));

@@ -18,7 +18,7 @@ use troupe_protocol::document::{SYNC_REPORT_INTERVAL, SyncReport, SyncTarget};
 
 use self::outcome::SyncOutcome;
 use self::pass::{SyncMemory, SyncPass};
-use super::filter::FileFilter;
+use super::filter::{FileFilter, merge_patterns};
 use super::folder::LocalFolder;
 use super::upload::fails_for_all;
 use crate::client::Client;
@@ -49,7 +49,7 @@ pub struct SyncArgs {
     yes: bool,
     /// Leave out what matches, as in .gitignore, and remove its documents; can be repeated.
     ///
-    /// The collection remembers the patterns until a sync names others; '' names none. A new collection also leaves out recycle bins
+    /// The collection remembers the patterns, and adds those of later syncs; '' forgets the earlier ones. A new collection also leaves out recycle bins
     /// and package folders, which a pattern such as '!node_modules' undoes.
     #[arg(long, value_name = "PATTERN")]
     exclude: Vec<String>,
@@ -74,7 +74,8 @@ pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Res
             is_watching: args.watch,
             ..SyncReport::default()
         },
-        filter: FileFilter::new(false, &args.exclude, &args.include)?,
+        filter: FileFilter::new(false, &[], &args.include)?,
+        stored_exclude: Vec::new(),
         folder: None,
         is_source: false,
         is_first: true,
@@ -101,6 +102,8 @@ struct FolderMirror<'a> {
     output: Output,
     /// What all reports of this sync have in common.
     report: SyncReport,
+    /// The patterns of the collection. A sync that fails before it changes anything leaves them as they are.
+    stored_exclude: Vec<String>,
     filter: FileFilter,
     /// As it was last listed with this filter.
     folder: Option<LocalFolder>,
@@ -192,6 +195,15 @@ impl FolderMirror<'_> {
             .report
             .as_ref()
             .is_some_and(|last| last.awaits_confirmation);
+        if let Some(last) = &target.report
+            && !self.is_source
+            && self.is_first
+        {
+            self.output.note(&format!(
+                "warning: {} was last synced from another folder, {}",
+                self.args.collection, last.source
+            ));
+        }
         self.follow_patterns(&target)?;
         let folder = match self.folder.clone() {
             Some(folder) => folder,
@@ -216,6 +228,7 @@ impl FolderMirror<'_> {
         };
         self.report.awaits_confirmation = unfinished.awaits_confirmation;
         self.is_source = target.takes_reports;
+        self.stored_exclude.clone_from(&self.report.exclude);
         let outcome = outcome?;
         if target.takes_reports {
             self.send(&outcome.to_report(self.report.clone())).await?;
@@ -231,12 +244,14 @@ impl FolderMirror<'_> {
             .map_or(target.is_new && target.takes_reports, |last| {
                 last.has_default_excludes
             });
-        let mut exclude = match &target.report {
-            Some(last) if self.args.exclude.is_empty() || !self.is_first => last.exclude.clone(),
-            None if !self.is_first => self.report.exclude.clone(),
-            _ => self.args.exclude.clone(),
+        if let Some(last) = &target.report {
+            self.stored_exclude.clone_from(&last.exclude);
+        }
+        let exclude = if self.is_first {
+            merge_patterns(&self.stored_exclude, &self.args.exclude)
+        } else {
+            self.stored_exclude.clone()
         };
-        exclude.retain(|pattern| !pattern.is_empty());
         if exclude != self.report.exclude || has_default_excludes != self.report.has_default_excludes {
             self.filter = FileFilter::new(has_default_excludes, &exclude, &self.args.include)?;
             self.folder = None;
@@ -269,6 +284,7 @@ impl FolderMirror<'_> {
         if self.is_source && !self.args.dry_run {
             let report = SyncReport {
                 error: Some(error.to_string()),
+                exclude: self.stored_exclude.clone(),
                 ..self.report.clone()
             };
             // The person sees the error itself, and the node notices missing reports.

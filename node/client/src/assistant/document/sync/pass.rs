@@ -9,7 +9,9 @@ use troupe_protocol::{error::Code, text::counted};
 use super::FolderMirror;
 use super::outcome::SyncOutcome;
 use crate::assistant::document::comparison::{ChecksumCache, beyond_limits, by_path};
-use crate::assistant::document::folder::{CHANGED, EMPTY_FOLDER, LocalFile, LocalFolder, composed};
+use crate::assistant::document::folder::{
+    CHANGED, EMPTY_FOLDER, LocalFile, LocalFolder, UNSUPPORTED, composed,
+};
 use crate::assistant::document::list;
 use crate::assistant::document::progress::ProgressNotes;
 use crate::assistant::document::upload::{self, fails_for_all};
@@ -130,7 +132,12 @@ impl<'a> SyncPass<'a> {
         let is_confirmed = args.yes && self.mirror.is_first;
         let SyncOutcome { plan, failures, .. } = &mut self.outcome;
         for (path, reason) in &plan.kept {
-            if reason != EMPTY_FOLDER {
+            if reason == UNSUPPORTED {
+                failures.insert(
+                    path.clone(),
+                    format!("{reason}; {STAYS} until you name the file with --include or --exclude"),
+                );
+            } else if reason != EMPTY_FOLDER {
                 failures.insert(
                     path.clone(),
                     format!("{reason}; {STAYS} until you restore or delete the file or folder"),
