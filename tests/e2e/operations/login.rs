@@ -31,9 +31,11 @@ async fn commands_use_the_login_until_the_logout() {
 
     // Neither a node that a command names nor a client gets the key.
     assert!(!succeeds(&format!("user list --node {url}")).await);
-    assert!(succeeds("client add cursor").await);
+    assert!(!succeeds("client add cursor").await);
+    let own_key = node.cli(&["key", "add", "cursor", "--json"]).await.json()["key"].take();
+    assert!(succeeds(&format!("client add cursor --key {}", own_key.as_str().unwrap())).await);
     let entry = std::fs::read_to_string(home.path().join(".cursor/mcp.json")).unwrap();
-    assert!(entry.contains(&url) && !entry.contains("trp_"), "{entry}");
+    assert!(entry.contains(&url) && !entry.contains(&node.key), "{entry}");
     assert!(succeeds("logout").await);
     assert!(!file.exists());
 }

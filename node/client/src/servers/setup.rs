@@ -170,6 +170,9 @@ pub(super) async fn rename_server(
         .await?;
     output.show(answer, |report: SetupReport| {
         let mut lines = vec![format!("renamed {old} to {new}; its tools are now {new}__TOOL")];
+        lines.push(format!(
+            "note: a client that is connected to {old} alone no longer reaches it; connect it to {new}"
+        ));
         lines.extend(report.notes.iter().map(|note| format!("note: {note}")));
         lines.join("\n")
     })?;

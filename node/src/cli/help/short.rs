@@ -17,7 +17,7 @@ const USUAL_OPTIONS: [(&str, &str); 16] = [
     ("server login", "client-id client-secret scope"),
     ("catalog install", "set name version allow-host no-sandbox"),
     ("catalog upgrade", "version dry-run undo libraries yes"),
-    ("key add", "user expires role server read-only"),
+    ("key add", "user expires role server tool read-only"),
     ("access allow", "name until dry-run tool if"),
     ("access deny", "name note dry-run tool if"),
     ("access ask", "name dry-run tool if approver"),

@@ -66,7 +66,7 @@ pub struct AddArgs {
     /// Client to connect.
     #[arg(value_enum)]
     client: McpClient,
-    /// Give the client only the tools of this server [default: all servers].
+    /// Show the client only the tools of this server [default: all servers]. This does not restrict its key.
     #[arg(long, value_name = "SERVER")]
     server: Option<String>,
     /// Name of Troupe's entry in the configuration file [default: troupe, or troupe-SERVER with --server].
@@ -131,11 +131,14 @@ struct ListedClient {
 pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
         ClientCommand::Add(args) => {
+            let logged_in = crate::login::with_saved(target, output)?;
             // An agent must not get the key with which a person administers the cluster.
-            let target = &Target {
-                key: target.key.clone(),
-                ..crate::login::with_saved(target, output)?
-            };
+            if logged_in.key != target.key {
+                return Err(CliError::Usage(
+                    "a client does not get the key of `troupe login`; create one with `troupe key add NAME`, and pass it with --key".to_owned(),
+                ));
+            }
+            let target = &logged_in;
             if args.server.is_some() || target.key.is_some() {
                 check(target, args.server.as_deref(), output).await?;
             }

@@ -110,7 +110,7 @@ pub(super) async fn warning(state: &ApiState) -> Option<Warning> {
         return None;
     }
     let reason = format!(
-        "other nodes do not have the values of {} for {}",
+        "compared with the node {}, other values are set for {}",
         state.node_name,
         differing.join(", ")
     );
