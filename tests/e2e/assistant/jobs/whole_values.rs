@@ -161,7 +161,7 @@ async fn a_chart_is_mailed(node: &Node, script: &Script) {
         vec![
             calls(
                 "charts__generate_bar_chart",
-                json!({ "data": data, "width": 1_200 }),
+                json!({ "data": data, "width": 2_400, "height": 1_600 }),
             ),
             mails_it,
         ],
