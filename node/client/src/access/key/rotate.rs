@@ -32,6 +32,8 @@ fn period(text: &str) -> Result<Duration, String> {
     let invalid = || "expected 0, or a period such as 30m, 12h or 7d, at most 30d".to_owned();
     let period = if text == "0" {
         Some(Duration::ZERO)
+    } else if text.contains(' ') {
+        None
     } else {
         duration::with_unit(text)
     };
