@@ -439,6 +439,8 @@ impl ModelTurn {
         }
         let is_first = attempt.transcript.tools.is_empty();
         let mut needed = vec![FIND_TOOLS.to_owned()];
+        // After a change to a smaller model, the tools that were never called make way first.
+        needed.extend(attempt.transcript.called_tools());
         if is_first && self.turns.iter().any(|turn| !turn.attachments.is_empty()) {
             needed.extend(FOR_ATTACHMENTS.map(str::to_owned));
         }

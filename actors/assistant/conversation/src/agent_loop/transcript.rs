@@ -81,6 +81,18 @@ pub struct Transcript {
 }
 
 impl Transcript {
+    /// The offered tools that the model has called, the latest first.
+    pub fn called_tools(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for entry in self.entries.iter().rev() {
+            if let TranscriptEntry::Reply(reply) = entry {
+                names.extend(reply.calls.iter().map(|call| call.name.clone()));
+            }
+        }
+        names.retain(|name| self.tools.contains(name));
+        names
+    }
+
     /// The transcript of the turns that count.
     pub(crate) fn load(contents: &ContentStore, id: ConversationId, counts: impl Fn(TurnId) -> bool) -> Self {
         let mut pages = Vec::new();
