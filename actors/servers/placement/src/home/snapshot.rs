@@ -2,7 +2,7 @@
 //!
 //! They are plain folders, so that a test can start on a copy of one, and an administrator can take a single file out.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -97,7 +97,7 @@ impl HomeSnapshots {
             let is_wanted = |path: &Path| path.components().count() != 2 || !path.ends_with("tmp");
             copy_missing(&homes, unfinished.path(), u64::MAX, &is_wanted)?;
             #[cfg(target_os = "linux")]
-            rustix::fs::syncfs(File::open(unfinished.path())?).map_err(io::Error::from)?;
+            rustix::fs::syncfs(fs::File::open(unfinished.path())?).map_err(io::Error::from)?;
             let all = snapshot.parent().unwrap_or(&snapshot);
             fs::create_dir_all(all)?;
             fs::rename(unfinished.path(), &snapshot)?;
