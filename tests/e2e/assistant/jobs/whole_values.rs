@@ -223,7 +223,11 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
     }
 
     run_command("guard set listed --find email --place results --server files").await;
-    std::fs::write(node.scratch().join("files/to.txt"), "office@example.com").unwrap();
+    std::fs::write(
+        node.scratch().join("files/to.txt"),
+        "office@example.com\n".repeat(30),
+    )
+    .unwrap();
     let mails_result = Step::Reads(|request| mails_file(&json!(name_of(&texts(request, "tool")[0]))));
     run(
         &api,

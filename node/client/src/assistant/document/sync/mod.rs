@@ -74,7 +74,7 @@ pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Res
             is_watching: args.watch,
             ..SyncReport::default()
         },
-        filter: FileFilter::new(false, &[], &args.include)?,
+        filter: FileFilter::new(false, &merge_patterns(&[], &args.exclude), &args.include)?,
         stored_exclude: Vec::new(),
         folder: None,
         is_source: false,
