@@ -11,6 +11,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Code;
 use troupe_runtime::Deadline;
+use troupe_secrets::sensitive::MASK_PREFIX;
 use troupe_tools::results::TEXT_IS_COMPLETE;
 
 use crate::reply::{failure, refused, structured};
@@ -88,7 +89,7 @@ pub(super) async fn result(
         Ok(result) => result,
         Err(reason) => return refused(Code::ArgumentsInvalid, reason),
     };
-    // Such as a masked part. The receiver would not learn of it.
+    // The receiver would not learn of it.
     if let Some(notice) = notices_of(&result).first() {
         return refused(
             Code::ArgumentsInvalid,
@@ -105,6 +106,13 @@ pub(super) async fn result(
         && let Some(text) = only["text"].as_str()
         && !has_remarks
     {
+        // A file that is read and written back would lose the masked values.
+        if text.contains(MASK_PREFIX) {
+            return refused(
+                Code::ArgumentsInvalid,
+                "parts of the result are masked, so the receiver would not get the original",
+            );
+        }
         return content(name.to_owned(), text.as_bytes(), String::new());
     }
     refused(

@@ -238,7 +238,7 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
         ],
     )
     .await;
-    assert_read(script, "the result has a notice");
+    assert_read(script, "parts of the result are masked");
     run_command("access deny everyone troupe --tool read_document").await;
     run(&api, script, vec![mails_file(&id)]).await;
     assert_read(script, "requires the right to call troupe/read_document");

@@ -17,6 +17,9 @@ use troupe_protocol::jsonrpc::edit;
 use super::named::{self, NameHint};
 use super::{decode, personal};
 
+/// How the text begins that a guard puts in the place of sensitive data.
+pub const MASK_PREFIX: &str = "[masked ";
+
 /// JSON and files in strings of JSON are searched as such to this depth, and below it as texts.
 const DEPTH_MAX: usize = 4;
 /// Objects and arrays are told apart to this depth. Deeper values are searched without their names.
@@ -119,7 +122,7 @@ impl<'a> Masker<'a> {
 
     fn mask(&self, data: SensitiveData) -> String {
         match self.purpose {
-            MaskPurpose::Guard(_) => format!("[masked {data}]"),
+            MaskPurpose::Guard(_) => format!("{MASK_PREFIX}{data}]"),
             MaskPurpose::Log => "[secret]".to_owned(),
             MaskPurpose::Record => "[masked]".to_owned(),
         }

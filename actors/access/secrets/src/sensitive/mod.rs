@@ -31,7 +31,7 @@ use troupe_protocol::guard::SensitiveData;
 
 use decode::DecodedText;
 pub use lines::LineMasker;
-pub use mask::{MaskFindings, MaskPurpose, Masker, uri_tag};
+pub use mask::{MASK_PREFIX, MaskFindings, MaskPurpose, Masker, uri_tag};
 pub use schema::admit_masks;
 pub use settings::{MASKED_CREDENTIAL, without_credentials};
 
