@@ -69,3 +69,12 @@ async fn a_suspended_process_fails_no_health_check() {
     let answer = bed.upstreams.probe(&server, soon()).await.unwrap();
     assert_eq!(answer.tool_names, Some(vec!["pid".to_owned()]));
 }
+
+#[tokio::test]
+async fn a_process_resumes_although_its_server_has_moved_meanwhile() {
+    let (_bed, connection) = started().await;
+    assert!(connection.suspend(true));
+    connection.connection_context.closing();
+    connection.connection_context.lost("the server is moving");
+    assert!(connection.suspend(false));
+}

@@ -445,7 +445,9 @@ impl Connection {
     /// Suspends or resumes the server's process. Returns whether that was possible.
     pub fn suspend(&self, is_suspended: bool) -> bool {
         match &self.link {
-            TransportLink::Stdio(link) => !self.connection_context.is_gone() && link.suspend(is_suspended),
+            // A process outlives its connection, and must run again to save its files before it ends.
+            TransportLink::Stdio(link) if !is_suspended => link.suspend(false),
+            TransportLink::Stdio(link) => !self.connection_context.is_gone() && link.suspend(true),
             TransportLink::Http(_)
             | TransportLink::Sse(_)
             | TransportLink::Local(_)
