@@ -40,7 +40,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures::{FutureExt, StreamExt};
 use serde_json::json;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::retry::Backoff;
 use troupe_protocol::server::ServerName;
@@ -116,6 +116,7 @@ impl RouterHandle {
             tool_prior: Arc::clone(&services.tool_prior),
             servers: Arc::clone(&services.servers),
             servers_unread: AtomicU32::new(0),
+            is_loaded: watch::Sender::new(false),
             personal: messages::accounts::PersonalIndexes::default(),
             mailbox: mailbox.clone(),
         });
@@ -142,6 +143,9 @@ struct RouterActor {
     words_changed: bool,
     is_building: bool,
     build_again: bool,
+    /// Whether the catalog has the stored tools, and whether the index that is being built has them.
+    has_stored_tools: bool,
+    builds_stored_tools: bool,
     is_embedding: bool,
     embed_again: bool,
     /// Limits the number of servers whose tools are read at the same time.
@@ -168,6 +172,8 @@ impl RouterActor {
             words_changed: true,
             is_building: false,
             build_again: false,
+            has_stored_tools: false,
+            builds_stored_tools: false,
             is_embedding: false,
             embed_again: false,
             reads: Arc::new(Semaphore::new(READS_AT_ONCE_MAX)),
@@ -186,6 +192,7 @@ impl RouterActor {
             return;
         }
         let (catalog, vectors) = self.state.sources();
+        self.builds_stored_tools = self.has_stored_tools;
         let words_changed = std::mem::take(&mut self.words_changed);
         let published = self.shared.index.load_full();
         // Thousands of tools take tens of milliseconds: not on the threads that everything else runs on.
@@ -321,6 +328,9 @@ impl Actor for RouterActor {
         self.follow_stored_tools(ctx);
         let effects = self.changed(vec![ToolChange::Servers], ctx);
         self.perform(effects, ctx);
+        if !self.is_recalling {
+            self.shared.is_loaded.send_replace(true);
+        }
         Ok(())
     }
 
@@ -340,7 +350,11 @@ impl Actor for RouterActor {
                 self.is_recalling = false;
                 let effects = catalog.map(|catalog| self.state.recalled(catalog));
                 self.recall(ctx);
-                effects.unwrap_or_default()
+                if std::mem::replace(&mut self.has_stored_tools, true) {
+                    effects.unwrap_or_default()
+                } else {
+                    effects.unwrap_or_else(|| vec![RouterEffect::Publish])
+                }
             }
             RouterMessage::KeepingEnded(left) => {
                 self.is_keeping = false;
@@ -380,6 +394,9 @@ impl Actor for RouterActor {
             RouterMessage::Built(built) => {
                 self.is_building = false;
                 self.shared.index.store(built.map_err(ActorError::new)?);
+                if self.builds_stored_tools {
+                    self.shared.is_loaded.send_replace(true);
+                }
                 if std::mem::take(&mut self.build_again) {
                     self.build(ctx);
                 }

@@ -177,9 +177,11 @@ async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
     };
     let (router, spec) = RouterHandle::build(&system, ActorPath::new("node/router"), services);
     let _root = start(&system, vec![spec]).await.unwrap();
-    // Both are looked up together.
-    let recalled = eventually(PATIENCE, || router.has_tool("idle-shared", "search"));
-    recalled.await.unwrap();
+    let router = router.with_accounts_of(&Principal::anonymous()).await;
+    assert!(
+        router.has_tool("idle-shared", "search"),
+        "the first request after a start finds the stored tools"
+    );
     assert!(!router.has_tool("idle-personal", "search"));
 }
 

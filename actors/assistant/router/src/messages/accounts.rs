@@ -62,6 +62,7 @@ impl PersonalIndexes {
 impl RouterHandle {
     /// The same router with the tools of the principal's own accounts. Use it for this principal only.
     pub async fn with_accounts_of(&self, principal: &Principal) -> Self {
+        self.wait_until_loaded().await;
         let shared = &self.shared;
         let deadline = Deadline::within(LIST_TIMEOUT);
         let lists = shared.servers.account_tools(principal, deadline).await;

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use tokio::sync::watch;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::routing::{IndexProgress, IndexStatus, ToolMatch};
@@ -27,6 +28,8 @@ use troupe_tools::document::{ContentHash, ToolDocument};
 
 /// How long a question waits for its vectors before it is routed by words alone.
 const QUESTION_VECTOR_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a request waits for the first index. The stored tools of thousands of servers take a second.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// Tools that are ranked for a question.
 const RANKED_MAX: usize = 20;
 /// Most tools that one search returns.
@@ -111,6 +114,8 @@ pub(super) struct RouterContext {
     pub servers: Arc<dyn ToolSource>,
     /// Servers whose tools are not read yet.
     pub servers_unread: AtomicU32,
+    /// Whether the index has the tools that were stored before the node started.
+    pub is_loaded: watch::Sender<bool>,
     pub personal: PersonalIndexes,
     pub mailbox: Mailbox<RouterMessage>,
 }
@@ -132,6 +137,15 @@ impl std::fmt::Debug for RouterHandle {
 }
 
 impl RouterHandle {
+    /// Waits for the stored tools. Until they are indexed, a node that has just started would find that no tool fits.
+    pub async fn wait_until_loaded(&self) {
+        let mut is_loaded = self.shared.is_loaded.subscribe();
+        let loading = is_loaded.wait_for(|is_loaded| *is_loaded);
+        if tokio::time::timeout(LOAD_TIMEOUT, loading).await.is_err() {
+            tracing::warn!("the stored tools are not indexed yet; a search may miss them");
+        }
+    }
+
     /// The same router with the tools of this lens only.
     #[must_use]
     pub fn through(&self, lens: Arc<dyn ToolLens>) -> Self {

@@ -175,6 +175,7 @@ async fn make_plan(
         }
         Ok(server)
     };
+    state.router.wait_until_loaded().await;
     state
         .setups
         .plan(request, &by.name, state.router.all_tools(), describe)
