@@ -344,3 +344,21 @@ async fn new_servers_can_be_closed_by_default_on_all_nodes() {
     );
     assert_eq!(note(second, &ada, "old", json!("opened")).await, 200);
 }
+
+#[tokio::test]
+async fn a_key_loses_no_tool_of_another_server() {
+    let node = Node::start().await;
+    add_journal(&node, "wiki").await;
+    add_journal(&node, "files").await;
+    user(&node, "eve").await;
+    run(
+        &node,
+        "key add reports --user eve --tool wiki__note --tool files__note",
+    )
+    .await;
+    let effects = run(&node, "access deny everyone wiki --dry-run").await;
+    assert!(
+        effects.contains("reports") && !effects.contains("files__note"),
+        "{effects}"
+    );
+}

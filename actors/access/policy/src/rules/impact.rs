@@ -8,6 +8,7 @@ use std::sync::Arc;
 use troupe_protocol::access::{
     AccessImpact, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, ToolAnnotations, Via,
 };
+use troupe_protocol::mcp::names::split_name;
 use troupe_protocol::pattern::without_server;
 use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::VirtualServer;
@@ -135,9 +136,17 @@ impl<'a> PolicyComparison<'a> {
             .rules_about(None, server)
             .chain(after.rules_about(None, server));
         let of_rules: Vec<&str> = rules.flat_map(tools_named).collect();
+        let servers = &self.known.servers;
+        let is_of_other_server = |tool: &str| {
+            without_server(tool, server).is_none()
+                && split_name(tool, |other| servers.contains(other)).is_some()
+        };
         self.compare(server, |caller| {
             let of_key = caller.key().into_iter().flat_map(|key| &key.scope.tools);
-            let named = of_rules.iter().copied().chain(of_key.map(String::as_str));
+            let of_key = of_key
+                .map(String::as_str)
+                .filter(|tool| !is_of_other_server(tool));
+            let named = of_rules.iter().copied().chain(of_key);
             let named = named.map(|tool| without_server(tool, server).unwrap_or(tool));
             let tools: BTreeSet<&str> = named.filter(|tool| *tool != "*").chain([OTHER_TOOL]).collect();
             let tools = tools.into_iter().map(|tool| Some((tool, tool))).chain([None]);
