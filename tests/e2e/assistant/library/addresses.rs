@@ -143,6 +143,16 @@ async fn a_short_name_never_chooses_between_folders() {
             assert!(refusal.contains(part), "{refusal}");
         }
     }
+    let refusal = call(
+        "query_tables",
+        json!({ "sql": r#"SELECT * FROM "2025/budget.csv""# }),
+    )
+    .await
+    .to_string();
+    assert!(
+        refusal.contains("depot/2025/budget.csv") && !refusal.contains("depot/2026"),
+        "{refusal}"
+    );
     for (name, address) in [
         ("a.csv", "depot/a.csv"),
         ("Bu\u{308}ro/a.csv", "depot/B\u{fc}ro/a.csv"),

@@ -125,6 +125,14 @@ fn candidates_for(reason: &str, files: &[TableDocument]) -> Option<String> {
     .filter(|names| !names.is_empty())
 }
 
+/// The whole addresses, if SQLite has missed a table that is named by the end of one.
+fn addresses_for(reason: &str, files: &[TableDocument]) -> Option<String> {
+    let end = format!("/{}", reason.strip_prefix("no such table: ")?);
+    let addresses = files.iter().map(|file| file.entry.record.address());
+    let fitting = addresses.filter(|address| address.ends_with(&end));
+    Some(listed(fitting.map(|address| quoted(&address)))).filter(|names| !names.is_empty())
+}
+
 impl DocumentsHandle {
     /// Runs a statement over the tables that it names: those of these results, and of these documents or any that the principal may
     /// read.
@@ -178,6 +186,8 @@ impl DocumentsHandle {
         };
         let help = if let Some(candidates) = candidates_for(&reason, &files) {
             format!("The name fits several documents; use one of these: {candidates}")
+        } else if let Some(addresses) = addresses_for(&reason, &files) {
+            format!("A table's address begins with its collection: {addresses}")
         } else if reason.starts_with("no such table") {
             let is_other = |file: &&TableDocument| {
                 needed
