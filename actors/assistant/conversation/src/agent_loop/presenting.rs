@@ -209,4 +209,10 @@ mod tests {
             "{text}"
         );
     }
+
+    #[test]
+    fn a_long_log_has_a_shape() {
+        let log = shape(&"The job has started.\n".repeat(10_000)).unwrap();
+        assert_eq!(log.structure, "a string of 10000 lines");
+    }
 }

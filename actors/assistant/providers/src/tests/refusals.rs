@@ -305,3 +305,16 @@ async fn an_error_does_not_repeat_the_key() {
     let error = complete(&ChatClient::new(settings).unwrap()).await.0.unwrap_err();
     assert_eq!(error.to_string(), "returned HTTP 401 (… is no key)");
 }
+
+#[tokio::test]
+async fn a_server_error_about_a_broken_call_costs_no_tool() {
+    let broken = || refusal(500, r#"Failed to parse tool call arguments: {"schema": "public"#);
+    let script = Script::start(vec![broken(), broken(), hello()]).await;
+    let mut asked = request(vec![user("hello")]);
+    asked.tools.push(FunctionTool {
+        name: "tables".to_owned(),
+        ..asked.tools[0].clone()
+    });
+    ask(&client(&script), &asked).await.unwrap();
+    assert_eq!(script.seen()[2]["tools"].as_array().unwrap().len(), 2);
+}
