@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use troupe_protocol::server::Operation;
 
 use super::headings;
 use crate::duration::duration_ms;
@@ -41,17 +40,6 @@ fn tool_and_ms(text: &str) -> Result<(Option<String>, u32), String> {
     };
     let ms = u32::try_from(duration_ms(time)?).map_err(|_| "the limit is 1h".to_owned())?;
     Ok((tool, ms))
-}
-
-/// The setting for `troupe server show`; empty if it is off.
-pub fn describe(operation: &Operation) -> String {
-    let seconds = |ms: u32| format!("{} s", f64::from(ms) / 1_000.0);
-    let mut parts = Vec::new();
-    parts.extend(operation.answer_within_ms.map(seconds));
-    for (tool, ms) in &operation.tool_answer_within_ms {
-        parts.push(format!("{tool}: {}", seconds(*ms)));
-    }
-    parts.join(", ")
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Servers as text: the list, and the details of one.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use troupe_protocol::{
@@ -93,7 +94,17 @@ pub fn describe_detail(detail: ServerDetail) -> String {
                 .map(|ms| format!("after {}{state}", duration(ms))),
         ),
     );
-    line("answer within", answer_within::describe(operation));
+    line(
+        "call timeout",
+        times_by_tool(operation.call_timeout_ms, &operation.tool_timeouts_ms),
+    );
+    line(
+        "answer within",
+        times_by_tool(
+            operation.answer_within_ms.map(u64::from),
+            &operation.tool_answer_within_ms,
+        ),
+    );
     line(
         "catalogue",
         or_dash(operation.origin.as_ref().map(|origin| &origin.catalog)),
@@ -166,4 +177,14 @@ fn sandbox_lines(detail: &ServerDetail) -> Vec<(&'static str, String)> {
         lines.push((label, format!("{}: {}", restriction.name, restriction.detail)));
     }
     lines
+}
+
+/// A server's time and those of single tools; empty if none is set.
+fn times_by_tool(of_server_ms: Option<u64>, of_tools_ms: &BTreeMap<String, u32>) -> String {
+    let seconds = |ms: u64| format!("{} s", ms as f64 / 1_000.0);
+    let mut parts = Vec::from_iter(of_server_ms.map(seconds));
+    for (tool, ms) in of_tools_ms {
+        parts.push(format!("{tool}: {}", seconds(u64::from(*ms))));
+    }
+    parts.join(", ")
 }
