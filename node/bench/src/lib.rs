@@ -55,3 +55,24 @@ fn failed<E: Display>(step: &str) -> impl Fn(E) -> BenchError {
 fn program() -> Result<PathBuf, BenchError> {
     std::env::current_exe().map_err(failed("path of the running program"))
 }
+
+/// Reads a measuring time. A bare number is in seconds.
+fn seconds(text: &str) -> Result<f64, &'static str> {
+    match text.parse::<jiff::SignedDuration>() {
+        Ok(duration) => Ok(duration.as_secs_f64()),
+        Err(_) => text
+            .parse()
+            .map_err(|_| "must be a number of seconds, or a duration such as 500ms or 2m"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_measuring_time_may_have_a_unit() {
+        assert_eq!(["0.5", "500ms", "2m"].map(seconds), [Ok(0.5), Ok(0.5), Ok(120.0)]);
+        assert!(seconds("soon").is_err());
+    }
+}

@@ -41,14 +41,14 @@ pub struct ClusterArgs {
     /// For the part failover: number of times that the leader is killed.
     #[arg(long, default_value_t = 50, value_name = "NUMBER")]
     kills: u32,
-    /// For the parts links, writes and proxied: measuring time of each case, in seconds.
-    #[arg(long, default_value_t = 3.0, value_name = "SECONDS")]
+    /// For the parts links, writes and proxied: measuring time of each case, such as 3s or 1m.
+    #[arg(long, default_value_t = 3.0, value_name = "DURATION", value_parser = crate::seconds)]
     seconds: f64,
     /// Number of rounds into which the measuring time is divided. Each round measures every case once.
     #[arg(long, default_value_t = 5, value_name = "NUMBER")]
     turns: u32,
-    /// For the part idle: measuring time, in seconds.
-    #[arg(long, default_value_t = 20.0, value_name = "SECONDS")]
+    /// For the part idle: measuring time, such as 3s or 1m.
+    #[arg(long, default_value_t = 20.0, value_name = "DURATION", value_parser = crate::seconds)]
     idle_seconds: f64,
     /// For the part writes: cluster sizes to measure, in nodes, comma-separated.
     #[arg(long, value_delimiter = ',', default_values_t = [1, 3, 5], value_name = "NODES")]

@@ -41,8 +41,8 @@ pub struct GatewayArgs {
     /// Parts of the benchmark to run, comma-separated [default: all, which takes about five minutes].
     #[arg(long, value_delimiter = ',', value_name = "PART")]
     only: Vec<Part>,
-    /// Measuring time in seconds, for each case and each route to the server (direct, through the node, through a proxy).
-    #[arg(long, default_value_t = 2.0, value_name = "SECONDS")]
+    /// Measuring time, such as 3s or 1m, for each case and each route to the server (direct, through the node, through a proxy).
+    #[arg(long, default_value_t = 2.0, value_name = "DURATION", value_parser = crate::seconds)]
     seconds: f64,
     /// Number of rounds into which the measuring time is divided. Each round measures every route once.
     #[arg(long, default_value_t = 4, value_name = "NUMBER")]
