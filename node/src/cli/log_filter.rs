@@ -176,7 +176,7 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ),
     (
         "troupe_conversation::write_failures",
-        "troupe_conversation::service::write_failures",
+        "troupe_conversation::service::steps::write_failures",
     ),
     (
         "troupe_packages::bundle",

@@ -132,7 +132,7 @@ fn instructions(
         };
         let view = registry.view();
         let introduced = view.enabled().filter_map(|entry| {
-            let shown = upstreams.instructions(&entry.name);
+            let shown = upstreams.lists().instructions(&entry.name);
             ServerInstructions::of(entry.name.as_str(), shown.as_deref())
         });
         longer_than_share(introduced.collect())

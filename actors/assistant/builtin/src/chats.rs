@@ -23,7 +23,11 @@ pub async fn search(services: &BuiltinServices, arguments: SearchChats, principa
     };
     let principal = principal.clone();
     let limit = arguments.limit.unwrap_or(TURNS_DEFAULT);
-    let search = move || conversations.search_turns(&arguments.query, limit, &principal);
+    let search = move || {
+        conversations
+            .searcher()
+            .search_turns(&arguments.query, limit, &principal)
+    };
     match blocking(search).await {
         Ok(Ok(turns)) => structured(Value::String(describe(&turns)), json!({ "turns": turns })),
         Ok(Err(error)) => failure(&error),

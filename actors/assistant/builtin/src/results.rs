@@ -43,7 +43,7 @@ pub(super) async fn stored(
         .zip((services.conversations)())
         .ok_or_else(stopping)?;
     let mut link = name.trim().to_owned();
-    let mut stored = conversations.stored_result(&link, principal).await;
+    let mut stored = conversations.results().stored_result(&link, principal).await;
     if matches!(stored, Err(ResultError::NotFound(_)))
         && let Ok(id) = link.parse()
         && let Some(result) = of_long_call(&upstreams, id, principal).await?
@@ -70,7 +70,8 @@ async fn of_long_call(
     principal: &Principal,
 ) -> Result<Option<Value>, Value> {
     let outcome = match upstreams
-        .long_call(id, principal, Deadline::within(Duration::ZERO))
+        .long_calls()
+        .get(id, principal, Deadline::within(Duration::ZERO))
         .await
     {
         Ok((_, Some(outcome))) => outcome,

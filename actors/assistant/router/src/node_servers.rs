@@ -50,11 +50,12 @@ impl ToolSource for NodeServers {
             let report = self.health.report(name);
             report.is_some_and(|report| report.status == HealthStatus::Offline)
         };
-        let is_connected = |name: &ServerName| match self.upstreams.state(name, Audience::Others) {
-            UpstreamState::Ready => Some(true),
-            UpstreamState::Idle | UpstreamState::Connecting { .. } => (!is_down(name)).then_some(false),
-            UpstreamState::Waiting { .. } | UpstreamState::Stopped => None,
-        };
+        let is_connected =
+            |name: &ServerName| match self.upstreams.diagnostics().state(name, Audience::Others) {
+                UpstreamState::Ready => Some(true),
+                UpstreamState::Idle | UpstreamState::Connecting { .. } => (!is_down(name)).then_some(false),
+                UpstreamState::Waiting { .. } | UpstreamState::Stopped => None,
+            };
         let live = registered.enabled().filter_map(|entry| {
             Some(LiveServer {
                 is_connected: is_connected(&entry.name)?,
@@ -76,7 +77,12 @@ impl ToolSource for NodeServers {
     ) -> BoxFuture<'a, Result<Arc<Vec<ToolDescriptor>>, String>> {
         Box::pin(async move {
             // Operators read the reason in the router's state.
-            let for_others = |error| self.upstreams.error_for(Audience::Others, error).to_string();
+            let for_others = |error| {
+                self.upstreams
+                    .diagnostics()
+                    .error_for(Audience::Others, error)
+                    .to_string()
+            };
             let upstream = self.upstreams.get(server, deadline).await.map_err(for_others)?;
             let instructions =
                 ServerInstructions::of(server.as_str(), upstream.info().instructions.as_deref());
@@ -93,7 +99,7 @@ impl ToolSource for NodeServers {
     }
 
     fn has_personal_accounts(&self, server: &ServerName) -> bool {
-        self.upstreams.has_personal_accounts(server)
+        self.upstreams.accounts().has_personal_accounts(server)
     }
 
     fn account_tools<'a>(
@@ -113,7 +119,10 @@ impl ToolSource for NodeServers {
             let server = entry.name.clone();
             let description = entry.manifest.description.clone();
             async move {
-                let listed = upstreams.list_of_account(&server, principal, ListKind::Tools, deadline);
+                let listed =
+                    upstreams
+                        .accounts()
+                        .list_of_account(&server, principal, ListKind::Tools, deadline);
                 let tools = listed.await.transpose()?.ok();
                 Some(AccountTools {
                     server,

@@ -55,7 +55,8 @@ impl CallWithForms<'_> {
             let reply = match self.round(params.clone()).await {
                 Ok(reply) => reply,
                 Err(error) => {
-                    let mut failure = failure(&self.upstreams.error_for(Audience::Others, error));
+                    let mut failure =
+                        failure(&self.upstreams.diagnostics().error_for(Audience::Others, error));
                     // The server may have acted on a reply, so the call must not start again.
                     failure.is_retryable &= !has_replied;
                     failure.may_have_had_effects |= has_replied;
@@ -117,10 +118,13 @@ impl CallWithForms<'_> {
             return None;
         };
         let needs_it = ErrorObject::read(error).is_some_and(|error| is_about_era(&error));
-        if !needs_it || !self.upstreams.is_shared_older_process(&self.upstream) {
+        if !needs_it || !self.upstreams.eras().is_shared_older_process(&self.upstream) {
             return None;
         }
-        let newer = self.upstreams.in_newer_era(&self.upstream, self.options.deadline);
+        let newer = self
+            .upstreams
+            .eras()
+            .in_newer_era(&self.upstream, self.options.deadline);
         newer.boxed().await
     }
 

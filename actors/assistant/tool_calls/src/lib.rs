@@ -124,7 +124,7 @@ pub trait ToolCaller: Send + Sync + 'static {
     /// Whether a call of this tool is a long call.
     fn is_long(&self, server: &str, tool: &str) -> bool {
         let found = self.upstreams().zip(ServerName::new(server).ok());
-        found.is_some_and(|(upstreams, server)| upstreams.answer_within(&server, tool).is_some())
+        found.is_some_and(|(upstreams, server)| upstreams.long_calls().answer_within(&server, tool).is_some())
     }
 }
 
@@ -165,7 +165,7 @@ impl ToolCaller for UpstreamsHandle {
                 CallFailure::not_done(Code::InvalidServerName, format!("invalid server name {server:?}"))
             })?;
             // Operators see the events of conversations, so errors never show what only administrators may see.
-            let failure = |error| failure(&self.error_for(Audience::Others, error));
+            let failure = |error| failure(&self.diagnostics().error_for(Audience::Others, error));
             let meta = json!({ PROGRESS_TOKEN: 1 });
             let params = to_raw_value(&json!({ "name": tool, "arguments": arguments, "_meta": meta }))
                 .map_err(|error| CallFailure::not_done(Code::Internal, error.to_string()))?;
@@ -178,8 +178,10 @@ impl ToolCaller for UpstreamsHandle {
             let request = CallContext::new(&source, principal, &name, method::TOOLS_CALL, Some(&params));
             self.gate().check_server(&request).map_err(failure)?;
             let timeout = match extras.timeout {
-                Some(_) => self.call_timeout_of(extras.timeout),
-                None => self.request_timeout(&name, method::TOOLS_CALL, Some(&params)),
+                Some(_) => self.timeouts().call_timeout_of(extras.timeout),
+                None => self
+                    .timeouts()
+                    .request_timeout(&name, method::TOOLS_CALL, Some(&params)),
             };
             let ready_by = deadline.earlier(Deadline::within(timeout.idle));
             let began = Instant::now();

@@ -52,7 +52,11 @@ impl ServerConnector {
                 profile: exchange::profile_of(client, None, false),
                 ..OnBehalfOf::principal(principal)
             };
-            let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
+            let older = pin!(
+                upstreams
+                    .eras()
+                    .in_older_era(upstream, &on_behalf_of, self.deadline(server))
+            );
             return Ok(upstreams.connecting(&call, older).await?);
         };
         let is_about_task = request.method.starts_with("tasks/")
@@ -67,7 +71,11 @@ impl ServerConnector {
         if is_about_task || lists_tasks || upstream.era() == Era::Legacy {
             return Ok(upstream);
         }
-        let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
+        let older = pin!(
+            upstreams
+                .eras()
+                .in_older_era(upstream, &on_behalf_of, self.deadline(server))
+        );
         Ok(upstreams.connecting(&call, older).await?)
     }
 
@@ -79,6 +87,6 @@ impl ServerConnector {
 
     /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.
     pub(super) fn deadline(&self, server: &ServerName) -> Deadline {
-        Deadline::within(self.upstreams.call_timeout(server).idle)
+        Deadline::within(self.upstreams.timeouts().call_timeout(server).idle)
     }
 }

@@ -200,7 +200,7 @@ impl RequestExchanger {
         let upstreams = &self.upstreams;
         // A caller without an account is listed what everyone is.
         let is_for_everyone = account_link::is_list(&method)
-            && upstreams.has_personal_accounts(server)
+            && upstreams.accounts().has_personal_accounts(server)
             && !upstream.is_of_account();
         if !is_for_everyone {
             let source = source_of(&endpoint);
@@ -220,10 +220,7 @@ impl RequestExchanger {
             task_tool: None,
             notifications: notifications.as_ref(),
             profile,
-            timeout: match timeout {
-                Some(_) => upstreams.call_timeout_of(timeout),
-                None => upstreams.request_timeout(server, &method, params.as_deref()),
-            },
+            timeout: self.timeout_of(server, &method, params.as_deref(), timeout),
             caller: caller_id(&client, session.as_deref()),
             log_level: session.as_deref().and_then(Session::wanted_log_level),
             began,
@@ -245,6 +242,20 @@ impl RequestExchanger {
             return Ok(self.task_tracker.seen_task(&exchange, reply));
         }
         Ok(reply)
+    }
+
+    fn timeout_of(
+        &self,
+        server: &ServerName,
+        method: &str,
+        params: Option<&RawValue>,
+        given: Option<Duration>,
+    ) -> CallTimeout {
+        let timeouts = self.upstreams.timeouts();
+        match given {
+            Some(_) => timeouts.call_timeout_of(given),
+            None => timeouts.request_timeout(server, method, params),
+        }
     }
 
     /// Makes a request in the way that the eras of client and server need.

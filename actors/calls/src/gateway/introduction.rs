@@ -133,7 +133,7 @@ impl EndpointIntroducer {
         let upstreams = &self.upstreams;
         let mut unknown = Vec::new();
         for server in servers {
-            if upstreams.info(&server).is_none() && upstreams.instructions(&server).is_none() {
+            if upstreams.info(&server).is_none() && upstreams.lists().instructions(&server).is_none() {
                 unknown.push(server);
             }
         }
@@ -155,7 +155,7 @@ impl EndpointIntroducer {
             {
                 introduction.capabilities["extensions"][extensions::APPS] = apps.clone();
             }
-            let shown = self.upstreams.instructions(&server);
+            let shown = self.upstreams.lists().instructions(&server);
             of_servers.extend(ServerInstructions::of(server.as_str(), shown.as_deref()));
         }
         introduction.instructions = Some(instructions::of_aggregate(&of_servers));
@@ -202,7 +202,7 @@ impl EndpointIntroducer {
             if !is_shown || !self.directory.knows(behind.as_str()) {
                 continue;
             }
-            let shown = self.upstreams.instructions(&behind);
+            let shown = self.upstreams.lists().instructions(&behind);
             if shown.is_none() && self.upstreams.info(&behind).is_none() {
                 all.unknown.push(behind);
                 continue;

@@ -181,7 +181,7 @@ impl ListReader {
             while let Some((server, items)) = reads.next().await {
                 let read = overdue.remove(&server);
                 if read.is_some_and(|read| read.differs_from(&items)) {
-                    upstreams.announce_list(&server, kind).await;
+                    upstreams.lists().announce(&server, kind).await;
                 }
             }
         }));
@@ -252,14 +252,14 @@ impl ListReader {
         }
         let missing = MissingReason {
             code: Coded::code(&error),
-            reason: upstreams.error_for(audience, error).to_string(),
+            reason: upstreams.diagnostics().error_for(audience, error).to_string(),
         };
         (server, Err(missing))
     }
 
     /// Why a server has failed, during the pause before its next attempt. Afterwards it is asked again, which starts that attempt.
     fn pausing(&self, server: &ServerName, audience: Audience) -> Option<MissingReason> {
-        match self.upstreams.state(server, audience) {
+        match self.upstreams.diagnostics().state(server, audience) {
             UpstreamState::Waiting {
                 reason,
                 attempts,
@@ -282,6 +282,7 @@ impl ListReader {
         let upstreams = &self.upstreams;
         if let Some(ListClient { principal, .. }) = whose
             && let Some(items) = upstreams
+                .accounts()
                 .list_of_account(server, principal, kind, deadline)
                 .await?
         {
@@ -292,7 +293,7 @@ impl ListReader {
         let Some(client) = whose else {
             return Ok(items);
         };
-        if upstreams.has_personal_accounts(server) {
+        if upstreams.accounts().has_personal_accounts(server) {
             return Ok(items);
         }
         if upstreams.list_is_private(server, kind) {
@@ -307,7 +308,7 @@ impl ListReader {
     /// Whether an error means that the answer is delayed, and not that the server has failed or refuses the caller.
     fn is_unanswered(&self, server: &ServerName, error: &UpstreamError) -> bool {
         let upstreams = &self.upstreams;
-        let state = upstreams.state(server, Audience::Others);
+        let state = upstreams.diagnostics().state(server, Audience::Others);
         if matches!(state, UpstreamState::Waiting { .. }) {
             return false;
         }
@@ -338,20 +339,22 @@ impl ListReader {
         if let Some(stored) = self.stored(server, kind, whose).await {
             return stored;
         }
-        Err(match self.upstreams.state(server, Audience::Others) {
-            UpstreamState::Idle | UpstreamState::Connecting { .. } => MissingReason {
-                code: Code::UpstreamUnreachable,
-                reason: format!("server {server} is still starting"),
+        Err(
+            match self.upstreams.diagnostics().state(server, Audience::Others) {
+                UpstreamState::Idle | UpstreamState::Connecting { .. } => MissingReason {
+                    code: Code::UpstreamUnreachable,
+                    reason: format!("server {server} is still starting"),
+                },
+                _ => MissingReason {
+                    code: Code::UpstreamTimeout,
+                    reason: format!(
+                        "server {server} did not respond to {} within {} ms",
+                        kind.method(),
+                        waited.as_millis()
+                    ),
+                },
             },
-            _ => MissingReason {
-                code: Code::UpstreamTimeout,
-                reason: format!(
-                    "server {server} did not respond to {} within {} ms",
-                    kind.method(),
-                    waited.as_millis()
-                ),
-            },
-        })
+        )
     }
 
     /// The stored list of an enabled server for this client, which must not cache it.
@@ -369,7 +372,10 @@ impl ListReader {
             ..OnBehalfOf::principal(&client.principal)
         });
         let upstreams = &self.upstreams;
-        let items = upstreams.stored_list(server, kind, caller.as_ref()).await?;
+        let items = upstreams
+            .lists()
+            .stored_list(server, kind, caller.as_ref())
+            .await?;
         Some(Ok((items, Some(Duration::ZERO))))
     }
 }

@@ -82,7 +82,7 @@ impl LongCallReader {
             return false;
         }
         let tool = request.envelope().name();
-        tool.is_some_and(|tool| self.upstreams.answer_within(server, &tool).is_some())
+        tool.is_some_and(|tool| self.upstreams.long_calls().answer_within(server, &tool).is_some())
     }
 
     /// Whether this built-in tool is `read_result`, and the principal can make long calls. `/mcp` then lists it for every key.
@@ -174,7 +174,8 @@ impl LongCallReader {
             .directory
             .principal_at(&request.client.principal, &request.endpoint);
         self.upstreams
-            .look_at_long_call(id, &principal, Deadline::within(time))
+            .long_calls()
+            .look_at(id, &principal, Deadline::within(time))
             .await
     }
 
@@ -186,7 +187,10 @@ impl LongCallReader {
         mut outcome: Option<LongCallOutcome>,
     ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
         if outcome.is_none() {
-            let time = self.upstreams.answer_within(&call.server, &call.tool);
+            let time = self
+                .upstreams
+                .long_calls()
+                .answer_within(&call.server, &call.tool);
             let time = time.unwrap_or(READ_WAIT_MAX).min(READ_WAIT_MAX);
             let id = call.id;
             self.take_answers(id, request).await;
@@ -204,12 +208,13 @@ impl LongCallReader {
         };
         let notice = self
             .upstreams
+            .long_calls()
             .outdated_notice(call.id, &request.client.principal)
             .await;
         outcome.reply = outcome.reply.map(|reply| with_notices(reply, notice));
         // A modern server needs the arguments again with the answers. So its question is left for the repeated call.
         if !matches!(&outcome.reply, Ok(RawReply::Result(result)) if wants_input(result)) {
-            self.upstreams.deliver_long_call(call.id);
+            self.upstreams.long_calls().deliver(call.id);
         }
         Ok(match self.answer_of(request, &call.server, outcome) {
             // As an error of the protocol, it would seem to concern `read_result`.
@@ -288,7 +293,9 @@ impl ExposedTasks {
             return Ok(None);
         }
         // A server's own task can have such an ID, and the search for a missing record needs the cluster's majority.
-        if !self.long_calls.may_have_long_calls(&request.endpoint) && !self.upstreams.has_long_call(id) {
+        if !self.long_calls.may_have_long_calls(&request.endpoint)
+            && !self.upstreams.long_calls().contains(id)
+        {
             return Ok(None);
         }
         let (call, outcome) = match self.long_calls.wait_for(id, request, Duration::ZERO).await {

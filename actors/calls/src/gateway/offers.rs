@@ -116,7 +116,12 @@ impl VirtualOffers {
                 Some(item) if item.is_whole() => item.server,
                 item => return Ok((item, offered)),
             };
-            let things = match self.upstreams.stored_list(&behind, kind.list(), None).await {
+            let things = match self
+                .upstreams
+                .lists()
+                .stored_list(&behind, kind.list(), None)
+                .await
+            {
                 Some(things) => things,
                 None => {
                     let upstream = self.connector.connect(&behind).await?;

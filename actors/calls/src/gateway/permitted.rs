@@ -41,7 +41,7 @@ impl ServerDirectory {
     pub(super) fn told_to(&self, audience: Audience, refusal: GatewayRefusal) -> GatewayRefusal {
         match refusal {
             GatewayRefusal::Upstream(error) => {
-                GatewayRefusal::Upstream(self.upstreams.error_for(audience, error))
+                GatewayRefusal::Upstream(self.upstreams.diagnostics().error_for(audience, error))
             }
             refusal => refusal,
         }

@@ -80,7 +80,12 @@ impl RetryClassifier {
             }
             called => called,
         };
-        called.is_some_and(|(server, tool)| self.upstreams.answer_within(&server, &tool).is_some())
+        called.is_some_and(|(server, tool)| {
+            self.upstreams
+                .long_calls()
+                .answer_within(&server, &tool)
+                .is_some()
+        })
     }
 
     /// The server and its own name for the called tool, as far as this node knows without asking a server.
@@ -99,7 +104,10 @@ impl RetryClassifier {
                     return Some((item.server.clone(), name.into_owned()));
                 }
                 for whole in server.wholes(VirtualKind::Tool) {
-                    let tools = self.upstreams.cached_list(&whole.server, ListKind::Tools)?;
+                    let tools = self
+                        .upstreams
+                        .lists()
+                        .cached_list(&whole.server, ListKind::Tools)?;
                     if tools.iter().any(|tool| tool.name == name)
                         && !server.names(&whole.server, VirtualKind::Tool, &name)
                     {

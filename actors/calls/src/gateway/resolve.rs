@@ -218,6 +218,7 @@ impl NameResolver {
             let deadline = self.connector.deadline(&server);
             let upstreams = &self.upstreams;
             match upstreams
+                .accounts()
                 .list_for(&server, principal, ListKind::Tools, deadline)
                 .await
             {

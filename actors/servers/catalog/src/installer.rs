@@ -25,7 +25,7 @@ pub(super) struct InstallClaim(Arc<Catalogs>, ServerName);
 
 impl Drop for InstallClaim {
     fn drop(&mut self) {
-        self.0.parts.upstreams.remove_unregistered_files(&self.1);
+        self.0.parts.upstreams.tester().remove_unregistered_files(&self.1);
         self.0.installing.lock().remove(&self.1);
     }
 }
@@ -87,7 +87,7 @@ impl Catalogs {
     pub async fn sandbox_limits(&self) -> SandboxLimits {
         SandboxLimits {
             data: self.parts.store.folder().to_owned(),
-            can_allow_hosts: self.parts.upstreams.can_allow_hosts().await,
+            can_allow_hosts: self.parts.upstreams.sandboxes().can_allow_hosts().await,
         }
     }
 
@@ -200,6 +200,7 @@ impl Catalogs {
         let trial = self
             .parts
             .upstreams
+            .tester()
             .try_out_unsaved(secrets, name, transport, options, start_timeout)
             .await;
         Ok(match (trial.outcome, trial.path_use) {

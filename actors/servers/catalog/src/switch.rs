@@ -74,7 +74,7 @@ impl VersionSwitch {
         }
         let way_back = self.way_back(&installation).await?;
         let homes = parts.placement.snapshots(&self.former);
-        let processes = parts.upstreams.processes(&self.former.name);
+        let processes = parts.upstreams.local_servers().processes(&self.former.name);
         let held = processes.hold_starts().await;
         self.save(installation).await?;
         let mut notes = Vec::new();
@@ -159,7 +159,11 @@ impl VersionSwitch {
     async fn save(&self, installation: Installation) -> Result<(), RegistryError> {
         let parts = &self.catalogs.parts;
         parts.registry.install(installation).await?;
-        parts.upstreams.follow_entry(&self.former.name).await;
+        parts
+            .upstreams
+            .local_servers()
+            .follow_entry(&self.former.name)
+            .await;
         Ok(())
     }
 
@@ -199,6 +203,7 @@ impl VersionSwitch {
         }
         let upstreams = &self.catalogs.parts.upstreams;
         upstreams
+            .local_servers()
             .check_start_here(&self.former.name, Deadline::within(START_TIMEOUT))
             .await
     }

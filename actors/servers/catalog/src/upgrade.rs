@@ -53,6 +53,7 @@ impl Catalogs {
             installed: self
                 .parts
                 .upstreams
+                .packages()
                 .locked_versions(name, &server.operation)
                 .await,
         };
@@ -251,7 +252,7 @@ impl Upgrader<'_> {
                 .map(|last| last.former_libraries)
                 .unwrap_or_default();
         }
-        let usual = clock::now().minus(self.catalogs.parts.upstreams.library_age_min());
+        let usual = clock::now().minus(self.catalogs.parts.upstreams.packages().library_age_min());
         let present = self
             .installed
             .as_ref()
@@ -397,6 +398,7 @@ impl Upgrader<'_> {
             .catalogs
             .parts
             .upstreams
+            .packages()
             .locked_versions(&self.server.name, operation)
             .await;
         // The manifest of a server that was added by its command has a version of its own.

@@ -169,7 +169,8 @@ impl PlacementContext {
             .filter(|name| registry.entry(name).is_none());
         let mut names = unused.filter_map(|name| ServerName::new(name.as_str()).ok());
         names.any(|name| {
-            self.upstreams.is_started_here(&name) || self.upstreams.processes(&name).are_running()
+            self.upstreams.local_servers().is_started_here(&name)
+                || self.upstreams.local_servers().processes(&name).are_running()
         })
     }
 

@@ -12,7 +12,7 @@
 //! - `planner`: the leader's loop; `reconciler`: each node's loop; `moves`: planned moves
 //! - `wire`: what nodes ask each other; `peers`: their answers
 //! - `home`: private home folders: copied, taken over, set aside, backed up; `copies`: what such a copy consists of
-//! - `report`: what people see; `context`: what all of these use; `error`
+//! - `report`: what people see; `context`: what all of these use; `parts`: how they reach each other; `error`
 //!
 //! State: replicated (placements; tree `server_files`), from cluster format 4 on. The files are local, with a copy on a second node.
 
@@ -22,6 +22,7 @@ mod error;
 mod home;
 mod moves;
 mod needs;
+mod parts;
 mod peers;
 mod plan;
 mod planner;
@@ -66,7 +67,10 @@ impl PlacementHandle {
     pub fn new(parts: PlacementDependencies) -> Self {
         let shared = Arc::new(PlacementContext::new(parts));
         let homes: Weak<PlacementContext> = Arc::downgrade(&shared);
-        shared.upstreams.keep_files_with(homes as Weak<dyn HomeManager>);
+        shared
+            .upstreams
+            .local_servers()
+            .keep_files_with(homes as Weak<dyn HomeManager>);
         let owner: Weak<PlacementContext> = Arc::downgrade(&shared);
         shared.blobs.register(owner as Weak<dyn BlobOwner>);
         Self(shared)
@@ -82,12 +86,12 @@ impl PlacementHandle {
 
     /// Where a server runs, and why; `None` unless it is a process with a placement.
     pub fn describe(&self, name: &ServerName) -> Option<ServerPlacement> {
-        self.0.describe(name)
+        self.0.reporter().describe(name)
     }
 
     /// The servers that wait for a node, or whose files are at risk.
     pub fn warnings(&self) -> Vec<Warning> {
-        self.0.warnings()
+        self.0.reporter().warnings()
     }
 
     /// Makes a node the home of a server, and returns when the server runs there.
@@ -99,7 +103,7 @@ impl PlacementHandle {
         name: &ServerName,
         request: &ServerMove,
     ) -> Result<ServerPlacement, PlacementError> {
-        self.0.move_server(name, request).await?;
+        self.0.mover().move_server(name, request).await?;
         self.describe(name)
             .ok_or_else(|| PlacementError::NotPlaced(name.clone()))
     }
@@ -110,7 +114,7 @@ impl PlacementHandle {
     /// # Errors
     /// When there is no such copy, or the server's node does not answer.
     pub async fn revert_files(&self, name: &ServerName) -> Result<(), PlacementError> {
-        self.0.revert_files(name).await
+        self.0.reverter().revert_files(name).await
     }
 
     /// The homes of a server on this node, for an upgrade; `None` if it has none here.
@@ -126,7 +130,7 @@ impl PlacementHandle {
         let servers = self.sandboxed_servers();
         let mut copies = Vec::new();
         for name in &servers {
-            copies.push(self.0.hasten_copy(name));
+            copies.push(self.0.copier().hasten_copy(name));
         }
         futures::future::join_all(copies).await;
         home::expiry::delete_expired(&self.0).await
@@ -137,7 +141,7 @@ impl PlacementHandle {
         let servers = self.sandboxed_servers();
         servers
             .iter()
-            .flat_map(|name| self.0.outdated_copies(name))
+            .flat_map(|name| self.0.handover().outdated_copies(name))
             .collect()
     }
 
@@ -159,7 +163,7 @@ impl PlacementHandle {
     /// # Errors
     /// When this node's disk fails.
     pub async fn save_homes(&self) -> Result<SavedHomes, PlacementError> {
-        self.0.save_homes().await
+        self.0.backups().save_homes().await
     }
 
     /// Makes a home of a backup the server's files. `archive` has its content, if the backup has.
@@ -171,7 +175,7 @@ impl PlacementHandle {
         saved: &SavedHome,
         archive: Option<&Path>,
     ) -> Result<(), PlacementError> {
-        self.0.restore_home(saved, archive).await
+        self.0.backups().restore_home(saved, archive).await
     }
 
     /// Removes the private homes of these identities from this node, and the copies with them, except those made from `spared_from`
@@ -184,7 +188,7 @@ impl PlacementHandle {
         identities: &[String],
         spared_from: Option<SystemTime>,
     ) -> Result<bool, PlacementError> {
-        self.0.erase_homes(identities, spared_from).await
+        self.0.eraser().erase_homes(identities, spared_from).await
     }
 
     /// Waits until the servers on nodes that are up have their restored files.
@@ -192,7 +196,7 @@ impl PlacementHandle {
     /// # Errors
     /// At the deadline.
     pub async fn restored(&self, deadline: Deadline) -> Result<(), PlacementError> {
-        self.0.restored(deadline).await
+        self.0.backups().restored(deadline).await
     }
 }
 

@@ -27,17 +27,23 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 const REASON_CHARS_MAX: usize = 300;
 const BY_ADMINISTRATOR: &str = "an administrator chose that node";
 
-impl PlacementContext {
+/// Moves servers between nodes.
+#[derive(Clone, Copy)]
+pub(crate) struct ServerMover<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl ServerMover<'_> {
     /// The event of a move.
     pub fn describe_move(
-        &self,
+        self,
         needs: &ServerRequirements,
         from: &[NodeId],
         to: &[NodeId],
         reason: &str,
     ) -> (Severity, String) {
-        let from = self.names_of(from);
-        let to = self.names_of(to);
+        let from = self.context.names_of(from);
+        let to = self.context.names_of(to);
         let text = format!("{} moved from {from} to {to}: {reason}.", needs.name);
         match needs.local_files() {
             Some(_) => (
@@ -49,17 +55,21 @@ impl PlacementContext {
     }
 
     /// Carries out the move of a server to this node.
-    pub async fn move_here(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let (needs, placement) = self.placed(name)?;
-        let Some(moving) = placement.moving.clone().filter(|moving| moving.to == self.own) else {
+    pub async fn move_here(self, name: &ServerName) -> Result<(), PlacementError> {
+        let (needs, placement) = self.context.placed(name)?;
+        let Some(moving) = placement
+            .moving
+            .clone()
+            .filter(|moving| moving.to == self.context.own)
+        else {
             return Ok(());
         };
         let is_current = |placement: &Placement| placement.moving.as_ref() == Some(&moving);
         let outcome = tokio::select! {
             outcome = self.take_over(name, &moving) => outcome,
-            _ = self.wait_for(name, |placement| !is_current(placement)) => return Ok(()),
+            _ = self.context.wait_for(name, |placement| !is_current(placement)) => return Ok(()),
         };
-        let node = self.cluster.name_of(self.own);
+        let node = self.context.cluster.name_of(self.context.own);
         let failure = outcome.err().map(|error| {
             let error = shortened(&error.to_string(), REASON_CHARS_MAX);
             format!("its move to {node} failed ({error})")
@@ -74,48 +84,56 @@ impl PlacementContext {
             }
             Ok(())
         };
-        self.change_placement(name, end).await?;
+        self.context.change_placement(name, end).await?;
         let (severity, text) = match failure {
             Some(reason) => {
-                let former = self.cluster.name_of(moving.from);
+                let former = self.context.cluster.name_of(moving.from);
                 (
                     Severity::Warning,
                     format!("{name} is on {former} again: {reason}."),
                 )
             }
             None if moving.starts_first => {
-                let after = self.placed(name)?.1.distinct_nodes();
+                let after = self.context.placed(name)?.1.distinct_nodes();
                 self.describe_move(&needs, &placement.distinct_nodes(), &after, &moving.reason)
             }
             None => self.describe_move(&needs, &[moving.from], &[moving.to], &moving.reason),
         };
-        self.announce(name, severity, text).await;
+        self.context.announce(name, severity, text).await;
         Ok(())
     }
 
-    async fn take_over(&self, name: &ServerName, moving: &PlannedMove) -> Result<(), PlacementError> {
+    async fn take_over(self, name: &ServerName, moving: &PlannedMove) -> Result<(), PlacementError> {
         if moving.must_start {
-            let installed = self.upstreams.install_packages(name).await;
+            let installed = self.context.upstreams.packages().install(name).await;
             installed.map_err(|error| {
-                let error = self.upstreams.error_for(Audience::Others, error);
+                let error = self
+                    .context
+                    .upstreams
+                    .diagnostics()
+                    .error_for(Audience::Others, error);
                 PlacementError::Start(error.to_string())
             })?;
         }
-        if !self.placed(name)?.1.runs_on(self.own) {
+        if !self.context.placed(name)?.1.runs_on(self.context.own) {
             let take = |placement: &mut Placement| {
                 if placement.moving.as_ref() != Some(moving) {
                     return Err(PlacementError::NotHere);
                 }
-                placement.relocate(vec![self.own], moving.reason.clone(), clock::now());
+                placement.relocate(vec![self.context.own], moving.reason.clone(), clock::now());
                 Ok(())
             };
-            self.change_placement(name, take).await?;
+            self.context.change_placement(name, take).await?;
         }
-        self.wait_for(name, |_| self.is_here(name)).await?;
-        self.acquire_patiently(name).await?;
+        self.context
+            .wait_for(name, |_| self.context.is_here(name))
+            .await?;
+        self.context.acquirer().acquire_patiently(name).await?;
         if moving.must_start {
             let started = self
+                .context
                 .upstreams
+                .local_servers()
                 .start_here(name, Deadline::within(START_TIMEOUT))
                 .await;
             started.map_err(|error| PlacementError::Start(error.to_string()))?;
@@ -124,26 +142,28 @@ impl PlacementContext {
     }
 
     /// See [`PlacementHandle::move_server`](crate::PlacementHandle::move_server).
-    pub async fn move_server(&self, name: &ServerName, request: &ServerMove) -> Result<(), PlacementError> {
+    pub async fn move_server(self, name: &ServerName, request: &ServerMove) -> Result<(), PlacementError> {
         let deadline = Deadline::within(MOVE_TIMEOUT);
-        self.registry.linearized_view(deadline).await?;
-        let (needs, _) = self.placed(name)?;
-        let membership = self.cluster.membership();
+        self.context.registry.linearized_view(deadline).await?;
+        let (needs, _) = self.context.placed(name)?;
+        let membership = self.context.cluster.membership();
         if needs.is_stateless {
             return Err(PlacementError::Stateless(name.clone()));
         }
         let to = self.target(&needs, &membership, &request.node).await?;
         let begin = |placement: &mut Placement| self.begin_move(&needs, placement, to, request.leave_files);
-        let from = self.placed(name)?.1.nodes[0];
-        self.change_placement(name, begin).await?;
+        let from = self.context.placed(name)?.1.nodes[0];
+        self.context.change_placement(name, begin).await?;
         if !membership.is_alive(from) {
             let (severity, text) = self.describe_move(&needs, &[from], &[to], BY_ADMINISTRATOR);
-            self.announce(name, severity, text).await;
+            self.context.announce(name, severity, text).await;
         }
-        let ended = self.wait_for(name, |placement| placement.moving.is_none());
+        let ended = self
+            .context
+            .wait_for(name, |placement| placement.moving.is_none());
         let ended = tokio::time::timeout_at(deadline.instant(), ended).await;
         ended.map_err(|_| PlacementError::StillMoving(name.clone()))??;
-        let (_, placement) = self.placed(name)?;
+        let (_, placement) = self.context.placed(name)?;
         if placement.nodes != [to] {
             let server = name.clone();
             let reason = placement.reason.clone();
@@ -154,7 +174,7 @@ impl PlacementContext {
 
     /// The node with this name or ID, if it can take the server.
     async fn target(
-        &self,
+        self,
         needs: &ServerRequirements,
         membership: &Membership,
         node: &str,
@@ -178,9 +198,13 @@ impl PlacementContext {
             )));
         }
         // A node that has just started is up before it has all its links, and before it answers.
-        let patience = Deadline::within(self.cluster.with_stall(TARGET_RESPONSE_TIMEOUT));
+        let patience = Deadline::within(self.context.cluster.with_stall(TARGET_RESPONSE_TIMEOUT));
         let report = loop {
-            let reports = self.reports_of(member.id, std::slice::from_ref(needs)).await;
+            let reports = self
+                .context
+                .peers()
+                .reports_of(member.id, std::slice::from_ref(needs))
+                .await;
             let missing = match reports.map(|mut reports| reports.pop().flatten()) {
                 Ok(Some(report)) => break report,
                 Ok(None) => "that node is still checking whether it can run the server; retry",
@@ -198,7 +222,7 @@ impl PlacementContext {
     }
 
     fn begin_move(
-        &self,
+        self,
         needs: &ServerRequirements,
         placement: &mut Placement,
         to: NodeId,
@@ -207,10 +231,10 @@ impl PlacementContext {
         let server = needs.name.clone();
         let from = placement.nodes[0];
         if let Some(moving) = &placement.moving {
-            let node = self.cluster.name_of(moving.to);
+            let node = self.context.cluster.name_of(moving.to);
             return Err(PlacementError::Moving { server, node });
         }
-        let membership = self.cluster.membership();
+        let membership = self.context.cluster.membership();
         let left_behind = if from != to {
             needs.local_files().map(|files| files.to_string())
         } else {
@@ -219,7 +243,7 @@ impl PlacementContext {
         let left_behind = left_behind.or_else(|| needs.home_out_of_reach(&membership).map(str::to_owned));
         if let Some(reason) = left_behind {
             if !leaves_files {
-                let node = self.cluster.name_of(from);
+                let node = self.context.cluster.name_of(from);
                 return Err(PlacementError::Bound { server, node, reason });
             }
             placement.forced_to = Some(to);

@@ -32,16 +32,25 @@ pub(crate) fn serve(shared: &Arc<PlacementContext>) {
         Box::pin(async move {
             let AsJson(question) = decode(&question)?;
             let shared = shared.ok_or_else(ServiceError::stopping)?;
-            let answer = shared.answer(question, &checks, context.deadline).await;
+            let answer = shared
+                .responder()
+                .answer(question, &checks, context.deadline)
+                .await;
             answer.map_err(|error| ServiceError::new(error.code(), error.to_string()))
         })
     };
     shared.cluster.serve_bytes(METHOD, Arc::new(answer));
 }
 
-impl PlacementContext {
+/// Answers the requests of other nodes.
+#[derive(Clone, Copy)]
+pub(crate) struct PeerResponder<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl PeerResponder<'_> {
     async fn answer(
-        &self,
+        self,
         question: PlacementRequest,
         checks: &ServerChecks,
         deadline: Deadline,
@@ -49,43 +58,46 @@ impl PlacementContext {
         match question {
             PlacementRequest::Reports(servers) => json(&self.own_reports(&servers, checks, deadline).await?),
             PlacementRequest::Release(server, epoch) => {
-                self.cluster.wait_for_epoch(epoch, deadline).await?;
-                json(&self.release(&server).await?)
+                self.context.cluster.wait_for_epoch(epoch, deadline).await?;
+                json(&self.context.handover().release(&server).await?)
             }
-            PlacementRequest::Copy(server) => json(&self.copy_for_backup(&server).await?),
-            PlacementRequest::Keep(server, copy) => json(&self.fetch(&server, &copy).await?),
-            PlacementRequest::Piece(server, id, offset) => {
-                Ok(self.read_piece(&server, &id, offset).await?.into())
-            }
-            PlacementRequest::Revert(server) => json(&self.revert_here(&server).await?),
+            PlacementRequest::Copy(server) => json(&self.context.handover().copy_for_backup(&server).await?),
+            PlacementRequest::Keep(server, copy) => json(&self.context.copies().fetch(&server, &copy).await?),
+            PlacementRequest::Piece(server, id, offset) => Ok(self
+                .context
+                .archives()
+                .read_piece(&server, &id, offset)
+                .await?
+                .into()),
+            PlacementRequest::Revert(server) => json(&self.context.reverter().revert_here(&server).await?),
         }
     }
 
     async fn own_reports(
-        &self,
+        self,
         servers: &[(ServerName, Timestamp)],
         checks: &ServerChecks,
         deadline: Deadline,
     ) -> Result<Vec<Option<NodeReport>>, PlacementError> {
         // Without a lease, this node may have missed that a server was elsewhere, and still have its former process.
-        if !self.cluster.holds_lease() {
+        if !self.context.cluster.holds_lease() {
             return Err(PlacementError::NotHere);
         }
         // The other half is for the answer, with whatever is known by then.
         let deadline = Deadline::within(deadline.remaining() / 2);
         let entry_of = |(name, registered_at): &(ServerName, Timestamp)| {
-            let entry = self.registry.view().get(name.as_str());
+            let entry = self.context.registry.view().get(name.as_str());
             entry.filter(|entry| entry.created_at == *registered_at)
         };
         if servers.iter().any(|server| entry_of(server).is_none())
-            && let Err(error) = self.registry.linearized_view(deadline).await
+            && let Err(error) = self.context.registry.linearized_view(deadline).await
         {
             tracing::debug!(%error, "cannot report on the newest servers yet");
         }
-        checks.forget_removed_servers(self);
+        checks.forget_removed_servers(self.context);
         let mut begun = Vec::with_capacity(servers.len());
         for server in servers {
-            begun.push(entry_of(server).map(|entry| checks.begin(self, entry)));
+            begun.push(entry_of(server).map(|entry| checks.begin(self.context, entry)));
         }
         let mut found = Vec::with_capacity(servers.len());
         for check in begun {
@@ -102,8 +114,9 @@ impl PlacementContext {
                     cannot_run: findings
                         .cannot_run
                         .map(|reason| shortened(&reason, REASON_CHARS_MAX)),
-                    is_started: self.upstreams.is_started_here(name) && self.may_have_started(name),
-                    is_idle: self.upstreams.is_idle_here(name),
+                    is_started: self.context.upstreams.local_servers().is_started_here(name)
+                        && self.may_have_started(name),
+                    is_idle: self.context.upstreams.local_servers().is_idle_here(name),
                     has_home_folder: findings.has_home_folder,
                 }
             }));
@@ -112,7 +125,13 @@ impl PlacementContext {
     }
 
     /// A connection that only waits for the server's first placement has not started it.
-    fn may_have_started(&self, name: &ServerName) -> bool {
-        self.placed(name).is_ok() || self.upstreams.processes(name).are_running()
+    fn may_have_started(self, name: &ServerName) -> bool {
+        self.context.placed(name).is_ok()
+            || self
+                .context
+                .upstreams
+                .local_servers()
+                .processes(name)
+                .are_running()
     }
 }

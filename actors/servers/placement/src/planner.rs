@@ -193,7 +193,8 @@ impl Planner {
             .members
             .keys()
             .filter(|node| membership.is_alive(**node));
-        let asking = nodes.map(|node| async move { (*node, shared.reports_of(*node, servers).await) });
+        let asking =
+            nodes.map(|node| async move { (*node, shared.peers().reports_of(*node, servers).await) });
         let mut reports = vec![BTreeMap::new(); servers.len()];
         // A node that has just failed must not delay the failover by its silence.
         let mut epochs = self.shared.cluster.epochs();
@@ -281,7 +282,11 @@ impl Planner {
         let from = before.distinct_nodes();
         let to = after.distinct_nodes();
         if from != to {
-            return Some(self.shared.describe_move(needs, &from, &to, &after.reason));
+            return Some(
+                self.shared
+                    .mover()
+                    .describe_move(needs, &from, &to, &after.reason),
+            );
         }
         let reason = after.stays.as_ref()?;
         if before.stays.is_some() || !needs.is_enabled {

@@ -64,38 +64,56 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
             let Some(entry) = registry.entry(server) else {
                 continue;
             };
-            for task in shared.tasks(entry, placement, tidies) {
+            for task in shared.reconciler().tasks(entry, placement, tidies) {
                 if begun.insert((entry.name.clone(), task.clone())) {
-                    running.push(shared.carry_out(entry.name.clone(), task));
+                    running.push(shared.reconciler().carry_out(entry.name.clone(), task));
                 }
             }
         }
     }
 }
 
-impl PlacementContext {
-    fn tasks(&self, entry: &ServerEntry, placement: &Placement, tidies: bool) -> Vec<ReconcileTask> {
+/// Finds and performs the tasks of this node.
+#[derive(Clone, Copy)]
+pub(crate) struct LocalReconciler<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl LocalReconciler<'_> {
+    fn tasks(self, entry: &ServerEntry, placement: &Placement, tidies: bool) -> Vec<ReconcileTask> {
         let operation = &entry.operation;
         let mut tasks = Vec::new();
         if placement
             .moving
             .as_ref()
-            .is_some_and(|moving| moving.to == self.own)
+            .is_some_and(|moving| moving.to == self.context.own)
         {
             tasks.push(ReconcileTask::MoveHere);
-        } else if placement.nodes.contains(&self.own) && self.is_here(&entry.name) {
+        } else if placement.nodes.contains(&self.context.own) && self.context.is_here(&entry.name) {
             tasks.push(ReconcileTask::HoldFiles);
             if operation.sandbox.is_some() {
                 tasks.extend(
-                    self.homes_to_copy(&entry.name)
+                    self.context
+                        .copier()
+                        .homes_to_copy(&entry.name)
                         .into_iter()
                         .map(ReconcileTask::CopyHome),
                 );
             }
-            if operation.stateless && operation.enabled && !self.upstreams.is_started_here(&entry.name) {
+            if operation.stateless
+                && operation.enabled
+                && !self
+                    .context
+                    .upstreams
+                    .local_servers()
+                    .is_started_here(&entry.name)
+            {
                 tasks.push(ReconcileTask::StartReplica);
             }
-        } else if placement.second == Some(self.own) && operation.enabled && self.has_turn_to_install(entry) {
+        } else if placement.second == Some(self.context.own)
+            && operation.enabled
+            && self.has_turn_to_install(entry)
+        {
             tasks.push(ReconcileTask::Install);
         }
         if tidies && operation.sandbox.is_some() {
@@ -105,31 +123,37 @@ impl PlacementContext {
     }
 
     /// The versions with which a server runs must be known before another node resolves any.
-    fn has_turn_to_install(&self, entry: &ServerEntry) -> bool {
+    fn has_turn_to_install(self, entry: &ServerEntry) -> bool {
         if entry.operation.stays_with_files {
             return true;
         }
-        let Some(needs) = self.needs_of(entry).filter(ServerRequirements::is_carried) else {
+        let Some(needs) = self
+            .context
+            .needs_of(entry)
+            .filter(ServerRequirements::is_carried)
+        else {
             return true;
         };
         let copy = needs.files.and_then(|files| files.copy);
-        copy.is_some_and(|copy| copy.nodes.contains(&self.own))
+        copy.is_some_and(|copy| copy.nodes.contains(&self.context.own))
     }
 
-    async fn carry_out(&self, name: ServerName, task: ReconcileTask) -> (ServerName, ReconcileTask) {
+    async fn carry_out(self, name: ServerName, task: ReconcileTask) -> (ServerName, ReconcileTask) {
         let done = match &task {
             ReconcileTask::HoldFiles => self.hold_files(&name).await,
-            ReconcileTask::CopyHome(home) => self.copy_home(&name, home).await,
+            ReconcileTask::CopyHome(home) => self.context.copier().copy_home(&name, home).await,
             ReconcileTask::StartReplica => {
                 let started = self
+                    .context
                     .upstreams
+                    .local_servers()
                     .start_here(&name, Deadline::within(START_TIMEOUT))
                     .await;
                 started.map_err(|error| PlacementError::Start(error.to_string()))
             }
-            ReconcileTask::MoveHere => self.move_here(&name).await,
+            ReconcileTask::MoveHere => self.context.mover().move_here(&name).await,
             ReconcileTask::Install => self.install_ahead(&name).await,
-            ReconcileTask::Tidy => self.tidy(&name).await,
+            ReconcileTask::Tidy => self.context.handover().tidy(&name).await,
         };
         // The next look tries again; what lasts becomes a warning.
         if let Err(error) = done {
@@ -138,23 +162,30 @@ impl PlacementContext {
         (name, task)
     }
 
-    async fn hold_files(&self, name: &ServerName) -> Result<(), PlacementError> {
-        self.acquire(name).await?;
-        self.upstreams.check_writes(name).await;
+    async fn hold_files(self, name: &ServerName) -> Result<(), PlacementError> {
+        self.context.acquirer().acquire(name).await?;
+        self.context.upstreams.local_servers().check_writes(name).await;
         // Publishes the versions of an installation of release 0.3, before the second node gets a copy and installs.
-        if !self.placed(name)?.0.stays_with_files && self.upstreams.processes(name).are_running() {
+        if !self.context.placed(name)?.0.stays_with_files
+            && self
+                .context
+                .upstreams
+                .local_servers()
+                .processes(name)
+                .are_running()
+        {
             let _ = self.install_ahead(name).await; // the copy does not depend on it
         }
-        self.publish_copy(name).await
+        self.context.copier().publish_copy(name).await
     }
 
     /// Installs a server's packages before they are needed.
-    async fn install_ahead(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let Some(entry) = self.registry.view().get(name.as_str()) else {
+    async fn install_ahead(self, name: &ServerName) -> Result<(), PlacementError> {
+        let Some(entry) = self.context.registry.view().get(name.as_str()) else {
             return Ok(());
         };
-        let local = self.local(name);
-        let has_lock = || self.registry.installed_package(&entry).is_some();
+        let local = self.context.local(name);
+        let has_lock = || self.context.registry.installed_package(&entry).is_some();
         let is_done = |last: InstalledAhead| {
             last.revision == entry.revision
                 && last.again_at.is_none_or(|at| Instant::now() < at)
@@ -163,9 +194,9 @@ impl PlacementContext {
         if local.installed.lock().is_some_and(is_done) {
             return Ok(());
         }
-        let _turn = self.installing.acquire().await;
+        let _turn = self.context.installing.acquire().await;
         let had_lock = has_lock();
-        let installed = self.upstreams.install_packages(name).await;
+        let installed = self.context.upstreams.packages().install(name).await;
         let again_at = installed.is_err().then(|| Instant::now() + INSTALL_AGAIN_AFTER);
         *local.installed.lock() = Some(InstalledAhead {
             revision: entry.revision,

@@ -8,10 +8,16 @@ use crate::context::PlacementContext;
 use crate::needs::{LocalFiles, ServerRequirements};
 use crate::record::CopyProblem;
 
-impl PlacementContext {
-    pub fn describe(&self, name: &ServerName) -> Option<ServerPlacement> {
-        let (needs, placement) = self.placed(name).ok()?;
-        let name_of = |node| self.cluster.name_of(node);
+/// Describes placements, and warns of their risks.
+#[derive(Clone, Copy)]
+pub(crate) struct PlacementReporter<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl PlacementReporter<'_> {
+    pub fn describe(self, name: &ServerName) -> Option<ServerPlacement> {
+        let (needs, placement) = self.context.placed(name).ok()?;
+        let name_of = |node| self.context.cluster.name_of(node);
         let copy = needs.files.as_ref().and_then(|files| files.copy.as_ref());
         let is_at_second = |nodes: &[_]| placement.second.is_some_and(|second| nodes.contains(&second));
         let copy = copy.filter(|copy| needs.is_carried() && is_at_second(&copy.nodes));
@@ -28,37 +34,40 @@ impl PlacementContext {
         })
     }
 
-    fn on_failure(&self, needs: &ServerRequirements, placement: &Placement) -> String {
-        let node = self.cluster.name_of(placement.nodes[0]);
+    fn on_failure(self, needs: &ServerRequirements, placement: &Placement) -> String {
+        let node = self.context.cluster.name_of(placement.nodes[0]);
         if placement.distinct_nodes().len() > 1 {
             return "If one of these nodes fails, the others take its calls.".to_owned();
         }
         if let Some(files) = needs.binding() {
             return format!("It stays there, and its calls fail while {node} is away: {files}.");
         }
-        if !has_choice_of_nodes(needs, &self.cluster.membership()) {
+        if !has_choice_of_nodes(needs, &self.context.cluster.membership()) {
             return format!("Its calls fail while {node} is away, because there is no other node for it.");
         }
         let takeover = format!("If {node} fails, another node that can run it takes over");
         if needs.is_carried() {
             format!("{takeover}, with the latest copy of its private home folder.")
-        } else if self.watches_writes(needs) && needs.stays_with_files {
+        } else if self.context.watches_writes(needs) && needs.stays_with_files {
             format!("{takeover}, unless a tool has written to the disk of {node} by then.")
         } else {
             format!("{takeover}.")
         }
     }
 
-    pub fn warnings(&self) -> Vec<Warning> {
-        let membership = self.cluster.membership();
-        let registry = self.registry.view();
+    pub fn warnings(self) -> Vec<Warning> {
+        let membership = self.context.cluster.membership();
+        let registry = self.context.registry.view();
         // The planner places nothing yet.
         if membership.format() < ClusterFormat::V4 {
             return Vec::new();
         }
         let mut warnings = Vec::new();
-        for needs in registry.enabled().filter_map(|entry| self.needs_of(entry)) {
-            let placement = self.placement_of(&needs);
+        for needs in registry
+            .enabled()
+            .filter_map(|entry| self.context.needs_of(entry))
+        {
+            let placement = self.context.placement_of(&needs);
             let of_nodes = self.warning_on_nodes(&needs, placement.as_deref(), &membership);
             let of_files =
                 placement.and_then(|placement| self.warning_on_files(&needs, &placement, &membership));
@@ -70,7 +79,7 @@ impl PlacementContext {
     }
 
     fn warning_on_nodes(
-        &self,
+        self,
         needs: &ServerRequirements,
         placement: Option<&Placement>,
         membership: &Membership,
@@ -96,7 +105,7 @@ impl PlacementContext {
         }
         let placement = placement.filter(|placement| placement.moving.is_none())?;
         let first = placement.nodes[0];
-        let node = self.cluster.name_of(first);
+        let node = self.context.cluster.name_of(first);
         let move_server = |lead: &str| {
             let advice = format!("{lead}run `troupe server move {name} NODE --leave-files`");
             Remedy::new(RemedyAction::OpenServer, "Move server", advice)
@@ -165,13 +174,13 @@ impl PlacementContext {
     }
 
     fn warning_on_files(
-        &self,
+        self,
         needs: &ServerRequirements,
         placement: &Placement,
         membership: &Membership,
     ) -> Option<Warning> {
         let name = &needs.name;
-        let node = self.cluster.name_of(placement.nodes[0]);
+        let node = self.context.cluster.name_of(placement.nodes[0]);
         let trouble = needs.files.as_ref().and_then(|files| files.trouble.as_ref());
         let trouble = if needs.is_carried() { trouble } else { None };
         match trouble {
@@ -244,7 +253,7 @@ impl PlacementContext {
         } else {
             None
         };
-        let node = self.cluster.name_of(written_on.unwrap_or(placement.home));
+        let node = self.context.cluster.name_of(written_on.unwrap_or(placement.home));
         let reason = format!("the server answers without some of its files when it leaves {node}: {files}");
         let remedy = choose_placement(format!(
             "to keep it there, run `troupe server set {name} --on {node}`; if these files do not matter, set --stateless"

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use troupe_cluster::ClusterError;
+use troupe_cluster::ClusterHandle;
 use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::encode;
 use troupe_protocol::cluster::Epoch;
@@ -16,7 +17,6 @@ use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
-use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::NodeReport;
@@ -53,9 +53,15 @@ pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {
     Ok(encode(&AsJson(value)).map_err(ClusterError::Refused)?)
 }
 
-impl PlacementContext {
+/// Sends requests to other nodes.
+#[derive(Clone, Copy)]
+pub(crate) struct PeerRequester<'a> {
+    pub cluster: &'a ClusterHandle,
+}
+
+impl PeerRequester<'_> {
     pub async fn release_at(
-        &self,
+        self,
         node: NodeId,
         server: &ServerName,
         epoch: Epoch,
@@ -65,7 +71,7 @@ impl PlacementContext {
     }
 
     pub async fn copy_at(
-        &self,
+        self,
         node: NodeId,
         server: &ServerName,
     ) -> Result<Option<HomeCopy>, PlacementError> {
@@ -73,7 +79,7 @@ impl PlacementContext {
     }
 
     pub async fn replicate_to(
-        &self,
+        self,
         node: NodeId,
         server: &ServerName,
         copy: HomeCopy,
@@ -81,13 +87,13 @@ impl PlacementContext {
         self.ask(node, PlacementRequest::Keep(server.clone(), copy)).await
     }
 
-    pub async fn revert_at(&self, node: NodeId, server: &ServerName) -> Result<(), PlacementError> {
+    pub async fn revert_at(self, node: NodeId, server: &ServerName) -> Result<(), PlacementError> {
         self.ask(node, PlacementRequest::Revert(server.clone())).await
     }
 
     /// Asks for work on a server's files.
     async fn ask<A: DeserializeOwned>(
-        &self,
+        self,
         node: NodeId,
         question: PlacementRequest,
     ) -> Result<A, PlacementError> {
@@ -101,7 +107,7 @@ impl PlacementContext {
     }
 
     pub async fn reports_of(
-        &self,
+        self,
         node: NodeId,
         servers: &[ServerRequirements],
     ) -> Result<Vec<Option<NodeReport>>, PlacementError> {
@@ -124,7 +130,7 @@ impl PlacementContext {
     }
 
     pub async fn piece_of(
-        &self,
+        self,
         node: NodeId,
         server: &ServerName,
         id: &BlobId,

@@ -24,7 +24,7 @@ pub fn usage(state: &ApiState) -> Vec<CapacityUsage> {
     let access = state.access.counts();
     let tools = state.router.status().progress.tools;
     let sessions = state.sessions.open_count();
-    let active = state.conversations.active_count();
+    let active = state.conversations.local_actors().active_count();
     let connections = state
         .upstreams
         .connection_usage()

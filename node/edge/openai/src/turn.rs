@@ -97,9 +97,15 @@ impl RunningTurn {
         let until = Instant::now() + state.config.conversation.turn_timeout_ms.millis();
         let Continuation { after, is_stored, .. } = continuation;
         let begun = match after {
-            Some(after) => state.conversations.begin_after(after, new, principal).await,
-            None if is_stored => state.conversations.begin_stored(new, principal).await,
-            None => state.conversations.begin(new, principal).await,
+            Some(after) => {
+                state
+                    .conversations
+                    .turns()
+                    .begin_after(after, new, principal)
+                    .await
+            }
+            None if is_stored => state.conversations.ephemeral().begin_stored(new, principal).await,
+            None => state.conversations.ephemeral().begin(new, principal).await,
         };
         let stream = begun.map_err(|error| not_begun(&error))?;
         let turn_id = stream.turn_id().ok_or_else(|| {

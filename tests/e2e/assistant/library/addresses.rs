@@ -143,16 +143,6 @@ async fn a_short_name_never_chooses_between_folders() {
             assert!(refusal.contains(part), "{refusal}");
         }
     }
-    let refusal = call(
-        "query_tables",
-        json!({ "sql": r#"SELECT * FROM "2025/budget.csv""# }),
-    )
-    .await
-    .to_string();
-    assert!(
-        refusal.contains("depot/2025/budget.csv") && !refusal.contains("depot/2026"),
-        "{refusal}"
-    );
     for (name, address) in [
         ("a.csv", "depot/a.csv"),
         ("Bu\u{308}ro/a.csv", "depot/B\u{fc}ro/a.csv"),
@@ -217,5 +207,25 @@ async fn a_sum_over_several_tables_says_so() {
     assert!(
         turn.contains("70, over 4 rows in 2 tables") && turn.contains("[1] depot/orders.md"),
         "{turn}"
+    );
+}
+
+#[tokio::test]
+async fn sql_with_a_path_is_offered_the_address() {
+    let node = Node::start().await;
+    let folder = node.scratch().join("depot");
+    write(&folder, "2025/budget.csv", "Item,Budget\nRent,112\n");
+    write(&folder, "2026/budget.csv", "Item,Budget\nRent,222\n");
+    sync(&node, &folder, &[]).await.ok();
+    let query = json!({ "arguments": { "sql": r#"SELECT * FROM "2025/budget.csv""# } });
+    let refusal = node
+        .api
+        .post("/api/v1/servers/troupe/tools/query_tables/call", &query)
+        .await
+        .ok()
+        .to_string();
+    assert!(
+        refusal.contains("depot/2025/budget.csv") && !refusal.contains("depot/2026"),
+        "{refusal}"
     );
 }

@@ -11,17 +11,16 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
 use troupe_runtime::clock;
-use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
-use troupe_store::WriteError;
+use troupe_runtime::{Actor, ActorError, Context, Deadline, TimerHandle};
 
 use super::forms::OpenForm;
-use super::steps::holding::BufferedSteps;
+use super::steps::StepLog;
 use super::work::{CallStart, wait_of};
-use super::write_failures::UnwrittenEnd;
+use super::{responding, work};
 use crate::eviction::ActorActivity;
-use crate::messages::{ConversationMessage, ConversationReply, MessageDetails};
+use crate::messages::{ConversationMessage, MessageDetails};
 use crate::script::WaitingScript;
-use crate::service::context::{ConversationContext, EventSender};
+use crate::service::context::ConversationContext;
 use crate::state::{ConversationState, TurnEffect};
 use crate::storage::contents::ContentName;
 use crate::storage::contents::ContentStore;
@@ -32,20 +31,7 @@ pub(crate) struct ConversationActor {
     pub id: ConversationId,
     pub shared: Arc<ConversationContext>,
     pub activity: Arc<ActorActivity>,
-    pub events: EventSender,
-    pub state: ConversationState,
-    pub current: Option<CurrentTurn>,
-    /// Requests that wait for the end of the running turn, to move the conversation to another node.
-    pub resting: Vec<Reply<()>>,
-    /// Whether another node has written this actor's next step. Then the actor restarts from the stored steps.
-    pub is_overtaken: bool,
-    /// The end of the last turn, if watchers have it but the store does not.
-    pub unwritten: Option<UnwrittenEnd>,
-    pub held: BufferedSteps,
-    /// Waits until the question of this turn is stored.
-    pub asker: Option<(ConversationReply<TurnId>, TurnId)>,
-    /// Why a new turn could not be stored.
-    pub refusal: Option<WriteError>,
+    pub log: StepLog,
 }
 
 /// The running turn.
@@ -99,20 +85,12 @@ impl Drop for CurrentTurn {
 
 impl ConversationActor {
     pub fn new(id: ConversationId, shared: Arc<ConversationContext>, activity: Arc<ActorActivity>) -> Self {
-        let events = shared.channel(id);
+        let log = StepLog::new(id, Arc::clone(&shared));
         Self {
             id,
             shared,
             activity,
-            events,
-            state: ConversationState::default(),
-            current: None,
-            resting: Vec::new(),
-            is_overtaken: false,
-            unwritten: None,
-            held: BufferedSteps::default(),
-            asker: None,
-            refusal: None,
+            log,
         }
     }
 
@@ -126,27 +104,30 @@ impl ConversationActor {
                     while let Some(TurnEffect::Write(_)) = effects.front() {
                         steps.extend(effects.pop_front().and_then(TurnEffect::into_step));
                     }
-                    let mut events: Vec<_> = steps.into_iter().filter_map(|step| self.event(step)).collect();
+                    let mut events: Vec<_> = steps
+                        .into_iter()
+                        .filter_map(|step| self.log.event(step))
+                        .collect();
                     for later in events.split_off(fitting(&events)).into_iter().rev() {
                         effects.push_front(TurnEffect::Write(later.step));
                     }
-                    if !self.hold(&events, ctx)
-                        && let Err(error) = self.write(events).await
+                    if !self.log.hold(&events, ctx)
+                        && let Err(error) = self.log.write(events).await
                     {
-                        return self.not_written(error, ctx);
+                        return self.log.not_written(error, ctx);
                     }
                 }
-                TurnEffect::Look(screen_request) => self.look(screen_request, ctx),
-                TurnEffect::Run(submission) => self.run(*submission, ctx),
-                TurnEffect::Think { may_call } => self.think(may_call, ctx),
-                TurnEffect::Judge => self.judge(ctx),
-                TurnEffect::Call { number } => self.call(number, CallStart::Send, ctx),
-                TurnEffect::GoOn => effects.extend(self.state.go_on()),
+                TurnEffect::Look(screen_request) => work::look(&mut self.log, screen_request, ctx),
+                TurnEffect::Run(submission) => responding::run(&mut self.log, *submission, ctx),
+                TurnEffect::Think { may_call } => responding::think(&mut self.log, may_call, ctx),
+                TurnEffect::Judge => responding::judge(&mut self.log, ctx),
+                TurnEffect::Call { number } => work::call(&mut self.log, number, CallStart::Send, ctx),
+                TurnEffect::GoOn => effects.extend(self.log.state.go_on()),
                 TurnEffect::Abort => {
-                    if let Some(current) = self.current.as_mut() {
+                    if let Some(current) = self.log.current.as_mut() {
                         current.abort();
                     }
-                    self.shared.cancel_long_calls(&self.state);
+                    self.shared.cancel_long_calls(&self.log.state);
                 }
             }
         }
@@ -165,7 +146,7 @@ impl ConversationActor {
             may_hold,
         } = turn;
         let within = self.shared.services.settings.turn_within;
-        self.current = Some(CurrentTurn {
+        self.log.current = Some(CurrentTurn {
             turn_id,
             correlation_id,
             scope,
@@ -191,11 +172,11 @@ impl ConversationActor {
         end: fn(&mut ConversationState) -> Vec<TurnEffect>,
         ctx: &Context<Self>,
     ) -> bool {
-        if let Some(current) = &self.current {
-            self.state.heard(current.streamed.lock().clone());
+        if let Some(current) = &self.log.current {
+            self.log.state.heard(current.streamed.lock().clone());
         }
-        let was_running = self.state.running_turn().is_some();
-        let effects = end(&mut self.state);
+        let was_running = self.log.state.running_turn().is_some();
+        let effects = end(&mut self.log.state);
         self.perform(effects, ctx).await;
         was_running
     }
@@ -203,7 +184,7 @@ impl ConversationActor {
     /// The person speaks. If the turn waits for a running change, the next owner must not begin further calls either.
     pub async fn interrupt(&mut self, ctx: &Context<Self>) -> bool {
         let was_running = self.break_off(ConversationState::interrupted, ctx).await;
-        if let Some(turn) = self.state.running_turn() {
+        if let Some(turn) = self.log.state.running_turn() {
             let key = ContentStore::key(self.id, turn.id, ContentName::Interruption);
             if let Err(error) = self.shared.trees.contents.put(key, &true).await {
                 tracing::warn!(conversation = %self.id, %error, "cannot store the interruption of a turn");
@@ -215,16 +196,17 @@ impl ConversationActor {
     /// Whether the turn's time limit is reached. It does not apply during a long call.
     pub fn is_out_of_time(&self) -> bool {
         let is_over = self
+            .log
             .current
             .as_ref()
             .is_some_and(|current| current.deadline.is_over());
-        is_over && self.shared.open_long_calls(&self.state).is_empty()
+        is_over && self.shared.open_long_calls(&self.log.state).is_empty()
     }
 
     /// After a long call, the turn has its whole time again, as after an approval.
     pub fn renew_limit_after(&mut self, number: u32, ctx: &Context<Self>) {
-        let is_long = self.shared.open_long_calls(&self.state).contains(&number);
-        if is_long && let Some(current) = self.current.as_mut() {
+        let is_long = self.shared.open_long_calls(&self.log.state).contains(&number);
+        if is_long && let Some(current) = self.log.current.as_mut() {
             let within = self.shared.services.settings.turn_within;
             current.extend(within.saturating_sub(current.deadline.remaining()), ctx);
         }
@@ -232,25 +214,8 @@ impl ConversationActor {
 
     /// Reports whether the actor may be stopped now.
     fn report_activity(&self) {
-        let is_at_work = self.current.is_some() || self.unwritten.is_some();
+        let is_at_work = self.log.current.is_some() || self.log.unwritten.is_some();
         self.activity.set_at_work(is_at_work);
-    }
-
-    pub fn end_if_overtaken(&self) -> Result<(), ActorError> {
-        if self.is_overtaken {
-            return Err(ActorError::new("another node continued this conversation"));
-        }
-        Ok(())
-    }
-
-    pub fn has_turn(&self, turn_id: TurnId) -> bool {
-        self.is_current(turn_id) || self.state.turns().any(|turn| turn.id == turn_id)
-    }
-
-    pub fn is_current(&self, turn_id: TurnId) -> bool {
-        self.current
-            .as_ref()
-            .is_some_and(|current| current.turn_id == turn_id)
     }
 }
 
@@ -303,14 +268,14 @@ impl Actor for ConversationActor {
     }
 
     fn snapshot(&self) -> serde_json::Value {
-        let running = self.state.running_turn();
+        let running = self.log.state.running_turn();
         json!({
             "conversation": self.id,
-            "turns": self.state.turns().len(),
+            "turns": self.log.state.turns().len(),
             "status": running.map(|turn| turn.status),
             "tool": running.and_then(|turn| turn.route.as_ref()).map(|route| format!("{}/{}", route.server, route.tool)),
             "calls": running.map(|turn| turn.calls.len()),
-            "watchers": self.events.receiver_count(),
+            "watchers": self.log.events.receiver_count(),
         })
     }
 }
@@ -332,17 +297,17 @@ impl ConversationActor {
         }
         let steps = self.shared.trees.steps(self.id)?;
         let last_step_at = steps.last().map(|step| step.at);
-        self.state = ConversationState::rebuild(steps).within(
+        self.log.state = ConversationState::rebuild(steps).within(
             services.settings.limits,
             services.router.language_models().is_any(),
         );
         let Some(unfinished) = unfinished else {
-            if let Err(error) = self.repair_summary().await {
+            if let Err(error) = self.log.repair_summary().await {
                 tracing::warn!(conversation = %self.id, %error, "cannot update the summary of the conversation; the next turn updates it");
             }
             return Ok(());
         };
-        let Some(turn) = self.state.running_turn() else {
+        let Some(turn) = self.log.state.running_turn() else {
             self.shared.trees.end(self.id).await?; // an earlier version stopped between the answer and this
             return Ok(());
         };
@@ -350,7 +315,7 @@ impl ConversationActor {
         let correlation_id = turn.correlation_id;
         let said = turn.answer.clone();
         // The time of long calls does not count.
-        let since = if self.shared.has_long_calls(&self.state) {
+        let since = if self.shared.has_long_calls(&self.log.state) {
             last_step_at
         } else {
             None
@@ -374,30 +339,30 @@ impl ConversationActor {
         self.take(turn, said, ctx);
         let interruption = ContentStore::key(self.id, turn_id, ContentName::Interruption);
         if self.shared.trees.contents.get(&interruption) == Some(true) {
-            self.state.mark_interrupted();
+            self.log.state.mark_interrupted();
         }
-        let long_calls = self.shared.open_long_calls(&self.state);
+        let long_calls = self.shared.open_long_calls(&self.log.state);
         if has_had_its_time && long_calls.is_empty() {
             // The person may have found another way in the meantime.
             self.break_off(ConversationState::timed_out, ctx).await;
         } else {
             for number in long_calls {
-                self.state.rejoined(number);
-                self.call(number, CallStart::Rejoin, ctx);
+                self.log.state.rejoined(number);
+                work::call(&mut self.log, number, CallStart::Rejoin, ctx);
             }
             let effects = self.resumed();
             self.perform(effects, ctx).await;
         }
-        self.end_if_overtaken()
+        self.log.end_if_overtaken()
     }
 
     /// What continues the interrupted turn.
     fn resumed(&mut self) -> Vec<TurnEffect> {
-        let Some(current) = &self.current else {
+        let Some(current) = &self.log.current else {
             return Vec::new();
         };
         let (_, caller) = self.shared.within(&current.scope);
-        self.state.resume(|call| {
+        self.log.state.resume(|call| {
             let arguments = call.arguments.as_object().cloned().unwrap_or_default();
             caller.waits_for_approval(&call.server, &call.tool, arguments, &current.principal)
         })

@@ -85,12 +85,18 @@ pub struct NewTurn {
     pub interrupts_answer: bool,
 }
 
-impl ConversationsHandle {
+/// Begins, continues and deletes conversations that expire.
+#[derive(Clone, Copy)]
+pub struct EphemeralConversations<'a> {
+    pub(crate) conversations: &'a ConversationsHandle,
+}
+
+impl EphemeralConversations<'_> {
     /// Begins a turn in the ephemeral conversation with the same earlier messages, or in a new one.
     ///
     /// # Errors
-    /// As [`open`](Self::open) and [`say`](Self::say).
-    pub async fn begin(&self, turn: NewTurn, principal: &Principal) -> Result<TurnStream, ConversationError> {
+    /// As [`open`](crate::service::saving::ConversationOpener::open) and [`say`](ConversationsHandle::say).
+    pub async fn begin(self, turn: NewTurn, principal: &Principal) -> Result<TurnStream, ConversationError> {
         self.begin_as(&EphemeralConversation::default(), turn, principal)
             .await
     }
@@ -100,7 +106,7 @@ impl ConversationsHandle {
     /// # Errors
     /// As there.
     pub async fn begin_stored(
-        &self,
+        self,
         turn: NewTurn,
         principal: &Principal,
     ) -> Result<TurnStream, ConversationError> {
@@ -109,13 +115,13 @@ impl ConversationsHandle {
     }
 
     async fn begin_as(
-        &self,
+        self,
         new: &EphemeralConversation,
         mut turn: NewTurn,
         principal: &Principal,
     ) -> Result<TurnStream, ConversationError> {
         if let Some(id) = turn.conversation
-            && self.shared.record(id).is_some()
+            && self.conversations.shared.record(id).is_some()
         {
             return self.begin_in(id, &turn, principal).await;
         }
@@ -137,14 +143,21 @@ impl ConversationsHandle {
             .filter(|at| self.has_attachments(at.conversation_id, &turn.earlier_attachments));
         let branched = match answered {
             // The question may still be answered without the earlier turns.
-            Some(at) => self.branch(at, new, principal).await.ok(),
+            Some(at) => self.conversations.turns().branch(at, new, principal).await.ok(),
             None => None,
         };
         let id = match branched {
             Some(id) => id,
             None => {
-                let id = self.open_expiring(new.clone(), principal).await?;
-                self.begin_with_history(id, &turn.history).await?;
+                let id = self
+                    .conversations
+                    .opener()
+                    .open_expiring(new.clone(), principal)
+                    .await?;
+                self.conversations
+                    .transcripts()
+                    .begin_with_history(id, &turn.history)
+                    .await?;
                 let mut known = HashSet::new();
                 turn.attachments
                     .splice(..0, std::mem::take(&mut turn.earlier_attachments));
@@ -156,15 +169,15 @@ impl ConversationsHandle {
     }
 
     pub(crate) async fn begin_in(
-        &self,
+        self,
         id: ConversationId,
         turn: &NewTurn,
         principal: &Principal,
     ) -> Result<TurnStream, ConversationError> {
         let mut stream = TurnStream {
-            conversations: self.clone(),
+            conversations: self.conversations.clone(),
             principal: principal.clone(),
-            events: self.subscribe(id, principal)?,
+            events: self.conversations.subscribe(id, principal)?,
             id,
             turn_id: None,
             is_behind: false,
@@ -185,7 +198,10 @@ impl ConversationsHandle {
             }),
             ..MessageDetails::default()
         };
-        let said = self.say_detailed(id, input, details, principal).await;
+        let said = self
+            .conversations
+            .say_detailed(id, input, details, principal)
+            .await;
         // Another turn may be running, which this stream must not cancel.
         stream.is_over = said.is_err();
         stream.turn_id = Some(said?);
@@ -193,11 +209,11 @@ impl ConversationsHandle {
     }
 
     /// Whether all these documents were attached in a conversation.
-    fn has_attachments(&self, id: ConversationId, wanted: &[Attachment]) -> bool {
+    fn has_attachments(self, id: ConversationId, wanted: &[Attachment]) -> bool {
         if wanted.is_empty() {
             return true;
         }
-        let steps = self.shared.trees.steps(id).unwrap_or_default();
+        let steps = self.conversations.shared.trees.steps(id).unwrap_or_default();
         let attached = steps.into_iter().flat_map(|event| match event.step {
             FlowStep::DocumentsAttached { attachments } => attachments,
             _ => Vec::new(),
@@ -206,14 +222,14 @@ impl ConversationsHandle {
         wanted.iter().all(|attachment| attached.contains(&attachment.id))
     }
 
-    fn of_thread(&self, thread: &ThreadKey, principal: &Principal) -> Option<ConversationId> {
+    fn of_thread(self, thread: &ThreadKey, principal: &Principal) -> Option<ConversationId> {
         self.find_expiring(principal, |record| {
             (record.thread() == Some(thread)).then_some(record.summary.id)
         })
     }
 
     /// The answer after which a client continues again with a different message.
-    fn answered(&self, thread: &ThreadKey, principal: &Principal) -> Option<TurnPosition> {
+    fn answered(self, thread: &ThreadKey, principal: &Principal) -> Option<TurnPosition> {
         self.find_expiring(principal, |record| {
             let mut answers = record.passing.iter().flat_map(|passing| &passing.answers);
             let answer = answers.find(|answer| answer.thread == *thread)?;
@@ -227,11 +243,11 @@ impl ConversationsHandle {
     /// Searches the principal's conversations that have not expired yet, the latest of each kind first. After an error of the store, the
     /// question begins a new conversation.
     fn find_expiring<T>(
-        &self,
+        self,
         principal: &Principal,
         find: impl Fn(&ConversationRecord) -> Option<T>,
     ) -> Option<T> {
-        let index = &self.shared.trees.index;
+        let index = &self.conversations.shared.trees.index;
         let owners = ConversationOwner::all_of(principal);
         let now = clock::now();
         let kinds = [ConversationKind::ByThread, ConversationKind::SingleQuestion];
@@ -246,13 +262,13 @@ impl ConversationsHandle {
 
     /// Whether this request continues the conversation. Of several requests with the same earlier messages, only one does.
     async fn claim(
-        &self,
+        self,
         id: ConversationId,
         thread: &ThreadKey,
         new: &EphemeralConversation,
     ) -> Result<bool, ConversationError> {
         let is_claimed = AtomicBool::new(false);
-        let changed = self.shared.trees.change(id, |record| {
+        let changed = self.conversations.shared.trees.change(id, |record| {
             let is_it = record.thread() == Some(thread);
             if is_it && let Some(passing) = &mut record.passing {
                 passing.thread = None;
@@ -264,18 +280,23 @@ impl ConversationsHandle {
     }
 
     /// Cancels the running turn of an ephemeral conversation.
-    pub(crate) async fn cancel_abandoned(&self, id: ConversationId) {
-        if let Err(error) = self.question(id, ConversationRequest::Cancel).await {
+    pub(crate) async fn cancel_abandoned(self, id: ConversationId) {
+        if let Err(error) = self
+            .conversations
+            .dispatcher()
+            .send(id, ConversationRequest::Cancel)
+            .await
+        {
             tracing::debug!(conversation = %id, %error, "cannot cancel an abandoned turn");
         }
     }
 
     /// Deletes the expired conversations of this kind that this node owns. Returns whether more remain.
-    pub async fn sweep(&self, kind: ConversationKind, now: Timestamp) -> bool {
+    pub async fn sweep(self, kind: ConversationKind, now: Timestamp) -> bool {
         if self.retention(kind).is_none() {
             return false;
         }
-        let conversations = self.clone();
+        let conversations = self.conversations.clone();
         let past = blocking(move || {
             let records = conversations
                 .shared
@@ -283,20 +304,21 @@ impl ConversationsHandle {
                 .index
                 .of_kind(kind)
                 .map_while(Result::ok);
-            let past = records.filter(|record| conversations.is_past(record, now));
+            let past = records.filter(|record| conversations.ephemeral().is_past(record, now));
             let own = past
                 .map(|record| record.summary.id)
-                .filter(|id| conversations.is_here(*id));
+                .filter(|id| conversations.dispatcher().is_here(*id));
             own.take(SWEPT_MAX).collect::<Vec<_>>()
         });
         let past = past.await.unwrap_or_default();
         for &id in &past {
             // It may have been used since the scan.
             if self
+                .conversations
                 .shared
                 .record(id)
                 .is_some_and(|record| self.is_past(&record, now))
-                && let Err(error) = self.remove(id).await
+                && let Err(error) = self.conversations.remove(id).await
             {
                 tracing::debug!(conversation = %id, %error, "cannot delete an expired conversation yet");
             }
@@ -305,15 +327,15 @@ impl ConversationsHandle {
     }
 
     /// How long conversations of a kind stay after their last turn; nothing for ever.
-    fn retention(&self, kind: ConversationKind) -> Option<Duration> {
+    fn retention(self, kind: ConversationKind) -> Option<Duration> {
         let of_kind = expiry(kind).map(|expiry| expiry.after);
         of_kind
             .into_iter()
-            .chain(self.shared.services.settings.retention)
+            .chain(self.conversations.shared.services.settings.retention)
             .min()
     }
 
-    fn is_past(&self, record: &ConversationRecord, now: Timestamp) -> bool {
+    fn is_past(self, record: &ConversationRecord, now: Timestamp) -> bool {
         let age_ms = now.unix_ms().saturating_sub(record.summary.updated_at.unix_ms());
         self.retention(record.kind())
             .is_some_and(|retention| age_ms > retention.as_millis() as i64)

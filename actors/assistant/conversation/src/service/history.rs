@@ -1,5 +1,7 @@
 //! Conversations that begin with a transcript: the messages that a client brings, or those of the conversation that they branch from.
 
+use std::sync::Arc;
+
 use troupe_protocol::access::EarlierRead;
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
@@ -7,17 +9,24 @@ use troupe_runtime::clock;
 use troupe_store::WriteError;
 use ulid::Ulid;
 
+use super::context::ConversationContext;
+use crate::TurnPosition;
 use crate::agent_loop::{ModelInput, Transcript, TranscriptEntry, TranscriptReply};
 use crate::calling::received::store_reads;
 use crate::storage::contents::{ContentName, ContentStore};
-use crate::{ConversationsHandle, TurnPosition};
 
 /// The newest messages that are kept of a client's history: more than any model reads.
 const HISTORY_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-impl ConversationsHandle {
+/// Writes the transcript with which a conversation begins.
+#[derive(Clone, Copy)]
+pub(crate) struct TranscriptWriter<'a> {
+    pub(crate) shared: &'a Arc<ConversationContext>,
+}
+
+impl TranscriptWriter<'_> {
     pub(crate) async fn begin_with_history(
-        &self,
+        self,
         id: ConversationId,
         history: &[(Speaker, String)],
     ) -> Result<(), WriteError> {
@@ -65,7 +74,7 @@ impl ConversationsHandle {
 
     /// Copies what a responder knows of a conversation up to this turn.
     pub(crate) async fn copy_transcript(
-        &self,
+        self,
         from: TurnPosition,
         to: ConversationId,
     ) -> Result<(), WriteError> {
@@ -78,7 +87,7 @@ impl ConversationsHandle {
         self.begin_with(to, transcript.copy()).await
     }
 
-    async fn begin_with(&self, id: ConversationId, transcript: Transcript) -> Result<(), WriteError> {
+    async fn begin_with(self, id: ConversationId, transcript: Transcript) -> Result<(), WriteError> {
         if transcript.entries.is_empty() {
             return Ok(());
         }

@@ -24,38 +24,51 @@ pub(crate) const MAILBOX_MESSAGES_MAX: u32 = 64;
 /// How often idle actors are looked for.
 const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-impl ConversationsHandle {
+/// Starts, asks and stops the actors on this node.
+#[derive(Clone, Copy)]
+pub struct LocalActors<'a> {
+    pub(crate) conversations: &'a ConversationsHandle,
+}
+
+impl LocalActors<'_> {
     /// The conversations of this node with an unfinished turn. Idle actors do not count, because they make room. Reads the disk.
-    pub fn active_count(&self) -> usize {
-        let unfinished = self.shared.trees.unfinished().unwrap_or_default();
-        unfinished.iter().filter(|(id, _)| self.is_here(*id)).count()
+    pub fn active_count(self) -> usize {
+        let unfinished = self.conversations.shared.trees.unfinished().unwrap_or_default();
+        unfinished
+            .iter()
+            .filter(|(id, _)| self.conversations.dispatcher().is_here(*id))
+            .count()
     }
 
     /// Wakes the reconciler when conversations have changed, until it ends.
-    pub(crate) async fn nudge_reconciler(&self) {
-        let feed = self.shared.trees.follow();
-        nudge(feed, self.shared.reconciler.clone(), || {
+    pub(crate) async fn nudge_reconciler(self) {
+        let feed = self.conversations.shared.trees.follow();
+        nudge(feed, self.conversations.shared.reconciler.clone(), || {
             ReconcilerMessage::RecordsChanged
         })
         .await;
     }
 
     /// Conversations may have come to this node: those that were interrupted go on here.
-    pub(crate) fn take_over(&self) {
+    pub(crate) fn take_over(self) {
         // A refused message becomes a dead letter; the next request to a conversation resumes it, too.
-        let _ = self.shared.reconciler.tell(ReconcilerMessage::TakeOver);
+        let _ = self
+            .conversations
+            .shared
+            .reconciler
+            .tell(ReconcilerMessage::TakeOver);
     }
 
     /// Starts the actors of this node's interrupted conversations, which then continue by themselves.
-    pub(crate) async fn resume_unfinished(&self) -> Result<(), ConversationError> {
-        for (id, _) in self.shared.trees.unfinished()? {
-            if !self.is_here(id) {
+    pub(crate) async fn resume_unfinished(self) -> Result<(), ConversationError> {
+        for (id, _) in self.conversations.shared.trees.unfinished()? {
+            if !self.conversations.dispatcher().is_here(id) {
                 continue;
             }
-            if self.shared.record(id).is_some() {
+            if self.conversations.shared.record(id).is_some() {
                 self.actor(id, StartReason::Resume).await?;
-            } else if !self.shared.trees.has(id)? {
-                self.shared.trees.end(id).await?;
+            } else if !self.conversations.shared.trees.has(id)? {
+                self.conversations.shared.trees.end(id).await?;
             }
         }
         self.repair_summaries().await
@@ -63,9 +76,9 @@ impl ConversationsHandle {
 
     /// Starts the actors of conversations that are listed without turns but have some: each corrects its summary. Release 0.1
     /// left such records behind when it was killed between its two writes.
-    async fn repair_summaries(&self) -> Result<(), ConversationError> {
-        for id in self.shared.trees.index.without_turns()? {
-            if self.is_here(id) && self.shared.trees.has_steps(id)? {
+    async fn repair_summaries(self) -> Result<(), ConversationError> {
+        for id in self.conversations.shared.trees.index.without_turns()? {
+            if self.conversations.dispatcher().is_here(id) && self.conversations.shared.trees.has_steps(id)? {
                 self.actor(id, StartReason::Resume).await?;
             }
         }
@@ -73,45 +86,46 @@ impl ConversationsHandle {
     }
 
     /// Stops idle actors, as long as the reconciler lives.
-    pub(crate) async fn stop_idle_actors(&self) {
+    pub(crate) async fn stop_idle_actors(self) {
         loop {
             tokio::time::sleep(IDLE_POLL_INTERVAL).await;
-            let mut awake = self.shared.awake.lock().await;
+            let mut awake = self.conversations.shared.awake.lock().await;
             for actor in awake.take_idle(tokio::time::Instant::now()) {
                 put_to_sleep(&actor);
             }
-            self.shared.count_awake(&awake);
+            self.conversations.shared.count_awake(&awake);
             // Under the lock: an actor that is starting holds its channel already.
-            self.shared.drop_unused_channels(&awake);
+            self.conversations.shared.drop_unused_channels(&awake);
         }
     }
 
     /// Removes a conversation that this node has.
-    pub(crate) async fn remove_here(&self, id: ConversationId) -> Result<(), ConversationError> {
-        let actor = self.shared.take_awake(id).await;
+    pub(crate) async fn remove_here(self, id: ConversationId) -> Result<(), ConversationError> {
+        let actor = self.conversations.shared.take_awake(id).await;
         if let Some(actor) = actor {
-            self.shared
+            self.conversations
+                .shared
                 .supervisor
                 .stop_child(actor.mailbox.path(), Deadline::within(ANSWER_TIMEOUT))
                 .await?;
         }
-        let unfinished = self.shared.unfinished_state(id);
-        self.shared.trees.remove(id).await?;
+        let unfinished = self.conversations.shared.unfinished_state(id);
+        self.conversations.shared.trees.remove(id).await?;
         if let Some(state) = unfinished {
-            self.shared.cancel_long_calls(&state);
+            self.conversations.shared.cancel_long_calls(&state);
         }
-        if let Some(channel) = self.shared.channels.lock().remove(&id) {
+        if let Some(channel) = self.conversations.shared.channels.lock().remove(&id) {
             // Sending fails without watchers, which is no error.
             let _ = channel.send(Arc::new(ConversationEvent::Deleted));
         }
-        if let Some(files) = &self.shared.services.files {
+        if let Some(files) = &self.conversations.shared.services.files {
             files.release(id).await;
         }
         Ok(())
     }
 
     pub(crate) async fn ask_actor<T: Send>(
-        &self,
+        self,
         id: ConversationId,
         question: impl FnOnce(Reply<T>) -> ConversationMessage,
     ) -> Result<T, ConversationError> {
@@ -133,8 +147,8 @@ impl ConversationsHandle {
     }
 
     /// Starts an actor, after stopping a former one that was idle and is about to end.
-    async fn start(&self, spec: ChildSpec) -> Result<(), ConversationError> {
-        let supervisor = &self.shared.supervisor;
+    async fn start(self, spec: ChildSpec) -> Result<(), ConversationError> {
+        let supervisor = &self.conversations.shared.supervisor;
         let deadline = Deadline::within(ANSWER_TIMEOUT);
         let path = match supervisor.start_child(spec.clone(), deadline).await {
             Err(StartChildError::AlreadyRunning(path)) => path,
@@ -146,13 +160,13 @@ impl ConversationsHandle {
 
     /// The conversation's mailbox; its actor is started if need be, and does not stop before the second value is dropped.
     async fn actor(
-        &self,
+        self,
         id: ConversationId,
         need: StartReason,
     ) -> Result<(Mailbox<ConversationMessage>, RequestInFlight), ConversationError> {
-        let mut awake = self.shared.awake.lock().await;
+        let mut awake = self.conversations.shared.awake.lock().await;
         // Checked under the lock, under which conversations are removed that move to another node.
-        if !self.is_here(id) {
+        if !self.conversations.dispatcher().is_here(id) {
             let detail = format!("conversation {id} runs on another node or is moving to this node; retry");
             return Err(ConversationError::Elsewhere {
                 code: Code::PlacedElsewhere,
@@ -162,7 +176,7 @@ impl ConversationsHandle {
         if let Some(actor) = awake.get(id) {
             return Ok((actor.mailbox.clone(), actor.activity.request()));
         }
-        if awake.len() >= self.shared.services.settings.active_max {
+        if awake.len() >= self.conversations.shared.services.settings.active_max {
             match awake.take_longest_idle() {
                 Some(actor) => put_to_sleep(&actor),
                 // Interrupted turns continue in any case, since they were accepted before.
@@ -171,14 +185,15 @@ impl ConversationsHandle {
             }
         }
         let kind = self
+            .conversations
             .shared
             .record(id)
             .map_or(ConversationKind::Saved, |record| record.kind());
         let activity = ActorActivity::new(idle_time(kind), tokio::time::Instant::now());
         let in_flight = activity.request();
-        let path = self.shared.supervisor.path().child(id);
-        let mailbox = Mailbox::new(&self.shared.system, path, MAILBOX_MESSAGES_MAX);
-        let of_actor = (Arc::clone(&self.shared), Arc::clone(&activity));
+        let path = self.conversations.shared.supervisor.path().child(id);
+        let mailbox = Mailbox::new(&self.conversations.shared.system, path, MAILBOX_MESSAGES_MAX);
+        let of_actor = (Arc::clone(&self.conversations.shared), Arc::clone(&activity));
         let spec = ChildSpec::actor(mailbox.clone(), move || {
             let (shared, activity) = of_actor.clone();
             ConversationActor::new(id, shared, activity)
@@ -190,7 +205,7 @@ impl ConversationsHandle {
             activity,
         };
         awake.insert(id, started);
-        self.shared.count_awake(&awake);
+        self.conversations.shared.count_awake(&awake);
         Ok((mailbox, in_flight))
     }
 }

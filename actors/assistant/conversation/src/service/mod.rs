@@ -3,8 +3,7 @@
 //! # Layout
 //! - `handle`: the API for the rest of the node; `results`: whole results, by their names
 //! - `actor`: the actor of one conversation; `receiving`: its messages; `steps`: its steps, stored and published
-//! - `write_failures`: turns whose steps cannot be stored
-//! - `responding`: asking a language model or the phrasebook for the next step; `work`: calls and the screen
+//! - `responding`: asking a language model or the phrasebook for the next step; `work`, `call_work`: calls and the screen
 //! - `forms`, `long`: calls that ask for input, and long calls
 //! - `replacing`: edited and repeated questions; `searching`: full-text search; `history`: messages that a client brings
 //! - `saving`: how many conversations an owner may save; `ephemeral`: conversations that expire
@@ -14,6 +13,7 @@
 //! - `reconciler`: resumes interrupted turns and deletes expired conversations
 
 pub(crate) mod actor;
+pub(crate) mod call_work;
 pub(crate) mod context;
 pub mod ephemeral;
 pub(crate) mod forms;
@@ -33,4 +33,3 @@ pub(crate) mod steps;
 pub(crate) mod turns_by_id;
 pub(crate) mod watch;
 pub(crate) mod work;
-pub(crate) mod write_failures;

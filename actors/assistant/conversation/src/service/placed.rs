@@ -137,24 +137,30 @@ pub(crate) fn address_of(id: ConversationId) -> Address {
     Address::new(EntityKind::Conversation, id.to_string())
 }
 
-impl ConversationsHandle {
+/// Brings a request to its conversation's actor, on whichever node that is.
+#[derive(Clone, Copy)]
+pub(crate) struct RequestDispatcher<'a> {
+    pub(crate) conversations: &'a ConversationsHandle,
+}
+
+impl RequestDispatcher<'_> {
     /// Sends a request to the conversation's actor, on any node.
     ///
     /// A request that was lost with its node is repeated: all of them are safe to repeat.
     #[boxed_future]
-    pub(crate) async fn question(
+    pub(crate) async fn send(
         &self,
         id: ConversationId,
         question: ConversationRequest,
     ) -> Result<ConversationResponse, ConversationError> {
-        let cluster = &self.shared.services.cluster;
+        let cluster = &self.conversations.shared.services.cluster;
         let within = cluster.with_failover(super::handle::ANSWER_TIMEOUT);
         let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(within));
         loop {
             let error = match cluster.locate(&address_of(id)) {
                 ActorLocation::Here(_) => return self.answer_here(id, question).await,
                 ActorLocation::At(..) => {
-                    self.shared.trees.ensure_stored(id).await?;
+                    self.conversations.shared.trees.ensure_stored(id).await?;
                     match self.ask_elsewhere(id, &question).await {
                         Err(error)
                             if error.is_harmless_to_repeat()
@@ -181,11 +187,11 @@ impl ConversationsHandle {
     }
 
     async fn ask_elsewhere(
-        &self,
+        self,
         id: ConversationId,
         question: &ConversationRequest,
     ) -> Result<Result<ConversationResponse, (Code, String)>, ClusterError> {
-        let cluster = &self.shared.services.cluster;
+        let cluster = &self.conversations.shared.services.cluster;
         let deadline = Deadline::within(cluster.with_failover(super::handle::ANSWER_TIMEOUT));
         let mut stream = cluster.stream(&address_of(id), question, deadline)?;
         let mut text = String::new();
@@ -243,16 +249,19 @@ impl ConversationsHandle {
                 is_approved,
                 principal,
             } => {
-                let details = self.with_choices(id, MessageDetails::default());
-                let decided = self.ask_actor(id, |reply| ConversationMessage::UserInput {
-                    turn_id,
-                    correlation_id,
-                    text: if is_approved { "Yes" } else { "No" }.to_owned(),
-                    details,
-                    principal: Box::new(principal.0),
-                    answers: Some(asked),
-                    reply,
-                });
+                let details = self.conversations.with_choices(id, MessageDetails::default());
+                let decided =
+                    self.conversations
+                        .local_actors()
+                        .ask_actor(id, |reply| ConversationMessage::UserInput {
+                            turn_id,
+                            correlation_id,
+                            text: if is_approved { "Yes" } else { "No" }.to_owned(),
+                            details,
+                            principal: Box::new(principal.0),
+                            answers: Some(asked),
+                            reply,
+                        });
                 decided.await?.map(ConversationResponse::Said)
             }
             ConversationRequest::Continue {
@@ -260,56 +269,82 @@ impl ConversationsHandle {
                 decision,
                 principal,
             } => {
-                let decided = self.ask_actor(id, |reply| ConversationMessage::Decision {
-                    correlation_id,
-                    decision: decision.0,
-                    details: self.with_choices(id, MessageDetails::default()),
-                    principal: Box::new(principal.0),
-                    reply,
-                });
+                let decided =
+                    self.conversations
+                        .local_actors()
+                        .ask_actor(id, |reply| ConversationMessage::Decision {
+                            correlation_id,
+                            decision: decision.0,
+                            details: self.conversations.with_choices(id, MessageDetails::default()),
+                            principal: Box::new(principal.0),
+                            reply,
+                        });
                 decided.await?.map(ConversationResponse::Said)
             }
             ConversationRequest::AnswerForm { reply: form } => {
-                let answered = self.ask_actor(id, |reply| ConversationMessage::AnswerForm(form.0, reply));
+                let answered = self
+                    .conversations
+                    .local_actors()
+                    .ask_actor(id, |reply| ConversationMessage::AnswerForm(form.0, reply));
                 answered.await?.map(|()| ConversationResponse::Ended)
             }
             ConversationRequest::Read => {
-                let conversation = self.ask_actor(id, ConversationMessage::Read).await?;
+                let conversation = self
+                    .conversations
+                    .local_actors()
+                    .ask_actor(id, ConversationMessage::Read)
+                    .await?;
                 Ok(ConversationResponse::Whole(Box::new(conversation)))
             }
             ConversationRequest::Change { title, pinned } => {
-                let changed =
-                    self.ask_actor(id, |reply| ConversationMessage::Change { title, pinned, reply });
+                let changed = self
+                    .conversations
+                    .local_actors()
+                    .ask_actor(id, |reply| ConversationMessage::Change { title, pinned, reply });
                 changed.await?.map(ConversationResponse::Changed)
             }
             ConversationRequest::Cancel => Ok(ConversationResponse::Cancelled(
-                self.ask_actor(id, ConversationMessage::Cancel).await?,
+                self.conversations
+                    .local_actors()
+                    .ask_actor(id, ConversationMessage::Cancel)
+                    .await?,
             )),
             ConversationRequest::Interrupt => Ok(ConversationResponse::Cancelled(
-                self.ask_actor(id, ConversationMessage::Interrupt).await?,
+                self.conversations
+                    .local_actors()
+                    .ask_actor(id, ConversationMessage::Interrupt)
+                    .await?,
             )),
-            ConversationRequest::Remove => self.remove_here(id).await.map(|()| ConversationResponse::Removed),
+            ConversationRequest::Remove => self
+                .conversations
+                .local_actors()
+                .remove_here(id)
+                .await
+                .map(|()| ConversationResponse::Removed),
             ConversationRequest::Watch => Ok(ConversationResponse::Ended),
         }
     }
 
     async fn say_here(
-        &self,
+        self,
         id: ConversationId,
         (turn_id, correlation_id): (TurnId, CorrelationId),
         text: String,
         principal: Principal,
         details: MessageDetails,
     ) -> Result<ConversationResponse, ConversationError> {
-        let said = self.ask_actor(id, |reply| ConversationMessage::UserInput {
-            turn_id,
-            correlation_id,
-            text,
-            details,
-            principal: Box::new(principal),
-            answers: None,
-            reply,
-        });
+        let said = self
+            .conversations
+            .local_actors()
+            .ask_actor(id, |reply| ConversationMessage::UserInput {
+                turn_id,
+                correlation_id,
+                text,
+                details,
+                principal: Box::new(principal),
+                answers: None,
+                reply,
+            });
         said.await?.map(ConversationResponse::Said)
     }
 
@@ -323,8 +358,8 @@ impl ConversationsHandle {
     }
 
     /// Whether this node owns the conversation.
-    pub(crate) fn is_here(&self, id: ConversationId) -> bool {
-        let locate = self.shared.services.cluster.locate(&address_of(id));
+    pub(crate) fn is_here(self, id: ConversationId) -> bool {
+        let locate = self.conversations.shared.services.cluster.locate(&address_of(id));
         matches!(locate, ActorLocation::Here(_))
     }
 }
@@ -379,7 +414,7 @@ impl EntityHost for ConversationsHost {
                     watch::serve(&handle, id, &context.parts).await;
                     Ok(ConversationResponse::Ended)
                 }
-                question => handle.answer_here(id, question).await,
+                question => handle.dispatcher().answer_here(id, question).await,
             };
             let answered: EncodedResponse = match answered {
                 Ok(answer) => match serde_json::to_string(&answer) {
@@ -396,8 +431,8 @@ impl EntityHost for ConversationsHost {
         let handle = self.handle();
         Box::pin(async move {
             if let Some(handle) = handle {
-                handle.give_away(&owned).await;
-                handle.take_over();
+                handle.dispatcher().give_away(&owned).await;
+                handle.local_actors().take_over();
             }
         })
     }
@@ -407,23 +442,23 @@ impl EntityHost for ConversationsHost {
     }
 }
 
-impl ConversationsHandle {
+impl RequestDispatcher<'_> {
     /// Stops the actors of conversations that are not this node's any more, between two turns if that comes soon.
-    async fn give_away(&self, owned: &OwnershipCheck) {
+    async fn give_away(self, owned: &OwnershipCheck) {
         // Without a lease, nothing new begins here, and the next owner is unknown.
-        let cluster = self.shared.services.cluster.clone();
+        let cluster = self.conversations.shared.services.cluster.clone();
         let is_elsewhere =
             move |id: &ConversationId| matches!(cluster.locate(&address_of(*id)), ActorLocation::At(..));
         let is_foreign = |id: &ConversationId| !owned(&id.to_string()) && is_elsewhere(id);
-        let foreign = self.shared.take_foreign(is_foreign).await;
+        let foreign = self.conversations.shared.take_foreign(is_foreign).await;
         let stopped = foreign.iter().map(|mailbox| async move {
-            if self.shared.services.cluster.holds_lease() {
+            if self.conversations.shared.services.cluster.holds_lease() {
                 // The actor stops in any case; the next owner continues from the stored steps.
                 let _ = mailbox
                     .ask(ConversationMessage::Rest, Deadline::within(DRAIN_TIME_MAX))
                     .await;
             }
-            self.shared.stop(mailbox).await;
+            self.conversations.shared.stop(mailbox).await;
         });
         join_all(stopped).await;
     }

@@ -2,6 +2,7 @@
 
 use tokio::time::Instant;
 use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::api::FormReply;
 use troupe_protocol::conversation::ChatClientInfo;
 use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::TurnId;
@@ -9,10 +10,12 @@ use troupe_runtime::clock;
 
 use super::actor::{ConversationActor, PendingTurn};
 use super::forms::OpenForm;
+use super::forms::check_values;
 use super::replacing;
-use super::write_failures::WRITE_AGAIN_AFTER;
+use super::replacing::ReplacedTurns;
 use crate::error::ConversationError;
 use crate::messages::{ConversationMessage, ConversationReply, MessageDetails};
+use crate::service::steps::write_failures::WRITE_AGAIN_AFTER;
 use crate::state::{ApprovalChoice, ConversationState, TURNS_MAX};
 use troupe_router::responder::Response;
 use troupe_runtime::{ActorError, Context};
@@ -33,15 +36,15 @@ impl ConversationActor {
                 | ConversationMessage::FormClosed(_)
                 | ConversationMessage::AnswerForm(..)
         ) {
-            self.store_held(ctx).await;
-            self.end_if_overtaken()?;
+            self.log.store_held(ctx).await;
+            self.log.end_if_overtaken()?;
         }
         match message {
-            ConversationMessage::UserInput { turn_id, reply, .. } if self.has_turn(turn_id) => {
+            ConversationMessage::UserInput { turn_id, reply, .. } if self.log.has_turn(turn_id) => {
                 // A repeated request, whose first answer was lost.
                 reply.send(Ok(turn_id));
             }
-            ConversationMessage::UserInput { reply, .. } if self.current.is_some() => {
+            ConversationMessage::UserInput { reply, .. } if self.log.current.is_some() => {
                 reply.send(Err(ConversationError::TurnInProgress(self.id)));
             }
             // Without a number, a decision can only mean the first request of its turn.
@@ -49,7 +52,7 @@ impl ConversationActor {
                 answers: Some(asked),
                 reply,
                 ..
-            } if !self.state.waits_for_approval(asked, 0) => {
+            } if !self.log.state.waits_for_approval(asked, 0) => {
                 reply.send(Err(ConversationError::ApprovalNotPending(self.id)));
             }
             ConversationMessage::UserInput {
@@ -93,39 +96,39 @@ impl ConversationActor {
             }
             ConversationMessage::Interrupt(reply) => reply.send(self.interrupt(ctx).await),
             ConversationMessage::Read(reply) => {
-                if let Some(conversation) = self.read() {
+                if let Some(conversation) = self.log.read() {
                     reply.send(conversation);
                 }
             }
             ConversationMessage::Change { title, pinned, reply } => {
                 reply.send(self.change_title_or_pin(title, pinned).await);
             }
-            ConversationMessage::StepsDue => self.store_held(ctx).await,
+            ConversationMessage::StepsDue => self.log.store_held(ctx).await,
             ConversationMessage::EndDue => {
-                if self.write_end().await.is_err() {
+                if self.log.write_end().await.is_err() {
                     ctx.send_after(WRITE_AGAIN_AFTER, ConversationMessage::EndDue);
                 }
             }
-            ConversationMessage::Rest(reply) if self.current.is_none() => {
+            ConversationMessage::Rest(reply) if self.log.current.is_none() => {
                 // If this fails, the next owner continues the turn.
-                let _ = self.write_end().await;
+                let _ = self.log.write_end().await;
                 reply.send(());
             }
             // The next owner waits for the same calls.
-            ConversationMessage::Rest(reply) if !self.shared.open_long_calls(&self.state).is_empty() => {
-                self.store_held(ctx).await;
+            ConversationMessage::Rest(reply) if !self.shared.open_long_calls(&self.log.state).is_empty() => {
+                self.log.store_held(ctx).await;
                 reply.send(());
             }
-            ConversationMessage::Rest(reply) => self.resting.push(reply),
+            ConversationMessage::Rest(reply) => self.log.resting.push(reply),
             ConversationMessage::Sleep => ctx.stop(),
         }
-        self.acknowledge();
-        self.end_if_overtaken()
+        self.log.acknowledge();
+        self.log.end_if_overtaken()
     }
 
     /// A decision names no client, and is never given by mistake during speech.
     fn client_of_decision(&self) -> Option<ChatClientInfo> {
-        let client = self.state.last_turn()?.client.clone()?;
+        let client = self.log.state.last_turn()?.client.clone()?;
         Some(ChatClientInfo {
             interrupts_answer: false,
             ..client
@@ -137,7 +140,7 @@ impl ConversationActor {
         title: Option<String>,
         pinned: Option<bool>,
     ) -> Result<ConversationSummary, ConversationError> {
-        let changed = self.change(|summary| {
+        let changed = self.log.change(|summary| {
             summary.title = title.clone().unwrap_or_else(|| summary.title.clone());
             summary.pinned = pinned.unwrap_or(summary.pinned);
         });
@@ -153,11 +156,11 @@ impl ConversationActor {
         reply: ConversationReply<TurnId>,
         ctx: &Context<Self>,
     ) -> Result<(), ActorError> {
-        if let Err(error) = self.write_end().await {
+        if let Err(error) = self.log.write_end().await {
             reply.send(Err(error.into()));
-            return self.end_if_overtaken();
+            return self.log.end_if_overtaken();
         }
-        if details.replaces.is_none() && self.state.turns().len() >= TURNS_MAX {
+        if details.replaces.is_none() && self.log.state.turns().len() >= TURNS_MAX {
             reply.send(Err(ConversationError::Full(self.id)));
             return Ok(());
         }
@@ -169,22 +172,22 @@ impl ConversationActor {
             }
         };
         let has_model = self.shared.services.router.language_models().is_any();
-        self.state.lead_by_model(has_model);
+        self.log.state.lead_by_model(has_model);
         // A model streams its answer, which watchers can place only after the steps before it.
-        turn.may_hold = !has_model && replaced.is_none() && !self.state.has_waiting_calls();
+        turn.may_hold = !has_model && replaced.is_none() && !self.log.state.has_waiting_calls();
         let turn_id = turn.turn_id;
         self.take(turn, String::new(), ctx);
-        self.asker = Some((reply, turn_id));
-        self.state.mark_unheard_request(details.client.as_ref());
-        let effects = self.state.said(text, details.attachments, clock::now());
+        self.log.asker = Some((reply, turn_id));
+        self.log.state.mark_unheard_request(details.client.as_ref());
+        let effects = self.log.state.said(text, details.attachments, clock::now());
         let replaces = replaced.as_ref().map(|replaced| replaced.first);
         let effects = replacing::noted(effects, replaces, details.client.as_ref());
         self.perform(effects, ctx).await;
         if let Some(replaced) = replaced {
-            self.settle_replaced(replaced, self.refusal.is_none()).await;
+            self.settle_replaced(replaced, self.log.refusal.is_none()).await;
         }
-        self.acknowledge();
-        self.end_if_overtaken()
+        self.log.acknowledge();
+        self.log.end_if_overtaken()
     }
 
     /// Continues the paused turn with the person's decision.
@@ -197,16 +200,16 @@ impl ConversationActor {
     ) {
         let is_pending = decision
             .number
-            .is_some_and(|number| self.state.waits_for_approval(turn.turn_id, number));
+            .is_some_and(|number| self.log.state.waits_for_approval(turn.turn_id, number));
         let pending = if is_pending {
-            self.state.open_request()
+            self.log.state.open_request()
         } else {
             None
         };
         let Some(request) = pending else {
             // The first answer to a repeated request may have been lost.
             reply.send(
-                if self.state.is_decided_by(turn.correlation_id, decision.number) {
+                if self.log.state.is_decided_by(turn.correlation_id, decision.number) {
                     Ok(turn.turn_id)
                 } else {
                     Err(ConversationError::ApprovalNotPending(self.id))
@@ -231,19 +234,20 @@ impl ConversationActor {
         } else {
             ApprovalChoice::Reject
         };
-        self.state
+        self.log
+            .state
             .lead_by_model(self.shared.services.router.language_models().is_any());
-        self.asker = Some((reply, turn.turn_id));
+        self.log.asker = Some((reply, turn.turn_id));
         self.take(turn, said, ctx);
-        let effects = self.state.continued(choice, clock::now());
+        let effects = self.log.state.continued(choice, clock::now());
         self.perform(effects, ctx).await;
     }
 
     /// Continues the current turn with a result of its work.
     async fn receive_result(&mut self, message: ConversationMessage, ctx: &Context<Self>) {
         match message {
-            ConversationMessage::Seen { turn_id, seen } if self.is_current(turn_id) => {
-                let effects = self.state.seen(*seen);
+            ConversationMessage::Seen { turn_id, seen } if self.log.is_current(turn_id) => {
+                let effects = self.log.state.seen(*seen);
                 self.perform(effects, ctx).await;
             }
             ConversationMessage::Responded {
@@ -251,22 +255,23 @@ impl ConversationActor {
                 response,
                 model,
                 kept,
-            } if self.is_current(turn_id) => {
-                if let (Response::Calls { planned, .. }, Some(current)) = (&*response, &mut self.current) {
+            } if self.log.is_current(turn_id) => {
+                if let (Response::Calls { planned, .. }, Some(current)) = (&*response, &mut self.log.current)
+                {
                     current.may_hold &= planned.iter().all(|call| call.safe_to_repeat && !call.may_change);
                 }
-                self.store_with_next_step(kept);
-                let effects = self.state.responded(*response, model, clock::now());
+                self.log.store_with_next_step(kept);
+                let effects = self.log.state.responded(*response, model, clock::now());
                 self.perform(effects, ctx).await;
             }
             ConversationMessage::CallProgressed {
                 turn_id,
                 number,
                 progress,
-            } if self.is_current(turn_id) => {
-                let has_changed = self.state.call_progressed(number, progress);
+            } if self.log.is_current(turn_id) => {
+                let has_changed = self.log.state.call_progressed(number, progress);
                 if has_changed {
-                    self.tell_change();
+                    self.log.tell_change();
                 }
             }
             ConversationMessage::FormShown {
@@ -274,7 +279,7 @@ impl ConversationActor {
                 number,
                 form,
                 reply,
-            } if self.is_current(turn_id) => {
+            } if self.log.is_current(turn_id) => {
                 let since = Instant::now();
                 self.show_form(OpenForm {
                     number,
@@ -286,7 +291,7 @@ impl ConversationActor {
             ConversationMessage::FormClosed(form_id) => {
                 self.close_form(&form_id, ctx);
             }
-            ConversationMessage::FormExpired { turn_id } if self.is_current(turn_id) => {
+            ConversationMessage::FormExpired { turn_id } if self.log.is_current(turn_id) => {
                 self.break_off(ConversationState::form_expired, ctx).await;
             }
             ConversationMessage::CallEnded {
@@ -295,12 +300,12 @@ impl ConversationActor {
                 outcome,
                 kept,
                 duration_ms,
-            } if self.is_current(turn_id) => {
+            } if self.log.is_current(turn_id) => {
                 self.renew_limit_after(number, ctx);
-                self.store_with_next_step(kept);
+                self.log.store_with_next_step(kept);
                 let effects = match outcome {
-                    Ok(result) => self.state.call_answered(number, *result, duration_ms),
-                    Err(failure) => self.state.call_failed(number, failure),
+                    Ok(result) => self.log.state.call_answered(number, *result, duration_ms),
+                    Err(failure) => self.log.state.call_failed(number, failure),
                 };
                 self.perform(effects, ctx).await;
             }
@@ -310,25 +315,97 @@ impl ConversationActor {
                 planned,
                 stage,
                 waiting,
-            } if self.is_current(turn_id) => {
-                if let Some(current) = &mut self.current {
+            } if self.log.is_current(turn_id) => {
+                if let Some(current) = &mut self.log.current {
                     current.may_hold = false;
                     current.waiting_script = waiting.map(|waiting| (number, waiting));
                 }
-                self.store_with_next_step(Some(stage));
-                let effects = self.state.script_waits(number, &planned, clock::now());
+                self.log.store_with_next_step(Some(stage));
+                let effects = self.log.state.script_waits(number, &planned, clock::now());
                 self.perform(effects, ctx).await;
             }
-            ConversationMessage::WorkPanicked { turn_id } if self.is_current(turn_id) => {
+            ConversationMessage::WorkPanicked { turn_id } if self.log.is_current(turn_id) => {
                 self.break_off(ConversationState::work_panicked, ctx).await;
             }
             ConversationMessage::TurnTimedOut { turn_id }
-                if self.is_current(turn_id) && self.is_out_of_time() =>
+                if self.log.is_current(turn_id) && self.is_out_of_time() =>
             {
                 self.break_off(ConversationState::timed_out, ctx).await;
             }
             // Results of a turn that has ended, and a time limit that does not apply.
             _ => {}
+        }
+    }
+
+    pub(crate) fn show_form(&mut self, open: OpenForm) {
+        if let Some(current) = &mut self.log.current {
+            self.log.state.call_asks(open.number, Some(open.form.clone()));
+            current.forms.push(open);
+            self.log.tell_change();
+        }
+    }
+
+    /// Removes a form. The turn gets back the time that it has waited.
+    pub(crate) fn close_form(&mut self, id: &str, ctx: &Context<Self>) -> Option<OpenForm> {
+        let current = self.log.current.as_mut()?;
+        let place = current.forms.iter().position(|open| open.form.id == id)?;
+        let open = current.forms.remove(place);
+        current.extend(open.since.elapsed(), ctx);
+        self.log.state.call_asks(open.number, None);
+        self.log.tell_change();
+        Some(open)
+    }
+
+    /// Passes a reply to the call that waits for it. After an invalid reply, the form stays open.
+    pub(crate) fn answer_form(
+        &mut self,
+        reply: FormReply,
+        ctx: &Context<Self>,
+    ) -> Result<(), ConversationError> {
+        let mut forms = self.log.current.iter().flat_map(|current| &current.forms);
+        let open = forms.find(|open| open.form.id == reply.form_id);
+        let open = open.ok_or(ConversationError::FormNotPending(self.id))?;
+        if reply.accepted
+            && let Some(schema) = open.form.schema.as_ref()
+        {
+            check_values(schema, reply.content.as_ref()).map_err(ConversationError::InvalidFormContent)?;
+        }
+        if let Some(open) = self.close_form(&reply.form_id, ctx) {
+            open.reply.send(reply);
+        }
+        Ok(())
+    }
+
+    /// Resets the conversation to its state before this turn.
+    ///
+    /// # Errors
+    /// When there is no such turn, or the steps cannot be read.
+    pub(crate) fn take_back(&mut self, first: TurnId) -> Result<ReplacedTurns, ConversationError> {
+        if !self.log.has_turn(first) {
+            return Err(ConversationError::TurnNotFound(first));
+        }
+        let first = self.log.state.first_replaced(first);
+        let steps = self.shared.trees.steps(self.id)?;
+        let services = &self.shared.services;
+        let has_model = services.router.language_models().is_any();
+        let state =
+            ConversationState::before_replacing(steps, first).within(services.settings.limits, has_model);
+        let before = std::mem::replace(&mut self.log.state, state);
+        let turns = before.turns().map(|turn| turn.id);
+        let turns = turns.filter(|id| !self.log.has_turn(*id)).collect();
+        Ok(ReplacedTurns { before, first, turns })
+    }
+
+    /// Deletes the replaced turns, or restores them if the new question could not be stored.
+    pub(crate) async fn settle_replaced(&mut self, replaced: ReplacedTurns, is_written: bool) {
+        if !is_written {
+            self.log.state = replaced.before;
+            return;
+        }
+        for turn_id in replaced.turns {
+            if let Err(error) = self.shared.trees.remove_turn(self.id, turn_id).await {
+                tracing::warn!(conversation = %self.id, %error, "cannot delete a replaced turn");
+            }
         }
     }
 }

@@ -57,11 +57,11 @@ impl Actor for ConversationReconciler {
         ctx.spawn_untraced("delete expired conversations", sweep(self.conversations.clone()));
         let conversations = self.conversations.clone();
         ctx.spawn("follow the replicated conversations", async move {
-            conversations.nudge_reconciler().await
+            conversations.local_actors().nudge_reconciler().await
         });
         let conversations = self.conversations.clone();
         ctx.spawn("stop idle conversations", async move {
-            conversations.stop_idle_actors().await;
+            conversations.local_actors().stop_idle_actors().await;
         });
         self.conversations.shared.catch_up()?;
         let shared = Arc::clone(&self.conversations.shared);
@@ -81,7 +81,7 @@ impl Actor for ConversationReconciler {
             ReconcilerMessage::Abandon(id) => {
                 let conversations = self.conversations.clone();
                 ctx.spawn("cancel abandoned work", async move {
-                    conversations.cancel_abandoned(id).await;
+                    conversations.ephemeral().cancel_abandoned(id).await;
                 });
             }
             ReconcilerMessage::CancelLongCall(id) => {
@@ -111,7 +111,7 @@ impl ConversationReconciler {
         let conversations = self.conversations.clone();
         // In the background: the supervisor, which starts the other actors, waits until this one has started.
         ctx.spawn("resume", async move {
-            if let Err(error) = conversations.resume_unfinished().await {
+            if let Err(error) = conversations.local_actors().resume_unfinished().await {
                 tracing::error!(%error, "cannot resume interrupted conversations");
             }
         });
@@ -126,11 +126,15 @@ async fn sweep(conversations: ConversationsHandle) {
         ticker.tick().await;
         missing = sweep_files(&conversations, &missing).await;
         for kind in [ConversationKind::ByThread, ConversationKind::SingleQuestion] {
-            conversations.sweep(kind, clock::now()).await;
+            conversations.ephemeral().sweep(kind, clock::now()).await;
         }
         if until_saved > 0 {
             until_saved -= 1;
-        } else if !conversations.sweep(ConversationKind::Saved, clock::now()).await {
+        } else if !conversations
+            .ephemeral()
+            .sweep(ConversationKind::Saved, clock::now())
+            .await
+        {
             until_saved = SAVED_SWEEP_AFTER;
         }
     }
@@ -147,7 +151,8 @@ async fn sweep_files(
         return HashSet::new();
     };
     let mut missing = files.conversations();
-    missing.retain(|id| conversations.is_here(*id) && matches!(shared.trees.has(*id), Ok(false)));
+    missing
+        .retain(|id| conversations.dispatcher().is_here(*id) && matches!(shared.trees.has(*id), Ok(false)));
     for id in missing.intersection(missing_before) {
         files.release(*id).await;
     }

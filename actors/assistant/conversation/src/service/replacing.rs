@@ -8,17 +8,15 @@ use troupe_protocol::conversation::ChatClientInfo;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::TurnId;
 
-use super::actor::ConversationActor;
-use crate::error::ConversationError;
 use crate::state::{ConversationState, TurnEffect};
 
 /// What a new question replaces.
 pub(crate) struct ReplacedTurns {
     /// The former conversation, in case the question cannot be stored.
-    before: ConversationState,
+    pub before: ConversationState,
     pub first: TurnId,
     /// The turns to delete.
-    turns: Vec<TurnId>,
+    pub turns: Vec<TurnId>,
 }
 
 /// Stores with the question which turn it replaces, and its client.
@@ -34,41 +32,6 @@ pub(crate) fn noted(
         }
     }
     effects
-}
-
-impl ConversationActor {
-    /// Resets the conversation to its state before this turn.
-    ///
-    /// # Errors
-    /// When there is no such turn, or the steps cannot be read.
-    pub(crate) fn take_back(&mut self, first: TurnId) -> Result<ReplacedTurns, ConversationError> {
-        if !self.has_turn(first) {
-            return Err(ConversationError::TurnNotFound(first));
-        }
-        let first = self.state.first_replaced(first);
-        let steps = self.shared.trees.steps(self.id)?;
-        let services = &self.shared.services;
-        let has_model = services.router.language_models().is_any();
-        let state =
-            ConversationState::before_replacing(steps, first).within(services.settings.limits, has_model);
-        let before = std::mem::replace(&mut self.state, state);
-        let turns = before.turns().map(|turn| turn.id);
-        let turns = turns.filter(|id| !self.has_turn(*id)).collect();
-        Ok(ReplacedTurns { before, first, turns })
-    }
-
-    /// Deletes the replaced turns, or restores them if the new question could not be stored.
-    pub(crate) async fn settle_replaced(&mut self, replaced: ReplacedTurns, is_written: bool) {
-        if !is_written {
-            self.state = replaced.before;
-            return;
-        }
-        for turn_id in replaced.turns {
-            if let Err(error) = self.shared.trees.remove_turn(self.id, turn_id).await {
-                tracing::warn!(conversation = %self.id, %error, "cannot delete a replaced turn");
-            }
-        }
-    }
 }
 
 #[cfg(test)]

@@ -17,6 +17,8 @@ use troupe_runtime::clock;
 use troupe_tools::schema;
 
 use super::actor::{ConversationActor, CurrentTurn};
+use super::forms::shows_forms;
+use super::steps::StepLog;
 use super::work::guarded;
 use crate::ConversationMessage;
 use crate::agent_loop::{AnswerStream, ModelTurn};
@@ -48,191 +50,189 @@ enum ResponderTask {
     Run(FormSubmission, String),
 }
 
-impl ConversationActor {
-    pub(crate) fn think(&mut self, may_call: bool, ctx: &Context<Self>) {
-        self.respond(ResponderTask::Respond { may_call }, ctx);
-    }
+pub(crate) fn think(log: &mut StepLog, may_call: bool, ctx: &Context<ConversationActor>) {
+    respond(log, ResponderTask::Respond { may_call }, ctx);
+}
 
-    pub(crate) fn judge(&mut self, ctx: &Context<Self>) {
-        self.respond(ResponderTask::Judge, ctx);
-    }
+pub(crate) fn judge(log: &mut StepLog, ctx: &Context<ConversationActor>) {
+    respond(log, ResponderTask::Judge, ctx);
+}
 
-    pub(crate) fn run(&mut self, form: FormSubmission, ctx: &Context<Self>) {
-        let request = self.state.request_behind(&form).to_owned();
-        self.respond(ResponderTask::Run(form, request), ctx);
-    }
+pub(crate) fn run(log: &mut StepLog, form: FormSubmission, ctx: &Context<ConversationActor>) {
+    let request = log.state.request_behind(&form).to_owned();
+    respond(log, ResponderTask::Run(form, request), ctx);
+}
 
-    fn respond(&mut self, task: ResponderTask, ctx: &Context<Self>) {
-        let Some(current) = &self.current else {
-            return;
+fn respond(log: &mut StepLog, task: ResponderTask, ctx: &Context<ConversationActor>) {
+    let Some(current) = &log.current else {
+        return;
+    };
+    let CurrentTurn {
+        turn_id,
+        deadline,
+        is_resumed,
+        ..
+    } = *current;
+    let id = log.id;
+    let shared = Arc::clone(&log.shared);
+    let scope = current.scope.clone();
+    let principal = current.principal.clone();
+    // Only a language model can take the changes of replaced turns into account.
+    let turns = log
+        .state
+        .turns()
+        .filter(|turn| log.state.thinks() || !turn.is_replaced);
+    let turns: Arc<[Turn]> = turns.cloned().collect();
+    let model = log
+        .state
+        .thinks()
+        .then(|| thinking(log, current, Arc::clone(&turns)));
+    let steps = log.state.steps_written();
+    let has_looked = log.state.has_looked();
+    let held_memo = log.held.content.clone();
+    let received = shared.received(id, log.state.turns());
+    // A responder's reads show no form, but must use the same session of a server as the calls of the turn.
+    let unanswered: FormAsker = Arc::new(|_: CallForm| ready(None::<FormReply>).boxed());
+    let forms = shows_forms(log).then_some(unanswered);
+    let work = async move {
+        if is_resumed {
+            wait_for_servers(&shared.services.router).await;
+        }
+        let phrasebook = &*shared.services.phrasebook;
+        let contents = &shared.trees.contents;
+        let mut tools = shared.tools_in(id, &scope, &principal, received, deadline).await;
+        tools.forms = forms;
+        let mut model = model.map(|thinking| thinking(&tools));
+        let message = turns.last().map_or("", |turn| &turn.question);
+        let step = match &task {
+            ResponderTask::Respond { may_call } => {
+                let memo_turns = if model.is_none() { MEMO_TURNS } else { 0 };
+                let mut recent = turns.iter().rev().take(memo_turns);
+                let memo: Option<Value> = recent.find_map(|turn| {
+                    contents.get_or(
+                        &ContentStore::key(id, turn.id, ContentName::Memo),
+                        held_memo.as_ref(),
+                    )
+                });
+                let request = ResponderRequest {
+                    turns: &turns,
+                    memo: memo.as_ref(),
+                    tools: &tools,
+                    now: &clock::precise().to_zoned(ConversationState::time_zone(&turns)),
+                    may_call: *may_call,
+                    has_looked,
+                    has_model: tools.router.language_models().is_any(),
+                };
+                let responder = model.as_ref().map_or(phrasebook, |model| model);
+                responder.respond(request).await
+            }
+            // The phrasebook costs nothing, and knows the usual replies.
+            ResponderTask::Judge => match (phrasebook.judge(message).await, &model) {
+                (Response::Judged(None), Some(model)) => model.judge(message).await.into(),
+                (judged, _) => judged.into(),
+            },
+            ResponderTask::Run(form, _) => {
+                model = None;
+                submission::response(form, &tools).into()
+            }
         };
-        let CurrentTurn {
+        let TurnStep { mut response, memo } = step;
+        let (form, request) = match &task {
+            ResponderTask::Run(form, request) => (Some(form), request.as_str()),
+            _ => (None, message),
+        };
+        let is_approved = form.is_some_and(|form| form.is_offered);
+        if let Response::Calls { planned, .. } = &mut response {
+            check(planned, request, is_approved, model.is_some(), phrasebook, &tools).await;
+        }
+        let (page, model) = model.map(ModelTurn::into_parts).unzip();
+        let key = |name| ContentStore::key(id, turn_id, name);
+        let kept = match (page.flatten(), memo) {
+            (Some(page), _) => stored(contents, key(ContentName::Page(steps)), &page).await,
+            (_, Some(memo)) => stored(contents, key(ContentName::Memo), &memo).await,
+            (None, None) => None,
+        };
+        ConversationMessage::Responded {
             turn_id,
-            deadline,
-            is_resumed,
-            ..
-        } = *current;
-        let id = self.id;
-        let shared = Arc::clone(&self.shared);
-        let scope = current.scope.clone();
-        let principal = current.principal.clone();
-        // Only a language model can take the changes of replaced turns into account.
-        let turns = self
-            .state
-            .turns()
-            .filter(|turn| self.state.thinks() || !turn.is_replaced);
-        let turns: Arc<[Turn]> = turns.cloned().collect();
-        let model = self
-            .state
-            .thinks()
-            .then(|| self.thinking(current, Arc::clone(&turns)));
-        let steps = self.state.steps_written();
-        let has_looked = self.state.has_looked();
-        let held_memo = self.held.content.clone();
-        let received = shared.received(id, self.state.turns());
-        // A responder's reads show no form, but must use the same session of a server as the calls of the turn.
-        let unanswered: FormAsker = Arc::new(|_: CallForm| ready(None::<FormReply>).boxed());
-        let forms = self.shows_forms().then_some(unanswered);
-        let work = async move {
-            if is_resumed {
-                wait_for_servers(&shared.services.router).await;
-            }
-            let phrasebook = &*shared.services.phrasebook;
-            let contents = &shared.trees.contents;
-            let mut tools = shared.tools_in(id, &scope, &principal, received, deadline).await;
-            tools.forms = forms;
-            let mut model = model.map(|thinking| thinking(&tools));
-            let message = turns.last().map_or("", |turn| &turn.question);
-            let step = match &task {
-                ResponderTask::Respond { may_call } => {
-                    let memo_turns = if model.is_none() { MEMO_TURNS } else { 0 };
-                    let mut recent = turns.iter().rev().take(memo_turns);
-                    let memo: Option<Value> = recent.find_map(|turn| {
-                        contents.get_or(
-                            &ContentStore::key(id, turn.id, ContentName::Memo),
-                            held_memo.as_ref(),
-                        )
-                    });
-                    let request = ResponderRequest {
-                        turns: &turns,
-                        memo: memo.as_ref(),
-                        tools: &tools,
-                        now: &clock::precise().to_zoned(ConversationState::time_zone(&turns)),
-                        may_call: *may_call,
-                        has_looked,
-                        has_model: tools.router.language_models().is_any(),
-                    };
-                    let responder = model.as_ref().map_or(phrasebook, |model| model);
-                    responder.respond(request).await
-                }
-                // The phrasebook costs nothing, and knows the usual replies.
-                ResponderTask::Judge => match (phrasebook.judge(message).await, &model) {
-                    (Response::Judged(None), Some(model)) => model.judge(message).await.into(),
-                    (judged, _) => judged.into(),
-                },
-                ResponderTask::Run(form, _) => {
-                    model = None;
-                    submission::response(form, &tools).into()
-                }
-            };
-            let TurnStep { mut response, memo } = step;
-            let (form, request) = match &task {
-                ResponderTask::Run(form, request) => (Some(form), request.as_str()),
-                _ => (None, message),
-            };
-            let is_approved = form.is_some_and(|form| form.is_offered);
-            if let Response::Calls { planned, .. } = &mut response {
-                check(planned, request, is_approved, model.is_some(), phrasebook, &tools).await;
-            }
-            let (page, model) = model.map(ModelTurn::into_parts).unzip();
-            let key = |name| ContentStore::key(id, turn_id, name);
-            let kept = match (page.flatten(), memo) {
-                (Some(page), _) => stored(contents, key(ContentName::Page(steps)), &page).await,
-                (_, Some(memo)) => stored(contents, key(ContentName::Memo), &memo).await,
-                (None, None) => None,
-            };
-            ConversationMessage::Responded {
-                turn_id,
-                response: Box::new(response),
-                model,
-                kept,
-            }
-        };
-        let work = ctx.spawn_to_self("respond", guarded(turn_id, work));
-        if let Some(current) = self.current.as_mut() {
-            current.work.push(work);
+            response: Box::new(response),
+            model,
+            kept,
         }
+    };
+    let work = ctx.spawn_to_self("respond", guarded(turn_id, work));
+    if let Some(current) = log.current.as_mut() {
+        current.work.push(work);
     }
+}
 
-    /// The language model, once the person's tools are known.
-    fn thinking(
-        &self,
-        current: &CurrentTurn,
-        turns: Arc<[Turn]>,
-    ) -> impl FnOnce(&TurnTools) -> ModelTurn + use<> {
-        let services = &self.shared.services;
-        let connected = services.router.language_models().all();
-        let mut models = connected.in_order(current.model.as_deref());
-        // The fallback keeps a turn that it has taken over: the other model would fail at each step, perhaps slowly.
-        let last = self.state.last_turn().and_then(|turn| turn.usage.as_ref());
-        models.sort_by_key(|model| last.is_some_and(|usage| usage.model != model.name()));
+/// The language model, once the person's tools are known.
+fn thinking(
+    log: &StepLog,
+    current: &CurrentTurn,
+    turns: Arc<[Turn]>,
+) -> impl FnOnce(&TurnTools) -> ModelTurn + use<> {
+    let services = &log.shared.services;
+    let connected = services.router.language_models().all();
+    let mut models = connected.in_order(current.model.as_deref());
+    // The fallback keeps a turn that it has taken over: the other model would fail at each step, perhaps slowly.
+    let last = log.state.last_turn().and_then(|turn| turn.usage.as_ref());
+    models.sort_by_key(|model| last.is_some_and(|usage| usage.model != model.name()));
 
-        let mut for_model = services.for_model.clone();
-        if current.scope != Scope::All {
-            for_model.offline_servers = None;
-        }
-        let mut of_scope = None;
-        if let Scope::Virtual { name } = &current.scope {
-            // What the servers behind it say may be about tools that it hides.
-            for_model.introduction = None;
-            let definition = services
-                .virtual_servers
-                .get(name.as_str())
-                .map(|server| server.definition.clone());
-            of_scope = definition.and_then(|definition| definition.instructions.or(definition.description));
-        }
-        let own = self.shared.trees.instructions_of(&current.principal);
-        let own = own.unwrap_or_else(|error| {
-            tracing::warn!(%error, "cannot read a user's own instructions");
-            None
-        });
-        let instructions = [
-            connected.instructions,
-            of_scope,
-            own,
-            current.instructions.clone(),
-        ];
-        let conversation = self.id;
-        let contents = self.shared.trees.contents.clone();
-        let limit = self.state.limit_reached();
-        let tokens_max = services.settings.context_tokens_max;
-        let answer = AnswerStream {
-            turn_id: current.turn_id,
-            streamed: Arc::clone(&current.streamed),
-            events: self.events.clone(),
-        };
-        let deadline = Deadline::within(current.deadline.remaining().mul_f64(MODEL_SHARE));
-        let system = self.shared.system.clone();
-        let path = self.shared.supervisor.path().child(self.id);
-        move |tools| ModelTurn {
-            models,
-            services: for_model,
-            router: tools.router.clone(),
-            principal: tools.principal.clone(),
-            conversation,
-            system,
-            path,
-            contents,
-            turns,
-            instructions: instructions.into_iter().flatten().collect(),
-            tokens_max,
-            limit,
-            notes: Default::default(),
-            answer,
-            usage: Default::default(),
-            page: Default::default(),
-            deadline,
-        }
+    let mut for_model = services.for_model.clone();
+    if current.scope != Scope::All {
+        for_model.offline_servers = None;
+    }
+    let mut of_scope = None;
+    if let Scope::Virtual { name } = &current.scope {
+        // What the servers behind it say may be about tools that it hides.
+        for_model.introduction = None;
+        let definition = services
+            .virtual_servers
+            .get(name.as_str())
+            .map(|server| server.definition.clone());
+        of_scope = definition.and_then(|definition| definition.instructions.or(definition.description));
+    }
+    let own = log.shared.trees.instructions_of(&current.principal);
+    let own = own.unwrap_or_else(|error| {
+        tracing::warn!(%error, "cannot read a user's own instructions");
+        None
+    });
+    let instructions = [
+        connected.instructions,
+        of_scope,
+        own,
+        current.instructions.clone(),
+    ];
+    let conversation = log.id;
+    let contents = log.shared.trees.contents.clone();
+    let limit = log.state.limit_reached();
+    let tokens_max = services.settings.context_tokens_max;
+    let answer = AnswerStream {
+        turn_id: current.turn_id,
+        streamed: Arc::clone(&current.streamed),
+        events: log.events.clone(),
+    };
+    let deadline = Deadline::within(current.deadline.remaining().mul_f64(MODEL_SHARE));
+    let system = log.shared.system.clone();
+    let path = log.shared.supervisor.path().child(log.id);
+    move |tools| ModelTurn {
+        models,
+        services: for_model,
+        router: tools.router.clone(),
+        principal: tools.principal.clone(),
+        conversation,
+        system,
+        path,
+        contents,
+        turns,
+        instructions: instructions.into_iter().flatten().collect(),
+        tokens_max,
+        limit,
+        notes: Default::default(),
+        answer,
+        usage: Default::default(),
+        page: Default::default(),
+        deadline,
     }
 }
 

@@ -17,29 +17,35 @@ pub fn is_result_name(text: &str) -> bool {
     text.starts_with("r_") && ResultName::read(text).is_some()
 }
 
-impl ConversationsHandle {
+/// Finds the results of an owner's calls.
+#[derive(Clone, Copy)]
+pub struct ResultLookup<'a> {
+    pub(crate) conversations: &'a ConversationsHandle,
+}
+
+impl ResultLookup<'_> {
     /// What is stored of a result in one of the principal's conversations.
     ///
     /// # Errors
     /// When there is no such result, or the store cannot be read.
     pub async fn stored_result(
-        &self,
+        self,
         name: &str,
         principal: &Principal,
     ) -> Result<ConversationResult, ResultError> {
         let not_found = || ResultError::NotFound(name.to_owned());
         let wanted = ResultName::read(name).ok_or_else(not_found)?;
         let find = || {
-            let handle = self.clone();
+            let handle = self.conversations.clone();
             let wanted = wanted.clone();
             let principal = principal.clone();
-            blocking(move || handle.find_result(&wanted, &principal))
+            blocking(move || handle.results().find_result(&wanted, &principal))
         };
         if let Some(kept) = find().await?? {
             return Ok(kept);
         }
         // Another node may have written it a moment ago.
-        self.shared.trees.linearize().await?;
+        self.conversations.shared.trees.linearize().await?;
         find().await??.ok_or_else(not_found)
     }
 
@@ -47,16 +53,16 @@ impl ConversationsHandle {
     ///
     /// # Errors
     /// Also when only a part of the result is stored.
-    pub async fn whole_result(&self, name: &str, principal: &Principal) -> Result<Value, ResultError> {
+    pub async fn whole_result(self, name: &str, principal: &Principal) -> Result<Value, ResultError> {
         self.stored_result(name, principal).await?.whole(name)
     }
 
     fn find_result(
-        &self,
+        self,
         name: &ResultName,
         principal: &Principal,
     ) -> Result<Option<ConversationResult>, StoreError> {
-        let trees = &self.shared.trees;
+        let trees = &self.conversations.shared.trees;
         let mut own = Vec::new();
         for owner in ConversationOwner::all_of(principal) {
             for kind in ConversationKind::ALL {

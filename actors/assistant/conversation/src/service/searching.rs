@@ -1,7 +1,6 @@
 //! Finds conversations by their titles and messages. All nodes have the steps, so any node can search.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{ConversationSummary, FoundConversation};
@@ -37,20 +36,20 @@ pub struct FoundTurn {
     pub answer: String,
 }
 
-impl ConversationsHandle {
-    /// Returns the handle while the node runs. It does not keep the conversations, and with them the store, alive.
-    pub fn downgrade(&self) -> impl Fn() -> Option<Self> + Send + Sync + use<> {
-        let shared = Arc::downgrade(&self.shared);
-        move || shared.upgrade().map(|shared| Self { shared })
-    }
+/// Searches an owner's conversations.
+#[derive(Clone, Copy)]
+pub struct ConversationSearcher<'a> {
+    pub(crate) conversations: &'a ConversationsHandle,
+}
 
+impl ConversationSearcher<'_> {
     /// The answered turns of the principal's saved conversations that have the most and the rarest words of a query; of equals the
     /// latest first. Reads the store, and so takes a while.
     ///
     /// # Errors
     /// When the store cannot be read.
     pub fn search_turns(
-        &self,
+        self,
         query: &str,
         limit: usize,
         principal: &Principal,
@@ -60,9 +59,9 @@ impl ConversationsHandle {
         let mut words = RepeatedWords::default();
         let mut turns = 0;
         let mut found = Vec::new();
-        for summary in self.list(principal)?.into_iter().take(READ_MAX) {
+        for summary in self.conversations.list(principal)?.into_iter().take(READ_MAX) {
             let mut question = String::new();
-            for event in state::standing(self.shared.trees.steps(summary.id)?) {
+            for event in state::standing(self.conversations.shared.trees.steps(summary.id)?) {
                 let answer = match event.step {
                     FlowStep::UserQueryReceived { text, .. } => {
                         question = text;
@@ -109,15 +108,15 @@ impl ConversationsHandle {
     /// # Errors
     /// When the store cannot be read.
     pub fn search(
-        &self,
+        self,
         text: &str,
         principal: &Principal,
     ) -> Result<Vec<FoundConversation>, ConversationError> {
         let wanted = text.trim().to_lowercase();
         let mut found = Vec::new();
-        for (place, summary) in self.list(principal)?.into_iter().enumerate() {
+        for (place, summary) in self.conversations.list(principal)?.into_iter().enumerate() {
             let excerpt = if place < READ_MAX {
-                excerpt_of(self.shared.trees.steps(summary.id)?, &wanted)
+                excerpt_of(self.conversations.shared.trees.steps(summary.id)?, &wanted)
             } else {
                 None
             };

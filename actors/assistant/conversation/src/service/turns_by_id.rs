@@ -27,17 +27,23 @@ pub struct TurnPosition {
     pub turn_id: TurnId,
 }
 
-impl ConversationsHandle {
+/// Reads, deletes and continues single turns.
+#[derive(Clone, Copy)]
+pub struct TurnsById<'a> {
+    pub(crate) conversations: &'a ConversationsHandle,
+}
+
+impl TurnsById<'_> {
     /// Checks that a client can read and continue this turn.
     ///
     /// # Errors
     /// [`ConversationError::NotFound`] if not.
-    pub async fn check_turn(&self, at: TurnPosition, principal: &Principal) -> Result<(), ConversationError> {
+    pub async fn check_turn(self, at: TurnPosition, principal: &Principal) -> Result<(), ConversationError> {
         let id = at.conversation_id;
-        self.check_owner(id, principal).await?;
-        let record = self.shared.record(id);
+        self.conversations.check_owner(id, principal).await?;
+        let record = self.conversations.shared.record(id);
         let is_listed = record.is_some_and(|record| record.lists(at.turn_id));
-        let trees = &self.shared.trees;
+        let trees = &self.conversations.shared.trees;
         let mut is_there = is_listed && trees.turns(id)?.contains(&at.turn_id);
         if is_listed && !is_there {
             // Another node may have written it a moment ago.
@@ -56,14 +62,14 @@ impl ConversationsHandle {
     /// # Errors
     /// As [`check_turn`](Self::check_turn), or when the conversation cannot be read.
     pub async fn stored_turn(
-        &self,
+        self,
         at: TurnPosition,
         principal: &Principal,
     ) -> Result<(Turn, Option<TurnId>), ConversationError> {
         self.check_turn(at, principal).await?;
         let id = at.conversation_id;
-        let turns = self.get(id, principal).await?.history;
-        let record = self.shared.record(id);
+        let turns = self.conversations.get(id, principal).await?.history;
+        let record = self.conversations.shared.record(id);
         let mut previous = None;
         for turn in turns {
             if turn.id == at.turn_id {
@@ -79,14 +85,10 @@ impl ConversationsHandle {
     ///
     /// # Errors
     /// As [`check_turn`](Self::check_turn), or when the change cannot be stored.
-    pub async fn delete_turn(
-        &self,
-        at: TurnPosition,
-        principal: &Principal,
-    ) -> Result<(), ConversationError> {
+    pub async fn delete_turn(self, at: TurnPosition, principal: &Principal) -> Result<(), ConversationError> {
         self.check_turn(at, principal).await?;
         let id = at.conversation_id;
-        let changed = self.shared.trees.change(id, |record| {
+        let changed = self.conversations.shared.trees.change(id, |record| {
             if let Some(passing) = &mut record.passing {
                 passing.deleted.insert(at.turn_id);
             }
@@ -94,25 +96,34 @@ impl ConversationsHandle {
         let Some(record) = changed.await? else {
             return Ok(());
         };
-        let turns = self.shared.trees.turns(id)?;
+        let turns = self.conversations.shared.trees.turns(id)?;
         let is_empty = !turns.into_iter().any(|turn| record.lists(turn));
-        if is_empty { self.remove(id).await } else { Ok(()) }
+        if is_empty {
+            self.conversations.remove(id).await
+        } else {
+            Ok(())
+        }
     }
 
     /// Begins a turn after this one.
     ///
     /// # Errors
-    /// As [`check_turn`](Self::check_turn) and [`say`](Self::say).
+    /// As [`check_turn`](Self::check_turn) and [`say`](ConversationsHandle::say).
     pub async fn begin_after(
-        &self,
+        self,
         at: TurnPosition,
         turn: NewTurn,
         principal: &Principal,
     ) -> Result<TurnStream, ConversationError> {
         self.check_turn(at, principal).await?;
         let id = at.conversation_id;
-        if self.shared.trees.turns(id)?.last() == Some(&at.turn_id) {
-            match self.begin_in(id, &turn, principal).await {
+        if self.conversations.shared.trees.turns(id)?.last() == Some(&at.turn_id) {
+            match self
+                .conversations
+                .ephemeral()
+                .begin_in(id, &turn, principal)
+                .await
+            {
                 // Another continuation of the same turn was faster.
                 Err(error) if error.code() == Code::TurnInProgress => {}
                 begun => return begun,
@@ -121,17 +132,20 @@ impl ConversationsHandle {
         let branch = self
             .branch(at, &EphemeralConversation::stored(), principal)
             .await?;
-        self.begin_in(branch, &turn, principal).await
+        self.conversations
+            .ephemeral()
+            .begin_in(branch, &turn, principal)
+            .await
     }
 
     /// Opens a conversation with copies of the turns up to this one.
     pub(crate) async fn branch(
-        &self,
+        self,
         at: TurnPosition,
         new: &EphemeralConversation,
         principal: &Principal,
     ) -> Result<ConversationId, ConversationError> {
-        let trees = &self.shared.trees;
+        let trees = &self.conversations.shared.trees;
         trees.linearize().await?;
         let steps = trees.steps(at.conversation_id)?;
         let mut turns: Vec<&[FlowEvent]> = steps.chunk_by(|one, next| one.turn_id == next.turn_id).collect();
@@ -145,12 +159,16 @@ impl ConversationsHandle {
         if !is_over.is_some_and(|step| matches!(step.step, FlowStep::AnswerReady { .. })) {
             return Err(ConversationError::TurnInProgress(at.conversation_id));
         }
-        let id = self.open_expiring(new.clone(), principal).await?;
+        let id = self
+            .conversations
+            .opener()
+            .open_expiring(new.clone(), principal)
+            .await?;
         trees.ensure_stored(id).await?;
-        if let Some(files) = &self.shared.services.files {
+        if let Some(files) = &self.conversations.shared.services.files {
             files.share(at.conversation_id, id).await;
         }
-        self.copy_transcript(at, id).await?;
+        self.conversations.transcripts().copy_transcript(at, id).await?;
         let first = turns.len().saturating_sub(COPIED_TURNS_MAX);
         let mut reads = stored_reads(&trees.contents, at.conversation_id);
         // The transcript also has the turns that are not copied.

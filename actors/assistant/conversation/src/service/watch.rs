@@ -37,8 +37,10 @@ pub(crate) async fn follow(conversations: ConversationsHandle, id: ConversationI
         match cluster.locate(&address_of(id)) {
             ActorLocation::Here(_) => {
                 if std::mem::take(&mut was_elsewhere)
-                    && let Ok(ConversationResponse::Whole(conversation)) =
-                        conversations.answer_here(id, ConversationRequest::Read).await
+                    && let Ok(ConversationResponse::Whole(conversation)) = conversations
+                        .dispatcher()
+                        .answer_here(id, ConversationRequest::Read)
+                        .await
                 {
                     tell(&conversations, id, standing(&conversation));
                 }
@@ -122,10 +124,12 @@ pub(crate) async fn serve(conversations: &ConversationsHandle, id: ConversationI
     let mut events = conversations.shared.receiver(id);
     let mut epochs = conversations.shared.services.cluster.epochs();
     let mut is_behind = true;
-    while conversations.is_here(id) {
+    while conversations.dispatcher().is_here(id) {
         if std::mem::take(&mut is_behind) {
-            let Ok(ConversationResponse::Whole(conversation)) =
-                conversations.answer_here(id, ConversationRequest::Read).await
+            let Ok(ConversationResponse::Whole(conversation)) = conversations
+                .dispatcher()
+                .answer_here(id, ConversationRequest::Read)
+                .await
             else {
                 return;
             };

@@ -2,43 +2,29 @@
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::FutureExt;
-use serde_json::Value;
-use troupe_documents::attachments::ProducedFile;
 use troupe_outbound::ResultUse;
-use troupe_protocol::access::{Principal, ToolAnnotations};
-use troupe_protocol::conversation::{Scope, ToolCall};
+use troupe_protocol::access::ToolAnnotations;
+use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::error::{Code, Problem};
-use troupe_protocol::id::{ConversationId, TurnId};
-use troupe_runtime::clock;
+use troupe_protocol::id::TurnId;
 
 use super::actor::ConversationActor;
-use super::responding::{check, wait_for_servers};
-use crate::agent_loop::ARGUMENTS_BYTES_MAX;
+use super::call_work::{CallWork, ScriptSoFar};
+use super::forms::form_asker;
+use super::steps::StepLog;
+use crate::ConversationMessage;
 use crate::agent_loop::ResultId;
-use crate::agent_loop::result_writer::{ResultWriter, with_whole_result};
-use crate::calling::files::keep_files;
-use crate::calling::received::{ReceivedData, store_reads};
-use crate::calling::references;
-use crate::calling::toolbox::TurnTools;
-use crate::script::ScriptSuspension;
-use crate::script::WaitingScript;
-use crate::script::{ScriptStage, StageHost};
-use crate::service::context::ConversationContext;
-use crate::state::{CallResult, ScreenRequest};
-use crate::storage::contents::{ContentName, ContentStore, PreparedContent};
-use crate::{ConversationMessage, ConversationsHandle};
-use troupe_router::responder::PlannedCall;
+use crate::agent_loop::result_writer::ResultWriter;
+use crate::state::ScreenRequest;
 use troupe_runtime::{Context, Deadline};
-use troupe_tool_calls::{CallExtras, CallFailure, long};
-use troupe_tools::Arguments;
+use troupe_tool_calls::{CallExtras, long};
 use troupe_tools::builtin::general::{WAIT_SECONDS_MAX, is_script, is_wait};
 
 /// Longest wait for the content of the screen. Then the turn continues without it.
 const CAPTURE_TIMEOUT: Duration = Duration::from_secs(10);
-const ARGUMENT_FILE_NAME: &str = "script-argument.txt";
 
 /// How the wait for a call begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,413 +34,119 @@ pub(crate) enum CallStart {
     Rejoin,
 }
 
-/// One call of a turn.
-struct CallWork {
-    shared: Arc<ConversationContext>,
-    conversation: ConversationId,
-    id: ResultId,
-    call: ToolCall,
-    start: CallStart,
-    scope: Scope,
-    principal: Principal,
-    received: ReceivedData,
-    deadline: Deadline,
-    extras: CallExtras,
-}
-
-/// What the turn knows of a script.
-struct ScriptSoFar {
-    /// Its calls, with their numbers.
-    made: Vec<(u32, ToolCall)>,
-    /// The turns that may have its stages.
-    turns: Vec<TurnId>,
-    /// The number of the turn's next step.
-    step: usize,
-    /// Whether the turn was interrupted.
-    is_resumed: bool,
-    waiting: Option<Box<WaitingScript>>,
-}
-
-enum FinishedCall {
-    Result(Value),
-    ScriptWaits {
-        planned: Vec<PlannedCall>,
-        stage: PreparedContent,
-        waiting: Option<Box<WaitingScript>>,
-    },
-}
-
-impl ConversationActor {
-    pub(crate) fn look(&mut self, screen_request: ScreenRequest, ctx: &Context<Self>) {
-        let Some(current) = self.current.as_mut() else {
-            return;
-        };
-        let turn_id = current.turn_id;
-        let principal = current.principal.clone();
-        let screen_reader = Arc::clone(&self.shared.services.screen_reader);
-        let deadline = current.deadline.earlier(Deadline::within(CAPTURE_TIMEOUT));
-        // The look passes no gate, so a restricted key needs the right to the tool that does the same.
-        let access = self.shared.approval_within(&current.scope).access;
-        let reads = ToolAnnotations::of_hints([Some(true), None, None, None]);
-        let may_look = !principal.is_restricted
-            || access.shows_tool(&principal, troupe_tools::SERVER_NAME, "look_at_screen", reads);
-        let work = async move {
-            let seen = if may_look {
-                screen_reader
-                    .look(&principal, screen_request.want, screen_request.age_max, deadline)
-                    .await
-            } else {
-                Err(Problem::new(
-                    Code::AccessDenied,
-                    "the API key may not call `look_at_screen`",
-                ))
-            };
-            let seen = Box::new(seen.map(Box::new));
-            ConversationMessage::Seen { turn_id, seen }
-        };
-        current
-            .work
-            .push(ctx.spawn_to_self("look at the screen", guarded(turn_id, work)));
-    }
-
-    pub(crate) fn call(&mut self, number: u32, start: CallStart, ctx: &Context<Self>) {
-        let call = self
-            .state
-            .last_turn()
-            .and_then(|turn| turn.calls.get(number as usize));
-        let script = call.filter(|call| is_script(&call.server, &call.tool));
-        let mut script = script.map(|_| self.script_so_far(number));
-        let forms = self.form_asker(number, ctx);
-        let Some(current) = self.current.as_mut() else {
-            return;
-        };
-        let Some(call) = call.cloned() else {
-            return;
-        };
-        if let Some(script) = &mut script
-            && let Some((waiting_number, waiting)) = current.waiting_script.take()
-            && waiting_number == number
-        {
-            script.waiting = Some(waiting);
-        }
-        if !wait_of(&call).is_zero() {
-            current.extend(wait_of(&call), ctx);
-        }
-        let turn_id = current.turn_id;
-        let mailbox = ctx.mailbox().clone();
-        let report = move |progress| {
-            let message = ConversationMessage::CallProgressed {
-                turn_id,
-                number,
-                progress,
-            };
-            // A full mailbox misses no more than a number on the screen.
-            let _ = mailbox.tell(message);
-        };
-        let id = ResultId {
-            turn: turn_id,
-            call: number,
-        };
-        let result_writer = ResultWriter {
-            contents: self.shared.trees.contents.clone(),
-            conversation: self.id,
-            id,
-            kept_bytes: Arc::clone(&current.kept_bytes),
-        };
-        let result_use = if call.script.is_some() {
-            ResultUse::Script
+pub(crate) fn look(log: &mut StepLog, screen_request: ScreenRequest, ctx: &Context<ConversationActor>) {
+    let Some(current) = log.current.as_mut() else {
+        return;
+    };
+    let turn_id = current.turn_id;
+    let principal = current.principal.clone();
+    let screen_reader = Arc::clone(&log.shared.services.screen_reader);
+    let deadline = current.deadline.earlier(Deadline::within(CAPTURE_TIMEOUT));
+    // The look passes no gate, so a restricted key needs the right to the tool that does the same.
+    let access = log.shared.approval_within(&current.scope).access;
+    let reads = ToolAnnotations::of_hints([Some(true), None, None, None]);
+    let may_look = !principal.is_restricted
+        || access.shows_tool(&principal, troupe_tools::SERVER_NAME, "look_at_screen", reads);
+    let work = async move {
+        let seen = if may_look {
+            screen_reader
+                .look(&principal, screen_request.want, screen_request.age_max, deadline)
+                .await
         } else {
-            ResultUse::Reading
+            Err(Problem::new(
+                Code::AccessDenied,
+                "the API key may not call `look_at_screen`",
+            ))
         };
-        let work = CallWork {
-            shared: Arc::clone(&self.shared),
-            conversation: self.id,
-            id,
-            call,
-            start,
-            scope: current.scope.clone(),
-            principal: current.principal.clone(),
-            received: self.shared.received(self.id, self.state.turns()),
-            deadline: current.deadline,
-            extras: CallExtras {
-                report: Some(Arc::new(report)),
-                result_use,
-                forms,
-                long_call: self.state.last_turn().and_then(|turn| long::id_of(turn, number)),
-                ..CallExtras::default()
-            },
-        };
-        let work = guarded(turn_id, work.run(script, result_writer));
-        current.work.push(ctx.spawn_to_self("call tool", work));
-    }
-
-    fn script_so_far(&self, number: u32) -> ScriptSoFar {
-        let calls = self.state.last_turn().into_iter().flat_map(|turn| &turn.calls);
-        let made = (0..).zip(calls).filter(|(_, call)| call.script == Some(number));
-        let standing = self.state.turns().filter(|turn| !turn.is_replaced);
-        ScriptSoFar {
-            made: made.map(|(number, call)| (number, call.clone())).collect(),
-            turns: standing.map(|turn| turn.id).collect(),
-            step: self.state.steps_written(),
-            waiting: None,
-            is_resumed: self.current.as_ref().is_some_and(|current| current.is_resumed),
-        }
-    }
+        let seen = Box::new(seen.map(Box::new));
+        ConversationMessage::Seen { turn_id, seen }
+    };
+    current
+        .work
+        .push(ctx.spawn_to_self("look at the screen", guarded(turn_id, work)));
 }
 
-impl CallWork {
-    async fn run(self, script: Option<ScriptSoFar>, result_writer: ResultWriter) -> ConversationMessage {
-        let turn_id = self.id.turn;
-        let number = self.id.call;
-        ConversationsHandle::until_here(&self.shared.services.cluster, self.conversation).await;
-        let began = Instant::now();
-        let called = match script {
-            Some(script) => self.run_stage(script).await,
-            None => self.call(self.extras.clone()).await.map(FinishedCall::Result),
-        };
-        let duration_ms = match (self.start, self.call.started_at) {
-            (CallStart::Rejoin, Some(at)) => clock::now().unix_ms().abs_diff(at.unix_ms()),
-            _ => began.elapsed().as_millis() as u64,
-        };
-        let (outcome, kept) = match called {
-            Ok(FinishedCall::ScriptWaits {
-                planned,
-                stage,
-                waiting,
-            }) => {
-                return ConversationMessage::ScriptWaits {
-                    turn_id,
-                    number,
-                    planned,
-                    stage,
-                    waiting,
-                };
-            }
-            Ok(FinishedCall::Result(mut result)) => {
-                let mut files = Vec::new();
-                if let Some(file_store) = self.shared.services.files.as_deref() {
-                    files = keep_files(
-                        file_store,
-                        &mut result,
-                        &self.call,
-                        self.conversation,
-                        &self.principal,
-                    )
-                    .await;
-                }
-                let (kept, table) = result_writer.keep(&result).await;
-                (Ok(Box::new(CallResult { result, files, table })), kept)
-            }
-            Err(failure) => (Err(*failure), None),
-        };
-        ConversationMessage::CallEnded {
+pub(crate) fn call(log: &mut StepLog, number: u32, start: CallStart, ctx: &Context<ConversationActor>) {
+    let call = log
+        .state
+        .last_turn()
+        .and_then(|turn| turn.calls.get(number as usize));
+    let script = call.filter(|call| is_script(&call.server, &call.tool));
+    let mut script = script.map(|_| script_so_far(log, number));
+    let forms = form_asker(log, number, ctx);
+    let Some(current) = log.current.as_mut() else {
+        return;
+    };
+    let Some(call) = call.cloned() else {
+        return;
+    };
+    if let Some(script) = &mut script
+        && let Some((waiting_number, waiting)) = current.waiting_script.take()
+        && waiting_number == number
+    {
+        script.waiting = Some(waiting);
+    }
+    if !wait_of(&call).is_zero() {
+        current.extend(wait_of(&call), ctx);
+    }
+    let turn_id = current.turn_id;
+    let mailbox = ctx.mailbox().clone();
+    let report = move |progress| {
+        let message = ConversationMessage::CallProgressed {
             turn_id,
             number,
-            outcome,
-            kept,
-            duration_ms,
-        }
-    }
-
-    async fn call(&self, extras: CallExtras) -> Result<Value, Box<CallFailure>> {
-        let call = &self.call;
-        let approval = self.shared.approval_within(&self.scope);
-        let principal = &approval.caller_with(&self.principal, &self.received);
-        if self.start == CallStart::Rejoin {
-            let begun = self.shared.services.caller.upstreams().zip(extras.long_call);
-            let (upstreams, id) = begun.ok_or_else(|| Box::new(CallFailure::interrupted()))?;
-            let mut reader = principal.clone();
-            reader.via.clone_from(&approval.via);
-            if let Some(result) = long::rejoin(upstreams, id, &reader, extras.report.clone()).await? {
-                return Ok(result);
-            }
-        }
-        let arguments = self.resolved_arguments().await?;
-        let (router, caller) = self.shared.within(&self.scope);
-        // Settings and access rules may have changed since the call was planned.
-        let known = router
-            .with_accounts_of(principal)
-            .await
-            .tool(&call.server, &call.tool, principal);
-        if let Some(failure) =
-            known.and_then(|tool| approval.refuses_start(&tool, &arguments, principal, call.started_at))
-        {
-            return Err(Box::new(failure));
-        }
-        let called = caller.call_with(
-            &call.server,
-            &call.tool,
-            arguments,
-            principal,
-            self.deadline,
-            extras,
-        );
-        called.await.map_err(Box::new)
-    }
-
-    async fn tools(&self) -> TurnTools {
-        self.shared
-            .tools_in(
-                self.conversation,
-                &self.scope,
-                &self.principal,
-                self.received.clone(),
-                self.deadline,
-            )
-            .await
-    }
-
-    async fn resolved_arguments(&self) -> Result<Arguments, Box<CallFailure>> {
-        let mut arguments = self.call.arguments.clone();
-        if references::are_in(&arguments) {
-            let tools = self.tools().await;
-            let resolved = references::resolve(&mut arguments, &tools).await;
-            let resolved = resolved.map_err(|error| not_made(Problem::from(&error)))?;
-            if let Some(readable) = resolved.readable {
-                references::check_guards(&self.call, &readable, &tools)
-                    .await
-                    .map_err(not_made)?;
-            }
-        }
-        match arguments {
-            Value::Object(arguments) => Ok(arguments),
-            _ => Ok(Arguments::new()),
-        }
-    }
-
-    /// Replaces long strings by references to new documents of the conversation, so that a step can hold the arguments.
-    async fn store_long_strings(&self, arguments: &mut Value) -> Result<(), Box<CallFailure>> {
-        let missing = || CallFailure::not_done(Code::Internal, "this node stores no files");
-        let file_store = self.shared.services.files.as_deref().ok_or_else(missing)?;
-        for value in references::long_strings(arguments) {
-            let file = ProducedFile {
-                name: ARGUMENT_FILE_NAME.to_owned(),
-                other_name: ARGUMENT_FILE_NAME.to_owned(),
-                media_type: "text/plain".to_owned(),
-                bytes: value.as_str().unwrap_or_default().to_owned().into(),
-            };
-            let stored = file_store.keep(file, self.conversation, &self.principal).await;
-            *value = references::to_text_of(stored.map_err(not_made)?.id);
-        }
-        Ok(())
-    }
-
-    /// Runs a script until it ends, or waits for calls that the turn has to make.
-    async fn run_stage(&self, script: ScriptSoFar) -> Result<FinishedCall, Box<CallFailure>> {
-        let conversation = self.conversation;
-        let contents = &self.shared.trees.contents;
-        if script.is_resumed {
-            wait_for_servers(&self.shared.services.router).await;
-        }
-        let is_further = !script.made.is_empty();
-        let stages = if is_further && script.waiting.is_none() {
-            self.stages(&script.turns)?
-        } else {
-            Vec::new()
+            progress,
         };
-        let whole = |(number, call)| {
-            with_whole_result(
-                contents,
-                conversation,
-                ResultId {
-                    call: number,
-                    ..self.id
-                },
-                call,
-            )
-        };
-        let last_stage = script
-            .waiting
-            .as_ref()
-            .map(|waiting| &waiting.stage)
-            .or(stages.last());
-        let earlier_calls = script
-            .made
-            .len()
-            .saturating_sub(last_stage.map_or(0, |stage| stage.wanted.len()));
-        let made: Vec<ToolCall> = script.made.into_iter().skip(earlier_calls).map(whole).collect();
-        let mut tools = self.tools().await;
-        tools.forms = self.extras.forms.clone();
-        let host = Arc::new(match script.waiting {
-            Some(waiting) => StageHost::continuing(tools, *waiting, &made),
-            None => StageHost::new(tools, stages, &made),
-        });
-        let extras = CallExtras {
-            script: Some(host.clone()),
-            is_further,
-            ..self.extras.clone()
-        };
-        let result = self.call(extras).await?;
-        let mut reads = host.tools().received.lock().reads.clone();
-        reads.retain(|read| !self.received.reads.contains(read));
-        store_reads(contents, conversation, reads)
-            .await
-            .map_err(|error| not_made(Problem::from(&error)))?;
-        let Some(ScriptSuspension {
-            mut stage,
-            mut planned,
-            mut waiting,
-        }) = host.suspension(&result)?
-        else {
-            return Ok(FinishedCall::Result(result));
-        };
-        for (place, call) in planned.iter_mut().enumerate() {
-            if call.route.arguments.to_string().len() > ARGUMENTS_BYTES_MAX {
-                self.store_long_strings(&mut call.route.arguments).await?;
-                stage.with_references.insert(place, call.route.arguments.clone());
-            }
-        }
-        if let Some(waiting) = &mut waiting {
-            waiting.stage.with_references.clone_from(&stage.with_references);
-        }
-        check(
-            &mut planned,
-            "",
-            false,
-            true,
-            &*self.shared.services.phrasebook,
-            host.tools(),
-        )
-        .await;
-        let key = ContentStore::key(conversation, self.id.turn, ContentName::Stage(script.step));
-        let stage = contents
-            .prepare(key, &stage)
-            .await
-            .map_err(|error| not_made(Problem::from(&error)))?;
-        Ok(FinishedCall::ScriptWaits {
-            planned,
-            stage,
-            waiting: waiting.map(Box::new),
-        })
-    }
-
-    /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
-    fn stages(&self, turns: &[TurnId]) -> Result<Vec<ScriptStage>, Box<CallFailure>> {
-        let contents = &self.shared.trees.contents;
-        let mut stages = Vec::new();
-        let keys = contents.stages(self.conversation).into_iter().rev();
-        for (_, key) in keys.filter(|(turn, _)| turns.contains(turn)) {
-            let Some(stage) = contents.get::<ScriptStage>(&key) else {
-                break;
-            };
-            let is_first = stage.start.is_some();
-            stages.push(stage);
-            if is_first {
-                stages.reverse();
-                return Ok(stages);
-            }
-        }
-        let detail =
-            "the script cannot continue, because the results of its earlier calls are no longer stored";
-        Err(Box::new(CallFailure::not_done(Code::CallCancelled, detail)))
-    }
+        // A full mailbox misses no more than a number on the screen.
+        let _ = mailbox.tell(message);
+    };
+    let id = ResultId {
+        turn: turn_id,
+        call: number,
+    };
+    let result_writer = ResultWriter {
+        contents: log.shared.trees.contents.clone(),
+        conversation: log.id,
+        id,
+        kept_bytes: Arc::clone(&current.kept_bytes),
+    };
+    let result_use = if call.script.is_some() {
+        ResultUse::Script
+    } else {
+        ResultUse::Reading
+    };
+    let work = CallWork {
+        shared: Arc::clone(&log.shared),
+        conversation: log.id,
+        id,
+        call,
+        start,
+        scope: current.scope.clone(),
+        principal: current.principal.clone(),
+        received: log.shared.received(log.id, log.state.turns()),
+        deadline: current.deadline,
+        extras: CallExtras {
+            report: Some(Arc::new(report)),
+            result_use,
+            forms,
+            long_call: log.state.last_turn().and_then(|turn| long::id_of(turn, number)),
+            ..CallExtras::default()
+        },
+    };
+    let work = guarded(turn_id, work.run(script, result_writer));
+    current.work.push(ctx.spawn_to_self("call tool", work));
 }
 
-fn not_made(problem: Problem) -> CallFailure {
-    CallFailure {
-        problem,
-        may_have_had_effects: false,
-        is_retryable: false,
+fn script_so_far(log: &StepLog, number: u32) -> ScriptSoFar {
+    let calls = log.state.last_turn().into_iter().flat_map(|turn| &turn.calls);
+    let made = (0..).zip(calls).filter(|(_, call)| call.script == Some(number));
+    let standing = log.state.turns().filter(|turn| !turn.is_replaced);
+    ScriptSoFar {
+        made: made.map(|(number, call)| (number, call.clone())).collect(),
+        turns: standing.map(|turn| turn.id).collect(),
+        step: log.state.steps_written(),
+        waiting: None,
+        is_resumed: log.current.as_ref().is_some_and(|current| current.is_resumed),
     }
 }
 

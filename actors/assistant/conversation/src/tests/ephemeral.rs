@@ -41,6 +41,7 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
     let key = ThreadKey::of(["troupe", "send a mail message"]);
 
     let stream = conversations
+        .ephemeral()
         .begin(asks("send a mail message", None), &ada())
         .await
         .unwrap();
@@ -56,12 +57,14 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
         ..Principal::anonymous()
     };
     let of_eve = conversations
+        .ephemeral()
         .begin(asks("hello there", Some(key.clone())), &eve)
         .await
         .unwrap();
     assert_ne!(of_eve.conversation_id(), id, "it is not hers");
     heard(of_eve).await;
     let stream = conversations
+        .ephemeral()
         .begin(asks("bob@example.org", Some(key.clone())), &ada())
         .await
         .unwrap();
@@ -71,6 +74,7 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
     let asked = ThreadKey::of(["troupe", "send a mail message", "bob@example.org"]);
     stream.keep_as(asked.clone()).await.unwrap();
     let said = conversations
+        .ephemeral()
         .begin(asks("Yes.", Some(asked)), &ada())
         .await
         .unwrap();
@@ -80,6 +84,7 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
         (TurnStatus::Answered, "sent")
     );
     let again = conversations
+        .ephemeral()
         .begin(asks("hello there", Some(key)), &ada())
         .await
         .unwrap();
@@ -88,11 +93,13 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
 
     let soon = clock::now();
     conversations
+        .ephemeral()
         .sweep(record::ConversationKind::ByThread, soon)
         .await;
     assert_eq!(conversations.get(id, &ada()).await.unwrap().history.len(), 3);
     let later = Timestamp::from_unix_ms(soon.unix_ms() + 3_700_000);
     conversations
+        .ephemeral()
         .sweep(record::ConversationKind::ByThread, later)
         .await;
     let gone = conversations.get(id, &ada()).await.unwrap_err();
@@ -106,7 +113,7 @@ async fn an_answer_can_be_continued_again_and_an_approval_counts_once() {
     let node = node(&store, &script).await;
     let say = async |message: &str, before: Option<&ThreadKey>, after: &ThreadKey| {
         let new = asks(message, before.cloned());
-        let stream = node.conversations.begin(new, &ada()).await.unwrap();
+        let stream = node.conversations.ephemeral().begin(new, &ada()).await.unwrap();
         let (turn, stream) = heard(stream).await;
         stream.keep_as(after.clone()).await.unwrap();
         turn.status
@@ -137,6 +144,7 @@ async fn abandoned_turns_are_cancelled_at_the_server() {
     let node = node(&store, &script).await;
     let stream = node
         .conversations
+        .ephemeral()
         .begin(asks("what time is it in Tokyo?", None), &ada())
         .await
         .unwrap();
@@ -169,6 +177,7 @@ async fn a_turn_in_a_virtual_server_uses_only_its_tools() {
     };
     let stream = node
         .conversations
+        .ephemeral()
         .begin(within("what time is it in Tokyo?"), &ada())
         .await
         .unwrap();
@@ -179,6 +188,7 @@ async fn a_turn_in_a_virtual_server_uses_only_its_tools() {
     );
     let stream = node
         .conversations
+        .ephemeral()
         .begin(within("send a mail message"), &ada())
         .await
         .unwrap();
@@ -190,7 +200,7 @@ async fn a_turn_in_a_virtual_server_uses_only_its_tools() {
         thread: Some(thread),
         ..within("yes")
     };
-    let (turn, _) = heard(node.conversations.begin(yes, &ada()).await.unwrap()).await;
+    let (turn, _) = heard(node.conversations.ephemeral().begin(yes, &ada()).await.unwrap()).await;
     assert_eq!(turn.status, TurnStatus::Answered, "{turn:?}");
     let called = script.calls.lock()[0].1.clone();
     assert_eq!(Value::Object(called), json!({"email": "office@example.org"}));

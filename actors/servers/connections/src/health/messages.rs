@@ -222,6 +222,7 @@ impl HealthHandle {
         };
         let trial = self
             .upstreams
+            .tester()
             .try_out(&name, transport, options, start_timeout)
             .await;
         let log = trial

@@ -88,7 +88,7 @@ pub trait ProbeTransport: Send + Sync + 'static {
 
 impl ProbeTransport for UpstreamsHandle {
     fn follow_entry<'a>(&'a self, name: &'a ServerName) -> BoxFuture<'a, ()> {
-        Box::pin(self.follow_entry(name))
+        Box::pin(async move { self.local_servers().follow_entry(name).await })
     }
 
     fn start<'a>(
@@ -112,7 +112,7 @@ impl ProbeTransport for UpstreamsHandle {
     }
 
     fn start_progress(&self, name: &ServerName) -> Option<StartProgress> {
-        match self.state(name, Audience::Others) {
+        match self.diagnostics().state(name, Audience::Others) {
             UpstreamState::Connecting { progress } => progress,
             _ => None,
         }
@@ -124,7 +124,7 @@ impl ProbeTransport for UpstreamsHandle {
 }
 
 fn failure(upstreams: &UpstreamsHandle, name: &ServerName, error: UpstreamError) -> ProbeFailure {
-    let state = upstreams.state(name, Audience::Others);
+    let state = upstreams.diagnostics().state(name, Audience::Others);
     ProbeFailure {
         search_path: error.search_path().map(str::to_owned),
         code: error.code(),

@@ -7,14 +7,21 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::text::PRIVATE;
 use troupe_protocol::upstream::{LogLine, UpstreamState};
+use troupe_runtime::OpaqueArc;
 
-use crate::upstream::call::handle::UpstreamsHandle;
+use super::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 
-impl UpstreamsHandle {
+/// Describes servers without what the audience may not see.
+#[derive(Clone, Copy)]
+pub struct ServerDiagnostics<'a> {
+    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
+}
+
+impl ServerDiagnostics<'_> {
     /// An error as this audience may read it.
     #[must_use]
-    pub fn error_for(&self, audience: Audience, error: UpstreamError) -> UpstreamError {
+    pub fn error_for(self, audience: Audience, error: UpstreamError) -> UpstreamError {
         if audience == Audience::Administrators {
             return error;
         }
@@ -23,7 +30,7 @@ impl UpstreamsHandle {
     }
 
     /// The state of the connection to a server, with the reason of a failure as this audience may read it.
-    pub fn state(&self, server: &ServerName, audience: Audience) -> UpstreamState {
+    pub fn state(self, server: &ServerName, audience: Audience) -> UpstreamState {
         if self.connection_pool.builtins.load().contains_key(server) {
             return UpstreamState::Ready;
         }
@@ -45,13 +52,13 @@ impl UpstreamsHandle {
     }
 
     /// The last lines from the connections to a server that only this principal uses, on this node, oldest first.
-    pub fn private_log(&self, server: &ServerName, principal: &Principal) -> Vec<LogLine> {
+    pub fn private_log(self, server: &ServerName, principal: &Principal) -> Vec<LogLine> {
         self.connection_pool.logs.private_lines(server, principal)
     }
 
     /// Log lines as this audience may read them.
     #[must_use]
-    pub fn lines_for(&self, audience: Audience, server: &ServerName, lines: Vec<LogLine>) -> Vec<LogLine> {
+    pub fn lines_for(self, audience: Audience, server: &ServerName, lines: Vec<LogLine>) -> Vec<LogLine> {
         if audience == Audience::Administrators {
             return lines;
         }
@@ -64,7 +71,7 @@ impl UpstreamsHandle {
         lines.into_iter().map(line).collect()
     }
 
-    fn transport(&self, server: &ServerName) -> Option<Transport> {
+    fn transport(self, server: &ServerName) -> Option<Transport> {
         self.connection_pool.servers.find(server)?.transport
     }
 }

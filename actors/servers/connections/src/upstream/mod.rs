@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - `call`: from the caller, through [`UpstreamsHandle`], to a connection; `transport`: from there to the server
+//! - `parts`: the handle's other jobs, such as logins and lists
 //! - `placed`: the detour to servers that run on one node of the cluster, such as child processes
 //! - `session`: people's MCP sessions at servers with a URL, which outlive their connections
 //! - `long`: calls that continue without their caller
@@ -24,6 +25,7 @@ mod lifecycle;
 mod logs;
 mod long;
 mod messages;
+mod parts;
 mod placed;
 mod refusals;
 mod session;

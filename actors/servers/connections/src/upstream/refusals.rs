@@ -12,11 +12,13 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::method;
 use troupe_protocol::sandbox::{PermissionKind, SandboxRefusal};
+use troupe_protocol::server::SandboxSupport;
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
+use troupe_runtime::OpaqueArc;
 use troupe_sandbox::{Refusal, Refusals};
 use url::Url;
 
-use super::call::handle::UpstreamsHandle;
+use super::call::connection_pool::UpstreamConnectionPool;
 use super::call::pooled_server::PooledServer;
 use super::failure::TransportFailure;
 use super::transport::connection::{Connection, TransportCall};
@@ -26,10 +28,16 @@ const PATHS_MAX: usize = 16;
 const PATH_BYTES_MAX: usize = 1_024;
 const REFUSALS_IN_CALL_MAX: usize = 5;
 
-impl UpstreamsHandle {
+/// What this node's sandboxes can do, and what they have refused.
+#[derive(Clone, Copy)]
+pub struct ServerSandboxes<'a> {
+    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
+}
+
+impl ServerSandboxes<'_> {
     /// The refusals of a server's shared processes, and of the principal's own on this node, that these permissions do not lift.
     pub fn refusals(
-        &self,
+        self,
         server: &ServerName,
         principal: &Principal,
         allowed: &Sandbox,
@@ -49,6 +57,25 @@ impl UpstreamsHandle {
             }
         }
         current
+    }
+
+    /// Whether a sandbox on this node can have allowed hosts.
+    pub async fn can_allow_hosts(self) -> bool {
+        let support = self.support().await;
+        match (&self.connection_pool.settings.server_files, support) {
+            (Some(files), Ok(support)) => files.launcher.can_allow_hosts(support),
+            _ => false,
+        }
+    }
+
+    /// The means of isolation on this node, or why it has no sandbox.
+    pub async fn support(self) -> Result<SandboxSupport, String> {
+        let files = self.connection_pool.settings.server_files.as_ref();
+        files
+            .ok_or("this node has no folder for sandboxes")?
+            .launcher
+            .support()
+            .await
     }
 }
 

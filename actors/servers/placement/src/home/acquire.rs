@@ -41,7 +41,7 @@ enum HomeSource {
 impl HomeManager for PlacementContext {
     fn before_start<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
-            let ready = self.wait_until_ready(server).await;
+            let ready = self.acquirer().wait_until_ready(server).await;
             ready.map_err(|error| match error {
                 PlacementError::Cluster(error) => self.cluster.describe(&error),
                 error => error.to_string(),
@@ -51,35 +51,41 @@ impl HomeManager for PlacementContext {
 
     fn has_written<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, ()> {
         Box::pin(async move {
-            if let Err(error) = self.note_writes(server).await {
+            if let Err(error) = self.acquirer().note_writes(server).await {
                 tracing::debug!(%server, %error, "cannot record yet that a server writes to a disk");
             }
         })
     }
 }
 
-impl PlacementContext {
-    async fn wait_until_ready(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let mut epochs = self.cluster.epochs();
+/// Makes this node the holder of a server's files.
+#[derive(Clone, Copy)]
+pub(crate) struct FilesAcquirer<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl FilesAcquirer<'_> {
+    async fn wait_until_ready(self, name: &ServerName) -> Result<(), PlacementError> {
+        let mut epochs = self.context.cluster.epochs();
         let patience = Deadline::within(PATIENCE);
         loop {
-            let membership = self.cluster.membership();
+            let membership = self.context.cluster.membership();
             // The planner places nothing yet, so there is nothing to wait for.
             if membership.format() < ClusterFormat::V4 {
                 return Ok(());
             }
-            let Some(needs) = self.needs(name) else {
+            let Some(needs) = self.context.needs(name) else {
                 return Ok(());
             };
-            if self.runs_under_former_name(&needs) {
+            if self.context.runs_under_former_name(&needs) {
                 if patience.is_over() {
                     return Err(PlacementError::Undecided);
                 }
-            } else if self.placement_of(&needs).is_some() {
+            } else if self.context.placement_of(&needs).is_some() {
                 // Otherwise the connection ends, and its callers go to the server's node.
-                if self.is_here(name) {
+                if self.context.is_here(name) {
                     match self.acquire_patiently(name).await {
-                        Err(_) if !self.is_here(name) => {}
+                        Err(_) if !self.context.is_here(name) => {}
                         acquired => return acquired,
                     }
                 }
@@ -100,7 +106,7 @@ impl PlacementContext {
     }
 
     /// As [`acquire`](Self::acquire), and tries again while the holder may be failing or starting.
-    pub async fn acquire_patiently(&self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn acquire_patiently(self, name: &ServerName) -> Result<(), PlacementError> {
         let mut patience = None;
         loop {
             let Err(error) = self.acquire(name).await else {
@@ -108,8 +114,8 @@ impl PlacementContext {
             };
             // From the first failure on: a large home takes longer than that by itself.
             let patience =
-                patience.get_or_insert_with(|| Deadline::within(self.cluster.with_stall(PATIENCE)));
-            if error.code() == Code::ServerStays || patience.is_over() || !self.is_here(name) {
+                patience.get_or_insert_with(|| Deadline::within(self.context.cluster.with_stall(PATIENCE)));
+            if error.code() == Code::ServerStays || patience.is_over() || !self.context.is_here(name) {
                 return Err(error);
             }
             tokio::time::sleep(AGAIN_AFTER).await;
@@ -117,39 +123,41 @@ impl PlacementContext {
     }
 
     /// Makes this node the holder of the files of a server that it may run.
-    pub async fn acquire(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let local = self.local(name);
+    pub async fn acquire(self, name: &ServerName) -> Result<(), PlacementError> {
+        let local = self.context.local(name);
         let is_acquired = |needs: &ServerRequirements, placement: &Placement| {
-            self.upstreams
+            self.context
+                .upstreams
+                .local_servers()
                 .processes(name)
-                .watch_writes(self.watches_writes(needs));
+                .watch_writes(self.context.watches_writes(needs));
             let is_held = needs
                 .files
                 .as_ref()
-                .is_some_and(|files| files.is_held_by(self.own));
+                .is_some_and(|files| files.is_held_by(self.context.own));
             *local.claimed.lock() == Some((placement.since, needs.homes()))
                 && (is_held || !needs.is_carried())
-                && needs.bound_to().is_none_or(|node| node == self.own)
+                && needs.bound_to().is_none_or(|node| node == self.context.own)
         };
-        let (needs, placement) = self.placed(name)?;
+        let (needs, placement) = self.context.placed(name)?;
         let has_other_homes =
             |(_, homes): &mut (_, Option<HomesInUse>)| homes.is_some() && *homes != needs.homes();
         if local.claimed.lock().take_if(has_other_homes).is_some() {
-            let node = self.cluster.name_of(self.own);
+            let node = self.context.cluster.name_of(self.context.own);
             let text = format!(
                 "{name} has new settings, with which it may answer without the files that it had on {node}."
             );
-            self.announce(name, Severity::Warning, text).await;
+            self.context.announce(name, Severity::Warning, text).await;
         }
         if is_acquired(&needs, &placement) || needs.is_stateless {
             return Ok(());
         }
         let _folders = local.folders.write().await;
-        let (needs, placement) = self.placed(name)?;
+        let (needs, placement) = self.context.placed(name)?;
         if is_acquired(&needs, &placement) {
             return Ok(());
         }
-        if !self.is_here(name) {
+        if !self.context.is_here(name) {
             return Err(PlacementError::NotHere);
         }
         if needs.is_carried() {
@@ -164,21 +172,30 @@ impl PlacementContext {
 
     /// Waits for the end of the former process, which may have written to its disk until then.
     async fn acquire_without_home(
-        &self,
+        self,
         name: &ServerName,
         placement: &Placement,
     ) -> Result<(), PlacementError> {
-        if let Some(moving) = placement.moving.as_ref().filter(|moving| moving.to == self.own) {
+        if let Some(moving) = placement
+            .moving
+            .as_ref()
+            .filter(|moving| moving.to == self.context.own)
+        {
             // A node that does not answer has stopped, and its process with it.
             let _ = self
-                .release_at(moving.from, name, self.cluster.membership().epoch)
+                .context
+                .peers()
+                .release_at(moving.from, name, self.context.cluster.membership().epoch)
                 .await;
-            self.files.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
+            self.context
+                .files
+                .linearize(Deadline::within(WRITE_TIMEOUT))
+                .await?;
         }
-        let (needs, _) = self.placed(name)?;
-        match needs.bound_to().filter(|node| *node != self.own) {
+        let (needs, _) = self.context.placed(name)?;
+        match needs.bound_to().filter(|node| *node != self.context.own) {
             None => Ok(()),
-            Some(_) if placement.forced_to == Some(self.own) => self.note_written_here(&needs).await,
+            Some(_) if placement.forced_to == Some(self.context.own) => self.note_written_here(&needs).await,
             // Its command has just named a path of that node, and the planner is about to place it there.
             Some(_) if needs.written_on.is_none() && placement.moving.is_none() => {
                 Err(PlacementError::NotHere)
@@ -188,13 +205,13 @@ impl PlacementContext {
     }
 
     async fn acquire_home(
-        &self,
+        self,
         needs: &ServerRequirements,
         placement: &Placement,
     ) -> Result<(), PlacementError> {
         let name = &needs.name;
-        let folders = self.folders(&needs.name)?;
-        let before = self.files.get(&needs.key())?;
+        let folders = self.context.folders(&needs.name)?;
+        let before = self.context.files.get(&needs.key())?;
         let source = match before.as_ref().filter(|before| before.has_home()) {
             Some(before) => self.source(needs, placement, before).await?,
             None => match self.first_source(needs, placement).await? {
@@ -202,11 +219,13 @@ impl PlacementContext {
                 None => return Ok(()),
             },
         };
-        let mut after = before.clone().unwrap_or_else(|| FilesRecord::new(self.own));
+        let mut after = before
+            .clone()
+            .unwrap_or_else(|| FilesRecord::new(self.context.own));
         let mut event = None;
         match source {
             // The only member claims nothing from others, and so starts even with a full disk.
-            HomeSource::Own if after.has_home() && self.cluster.membership().members.len() == 1 => {
+            HomeSource::Own if after.has_home() && self.context.cluster.membership().members.len() == 1 => {
                 return Ok(());
             }
             HomeSource::Own => std::fs::create_dir_all(folders.homes())?,
@@ -221,11 +240,11 @@ impl PlacementContext {
                 event = said.map(|(severity, text)| (name, severity, text));
             }
         }
-        after.holder = self.own;
+        after.holder = self.context.own;
         after.is_restored = false;
         after.claims += 1;
         // The holder may have recorded a copy meanwhile. Only another claim, or a restore, must stop this one.
-        let current = self.files.get(&needs.key())?;
+        let current = self.context.files.get(&needs.key())?;
         let is_same_claim = |(before, current): (&FilesRecord, &FilesRecord)| {
             before.claims == current.claims && !current.is_restored
         };
@@ -234,53 +253,63 @@ impl PlacementContext {
         } else {
             before
         };
-        self.write_files(&needs.key(), before.as_ref(), &after, event)
+        self.context
+            .write_files(&needs.key(), before.as_ref(), &after, event)
             .await
     }
 
     /// For a server whose homes no node has claimed yet. `None` if this node should not either.
     async fn first_source(
-        &self,
+        self,
         needs: &ServerRequirements,
         placement: &Placement,
     ) -> Result<Option<HomeSource>, PlacementError> {
         let name = &needs.name;
         // It may have run there a moment ago: as a stateless server, or with release 0.3.
-        if let Some(moving) = placement.moving.as_ref().filter(|moving| moving.to == self.own)
+        if let Some(moving) = placement
+            .moving
+            .as_ref()
+            .filter(|moving| moving.to == self.context.own)
             && let Some(last) = self
-                .release_at(moving.from, name, self.cluster.membership().epoch)
+                .context
+                .peers()
+                .release_at(moving.from, name, self.context.cluster.membership().epoch)
                 .await?
         {
             return Ok(Some(HomeSource::Replaced(Some(last), None)));
         }
-        let has_never_run = needs.stays_with_files && !self.folders(name)?.homes().exists();
+        let has_never_run = needs.stays_with_files && !self.context.folders(name)?.homes().exists();
         // It does not start here. Without a claim it is free to go to a node that can run it.
-        let stays_free =
-            has_never_run && (!needs.is_enabled || self.upstreams.cannot_run(name).await.is_some());
+        let stays_free = has_never_run
+            && (!needs.is_enabled || self.context.upstreams.packages().cannot_run(name).await.is_some());
         Ok((!stays_free).then_some(HomeSource::Own))
     }
 
     async fn source(
-        &self,
+        self,
         needs: &ServerRequirements,
         placement: &Placement,
         files: &FilesRecord,
     ) -> Result<HomeSource, PlacementError> {
         let name = &needs.name;
-        let membership = self.cluster.membership();
-        let node = self.cluster.name_of(self.own);
-        let holder = self.cluster.name_of(files.holder);
-        if files.is_held_by(self.own) && self.folders(name)?.homes().exists() {
+        let membership = self.context.cluster.membership();
+        let node = self.context.cluster.name_of(self.context.own);
+        let holder = self.context.cluster.name_of(files.holder);
+        if files.is_held_by(self.context.own) && self.context.folders(name)?.homes().exists() {
             return Ok(HomeSource::Own);
         }
         if !files.is_restored
-            && files.holder != self.own
+            && files.holder != self.context.own
             && membership.is_alive(files.holder)
-            && let Some(last) = self.release_at(files.holder, name, membership.epoch).await?
+            && let Some(last) = self
+                .context
+                .peers()
+                .release_at(files.holder, name, membership.epoch)
+                .await?
         {
             return Ok(HomeSource::Replaced(Some(last), None));
         }
-        if needs.home_out_of_reach(&membership).is_some() && placement.forced_to != Some(self.own) {
+        if needs.home_out_of_reach(&membership).is_some() && placement.forced_to != Some(self.context.own) {
             return Err(self.files_away(name, files.holder));
         }
         let is_in_reach = |copy: &HomeCopy| copy.nodes.iter().any(|node| membership.is_alive(*node));
@@ -309,20 +338,20 @@ impl PlacementContext {
     /// Puts a copy, or an empty folder, in the place of the homes on this node, and notes that in their record. Returns the advice
     /// for a copy that was made during a call.
     async fn replace_homes(
-        &self,
+        self,
         name: &ServerName,
         mut copy: Option<HomeCopy>,
         files: &mut FilesRecord,
     ) -> Result<Option<String>, PlacementError> {
-        let folders = self.folders(name)?;
-        let processes = self.upstreams.processes(name);
+        let folders = self.context.folders(name)?;
+        let processes = self.context.upstreams.local_servers().processes(name);
         let unpacked = folders.temporary()?;
         let mut advice = None;
         if let Some(copy) = &mut copy {
-            let _pins = self.fetch_pinned(name, copy).await?;
-            copy.nodes.retain(|node| *node != self.own);
-            copy.nodes.push(self.own);
-            if let Some(during_call) = self.during_call(copy).await? {
+            let _pins = self.context.copies().fetch_pinned(name, copy).await?;
+            copy.nodes.retain(|node| *node != self.context.own);
+            copy.nodes.push(self.context.own);
+            if let Some(during_call) = self.context.reverter().during_call(copy).await? {
                 advice = Some(during_call.advice(name));
                 files.revertible = during_call.revertible;
             }
@@ -346,59 +375,66 @@ impl PlacementContext {
     }
 
     /// Their unread results tell of files that the server no longer has.
-    pub(super) async fn outdate_long_calls(&self, name: &ServerName) {
-        if let Some(kept) = self.upstreams.gate().stored_results() {
+    pub(super) async fn outdate_long_calls(self, name: &ServerName) {
+        if let Some(kept) = self.context.upstreams.gate().stored_results() {
             kept.note_replaced_files(name).await;
         }
     }
 
     /// Returns the ID of the copy's archive.
-    async fn unpack(&self, name: &ServerName, copy: &HomeCopy, to: &Path) -> Result<BlobId, PlacementError> {
-        self.blobs.check_space(copy.bytes)?;
-        let folders = self.folders(name)?;
-        let blobs = self.blobs.clone();
+    async fn unpack(self, name: &ServerName, copy: &HomeCopy, to: &Path) -> Result<BlobId, PlacementError> {
+        self.context.blobs.check_space(copy.bytes)?;
+        let folders = self.context.folders(name)?;
+        let blobs = self.context.blobs.clone();
         let copy = copy.clone();
         let to = to.to_owned();
         try_blocking(move || Ok(archive::unpack(open_archive(&blobs, &folders, &copy)?, &to)?)).await
     }
 
     pub(super) async fn discard_homes(
-        &self,
+        self,
         name: &ServerName,
         superseded: Vec<BlobId>,
     ) -> Result<(), PlacementError> {
-        let folders = self.folders(name)?;
+        let folders = self.context.folders(name)?;
         if let Some(place) = blocking(move || folders.discard_homes(&superseded)).await?? {
-            let node = self.cluster.name_of(self.own);
+            let node = self.context.cluster.name_of(self.context.own);
             let text = format!(
                 "{name} had other files on {node} than those that it uses now. They were set aside in {place}."
             );
-            self.announce(name, Severity::Warning, text).await;
+            self.context.announce(name, Severity::Warning, text).await;
         }
         Ok(())
     }
 
-    fn files_away(&self, name: &ServerName, node: NodeId) -> PlacementError {
+    fn files_away(self, name: &ServerName, node: NodeId) -> PlacementError {
         PlacementError::FilesAway {
             server: name.clone(),
-            node: self.cluster.name_of(node),
+            node: self.context.cluster.name_of(node),
         }
     }
 
-    async fn note_written_here(&self, needs: &ServerRequirements) -> Result<(), PlacementError> {
-        let before = self.files.get(&needs.key())?;
-        let mut after = before.clone().unwrap_or_else(|| FilesRecord::new(self.own));
-        after.written_on = Some(self.own);
-        self.write_files(&needs.key(), before.as_ref(), &after, None)
+    async fn note_written_here(self, needs: &ServerRequirements) -> Result<(), PlacementError> {
+        let before = self.context.files.get(&needs.key())?;
+        let mut after = before
+            .clone()
+            .unwrap_or_else(|| FilesRecord::new(self.context.own));
+        after.written_on = Some(self.context.own);
+        self.context
+            .write_files(&needs.key(), before.as_ref(), &after, None)
             .await
     }
 
-    async fn note_writes(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let (needs, _) = self.placed(name)?;
-        if self.watches_writes(&needs) {
+    async fn note_writes(self, name: &ServerName) -> Result<(), PlacementError> {
+        let (needs, _) = self.context.placed(name)?;
+        if self.context.watches_writes(&needs) {
             self.note_written_here(&needs).await?;
         }
-        self.upstreams.processes(name).watch_writes(false);
+        self.context
+            .upstreams
+            .local_servers()
+            .processes(name)
+            .watch_writes(false);
         Ok(())
     }
 }

@@ -61,17 +61,23 @@ impl SavedHomes {
     }
 }
 
-impl PlacementContext {
-    pub async fn save_homes(&self) -> Result<SavedHomes, PlacementError> {
-        let folder = self.upstreams.temporary_folder()?;
-        let registry = self.registry.view();
+/// Saves and restores homes.
+#[derive(Clone, Copy)]
+pub(crate) struct HomeBackups<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl HomeBackups<'_> {
+    pub async fn save_homes(self) -> Result<SavedHomes, PlacementError> {
+        let folder = self.context.upstreams.local_servers().temporary_folder()?;
+        let registry = self.context.registry.view();
         let servers: Vec<ServerRequirements> = registry
             .entries()
-            .filter_map(|entry| self.needs_of(entry))
+            .filter_map(|entry| self.context.needs_of(entry))
             .collect();
         let mut homes = Vec::new();
         for needs in servers {
-            let Some(mut files) = self.files.get(&needs.key())? else {
+            let Some(mut files) = self.context.files.get(&needs.key())? else {
                 continue;
             };
             let mut is_incomplete = false;
@@ -94,12 +100,12 @@ impl PlacementContext {
 
     /// Gets a new archive into the folder, or else the latest copy. Returns it, and whether it may lack something.
     async fn save_home(
-        &self,
+        self,
         server: &ServerName,
         files: &FilesRecord,
         folder: &Path,
     ) -> (Option<HomeCopy>, bool) {
-        let asked = self.copy_at(files.holder, server).await;
+        let asked = self.context.peers().copy_at(files.holder, server).await;
         let current = asked.unwrap_or_else(|error| {
             tracing::warn!(%server, %error, "cannot get a new copy of a server's home folder for the backup");
             None
@@ -126,22 +132,22 @@ impl PlacementContext {
 
     /// Puts a copy's versions between calls into a folder, as an archive that is named by its ID.
     async fn archive_into(
-        &self,
+        self,
         server: &ServerName,
         copy: &HomeCopy,
         folder: &Path,
     ) -> Result<HomeCopy, PlacementError> {
-        let _pins = self.fetch_pinned(server, copy).await?;
+        let _pins = self.context.copies().fetch_pinned(server, copy).await?;
         if copy.layout == CopyLayout::Archive {
-            let archive = self.folders(server)?.archive(&copy.id);
+            let archive = self.context.folders(server)?.archive(&copy.id);
             link(&archive, &folder.join(copy.id.as_str()))?;
             return Ok(copy.clone());
         }
-        let mut index = self.read_index(copy).await?;
+        let mut index = self.context.copies().read_index(copy).await?;
         for versions in index.homes.values_mut() {
             versions.during_call = None;
         }
-        let blobs = self.blobs.clone();
+        let blobs = self.context.blobs.clone();
         let copy = copy.clone();
         let folder = folder.to_owned();
         try_blocking(move || write_archive(&blobs, &index, &folder, &copy)).await
@@ -149,19 +155,19 @@ impl PlacementContext {
 
     /// Makes the archive of a backup a copy on this node, in the layout that all members know.
     async fn import(
-        &self,
+        self,
         archive: &Path,
         folders: ServerFolders,
         copy: &HomeCopy,
     ) -> Result<HomeCopy, PlacementError> {
         let mut copy = copy.clone();
-        copy.nodes = vec![self.own];
-        if !self.has_chunked_copies() {
+        copy.nodes = vec![self.context.own];
+        if !self.context.copies().has_chunked_copies() {
             link(archive, &folders.archive(&copy.id))?;
             return Ok(copy);
         }
         let archive = archive.to_owned();
-        let blobs = self.blobs.clone();
+        let blobs = self.context.blobs.clone();
         try_blocking(move || {
             let mut file = File::open(&archive)?;
             let mut batch = blobs.batch();
@@ -188,11 +194,7 @@ impl PlacementContext {
         .await
     }
 
-    pub async fn restore_home(
-        &self,
-        saved: &SavedHome,
-        archive: Option<&Path>,
-    ) -> Result<(), PlacementError> {
+    pub async fn restore_home(self, saved: &SavedHome, archive: Option<&Path>) -> Result<(), PlacementError> {
         // A backup must not name a path.
         let is_name = |folder: &&str| !folder.starts_with('.') && !folder.contains(std::path::is_separator);
         let folder = saved
@@ -203,10 +205,10 @@ impl PlacementContext {
         let key = key_of(folder, saved.registered_at);
         let mut files = saved.files.clone();
         files.copy = if archive.is_some() { files.copy } else { None };
-        let current = self.files.get(&key)?;
+        let current = self.context.files.get(&key)?;
         match (&mut files.copy, archive) {
             (Some(copy), Some(archive)) => {
-                let folders = self.folders(&saved.server)?.named(folder);
+                let folders = self.context.folders(&saved.server)?.named(folder);
                 *copy = self.import(archive, folders, copy).await?;
                 if let Some(current) = current {
                     files.holder = current.holder;
@@ -221,11 +223,11 @@ impl PlacementContext {
             _ if current.is_some() => return Ok(()),
             _ => {}
         }
-        Ok(self.files.put(&key, &files).await?)
+        Ok(self.context.files.put(&key, &files).await?)
     }
 
-    pub async fn restored(&self, deadline: Deadline) -> Result<(), PlacementError> {
-        self.registry.linearized_view(deadline).await?;
+    pub async fn restored(self, deadline: Deadline) -> Result<(), PlacementError> {
+        self.context.registry.linearized_view(deadline).await?;
         while let Some(server) = self.next_to_be_restored() {
             if deadline.is_over() {
                 return Err(PlacementError::NotRestored(server));
@@ -236,12 +238,14 @@ impl PlacementContext {
     }
 
     /// A server that waits for a node gets its files when that is there.
-    fn next_to_be_restored(&self) -> Option<ServerName> {
-        let registry = self.registry.view();
-        let membership = self.cluster.membership();
-        let mut servers = registry.entries().filter_map(|entry| self.needs_of(entry));
+    fn next_to_be_restored(self) -> Option<ServerName> {
+        let registry = self.context.registry.view();
+        let membership = self.context.cluster.membership();
+        let mut servers = registry
+            .entries()
+            .filter_map(|entry| self.context.needs_of(entry));
         let pending = servers.find(|needs| {
-            let has_node = match self.placement_of(needs) {
+            let has_node = match self.context.placement_of(needs) {
                 Some(placement) => membership.is_alive(placement.nodes[0]),
                 None => membership
                     .members

@@ -19,6 +19,7 @@ use crate::copies::chunks::{CLOCK_TICK, HomeScan, SegmentCache};
 use crate::copies::index::{HomeVersion, write_list};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
+use crate::home::copy::HomeCopier;
 
 /// A copy is given up if it would pause the processes for longer.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(10);
@@ -76,18 +77,18 @@ struct BlockingRead {
     taken_at: Timestamp,
 }
 
-impl PlacementContext {
-    pub(super) async fn home_reader<'a>(
-        &'a self,
+impl<'a> HomeCopier<'a> {
+    pub(super) async fn home_reader(
+        self,
         server: &'a ServerName,
         home: &'a str,
         state: &'a HomeState,
     ) -> Result<HomeReader<'a>, PlacementError> {
         Ok(HomeReader {
-            shared: self,
+            shared: self.context,
             server,
             home,
-            root: self.folders(server)?.homes(),
+            root: self.context.folders(server)?.homes(),
             cache: state.cache.lock().await,
             pins: BlobPins::default(),
         })
@@ -96,7 +97,10 @@ impl PlacementContext {
 
 impl HomeReader<'_> {
     fn processes(&self) -> HomeProcesses {
-        self.shared.upstreams.processes_in_home(self.server, self.home)
+        self.shared
+            .upstreams
+            .local_servers()
+            .processes_in_home(self.server, self.home)
     }
 
     /// Stores what has changed, while the processes run. The result may mix several moments, so it only serves to tell whether

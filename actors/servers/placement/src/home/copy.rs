@@ -55,43 +55,49 @@ fn time_to_send(bytes: u64) -> Duration {
     Duration::from_secs_f64(bytes as f64 / COPIED_BYTES_PER_S)
 }
 
-impl PlacementContext {
+/// Copies changed homes to the second node.
+#[derive(Clone, Copy)]
+pub(crate) struct HomeCopier<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl HomeCopier<'_> {
     /// The record of a server whose homes this node holds.
-    pub(super) fn held_files<'a>(&self, needs: &'a ServerRequirements) -> Option<&'a FilesRecord> {
+    pub(super) fn held_files(self, needs: &ServerRequirements) -> Option<&FilesRecord> {
         needs
             .files
             .as_ref()
-            .filter(|files| needs.is_carried() && files.is_held_by(self.own))
+            .filter(|files| needs.is_carried() && files.is_held_by(self.context.own))
     }
 
-    fn held_server(&self, name: &ServerName) -> Option<HeldServer> {
-        let (needs, placement) = self.placed(name).ok()?;
+    fn held_server(self, name: &ServerName) -> Option<HeldServer> {
+        let (needs, placement) = self.context.placed(name).ok()?;
         let files = self.held_files(&needs)?.clone();
-        let membership = self.cluster.membership();
+        let membership = self.context.cluster.membership();
         Some(HeldServer {
             key: needs.key(),
             second: placement.second.filter(|second| membership.is_alive(*second)),
-            state: self.copy_state(name, files.claims),
+            state: self.context.copy_state(name, files.claims),
             files,
         })
     }
 
     pub(super) fn home_states(
-        &self,
+        self,
         name: &ServerName,
         state: &CopyState,
     ) -> Result<BTreeMap<String, Arc<HomeState>>, PlacementError> {
-        Ok(state.of_homes(self.folders(name)?.home_names()?))
+        Ok(state.of_homes(self.context.folders(name)?.home_names()?))
     }
 
     /// The homes of a server that are due for a look for changes.
-    pub fn homes_to_copy(&self, name: &ServerName) -> Vec<String> {
+    pub fn homes_to_copy(self, name: &ServerName) -> Vec<String> {
         let Some(held) = self.held_server(name) else {
             return Vec::new();
         };
         // `publish_copy` reports a folder that cannot be read.
         let mut homes = self.home_states(name, &held.state).unwrap_or_default();
-        let processes = self.upstreams.processes(name);
+        let processes = self.context.upstreams.local_servers().processes(name);
         homes.retain(|home, state| {
             let mut status = state.status.lock();
             let Some(look) = status
@@ -109,7 +115,7 @@ impl PlacementContext {
     }
 
     /// Has the second node keep the changes of a home.
-    pub async fn copy_home(&self, name: &ServerName, home: &str) -> Result<(), PlacementError> {
+    pub async fn copy_home(self, name: &ServerName, home: &str) -> Result<(), PlacementError> {
         let Some(held) = self.held_server(name) else {
             return Ok(());
         };
@@ -118,7 +124,12 @@ impl PlacementContext {
         };
         let _copying = state.copying.lock().await;
         let began = Instant::now();
-        let is_in_use = self.upstreams.processes(name).may_use_home(home);
+        let is_in_use = self
+            .context
+            .upstreams
+            .local_servers()
+            .processes(name)
+            .may_use_home(home);
         let copied = self
             .while_here(name, self.copy_if_changed(name, home, &held, &state))
             .await;
@@ -140,33 +151,33 @@ impl PlacementContext {
 
     /// Ends the work when the server leaves, because its next node waits for this one's last copy.
     async fn while_here<T>(
-        &self,
+        self,
         name: &ServerName,
         work: impl Future<Output = Result<T, PlacementError>>,
     ) -> Result<T, PlacementError> {
-        let has_left = |placement: &Placement| !placement.runs_on(self.own);
+        let has_left = |placement: &Placement| !placement.runs_on(self.context.own);
         tokio::select! {
             done = work => done,
-            _ = self.wait_for(name, has_left) => Err(PlacementError::NotHere),
+            _ = self.context.wait_for(name, has_left) => Err(PlacementError::NotHere),
         }
     }
 
     /// Returns the time until the next look.
     async fn copy_if_changed(
-        &self,
+        self,
         name: &ServerName,
         home: &str,
         held: &HeldServer,
         state: &HomeState,
     ) -> Result<Duration, PlacementError> {
-        let local = self.local(name);
+        let local = self.context.local(name);
         let folders = local.folders.read().await;
         let began = Instant::now();
         let looked_at = clock::now();
         let listing = self.list_home(name, home).await?;
         let rest = began.elapsed() * POLL_SHARE;
         state.status.lock().bytes = listing.bytes;
-        let is_too_large = held.state.bytes() > self.home_bytes_max;
+        let is_too_large = held.state.bytes() > self.context.home_bytes_max;
         let (Some(second), false) = (held.second, is_too_large) else {
             // Versions that are not renewed would keep deleted data.
             let mut status = state.status.lock();
@@ -183,11 +194,12 @@ impl PlacementContext {
         // Otherwise this node may have most chunks already. Each new one checks the space, too.
         if known.newest().is_some() || held.files.copy.is_none() {
             let copied_bytes = known.newest().map_or(0, |version| version.bytes);
-            self.blobs
+            self.context
+                .blobs
                 .check_space(listing.bytes.saturating_sub(copied_bytes))?;
         }
 
-        let _turn = self.copying.acquire().await;
+        let _turn = self.context.copying.acquire().await;
         let mut reader = self.home_reader(name, home, state).await?;
         let ahead = reader.read_ahead().await?;
         let newest = known.newest().map(|version| &version.list);
@@ -201,7 +213,7 @@ impl PlacementContext {
             }
         }
         // A version made during a call is replaced as soon as the calls have ended. Release 0.4 knows no such versions.
-        let accepts_running_call = unchanged.is_none() && self.has_chunked_copies();
+        let accepts_running_call = unchanged.is_none() && self.context.copies().has_chunked_copies();
         let capture = match reader.capture(PATIENCE, accepts_running_call).await {
             Err(PlacementError::Busy) if unchanged.is_some() => return Ok(rest),
             capture => capture?,
@@ -219,26 +231,26 @@ impl PlacementContext {
     }
 
     pub(super) async fn list_home(
-        &self,
+        self,
         name: &ServerName,
         home: &str,
     ) -> Result<HomeListing, PlacementError> {
-        let root = self.folders(name)?.homes();
+        let root = self.context.folders(name)?.homes();
         let home = home.to_owned();
-        let bytes_max = self.home_bytes_max;
+        let bytes_max = self.context.home_bytes_max;
         try_blocking(move || Ok(HomeListing::of_home(&root, &home, bytes_max)?)).await
     }
 
     /// An estimate. A first version counts as nothing, so that the changes after it do not wait.
     async fn changed_bytes(
-        &self,
+        self,
         capture: &HomeCapture,
         earlier: Option<&HomeVersion>,
     ) -> Result<u64, PlacementError> {
         let Some(list) = earlier.map(|version| version.list.clone()) else {
             return Ok(0);
         };
-        let blobs = self.blobs.clone();
+        let blobs = self.context.blobs.clone();
         let earlier = blocking(move || read_list(&blobs, &list).unwrap_or_default()).await?;
         let earlier: HashSet<_> = earlier.into_iter().collect();
         let changed = capture.chunks.iter().filter(|id| !earlier.contains(id));
@@ -247,26 +259,28 @@ impl PlacementContext {
 
     /// Has the second node fetch one version, so that a large one does not hold up the index of all homes.
     async fn send_version(
-        &self,
+        self,
         name: &ServerName,
         home: &str,
         capture: &HomeCapture,
         second: NodeId,
     ) -> Result<(), PlacementError> {
-        if !self.has_chunked_copies() {
+        if !self.context.copies().has_chunked_copies() {
             return Ok(());
         }
         let mut versions = HomeVersions::default();
         versions.add(capture.version.clone(), capture.is_during_call);
         let homes = BTreeMap::from([(home.to_owned(), versions)]);
         let copy = self
+            .context
+            .copies()
             .store_copy(name, &CopyIndex { homes }, capture.version.taken_at)
             .await?;
-        self.replicate_to(second, name, copy).await
+        self.context.peers().replicate_to(second, name, copy).await
     }
 
     /// Writes the newest versions into the server's record, or why there are none.
-    pub async fn publish_copy(&self, name: &ServerName) -> Result<(), PlacementError> {
+    pub async fn publish_copy(self, name: &ServerName) -> Result<(), PlacementError> {
         let Some(state) = self.held_server(name).map(|held| held.state) else {
             return Ok(());
         };
@@ -283,7 +297,7 @@ impl PlacementContext {
             .take_if(|revertible| revertible.until < clock::now());
         let homes = self.home_states(name, &state)?;
         let has_all_sizes = homes.values().all(|home| home.status.lock().last_look.is_some());
-        if state.bytes() > self.home_bytes_max {
+        if state.bytes() > self.context.home_bytes_max {
             // Without a limit to its age, it would be worse than none.
             after.copy = None;
             after.revertible = None;
@@ -311,11 +325,13 @@ impl PlacementContext {
         if after == held.files {
             return Ok(());
         }
-        self.write_files(&held.key, Some(&held.files), &after, None).await
+        self.context
+            .write_files(&held.key, Some(&held.files), &after, None)
+            .await
     }
 
     async fn renew_index(
-        &self,
+        self,
         name: &ServerName,
         homes: &BTreeMap<String, Arc<HomeState>>,
         second: NodeId,
@@ -328,14 +344,15 @@ impl PlacementContext {
             .filter(|(copy, _)| Some(copy) == files.copy.as_ref());
         let recorded = match latest {
             Some((_, index)) => Some(index.clone()),
-            None => self.recorded_index(files).await?,
+            None => self.context.copies().recorded_index(files).await?,
         };
         let Some(index) = newest_index(homes, recorded, files.revertible.is_some()) else {
             return Ok(());
         };
         let copied_at = copied_at(homes, &index);
         let is_current = |(copy, published): &(HomeCopy, CopyIndex)| {
-            let has_layout = (copy.layout == CopyLayout::Chunks) == self.has_chunked_copies();
+            let has_layout =
+                (copy.layout == CopyLayout::Chunks) == self.context.copies().has_chunked_copies();
             let has_time = copied_at.is_none_or(|at| at <= copy.taken_at);
             *published == index && copy.nodes.contains(&second) && has_layout && has_time
         };
@@ -343,12 +360,17 @@ impl PlacementContext {
             return Ok(());
         }
         let mut copy = self
+            .context
+            .copies()
             .store_copy(name, &index, copied_at.unwrap_or_else(clock::now))
             .await?;
         if copy.layout == CopyLayout::Archive {
             publishing.not_before = Some(Instant::now() + time_to_send(copy.bytes));
         }
-        self.replicate_to(second, name, copy.clone()).await?;
+        self.context
+            .peers()
+            .replicate_to(second, name, copy.clone())
+            .await?;
         copy.nodes.push(second);
         files.copy = Some(copy.clone());
         publishing.latest = Some((copy, index));
@@ -356,7 +378,7 @@ impl PlacementContext {
     }
 
     /// On the holder: copies the changed homes without waiting for their turn.
-    pub async fn hasten_copy(&self, name: &ServerName) {
+    pub async fn hasten_copy(self, name: &ServerName) {
         let Some(held) = self.held_server(name) else {
             return;
         };

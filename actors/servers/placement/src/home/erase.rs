@@ -87,14 +87,20 @@ impl ErasedHomes {
     }
 }
 
-impl PlacementContext {
+/// Erases a person's homes.
+#[derive(Clone, Copy)]
+pub(crate) struct HomeEraser<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl HomeEraser<'_> {
     /// See [`PlacementHandle::erase_homes`](crate::PlacementHandle::erase_homes).
     pub async fn erase_homes(
-        &self,
+        self,
         identities: &[String],
         spared_from: Option<SystemTime>,
     ) -> Result<bool, PlacementError> {
-        let Some(root) = self.upstreams.folder_named("") else {
+        let Some(root) = self.context.upstreams.local_servers().folder_named("") else {
             return Ok(true);
         };
         let mut endings = Vec::new();
@@ -104,20 +110,23 @@ impl PlacementContext {
         let unwanted = ErasedHomes {
             endings,
             spared_from,
-            blobs: self.blobs.clone(),
+            blobs: self.context.blobs.clone(),
         };
-        let registry = self.registry.view();
+        let registry = self.context.registry.view();
         let servers: Vec<ServerRequirements> = registry
             .entries()
-            .filter_map(|entry| self.needs_of(entry))
+            .filter_map(|entry| self.context.needs_of(entry))
             .collect();
         let mut is_done = true;
         for folder in entries(&root)? {
             let server = servers.iter().find(|needs| folder.ends_with(&needs.folder));
             let name = server.map(|needs| needs.name.clone());
-            let local = name.as_ref().map(|name| self.local(name)).unwrap_or_default();
+            let local = name
+                .as_ref()
+                .map(|name| self.context.local(name))
+                .unwrap_or_default();
             let _folders = local.folders.write().await;
-            let needs = name.as_ref().and_then(|name| self.needs(name));
+            let needs = name.as_ref().and_then(|name| self.context.needs(name));
             let clearing = unwanted.clone();
             let needed = needs.as_ref().and_then(ServerRequirements::needed_copy).cloned();
             let is_in_needed = try_blocking(move || clearing.clear(&folder, needed.as_ref())).await?;
@@ -136,9 +145,12 @@ impl PlacementContext {
     }
 
     /// The copy has other people's homes, too, so it stays until its holder has renewed it, unless no second node takes a new one.
-    async fn drop_unrenewable_copy(&self, needs: &ServerRequirements) -> Result<(), PlacementError> {
-        let second = self.placement_of(needs).and_then(|placement| placement.second);
-        let Some(before) = self.held_files(needs) else {
+    async fn drop_unrenewable_copy(self, needs: &ServerRequirements) -> Result<(), PlacementError> {
+        let second = self
+            .context
+            .placement_of(needs)
+            .and_then(|placement| placement.second);
+        let Some(before) = self.context.copier().held_files(needs) else {
             return Ok(());
         };
         if second.is_some() {
@@ -147,6 +159,8 @@ impl PlacementContext {
         let mut after = before.clone();
         after.copy = None;
         after.revertible = None;
-        self.write_files(&needs.key(), Some(before), &after, None).await
+        self.context
+            .write_files(&needs.key(), Some(before), &after, None)
+            .await
     }
 }

@@ -27,7 +27,7 @@ pub(crate) async fn run(shared: Arc<PlacementContext>) {
 }
 
 pub(crate) async fn delete_expired(shared: &PlacementContext) -> Result<(), PlacementError> {
-    shared.upstreams.remove_outdated_homes();
+    shared.upstreams.local_servers().remove_outdated_homes();
     let registry = &shared.registry;
     for summary in registry.soft_deleted().all()? {
         let Some(name) = summary.folder.as_deref() else {
@@ -38,6 +38,7 @@ pub(crate) async fn delete_expired(shared: &PlacementContext) -> Result<(), Plac
         }
         let Some(folder) = shared
             .upstreams
+            .local_servers()
             .folder_named(name)
             .filter(|folder| folder.exists())
         else {
@@ -53,7 +54,7 @@ pub(crate) async fn delete_expired(shared: &PlacementContext) -> Result<(), Plac
     if shared.cluster.leads() {
         registry.soft_deleted().delete_expired().await?;
     }
-    if let Some(all) = shared.upstreams.folder_named(snapshot::SNAPSHOTS) {
+    if let Some(all) = shared.upstreams.local_servers().folder_named(snapshot::SNAPSHOTS) {
         blocking(move || snapshot::delete_expired(&all)).await??;
     }
     Ok(())

@@ -38,7 +38,11 @@ pub(crate) struct ServerFolders {
 
 impl PlacementContext {
     pub fn folders(&self, server: &ServerName) -> Result<ServerFolders, PlacementError> {
-        let folder = self.upstreams.folder_of(server).ok_or(PlacementError::NotHere)?;
+        let folder = self
+            .upstreams
+            .local_servers()
+            .folder_of(server)
+            .ok_or(PlacementError::NotHere)?;
         let server = server.clone();
         Ok(ServerFolders { server, folder })
     }

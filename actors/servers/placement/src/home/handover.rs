@@ -45,19 +45,26 @@ impl ServerRequirements {
     }
 }
 
-impl PlacementContext {
+/// Gives up homes, or copies them while no call runs.
+#[derive(Clone, Copy)]
+pub(crate) struct HomeHandover<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl HomeHandover<'_> {
     /// See [`Question::Release`](crate::wire::PlacementRequest::Release).
-    pub async fn release(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
-        let local = self.local(name);
-        let processes = self.upstreams.processes(name);
-        let check_has_left = || match self.placed(name)? {
-            (_, placement) if placement.runs_on(self.own) => Err(PlacementError::NotHere),
+    pub async fn release(self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
+        let local = self.context.local(name);
+        let processes = self.context.upstreams.local_servers().processes(name);
+        let check_has_left = || match self.context.placed(name)? {
+            (_, placement) if placement.runs_on(self.context.own) => Err(PlacementError::NotHere),
             (needs, _) => Ok(needs),
         };
         while processes.are_running()
             || self
+                .context
                 .needs(name)
-                .is_some_and(|needs| self.runs_under_former_name(&needs))
+                .is_some_and(|needs| self.context.runs_under_former_name(&needs))
         {
             check_has_left()?;
             tokio::time::sleep(PROCESS_CHECK_INTERVAL).await;
@@ -65,10 +72,12 @@ impl PlacementContext {
         let _folders = local.folders.write().await;
         // The node that asks knows better who the holder is: this one may not have applied its own claim yet.
         let needs = check_has_left()?;
-        if !needs.is_carried() || !self.folders(name)?.homes().exists() {
+        if !needs.is_carried() || !self.context.folders(name)?.homes().exists() {
             return Ok(None);
         }
-        let copy = self.copy_between_calls(name, self.held_files(&needs)).await?;
+        let copy = self
+            .copy_between_calls(name, self.context.copier().held_files(&needs))
+            .await?;
         if copy.is_outdated {
             return Err(PlacementError::Busy);
         }
@@ -76,41 +85,51 @@ impl PlacementContext {
     }
 
     /// See [`Question::Copy`](crate::wire::PlacementRequest::Copy).
-    pub async fn copy_for_backup(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
-        let local = self.local(name);
+    pub async fn copy_for_backup(self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
+        let local = self.context.local(name);
         let _folders = local.folders.read().await;
-        let needs = self.needs(name);
-        let Some(files) = needs.as_ref().and_then(|needs| self.held_files(needs)) else {
+        let needs = self.context.needs(name);
+        let Some(files) = needs
+            .as_ref()
+            .and_then(|needs| self.context.copier().held_files(needs))
+        else {
             return Ok(None);
         };
         let mut bytes = 0u64;
-        for home in self.folders(name)?.home_names()? {
-            bytes = bytes.saturating_add(self.list_home(name, &home).await?.bytes);
+        for home in self.context.folders(name)?.home_names()? {
+            bytes = bytes.saturating_add(self.context.copier().list_home(name, &home).await?.bytes);
         }
-        if bytes > self.home_bytes_max {
+        if bytes > self.context.home_bytes_max {
             return Ok(None);
         }
         let copy = self.copy_between_calls(name, Some(files)).await?;
         // Release 0.4 would take it for a current copy.
-        if copy.is_outdated && !self.has_chunked_copies() {
+        if copy.is_outdated && !self.context.copies().has_chunked_copies() {
             return Err(PlacementError::Busy);
         }
         Ok(Some(copy))
     }
 
     async fn copy_between_calls(
-        &self,
+        self,
         name: &ServerName,
         files: Option<&FilesRecord>,
     ) -> Result<HomeCopy, PlacementError> {
         let taken_at = clock::now();
-        let state = self.copy_state(name, files.map_or(0, |files| files.claims));
+        let state = self
+            .context
+            .copy_state(name, files.map_or(0, |files| files.claims));
         let mut recorded = CopyIndex::default();
         if let Some(files) = files {
-            recorded = self.recorded_index(files).await?.unwrap_or_default();
+            recorded = self
+                .context
+                .copies()
+                .recorded_index(files)
+                .await?
+                .unwrap_or_default();
         }
         let mut captures = Vec::new();
-        for (home, state) in self.home_states(name, &state)? {
+        for (home, state) in self.context.copier().home_states(name, &state)? {
             let recorded = recorded.homes.remove(&home).unwrap_or_default();
             captures.push(async move { self.quiet_home(name, home, &state, recorded).await });
         }
@@ -120,13 +139,13 @@ impl PlacementContext {
         for home in homes.iter().filter(|home| home.versions.newest().is_some()) {
             index.homes.insert(home.name.clone(), home.versions.clone());
         }
-        let mut copy = self.store_copy(name, &index, taken_at).await?;
+        let mut copy = self.context.copies().store_copy(name, &index, taken_at).await?;
         copy.is_outdated = homes.iter().any(|home| home.is_outdated);
         Ok(copy)
     }
 
     async fn quiet_home(
-        &self,
+        self,
         server: &ServerName,
         name: String,
         state: &HomeState,
@@ -136,7 +155,7 @@ impl PlacementContext {
         let mut is_outdated = true;
         let mut pins = BlobPins::default();
         for _ in 0..ATTEMPTS_MAX {
-            let mut reader = self.home_reader(server, &name, state).await?;
+            let mut reader = self.context.copier().home_reader(server, &name, state).await?;
             let ahead = reader.read_ahead().await?.map(|(list, _)| list);
             match reader.capture(PATIENCE, false).await {
                 Ok(capture) => {
@@ -172,11 +191,11 @@ impl PlacementContext {
     }
 
     /// The files that [`tidy`](Self::tidy) is going to remove. Blocks.
-    pub fn outdated_copies(&self, name: &ServerName) -> Vec<PathBuf> {
-        let Ok(folders) = self.folders(name) else {
+    pub fn outdated_copies(self, name: &ServerName) -> Vec<PathBuf> {
+        let Ok(folders) = self.context.folders(name) else {
             return Vec::new();
         };
-        let Ok((needs, placement)) = self.placed(name) else {
+        let Ok((needs, placement)) = self.context.placed(name) else {
             return Vec::new();
         };
         let files = if needs.is_carried() {
@@ -184,37 +203,38 @@ impl PlacementContext {
         } else {
             None
         };
-        if !placement.runs_on(self.own) && files.is_some_and(|files| self.is_handing_over(files)) {
+        if !placement.runs_on(self.context.own) && files.is_some_and(|files| self.is_handing_over(files)) {
             return Vec::new();
         }
         folders.copies_except(needs.needed_copy())
     }
 
     /// For a server that runs elsewhere: its next node may be reading the last copy.
-    fn is_handing_over(&self, files: &FilesRecord) -> bool {
-        files.holder == self.own || files.is_restored
+    fn is_handing_over(self, files: &FilesRecord) -> bool {
+        files.holder == self.context.own || files.is_restored
     }
 
     /// Removes what this node no longer needs of a server: outdated copies, and homes that another node has taken over.
-    pub async fn tidy(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let folders = self.folders(name)?;
+    pub async fn tidy(self, name: &ServerName) -> Result<(), PlacementError> {
+        let folders = self.context.folders(name)?;
         if !folders.homes().exists() && !folders.copies().exists() {
             return Ok(());
         }
-        let local = self.local(name);
+        let local = self.context.local(name);
         // A wait for the exclusive lock would hold up the copies of all homes behind that of one.
         let is_held = self
+            .context
             .needs(name)
-            .is_some_and(|needs| self.held_files(&needs).is_some());
+            .is_some_and(|needs| self.context.copier().held_files(&needs).is_some());
         if !is_held && !self.discard_former_homes(name).await? {
             return Ok(());
         }
         let _folders = local.folders.read().await;
-        let (needs, placement) = self.placed(name)?;
-        if is_held && !placement.runs_on(self.own) {
+        let (needs, placement) = self.context.placed(name)?;
+        if is_held && !placement.runs_on(self.context.own) {
             return Ok(());
         }
-        let blobs = self.blobs.clone();
+        let blobs = self.context.blobs.clone();
         try_blocking(move || {
             if folders.remove_copies_except(needs.needed_copy()) {
                 blobs.sweep_soon();
@@ -225,22 +245,31 @@ impl PlacementContext {
     }
 
     /// Returns `false` while another node may be reading a copy that no record names.
-    async fn discard_former_homes(&self, name: &ServerName) -> Result<bool, PlacementError> {
-        let local = self.local(name);
+    async fn discard_former_homes(self, name: &ServerName) -> Result<bool, PlacementError> {
+        let local = self.context.local(name);
         let _folders = local.folders.write().await;
-        let (needs, placement) = self.placed(name)?;
-        if self.held_files(&needs).is_none() {
+        let (needs, placement) = self.context.placed(name)?;
+        if self.context.copier().held_files(&needs).is_none() {
             *local.copy_state.lock() = Default::default();
         }
         if let Some(files) = &needs.files
             && needs.is_carried()
-            && !placement.runs_on(self.own)
+            && !placement.runs_on(self.context.own)
         {
             if self.is_handing_over(files) {
                 return Ok(false);
             }
-            if !self.upstreams.processes(name).are_running() {
-                self.discard_homes(name, files.began_from.clone()).await?;
+            if !self
+                .context
+                .upstreams
+                .local_servers()
+                .processes(name)
+                .are_running()
+            {
+                self.context
+                    .acquirer()
+                    .discard_homes(name, files.began_from.clone())
+                    .await?;
             }
         }
         Ok(true)

@@ -12,18 +12,18 @@
 //! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 
-mod acquire;
-mod backup;
+pub(crate) mod acquire;
+pub(crate) mod backup;
 mod capture;
-mod copy;
-mod erase;
+pub(crate) mod copy;
+pub(crate) mod erase;
 pub(crate) mod expiry;
 mod folders;
-mod handover;
-mod revert;
+pub(crate) mod handover;
+pub(crate) mod revert;
 mod snapshot;
-mod transfer;
-mod whole_archives;
+pub(crate) mod transfer;
+pub(crate) mod whole_archives;
 
 pub use backup::{SavedHome, SavedHomes};
 pub use snapshot::HomeSnapshots;

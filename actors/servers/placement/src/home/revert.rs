@@ -37,16 +37,19 @@ impl CopyDuringCall {
     }
 }
 
-impl PlacementContext {
+/// Replaces homes by an earlier copy.
+#[derive(Clone, Copy)]
+pub(crate) struct HomeReverter<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl HomeReverter<'_> {
     /// For a copy on this node; `None` if all its homes were taken between calls.
-    pub(super) async fn during_call(
-        &self,
-        copy: &HomeCopy,
-    ) -> Result<Option<CopyDuringCall>, PlacementError> {
+    pub(super) async fn during_call(self, copy: &HomeCopy) -> Result<Option<CopyDuringCall>, PlacementError> {
         if copy.layout == CopyLayout::Archive {
             return Ok(None);
         }
-        let index = self.read_index(copy).await?;
+        let index = self.context.copies().read_index(copy).await?;
         if index.homes.values().all(|home| home.during_call.is_none()) {
             return Ok(None);
         }
@@ -61,34 +64,44 @@ impl PlacementContext {
     }
 
     /// See [`PlacementHandle::revert_files`](crate::PlacementHandle::revert_files).
-    pub async fn revert_files(&self, name: &ServerName) -> Result<(), PlacementError> {
-        self.files.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
-        let files = self.needs(name).and_then(|needs| needs.files);
+    pub async fn revert_files(self, name: &ServerName) -> Result<(), PlacementError> {
+        self.context
+            .files
+            .linearize(Deadline::within(WRITE_TIMEOUT))
+            .await?;
+        let files = self.context.needs(name).and_then(|needs| needs.files);
         let files = files.filter(|files| files.revertible_to().is_some());
         let files = files.ok_or_else(|| PlacementError::NothingToRevert(name.clone()))?;
-        self.revert_at(files.holder, name).await?;
-        self.files.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
+        self.context.peers().revert_at(files.holder, name).await?;
+        self.context
+            .files
+            .linearize(Deadline::within(WRITE_TIMEOUT))
+            .await?;
         Ok(())
     }
 
     /// On the holder. Only the homes that were copied during a call are replaced.
-    pub async fn revert_here(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let local = self.local(name);
+    pub async fn revert_here(self, name: &ServerName) -> Result<(), PlacementError> {
+        let local = self.context.local(name);
         let _folders = local.folders.write().await;
-        let (needs, _) = self.placed(name)?;
-        if !self.is_here(name) {
+        let (needs, _) = self.context.placed(name)?;
+        if !self.context.is_here(name) {
             return Err(PlacementError::NotHere);
         }
-        let files = self.held_files(&needs).ok_or(PlacementError::NotHere)?;
+        let files = self
+            .context
+            .copier()
+            .held_files(&needs)
+            .ok_or(PlacementError::NotHere)?;
         let nothing = || PlacementError::NothingToRevert(name.clone());
         // No copy is recorded meanwhile, so the record stays as it is read here.
-        let state = self.copy_state(name, files.claims);
+        let state = self.context.copy_state(name, files.claims);
         let _publishing = state.publishing.lock().await;
-        let before = self.files.get(&needs.key())?.ok_or_else(nothing)?;
+        let before = self.context.files.get(&needs.key())?.ok_or_else(nothing)?;
         let taken_at = before.revertible_to().ok_or_else(nothing)?;
-        let index = self.recorded_index(&before).await?;
+        let index = self.context.copies().recorded_index(&before).await?;
         let mut index = index.ok_or(PlacementError::Damaged)?;
-        let folders = self.folders(name)?;
+        let folders = self.context.folders(name)?;
         let present = folders.home_names()?;
         index
             .homes
@@ -100,7 +113,7 @@ impl PlacementContext {
         let versions = index.homes.into_values();
         let versions: Vec<HomeVersion> = versions.filter_map(|home| home.before_failover).collect();
 
-        let blobs = self.blobs.clone();
+        let blobs = self.context.blobs.clone();
         let unpacked = folders.temporary()?;
         let unpacked = try_blocking(move || {
             blobs.check_space(versions.iter().map(|version| version.bytes).sum())?;
@@ -108,27 +121,28 @@ impl PlacementContext {
             Ok::<_, PlacementError>(unpacked)
         })
         .await?;
-        let processes = self.upstreams.processes(name);
+        let processes = self.context.upstreams.local_servers().processes(name);
         processes.kill().await;
         let (set_aside, place) = folders.set_aside(unpacked.path())?;
         folders.exchange(&set_aside, &homes)?;
         // One may have been starting meanwhile.
         processes.kill().await;
-        self.outdate_long_calls(name).await;
+        self.context.acquirer().outdate_long_calls(name).await;
 
         let mut after = before.clone();
         after.revertible = None;
         after.claims += 1;
-        let node = self.cluster.name_of(self.own);
+        let node = self.context.cluster.name_of(self.context.own);
         let text = format!(
             "{name} is back at its files of {taken_at}. The files that they replace were set aside in {place} on {node}."
         );
-        self.write_files(
-            &needs.key(),
-            Some(&before),
-            &after,
-            Some((name, Severity::Warning, text)),
-        )
-        .await
+        self.context
+            .write_files(
+                &needs.key(),
+                Some(&before),
+                &after,
+                Some((name, Severity::Warning, text)),
+            )
+            .await
     }
 }

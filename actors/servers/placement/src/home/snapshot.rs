@@ -81,17 +81,22 @@ impl HomeSnapshots {
             return Err(PlacementError::NotHere);
         }
         self.copy(self.folder(at), kept_as).await?;
-        self.shared.upstreams.processes(&self.server).kill().await;
+        self.shared
+            .upstreams
+            .local_servers()
+            .processes(&self.server)
+            .kill()
+            .await;
         let copy = self.folder(kept_as);
         let mut homes = self.folders.home_names()?;
         homes.retain(|home| copy.join(home).exists());
         self.folders.exchange(&copy, &homes)?;
-        self.shared.outdate_long_calls(&self.server).await;
+        self.shared.acquirer().outdate_long_calls(&self.server).await;
         Ok(())
     }
 
     async fn copy(&self, homes: PathBuf, to: Timestamp) -> Result<(), PlacementError> {
-        let unfinished = self.shared.upstreams.temporary_folder()?;
+        let unfinished = self.shared.upstreams.local_servers().temporary_folder()?;
         let snapshot = self.folder(to);
         try_blocking(move || {
             let is_wanted = |path: &Path| path.components().count() != 2 || !path.ends_with("tmp");

@@ -19,27 +19,33 @@ use crate::copies::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy};
 
-impl PlacementContext {
+/// Stores and fetches whole copies.
+#[derive(Clone, Copy)]
+pub(crate) struct CopyStore<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl CopyStore<'_> {
     /// Whether all members know copies in chunks.
-    pub(super) fn has_chunked_copies(&self) -> bool {
-        self.cluster.membership().format() >= ClusterFormat::V5
+    pub(super) fn has_chunked_copies(self) -> bool {
+        self.context.cluster.membership().format() >= ClusterFormat::V5
     }
 
     /// Makes a copy of versions that are on this node, in the layout that all members know.
     pub(super) async fn store_copy(
-        &self,
+        self,
         name: &ServerName,
         index: &CopyIndex,
         taken_at: Timestamp,
     ) -> Result<HomeCopy, PlacementError> {
-        let folders = self.folders(name)?;
-        let blobs = self.blobs.clone();
+        let folders = self.context.folders(name)?;
+        let blobs = self.context.blobs.clone();
         let index = index.clone();
         let mut copy = HomeCopy {
             id: BlobId::of(&[]),
             bytes: index.bytes(),
             taken_at,
-            nodes: vec![self.own],
+            nodes: vec![self.context.own],
             layout: CopyLayout::Chunks,
             is_outdated: false,
         };
@@ -57,30 +63,31 @@ impl PlacementContext {
     }
 
     /// Gets a copy to this node.
-    pub async fn fetch(&self, server: &ServerName, copy: &HomeCopy) -> Result<(), PlacementError> {
+    pub async fn fetch(self, server: &ServerName, copy: &HomeCopy) -> Result<(), PlacementError> {
         self.fetch_pinned(server, copy).await.map(drop)
     }
 
     /// The same. Its chunks stay as long as the result.
     pub(super) async fn fetch_pinned(
-        &self,
+        self,
         server: &ServerName,
         copy: &HomeCopy,
     ) -> Result<BlobPins, PlacementError> {
         if copy.layout == CopyLayout::Archive {
-            self.fetch_archive(server, copy).await?;
+            self.context.archives().fetch_archive(server, copy).await?;
             return Ok(BlobPins::default());
         }
-        let membership = self.cluster.membership();
+        let membership = self.context.cluster.membership();
         let mut nodes = copy.nodes.clone();
-        nodes.retain(|node| *node != self.own && membership.is_alive(*node));
+        nodes.retain(|node| *node != self.context.own && membership.is_alive(*node));
         let mut pins = self
+            .context
             .blobs
             .fetch_all(std::slice::from_ref(&copy.id), &nodes)
             .await?;
         let lists = Vec::from_iter(self.read_index(copy).await?.lists());
-        pins.merge(self.blobs.fetch_all(&lists, &nodes).await?);
-        let blobs = self.blobs.clone();
+        pins.merge(self.context.blobs.fetch_all(&lists, &nodes).await?);
+        let blobs = self.context.blobs.clone();
         let reading = try_blocking(move || {
             let mut chunks = BTreeSet::new();
             for list in &lists {
@@ -89,22 +96,22 @@ impl PlacementContext {
             Ok::<_, PlacementError>(Vec::from_iter(chunks))
         });
         let chunks = reading.await?;
-        pins.merge(self.blobs.fetch_all(&chunks, &nodes).await?);
-        let folders = self.folders(server)?;
+        pins.merge(self.context.blobs.fetch_all(&chunks, &nodes).await?);
+        let folders = self.context.folders(server)?;
         let id = copy.id.clone();
         try_blocking(move || folders.keep_index(&id)).await?;
         Ok(pins)
     }
 
-    pub(super) async fn read_index(&self, copy: &HomeCopy) -> Result<CopyIndex, PlacementError> {
-        let blobs = self.blobs.clone();
+    pub(super) async fn read_index(self, copy: &HomeCopy) -> Result<CopyIndex, PlacementError> {
+        let blobs = self.context.blobs.clone();
         let id = copy.id.clone();
         try_blocking(move || CopyIndex::read(&blobs, &id)).await
     }
 
     /// On the holder: the index of the copy in the record, unless this node has lost a part of it.
     pub(super) async fn recorded_index(
-        &self,
+        self,
         files: &FilesRecord,
     ) -> Result<Option<CopyIndex>, PlacementError> {
         let Some(copy) = files
@@ -114,7 +121,7 @@ impl PlacementContext {
         else {
             return Ok(None);
         };
-        let blobs = self.blobs.clone();
+        let blobs = self.context.blobs.clone();
         let id = copy.id.clone();
         let reading = try_blocking(move || {
             let index = CopyIndex::read(&blobs, &id)?;
@@ -182,7 +189,7 @@ impl BlobOwner for PlacementContext {
     /// The blobs of all copies that a folder on this node names, also of removed servers, and of the versions that wait for one.
     fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
         let mut needed = HashSet::new();
-        let Some(root) = self.upstreams.folder_named("") else {
+        let Some(root) = self.upstreams.local_servers().folder_named("") else {
             return Ok(needed);
         };
         let mut lists = BTreeSet::new();

@@ -20,15 +20,21 @@ const PIECE_BYTES: usize = 192 * 1024;
 /// Pieces under way at the same time, so that a distant node is hardly slower than a near one.
 const PIECES_AT_ONCE: usize = 16;
 
-impl PlacementContext {
+/// Serves and fetches the archives of release 0.4.
+#[derive(Clone, Copy)]
+pub(crate) struct WholeArchives<'a> {
+    pub context: &'a PlacementContext,
+}
+
+impl WholeArchives<'_> {
     /// A piece of an archive on this node.
     pub async fn read_piece(
-        &self,
+        self,
         server: &ServerName,
         id: &BlobId,
         offset: u64,
     ) -> Result<Vec<u8>, PlacementError> {
-        let mut file = tokio::fs::File::open(self.folders(server)?.archive(id)).await?;
+        let mut file = tokio::fs::File::open(self.context.folders(server)?.archive(id)).await?;
         file.seek(SeekFrom::Start(offset)).await?;
         let mut piece = Vec::with_capacity(PIECE_BYTES);
         file.take(PIECE_BYTES as u64).read_to_end(&mut piece).await?;
@@ -37,23 +43,23 @@ impl PlacementContext {
 
     /// Gets an archive from any node that has it.
     pub(super) async fn fetch_archive(
-        &self,
+        self,
         server: &ServerName,
         copy: &HomeCopy,
     ) -> Result<(), PlacementError> {
-        let to = self.folders(server)?.archive(&copy.id);
+        let to = self.context.folders(server)?.archive(&copy.id);
         // A power cut may have damaged this node's own.
         if id_of(&to).await.is_ok_and(|id| id == copy.id) && renew(&to).is_ok() {
             return Ok(());
         }
-        self.blobs.check_space(copy.bytes)?;
-        let membership = self.cluster.membership();
+        self.context.blobs.check_space(copy.bytes)?;
+        let membership = self.context.cluster.membership();
         let mut error = PlacementError::FilesAway {
             server: server.clone(),
-            node: self.names_of(&copy.nodes),
+            node: self.context.names_of(&copy.nodes),
         };
         for node in copy.nodes.iter().copied() {
-            if node != self.own && membership.is_alive(node) {
+            if node != self.context.own && membership.is_alive(node) {
                 match self.fetch_from(node, server, copy, &to).await {
                     Ok(()) => return Ok(()),
                     Err(failure) => error = failure,
@@ -64,7 +70,7 @@ impl PlacementContext {
     }
 
     async fn fetch_from(
-        &self,
+        self,
         node: NodeId,
         server: &ServerName,
         copy: &HomeCopy,
@@ -73,7 +79,7 @@ impl PlacementContext {
         let (file, unfinished) = unfinished_in(to.parent().unwrap_or(to))?.into_parts();
         let mut file = tokio::fs::File::from_std(file);
         let offsets = futures::stream::iter((0..copy.bytes).step_by(PIECE_BYTES));
-        let pieces = offsets.map(|offset| self.piece_of(node, server, &copy.id, offset));
+        let pieces = offsets.map(|offset| self.context.peers().piece_of(node, server, &copy.id, offset));
         let mut pieces = pieces.buffered(PIECES_AT_ONCE);
         while let Some(piece) = pieces.next().await {
             file.write_all(&piece?).await?;

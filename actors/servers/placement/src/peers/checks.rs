@@ -149,7 +149,7 @@ fn find(shared: &PlacementContext, entry: &ServerEntry) -> impl Future<Output = 
         let has_home = move || folders.is_ok_and(|folders| folders.has_home_of(registered_at));
         CheckFindings {
             has_home_folder: blocking(has_home).await.unwrap_or(false),
-            cannot_run: upstreams.cannot_run(&name).await,
+            cannot_run: upstreams.packages().cannot_run(&name).await,
         }
     }
 }

@@ -9,7 +9,7 @@ use troupe_protocol::{
     text::escaped,
 };
 
-use super::{answer_within, placement, status_name};
+use super::{placement, status_name};
 use crate::output::{Table, ago, duration, in_one_line, or_dash, shortened};
 
 fn state_of(server: &ServerSummary) -> &'static str {

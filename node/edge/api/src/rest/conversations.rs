@@ -108,7 +108,7 @@ async fn list_conversations(
         }
         Some(search) => {
             let conversations = state.conversations.clone();
-            let searching = blocking(move || conversations.search(&search, &caller.principal));
+            let searching = blocking(move || conversations.searcher().search(&search, &caller.principal));
             searching
                 .await
                 .map_err(|error| ApiError::new(Code::Internal, error.to_string()))??
@@ -131,7 +131,7 @@ async fn open_conversation(
     caller: Caller,
     OptionalJson(new): OptionalJson<NewConversation>,
 ) -> ApiResult<impl IntoResponse> {
-    let opened = state.conversations.open_with(
+    let opened = state.conversations.opener().open_with(
         new.title.as_deref(),
         new.virtual_server,
         new.model,
@@ -194,14 +194,25 @@ async fn change(
     let principal = &caller.principal;
     let mut chosen = None;
     if let Some(tools) = allowed_tools {
-        chosen = Some(conversations.allow_tools(id, tools, principal).await?);
+        chosen = Some(
+            conversations
+                .preferences()
+                .allow_tools(id, tools, principal)
+                .await?,
+        );
     }
     if let Some(model) = model {
-        chosen = Some(conversations.use_model(id, model, principal).await?);
+        chosen = Some(
+            conversations
+                .preferences()
+                .use_model(id, model, principal)
+                .await?,
+        );
     }
     if let Some(virtual_server) = virtual_server {
         chosen = Some(
             conversations
+                .preferences()
                 .use_virtual_server(id, virtual_server, principal)
                 .await?,
         );
@@ -310,7 +321,12 @@ async fn show_instructions(
     State(state): State<ApiState>,
     caller: Caller,
 ) -> ApiResult<Json<OwnInstructions>> {
-    Ok(Json(state.conversations.instructions(&caller.principal)?))
+    Ok(Json(
+        state
+            .conversations
+            .preferences()
+            .instructions(&caller.principal)?,
+    ))
 }
 
 /// Replaces the caller's own instructions for the language model. An empty text deletes them.
@@ -327,6 +343,7 @@ async fn set_instructions(
     let audited = state.auditing(&caller, "instructions.change", &principal.name);
     let set = state
         .conversations
+        .preferences()
         .set_instructions(&instructions.text, principal)
         .await;
     audited.ended(&set);

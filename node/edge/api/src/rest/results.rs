@@ -28,7 +28,11 @@ async fn show_result_rows(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<ResultRows>> {
-    let result = state.conversations.whole_result(&name, &caller.principal).await?;
+    let result = state
+        .conversations
+        .results()
+        .whole_result(&name, &caller.principal)
+        .await?;
     Ok(Json(state.documents.result_rows(&name, result).await?))
 }
 
@@ -42,7 +46,11 @@ async fn export_result(
     caller: Caller,
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Response> {
-    let result = state.conversations.whole_result(&name, &caller.principal).await?;
+    let result = state
+        .conversations
+        .results()
+        .whole_result(&name, &caller.principal)
+        .await?;
     let file = state.documents.result_csv(name.trim().to_owned(), result).await?;
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),

@@ -91,7 +91,7 @@ fn missing_generation(state: &ApiState, name: &ServerName, operation: &Operation
         return None;
     };
     let is_missing = operation.generation.is_some()
-        && state.upstreams.state(name, Audience::Others) == UpstreamState::Ready
+        && state.upstreams.diagnostics().state(name, Audience::Others) == UpstreamState::Ready
         && state.upstreams.info(name).is_some_and(|info| info.era != chosen);
     is_missing.then_some(chosen)
 }

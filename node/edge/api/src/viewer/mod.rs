@@ -150,7 +150,11 @@ impl Viewer<'_> {
         let mut lines = self.own_log(server);
         if self.principal.may(Role::Operator) || self.state.owns(self.principal, server.as_str()) {
             let upstreams = &self.state.upstreams;
-            lines.extend(upstreams.lines_for(self.audience(), server, upstreams.log(server)));
+            lines.extend(
+                upstreams
+                    .diagnostics()
+                    .lines_for(self.audience(), server, upstreams.log(server)),
+            );
             lines.sort_by_key(|line| line.at);
         }
         lines
@@ -159,15 +163,20 @@ impl Viewer<'_> {
     /// The lines from the viewer's own connections to a server on this node, oldest first.
     pub fn own_log(self, server: &ServerName) -> Vec<LogLine> {
         let upstreams = &self.state.upstreams;
-        let lines = upstreams.private_log(server, self.principal);
-        upstreams.lines_for(self.audience(), server, lines)
+        let lines = upstreams.diagnostics().private_log(server, self.principal);
+        upstreams.diagnostics().lines_for(self.audience(), server, lines)
     }
 
     /// What a server's sandbox has refused to its shared processes and to the viewer's own. Only for administrators, who decide on
     /// permissions: the list shows which files exist, and can repeat the server's arguments.
     pub fn refusals(self, server: &ServerName, allowed: &Sandbox) -> Vec<SandboxRefusal> {
         match self.audience() {
-            Audience::Administrators => self.state.upstreams.refusals(server, self.principal, allowed),
+            Audience::Administrators => {
+                self.state
+                    .upstreams
+                    .sandboxes()
+                    .refusals(server, self.principal, allowed)
+            }
             Audience::Others => Vec::new(),
         }
     }
@@ -186,8 +195,11 @@ impl Viewer<'_> {
     ) -> Result<Vec<Descriptor>, UpstreamError> {
         let upstreams = &self.state.upstreams;
         let principal = self.principal;
-        let items = upstreams.list_for(server, principal, kind, deadline).await;
-        let items = items.map_err(|error| upstreams.error_for(self.audience(), error))?;
+        let items = upstreams
+            .accounts()
+            .list_for(server, principal, kind, deadline)
+            .await;
+        let items = items.map_err(|error| upstreams.diagnostics().error_for(self.audience(), error))?;
         // Administrators and owners see denied items, too, because they write the rules.
         let permitted = if principal.may(Role::Admin) || self.state.owns(principal, server.as_str()) {
             None

@@ -89,7 +89,10 @@ async fn previous(
         .filter(|id| !id.is_empty());
     let id = stated.or_else(|| request.previous_item_id());
     if let Some((place, _)) = id.and_then(ResponsePlace::of) {
-        let checked = state.conversations.check_turn(position(place), &caller.principal);
+        let checked = state
+            .conversations
+            .turns()
+            .check_turn(position(place), &caller.principal);
         match checked.await {
             Ok(()) => return Ok(Some(place)),
             Err(error) if error.code() == Code::ConversationNotFound => {}
@@ -180,6 +183,7 @@ pub async fn delete(
     let (place, _) = ResponsePlace::of(&id).ok_or_else(|| not_found(&id))?;
     let deleted = state
         .conversations
+        .turns()
         .delete_turn(position(place), &caller.principal);
     deleted.await.map_err(|error| refused(&error, &id))?;
     Ok(Json(DeletedResponse {
@@ -198,6 +202,7 @@ async fn stored(
     let (place, model) = ResponsePlace::of(id).ok_or_else(|| not_found(id))?;
     let found = state
         .conversations
+        .turns()
         .stored_turn(position(place), &caller.principal);
     let (turn, previous) = found.await.map_err(|error| refused(&error, id))?;
     Ok((place, model, turn, previous))

@@ -46,7 +46,7 @@ impl ConversationsHandle {
     /// after its last turn. The conversation keeps a chosen `model`.
     ///
     /// # Errors
-    /// As [`open`](Self::open) and [`say`](Self::say), and when the answer does not come in time; the turn continues in that case.
+    /// When the conversation cannot be opened, as [`say`](Self::say), and when the answer is late; the turn continues in that case.
     pub async fn ask_about(
         &self,
         text: &str,
@@ -56,18 +56,18 @@ impl ConversationsHandle {
         deadline: Deadline,
     ) -> Result<AskAnswer, ConversationError> {
         let model = details.model.clone();
-        self.check_model(model.as_deref())?;
+        self.preferences().check_model(model.as_deref())?;
         let id = match conversation_id {
             Some(id) => id,
             None => {
                 check_length("text", text.trim(), TEXT_BYTES_MAX)?;
                 let single_question = EphemeralConversation::stored();
-                self.open_expiring(single_question, principal).await?
+                self.opener().open_expiring(single_question, principal).await?
             }
         };
         self.check_owner(id, principal).await?;
-        if model.is_some() && model != self.model_of(id) {
-            self.use_model(id, model, principal).await?;
+        if model.is_some() && model != self.preferences().model_of(id) {
+            self.preferences().use_model(id, model, principal).await?;
         }
         let mut events = self.subscribe(id, principal)?;
         let input = UserInput {

@@ -18,7 +18,7 @@ impl DataOwner for ConversationsHandle {
         Box::pin(async {
             let deadline = Deadline::within(SWEEP_TIMEOUT);
             for kind in ConversationKind::ALL {
-                while self.sweep(kind, clock::now()).await && !deadline.is_over() {}
+                while self.ephemeral().sweep(kind, clock::now()).await && !deadline.is_over() {}
             }
             Ok(())
         })
@@ -55,8 +55,8 @@ async fn erase_chats(
                 Err(error) => return Err(error),
             }
         }
-        if !conversations.instructions(owner)?.text.is_empty() {
-            conversations.set_instructions("", owner).await?;
+        if !conversations.preferences().instructions(owner)?.text.is_empty() {
+            conversations.preferences().set_instructions("", owner).await?;
         }
     }
     Ok(count)

@@ -4,6 +4,7 @@ mod asking;
 mod choosing;
 mod data_owner;
 mod instructions;
+mod parts;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,7 @@ use tokio::sync::broadcast;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::api::FormReply;
 use troupe_protocol::conversation::{Conversation, ConversationSummary, Scope, UserInput};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, ConversationId, CorrelationId, TurnId};
@@ -20,6 +22,7 @@ use troupe_protocol::wire::AsJson;
 use troupe_registry::VirtualServersHandle;
 use troupe_runtime::{ChildSpec, Mailbox, RestartIntensity, SupervisorSpec, System, trace};
 use troupe_store::Store;
+use troupe_tool_calls::FORM_BYTES_MAX;
 use ulid::Ulid;
 
 use super::live::MAILBOX_MESSAGES_MAX;
@@ -145,7 +148,7 @@ impl ConversationsHandle {
     pub(crate) fn with_choices(&self, id: ConversationId, details: MessageDetails) -> MessageDetails {
         MessageDetails {
             scope: self.scope_of(id),
-            model: self.model_of(id),
+            model: self.preferences().model_of(id),
             ..details
         }
     }
@@ -189,7 +192,7 @@ impl ConversationsHandle {
             principal,
             details: AsJson(details),
         };
-        match self.question(id, said).await? {
+        match self.dispatcher().send(id, said).await? {
             ConversationResponse::Said(turn_id) => Ok(turn_id),
             _ => Err(ConversationError::unexpected()),
         }
@@ -231,7 +234,7 @@ impl ConversationsHandle {
         } else {
             return Err(ConversationError::RejectedWithoutNumber);
         };
-        match self.question(id, decided).await? {
+        match self.dispatcher().send(id, decided).await? {
             ConversationResponse::Said(turn_id) => Ok(turn_id),
             _ => Err(ConversationError::unexpected()),
         }
@@ -276,7 +279,7 @@ impl ConversationsHandle {
         principal: &Principal,
     ) -> Result<Conversation, ConversationError> {
         self.check_owner(id, principal).await?;
-        match self.question(id, ConversationRequest::Read).await? {
+        match self.dispatcher().send(id, ConversationRequest::Read).await? {
             ConversationResponse::Whole(conversation) => Ok(*conversation),
             _ => Err(ConversationError::unexpected()),
         }
@@ -327,9 +330,10 @@ impl ConversationsHandle {
     ) -> Result<ConversationSummary, ConversationError> {
         self.check_owner(id, principal).await?;
         let title = title.as_deref().map(valid_title).transpose()?;
-        self.save_single_question(id).await?;
+        self.opener().save_single_question(id).await?;
         match self
-            .question(id, ConversationRequest::Change { title, pinned })
+            .dispatcher()
+            .send(id, ConversationRequest::Change { title, pinned })
             .await?
         {
             ConversationResponse::Changed(summary) => Ok(summary),
@@ -373,14 +377,14 @@ impl ConversationsHandle {
         principal: &Principal,
     ) -> Result<bool, ConversationError> {
         self.check_owner(id, principal).await?;
-        match self.question(id, request).await? {
+        match self.dispatcher().send(id, request).await? {
             ConversationResponse::Cancelled(was_running) => Ok(was_running),
             _ => Err(ConversationError::unexpected()),
         }
     }
 
     pub(crate) async fn remove(&self, id: ConversationId) -> Result<(), ConversationError> {
-        match self.question(id, ConversationRequest::Remove).await? {
+        match self.dispatcher().send(id, ConversationRequest::Remove).await? {
             ConversationResponse::Removed => Ok(()),
             _ => Err(ConversationError::unexpected()),
         }
@@ -409,6 +413,31 @@ impl ConversationsHandle {
                 Some(false) | None => return Err(ConversationError::NotFound(id)),
             }
         }
+    }
+
+    /// Replies to the form of a running call.
+    ///
+    /// # Errors
+    /// When there is no such conversation, the form is no longer open, or the values do not match the form.
+    pub async fn answer_form(
+        &self,
+        id: ConversationId,
+        reply: FormReply,
+        principal: &Principal,
+    ) -> Result<(), ConversationError> {
+        self.check_owner(id, principal).await?;
+        if serde_json::to_vec(&reply).is_ok_and(|json| json.len() > FORM_BYTES_MAX) {
+            let fault = format!("the reply may have at most {FORM_BYTES_MAX} bytes");
+            return Err(ConversationError::InvalidFormContent(fault));
+        }
+        let request = ConversationRequest::AnswerForm { reply: AsJson(reply) };
+        self.dispatcher().send(id, request).await.map(|_| ())
+    }
+
+    /// Returns the handle while the node runs. It does not keep the conversations, and with them the store, alive.
+    pub fn downgrade(&self) -> impl Fn() -> Option<Self> + Send + Sync + use<> {
+        let shared = Arc::downgrade(&self.shared);
+        move || shared.upgrade().map(|shared| Self { shared })
     }
 }
 

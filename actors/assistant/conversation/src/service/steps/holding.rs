@@ -9,6 +9,7 @@ use std::time::Duration;
 use troupe_protocol::conversation::Turn;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 
+use super::StepLog;
 use crate::ConversationMessage;
 use crate::service::actor::ConversationActor;
 use crate::storage::contents::PreparedContent;
@@ -59,9 +60,9 @@ fn held_time(cluster: &ClusterHandle) -> Duration {
     HELD_TIME_MIN + distances.max().unwrap_or_default() * HELD_ROUND_TRIPS
 }
 
-impl ConversationActor {
+impl StepLog {
     /// Applies steps without storing them, if the turn allows that. Returns whether it did.
-    pub(crate) fn hold(&mut self, events: &[FlowEvent], ctx: &Context<Self>) -> bool {
+    pub(crate) fn hold(&mut self, events: &[FlowEvent], ctx: &Context<ConversationActor>) -> bool {
         let is_end = |event: &FlowEvent| matches!(event.step, FlowStep::AnswerReady { .. });
         if !self.current.as_ref().is_some_and(|current| current.may_hold) || events.iter().any(is_end) {
             return false;
@@ -80,7 +81,7 @@ impl ConversationActor {
         true
     }
 
-    pub(crate) async fn store_held(&mut self, ctx: &Context<Self>) {
+    pub(crate) async fn store_held(&mut self, ctx: &Context<ConversationActor>) {
         if !self.held.steps.is_empty()
             && let Err(error) = self.write(Vec::new()).await
         {

@@ -1,22 +1,72 @@
 //! The steps of a conversation: stored, applied, published to watchers, and added to the request's trace.
 
 pub(crate) mod holding;
+pub(crate) mod write_failures;
 
 use std::sync::Arc;
 
+use holding::BufferedSteps;
 use troupe_protocol::conversation::{Conversation, ConversationEvent, ConversationSummary, Turn};
 use troupe_protocol::event::{FlowEvent, FlowStep};
+use troupe_protocol::id::ConversationId;
+use troupe_protocol::id::TurnId;
 use troupe_protocol::trace::Outcome;
 use troupe_runtime::Actor;
+use troupe_runtime::ActorError;
+use troupe_runtime::Reply;
 use troupe_runtime::clock;
 use troupe_store::WriteError;
+use write_failures::UnwrittenEnd;
 
 use super::actor::ConversationActor;
+use super::actor::CurrentTurn;
+use super::context::ConversationContext;
+use super::context::EventSender;
+use crate::messages::ConversationReply;
+use crate::state::ConversationState;
 use crate::state::wording;
 use crate::storage::contents::PreparedContent;
 use crate::storage::record::{ConversationRecord, UnfinishedTurn};
 
-impl ConversationActor {
+/// The steps of one conversation, with the state and the running turn that follow from them.
+pub(crate) struct StepLog {
+    pub id: ConversationId,
+    pub shared: Arc<ConversationContext>,
+    pub events: EventSender,
+    pub state: ConversationState,
+    pub current: Option<CurrentTurn>,
+    /// Requests that wait for the end of the running turn, to move the conversation to another node.
+    pub resting: Vec<Reply<()>>,
+    /// Whether another node has written this actor's next step. Then the actor restarts from the stored steps.
+    pub is_overtaken: bool,
+    /// The end of the last turn, if watchers have it but the store does not.
+    pub unwritten: Option<UnwrittenEnd>,
+    pub held: BufferedSteps,
+    /// Waits until the question of this turn is stored.
+    pub asker: Option<(ConversationReply<TurnId>, TurnId)>,
+    /// Why a new turn could not be stored.
+    pub refusal: Option<WriteError>,
+}
+
+impl StepLog {
+    pub fn new(id: ConversationId, shared: Arc<ConversationContext>) -> Self {
+        let events = shared.channel(id);
+        Self {
+            id,
+            shared,
+
+            events,
+            state: ConversationState::default(),
+            current: None,
+            resting: Vec::new(),
+            is_overtaken: false,
+            unwritten: None,
+            held: BufferedSteps::default(),
+            asker: None,
+            refusal: None,
+        }
+    }
+
     /// Stores these steps after those that are held, applies them, and publishes all to watchers.
     pub(crate) async fn write(&mut self, new: Vec<FlowEvent>) -> Result<(), WriteError> {
         let Some(current) = &self.current else {
@@ -133,7 +183,13 @@ impl ConversationActor {
         let path = self.shared.supervisor.path().child(self.id);
         let name = (&event.step).into();
         let traces = self.shared.system.traces();
-        traces.note(event.correlation_id, &path, Self::KIND, name, outcome);
+        traces.note(
+            event.correlation_id,
+            &path,
+            ConversationActor::KIND,
+            name,
+            outcome,
+        );
     }
 
     fn tell(&self, event: ConversationEvent) {
@@ -240,5 +296,22 @@ impl ConversationActor {
             turn.answer.clone_from(&current.streamed.lock());
         }
         Some(Conversation { summary, history })
+    }
+
+    pub fn end_if_overtaken(&self) -> Result<(), ActorError> {
+        if self.is_overtaken {
+            return Err(ActorError::new("another node continued this conversation"));
+        }
+        Ok(())
+    }
+
+    pub fn has_turn(&self, turn_id: TurnId) -> bool {
+        self.is_current(turn_id) || self.state.turns().any(|turn| turn.id == turn_id)
+    }
+
+    pub fn is_current(&self, turn_id: TurnId) -> bool {
+        self.current
+            .as_ref()
+            .is_some_and(|current| current.turn_id == turn_id)
     }
 }

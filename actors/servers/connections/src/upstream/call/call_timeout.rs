@@ -5,8 +5,9 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use troupe_protocol::mcp::{method, names};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::OpaqueArc;
 
-use super::handle::UpstreamsHandle;
+use super::connection_pool::UpstreamConnectionPool;
 use crate::upstream::long;
 use troupe_protocol::mcp::frame;
 
@@ -19,15 +20,21 @@ pub struct CallTimeout {
     pub total: Duration,
 }
 
-impl UpstreamsHandle {
+/// Looks up how long requests to servers may take.
+#[derive(Clone, Copy)]
+pub struct ServerTimeouts<'a> {
+    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
+}
+
+impl ServerTimeouts<'_> {
     /// The timeouts of requests to this server.
-    pub fn call_timeout(&self, server: &ServerName) -> CallTimeout {
+    pub fn call_timeout(self, server: &ServerName) -> CallTimeout {
         self.call_timeout_of(self.connection_pool.servers.call_timeout(server, &|| None))
     }
 
     /// The timeouts of this request: a tool can have its own.
     pub fn request_timeout(
-        &self,
+        self,
         server: &ServerName,
         method: &str,
         params: Option<&RawValue>,
@@ -57,7 +64,7 @@ impl UpstreamsHandle {
     }
 
     /// The timeouts of a call with this timeout, or with the default.
-    pub fn call_timeout_of(&self, timeout: Option<Duration>) -> CallTimeout {
+    pub fn call_timeout_of(self, timeout: Option<Duration>) -> CallTimeout {
         let settings = &self.connection_pool.settings;
         let idle = timeout.unwrap_or(Duration::from_millis(settings.call_timeout_ms));
         CallTimeout {

@@ -36,13 +36,13 @@ use troupe_protocol::server::name::BUILTIN_SERVER;
 mod error_message;
 mod guarded;
 mod instructions;
-mod logins;
+pub(crate) mod logins;
 mod notices;
-mod placement;
-mod preparation;
+pub(crate) mod placement;
+pub(crate) mod preparation;
 mod screened;
 mod server;
-mod trials;
+pub(crate) mod trials;
 
 pub(in crate::upstream) use error_message::cause_of_unsent;
 pub(super) use instructions::StoredInstructions;
@@ -267,7 +267,7 @@ impl UpstreamsHandle {
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
-        let upstream = self.get_as(name, on_behalf_of, deadline).await?;
+        let upstream = self.accounts().get_as(name, on_behalf_of, deadline).await?;
         self.for_clients(upstream, on_behalf_of, deadline).await
     }
 
@@ -284,12 +284,12 @@ impl UpstreamsHandle {
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
         let mut connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
-        if connection_key.is_shared() || self.is_for_one_era(&upstream) {
+        if connection_key.is_shared() || self.eras().is_for_one_era(&upstream) {
             return Ok(upstream);
         }
         if upstream.connection_key().is_shared() && self.connection_pool.is_personal(upstream.name()) {
             let server = upstream.name().clone();
-            upstream = boxed(|| self.get_as(&server, on_behalf_of, deadline)).await?;
+            upstream = self.accounts().get_as(&server, on_behalf_of, deadline).await?;
             connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
         }
         if *upstream.connection_key() == connection_key {

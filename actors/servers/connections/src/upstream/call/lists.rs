@@ -5,7 +5,7 @@
 //! - `stored`: the last lists of all servers, on every node; `record`: their keys and records
 //! - `handle`: which stored list a caller gets; renewals and announcements at all nodes
 
-mod handle;
+pub(crate) mod handle;
 mod record;
 mod stored;
 

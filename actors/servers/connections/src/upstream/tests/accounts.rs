@@ -55,14 +55,14 @@ async fn each_person_has_a_separate_token_and_process() {
     assert_ne!(call(&bed, "pid", &ben).await.unwrap(), pid);
     // The server writes its token to its log.
     let is_logged = || {
-        let log = bed.upstreams.private_log(&name("shell"), &ada);
+        let log = bed.upstreams.diagnostics().private_log(&name("shell"), &ada);
         log.iter().any(|line| line.text == "token is [secret]")
     };
     let logged = testkit::eventually(testkit::PATIENCE, is_logged).await;
     assert!(
         logged.is_ok(),
         "{:?}",
-        bed.upstreams.private_log(&name("shell"), &ada)
+        bed.upstreams.diagnostics().private_log(&name("shell"), &ada)
     );
     let log = format!("{:?}", bed.upstreams.log(&name("shell")));
     assert!(!log.contains("[secret]") && !log.contains("token-of"), "{log}");
@@ -71,7 +71,9 @@ async fn each_person_has_a_separate_token_and_process() {
 #[tokio::test]
 async fn without_an_account_tools_are_listed_and_calls_ask_for_one() {
     let (bed, ada, ben) = bed().await;
-    bed.upstreams.set_ui_url("https://troupe.example".to_owned());
+    bed.upstreams
+        .accounts()
+        .set_ui_url("https://troupe.example".to_owned());
     bed.set_account_token(&account_of(&ada), Some("token-of-ada"));
     for person in [&ben, &Principal::anonymous()] {
         let error = call(&bed, "token", person).await.unwrap_err();

@@ -74,7 +74,10 @@ async fn a_requested_restart_is_carried_out_once() {
     bed.restart("shell", at);
     answers(&bed, "pid", |pid| pid != first).await;
     bed.restart("shell", at);
-    bed.upstreams.restart(&name("shell"), Some(at)).await;
+    bed.upstreams
+        .local_servers()
+        .restart(&name("shell"), Some(at))
+        .await;
     bed.restart("shell", Timestamp::from_unix_ms(2));
     let started = || bed.log().matches("start ").count() == 3;
     testkit::eventually(testkit::PATIENCE, started).await.unwrap();
@@ -89,7 +92,9 @@ async fn a_server_restarts_when_it_is_disabled_and_enabled() {
         bed.disable("shell");
         let stopped = || {
             matches!(
-                bed.upstreams.state(&name("shell"), Audience::Others),
+                bed.upstreams
+                    .diagnostics()
+                    .state(&name("shell"), Audience::Others),
                 UpstreamState::Idle
             )
         };
@@ -164,7 +169,9 @@ async fn a_server_that_cannot_start_is_not_started_for_every_call() {
     let starts = bed.log().lines().count();
     assert!(starts <= 4, "{starts} starts for 20 calls at the same time");
     assert!(matches!(
-        bed.upstreams.state(&name("broken"), Audience::Others),
+        bed.upstreams
+            .diagnostics()
+            .state(&name("broken"), Audience::Others),
         UpstreamState::Waiting { .. }
     ));
 }
@@ -189,7 +196,7 @@ async fn the_state_hides_arguments_and_search_path_from_users() {
         ("unknown", search_path.as_str(), "was not found on PATH"),
     ] {
         assert!(bed.call(server, "x").await.is_err());
-        let reason = |audience| match bed.upstreams.state(&name(server), audience) {
+        let reason = |audience| match bed.upstreams.diagnostics().state(&name(server), audience) {
             UpstreamState::Waiting { reason, .. } => reason,
             state => panic!("{server}: {state:?}"),
         };
@@ -226,6 +233,7 @@ async fn a_server_can_be_tested_before_it_is_registered() {
     let bed = Bed::new().await;
     let trial = bed
         .upstreams
+        .tester()
         .try_out(
             &name("new"),
             &bed.script(LEGACY),
@@ -239,6 +247,7 @@ async fn a_server_can_be_tested_before_it_is_registered() {
     bed.logged("end ").await;
     let trial = bed
         .upstreams
+        .tester()
         .try_out(
             &name("new"),
             &bed.script("echo oops >&2"),

@@ -310,12 +310,14 @@ async fn log_in(bed: &Bed) {
 async fn log_in_with(bed: &Bed, login: ServerLogin) {
     let started = bed
         .upstreams
-        .start_login(&name("guarded"), login, REDIRECT_URI)
+        .logins()
+        .start(&name("guarded"), login, REDIRECT_URI)
         .await;
     let back = agree(&started.unwrap().url.unwrap()).await;
     let completed = bed
         .upstreams
-        .complete_login(&back["state"], &back["code"], Some(&back["iss"]))
+        .logins()
+        .complete(&back["state"], &back["code"], Some(&back["iss"]))
         .await;
     assert_eq!(completed.unwrap(), name("guarded"));
 }
@@ -333,7 +335,8 @@ async fn calls_are_accepted_after_a_login() {
     );
     assert_eq!(
         bed.upstreams
-            .login_state(&name("guarded"))
+            .logins()
+            .state(&name("guarded"))
             .await
             .unwrap()
             .received_at_s,
@@ -345,7 +348,8 @@ async fn calls_are_accepted_after_a_login() {
     assert_eq!(server.guarded.registered.load(Ordering::SeqCst), 1);
     assert!(
         bed.upstreams
-            .login_state(&name("guarded"))
+            .logins()
+            .state(&name("guarded"))
             .await
             .unwrap()
             .received_at_s
@@ -430,6 +434,7 @@ async fn credentials_are_not_sent_to_another_authorization_server() {
     };
     let trial = bed
         .upstreams
+        .tester()
         .try_out(
             &name("guarded"),
             &transport,
@@ -455,12 +460,14 @@ async fn a_client_logs_in_with_client_credentials() {
     };
     let wrong = bed
         .upstreams
-        .start_login(&name("guarded"), with_secret("guess"), REDIRECT_URI)
+        .logins()
+        .start(&name("guarded"), with_secret("guess"), REDIRECT_URI)
         .await;
     assert!(matches!(wrong, Err(LoginError::Refused { .. })), "{wrong:?}");
     let started = bed
         .upstreams
-        .start_login(&name("guarded"), with_secret("hush"), REDIRECT_URI)
+        .logins()
+        .start(&name("guarded"), with_secret("hush"), REDIRECT_URI)
         .await;
     assert_eq!(started.unwrap().url, None);
     assert_eq!(text(&bed.call("guarded", "x").await.unwrap()), "in");
@@ -479,7 +486,8 @@ async fn client_credentials_obtain_additional_scopes() {
     };
     let started = bed
         .upstreams
-        .start_login(&name("guarded"), robot, REDIRECT_URI)
+        .logins()
+        .start(&name("guarded"), robot, REDIRECT_URI)
         .await;
     assert_eq!(started.unwrap().url, None);
     for tool in ["x", "write", "write"] {
@@ -501,11 +509,12 @@ async fn a_login_is_completed_once_and_only_by_its_own_authorization_server() {
     register_at(&bed, &server);
     let complete = |state: String, code: String, issuer: String| {
         let upstreams = bed.upstreams.clone();
-        async move { upstreams.complete_login(&state, &code, Some(&issuer)).await }
+        async move { upstreams.logins().complete(&state, &code, Some(&issuer)).await }
     };
     let started = bed
         .upstreams
-        .start_login(&name("guarded"), ServerLogin::default(), REDIRECT_URI)
+        .logins()
+        .start(&name("guarded"), ServerLogin::default(), REDIRECT_URI)
         .await;
     let back = agree(&started.unwrap().url.unwrap()).await;
     let state = back["state"].clone();
@@ -558,7 +567,8 @@ async fn the_type_of_application_follows_from_the_redirect_uri() {
     ] {
         let started = bed
             .upstreams
-            .start_login(&name("guarded"), ServerLogin::default(), redirect_uri)
+            .logins()
+            .start(&name("guarded"), ServerLogin::default(), redirect_uri)
             .await;
         assert!(started.unwrap().url.is_some());
         assert_eq!(
@@ -576,7 +586,8 @@ async fn without_registration_the_error_names_the_client_id() {
     server.guarded.has_registration.store(false, Ordering::SeqCst);
     let refused = bed
         .upstreams
-        .start_login(&name("guarded"), ServerLogin::default(), REDIRECT_URI)
+        .logins()
+        .start(&name("guarded"), ServerLogin::default(), REDIRECT_URI)
         .await;
     let error = refused.unwrap_err().to_string();
     assert!(

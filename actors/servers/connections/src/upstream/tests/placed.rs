@@ -135,7 +135,13 @@ async fn progress_precedes_the_answer_and_lists_are_cached_until_they_change() {
         notification.as_str()
     );
 
-    let heard = || nodes.beds[1].upstreams.state(&name(&server), Audience::Others) == UpstreamState::Ready;
+    let heard = || {
+        nodes.beds[1]
+            .upstreams
+            .diagnostics()
+            .state(&name(&server), Audience::Others)
+            == UpstreamState::Ready
+    };
     testkit::eventually(testkit::PATIENCE, heard).await.unwrap();
     for _ in 0..3 {
         let tools = upstream.list(ListKind::Tools, soon()).await.unwrap();
@@ -256,9 +262,12 @@ async fn when_the_owner_dies_calls_fail_lists_are_read_again_and_the_server_is_t
     let server = nodes.register_at(0, LEGACY);
     nodes.beds[0].call(&server, "pid").await.unwrap();
     let heard = || {
-        nodes.beds[1..]
-            .iter()
-            .all(|bed| bed.upstreams.state(&name(&server), Audience::Others) == UpstreamState::Ready)
+        nodes.beds[1..].iter().all(|bed| {
+            bed.upstreams
+                .diagnostics()
+                .state(&name(&server), Audience::Others)
+                == UpstreamState::Ready
+        })
     };
     testkit::eventually(testkit::PATIENCE, heard).await.unwrap();
     let known = nodes.beds[1].upstreams.get(&name(&server), soon()).await.unwrap();
@@ -293,7 +302,13 @@ async fn a_new_owner_starts_a_server_in_use_before_the_first_call() {
     let nodes = Nodes::new(2, 2).await;
     let server = nodes.register_at(0, LEGACY);
     nodes.beds[0].call(&server, "pid").await.unwrap();
-    let heard = || nodes.beds[1].upstreams.state(&name(&server), Audience::Others) == UpstreamState::Ready;
+    let heard = || {
+        nodes.beds[1]
+            .upstreams
+            .diagnostics()
+            .state(&name(&server), Audience::Others)
+            == UpstreamState::Ready
+    };
     testkit::eventually(testkit::PATIENCE, heard).await.unwrap();
     nodes.net.kill(0);
     nodes.beds[0].shutdown().await;

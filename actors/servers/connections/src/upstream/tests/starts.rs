@@ -52,7 +52,10 @@ async fn an_installation_may_take_longer_than_the_start_timeout() {
     register_package(&bed);
     let call = background(&bed, "package", "pid");
     bed.logged("installing").await;
-    let state = bed.upstreams.state(&name("package"), Audience::Others);
+    let state = bed
+        .upstreams
+        .diagnostics()
+        .state(&name("package"), Audience::Others);
     let UpstreamState::Connecting {
         progress: Some(progress),
     } = state

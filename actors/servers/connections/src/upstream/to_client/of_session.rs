@@ -7,11 +7,11 @@ use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::Sharing;
 use troupe_runtime::Deadline;
+use troupe_runtime::OpaqueArc;
 
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::ConnectionIdentity;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::messages::StarterMessage;
 
 /// Timeout for informing another node. Connections that it does not end then are closed when they have been idle.
@@ -28,27 +28,33 @@ pub(in crate::upstream) enum SessionNews {
 /// Lists the open MCP sessions of the cluster.
 pub(crate) type OpenSessions = Box<dyn Fn() -> HashSet<CallerId> + Send + Sync>;
 
-impl UpstreamsHandle {
+/// The connections that belong to one session of a client.
+#[derive(Clone, Copy)]
+pub struct SessionConnections<'a> {
+    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
+}
+
+impl SessionConnections<'_> {
     /// Sets the source of the open sessions. A process lives as long as a session that used it.
-    pub fn keep_for_sessions(&self, open_sessions: OpenSessions) {
+    pub fn keep_for_sessions(self, open_sessions: OpenSessions) {
         // Only the first one counts: there is one table of sessions.
         let _ = self.connection_pool.open_sessions.set(open_sessions);
     }
 
     /// The roots of the session's client have changed: servers with a connection for this session ask for them before
     /// its next call.
-    pub async fn roots_changed(&self, session: &str) {
+    pub async fn roots_changed(self, session: &str) {
         self.announce_session_change(session, SessionNews::RootsChanged)
             .await;
     }
 
     /// The session has ended: closes the connections and processes that only it used.
-    pub async fn session_ended(&self, session: &str) {
+    pub async fn session_ended(self, session: &str) {
         self.announce_session_change(session, SessionNews::Ended).await;
     }
 
-    async fn announce_session_change(&self, session: &str, news: SessionNews) {
-        let connection_pool = &self.connection_pool;
+    async fn announce_session_change(self, session: &str, news: SessionNews) {
+        let connection_pool = self.connection_pool;
         let identity = ConnectionIdentity::of_session(session);
         connection_pool.session_changed(&identity, news);
         let remotes = connection_pool.remotes.load_full();

@@ -102,7 +102,7 @@ fn figures(state: &ApiState) -> NodeFigures {
         memory_bytes: process::memory_bytes("VmRSS:"),
         disk_free_bytes: DiskSpace::of(state.store.folder()).map(|disk| disk.free_bytes),
         sessions: state.sessions.open_count() as u32,
-        conversations: state.conversations.active_count() as u32,
+        conversations: state.conversations.local_actors().active_count() as u32,
         actors: state.system.directory().len() as u32,
         last_backup_at: state.backups.last().written_at,
     }

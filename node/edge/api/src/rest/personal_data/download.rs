@@ -83,7 +83,7 @@ fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, V
     if user.is_some() {
         owners.extend(keys.iter().map(|key| Principal::of_key("", Role::User, key.id)));
     }
-    let instructions = state.conversations.instructions(principal)?.text;
+    let instructions = state.conversations.preferences().instructions(principal)?.text;
     let about = json!({ "user": user, "keys": keys, "instructions": instructions });
     let mut parts = vec![DownloadPart::User(about)];
     let mut identities: Vec<String> = principal.linked.iter().map(|user| user.identity()).collect();

@@ -284,7 +284,7 @@ async fn upgrade_server(
     OptionalJson(request): OptionalJson<Upgrade>,
 ) -> ApiResult<Response> {
     // The node that runs the server needs the packages, and has the homes and the allowed paths.
-    let owner = state.upstreams.node_of_shared_process(&name);
+    let owner = state.upstreams.local_servers().node_of_shared_process(&name);
     if let Some(owner) = owner.filter(|owner| *owner != state.node_id && forwarded.is_none()) {
         let unsendable = |error: String| ApiError::new(Code::Internal, error);
         let body = serde_json::to_vec(&request).map_err(|error| unsendable(error.to_string()))?;
@@ -318,7 +318,7 @@ async fn upgrade_server(
 #[utoipa::path(get, path = "/api/v1/sandbox", tag = "servers", responses((status = 200, body = Vec<Restriction>)))]
 async fn show_sandbox(State(state): State<ApiState>) -> Json<Vec<Restriction>> {
     Json(Restriction::all(
-        state.upstreams.sandbox_support().await,
+        state.upstreams.sandboxes().support().await,
         state.config.upstream.sandbox_proxy,
     ))
 }

@@ -52,7 +52,7 @@ async fn show_login(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<ServerLoginState>> {
     let name = resolve_server_name(&state, &name).await?;
-    Ok(Json(state.upstreams.login_state(&name).await?))
+    Ok(Json(state.upstreams.logins().state(&name).await?))
 }
 
 /// Starts an OAuth login and returns the URL at which the user logs in. With client credentials, the login is already
@@ -72,7 +72,8 @@ async fn start_login(
     let audited = state.auditing(&caller, "server.login", name.as_str());
     let started = state
         .upstreams
-        .start_login(&name, request, redirect_uri.as_str())
+        .logins()
+        .start(&name, request, redirect_uri.as_str())
         .await;
     audited.ended(&started);
     let url = started?.url.map(|url| with_node(&url, state.node_id));
@@ -233,7 +234,8 @@ async fn complete_login(
     }
     let completed = state
         .upstreams
-        .complete_login_in(
+        .logins()
+        .complete_in(
             browser.as_deref(),
             shared.map_or(callback.state.as_str(), |(login, _)| login),
             &callback.code,

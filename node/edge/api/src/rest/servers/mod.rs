@@ -440,7 +440,7 @@ async fn probe_server(
     if name.is_builtin() {
         return Ok(Json(detail_of(&state, &name, &caller).await?.health));
     }
-    state.upstreams.renew_lists(&name).await;
+    state.upstreams.lists().renew(&name).await;
     Ok(Json(probe(&state, &name, &caller).await?))
 }
 
@@ -474,7 +474,11 @@ async fn restart_server(
 
 async fn restart(state: &ApiState, name: &ServerName) -> Result<(), RegistryError> {
     let entry = state.registry.restart(name).await?;
-    state.upstreams.restart(name, entry.operation.restarted_at).await;
+    state
+        .upstreams
+        .local_servers()
+        .restart(name, entry.operation.restarted_at)
+        .await;
     Ok(())
 }
 

@@ -2,26 +2,30 @@
 
 use troupe_protocol::server::ServerName;
 
-use super::UpstreamsHandle;
+use crate::upstream::call::lists::handle::UpstreamLists;
 
 /// Reads the instructions that a server last gave to any node.
 pub(in crate::upstream) type StoredInstructions = Box<dyn Fn(&ServerName) -> Option<String> + Send + Sync>;
 
-impl UpstreamsHandle {
+impl UpstreamLists<'_> {
     /// Names the source of stored instructions. Only the first call counts.
     pub fn read_instructions_with(
-        &self,
+        self,
         read: impl Fn(&ServerName) -> Option<String> + Send + Sync + 'static,
     ) {
-        let _ = self.connection_pool.stored_instructions.set(Box::new(read));
+        let _ = self
+            .upstreams
+            .connection_pool
+            .stored_instructions
+            .set(Box::new(read));
     }
 
     /// A server's last known instructions, as guards show them. Asks no server.
-    pub fn instructions(&self, server: &ServerName) -> Option<String> {
-        let given = match self.info(server) {
+    pub fn instructions(self, server: &ServerName) -> Option<String> {
+        let given = match self.upstreams.info(server) {
             Some(info) => info.instructions.clone(),
-            None => self.connection_pool.stored_instructions.get()?(server),
+            None => self.upstreams.connection_pool.stored_instructions.get()?(server),
         };
-        self.gate().shown_instructions(server, given.as_deref())
+        self.upstreams.gate().shown_instructions(server, given.as_deref())
     }
 }

@@ -1,39 +1,45 @@
-//! OAuth logins at servers, and the replacement of connections after a login, a restart or a change.
+//! OAuth logins at servers.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_adapters::openapi;
 use troupe_protocol::server::{ServerName, Transport};
-use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::{Deadline, boxed_future};
 
-use super::UpstreamsHandle;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::messages::{StarterMessage, UpstreamMessage};
+use crate::upstream::messages::UpstreamMessage;
 use troupe_logins::{CompletedLogin, LoginError, LoginOwner, LoginTarget, Logins};
 use troupe_outbound::inline_secrets::TextResolver;
 
 /// Timeout for closing the old connection.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for the starter, which may be ending another server's process.
-const STARTER_FOLLOWS_TIMEOUT: Duration = Duration::from_secs(20);
+pub const STARTER_FOLLOWS_TIMEOUT: Duration = Duration::from_secs(20);
 
-impl UpstreamsHandle {
+/// Logs in at servers for all callers.
+#[derive(Clone, Copy)]
+pub struct ServerLogins<'a> {
+    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
+}
+
+impl ServerLogins<'_> {
     /// Starts an OAuth login at a server. With client credentials, the login is complete when this returns.
     /// `redirect_uri` is the address to which the authorization server redirects the browser.
     ///
     /// # Errors
     /// [`LoginError`].
     #[boxed_future]
-    pub async fn start_login(
+    pub async fn start(
         &self,
         name: &ServerName,
         request: ServerLogin,
         redirect_uri: &str,
     ) -> Result<ServerLoginStarted, LoginError> {
-        let pool = &self.connection_pool;
+        let pool = self.connection_pool;
         if let Some(Transport::OpenApi {
             document, base_url, ..
         }) = pool.servers.find(name).and_then(|server| server.transport)
@@ -68,11 +74,11 @@ impl UpstreamsHandle {
 
     /// The server with this URL, for a login.
     pub(in crate::upstream) async fn login_target(
-        &self,
+        self,
         name: &ServerName,
         url: &str,
     ) -> Result<LoginTarget, LoginError> {
-        let pool = &self.connection_pool;
+        let pool = self.connection_pool;
         let target = LoginTarget::registered(&*pool.servers, &*pool.secrets, name, url).await;
         target.map_err(|reason| LoginError::Refused {
             server: name.clone(),
@@ -81,7 +87,7 @@ impl UpstreamsHandle {
     }
 
     /// The URL of a server, for a login.
-    pub(in crate::upstream) async fn url_of(&self, name: &ServerName) -> Result<String, LoginError> {
+    pub(in crate::upstream) async fn url_of(self, name: &ServerName) -> Result<String, LoginError> {
         let registered = self
             .connection_pool
             .servers
@@ -102,23 +108,23 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// [`LoginError`].
-    pub async fn complete_login(
-        &self,
+    pub async fn complete(
+        self,
         state: &str,
         code: &str,
         issuer: Option<&str>,
     ) -> Result<ServerName, LoginError> {
-        let completed = self.complete_login_in(None, state, code, issuer).await?;
+        let completed = self.complete_in(None, state, code, issuer).await?;
         Ok(completed.server)
     }
 
-    /// As [`Self::complete_login`], for the browser with this secret, which may have started a login with a personal
+    /// As [`Self::complete`], for the browser with this secret, which may have started a login with a personal
     /// account.
     ///
     /// # Errors
     /// [`LoginError`].
     #[boxed_future]
-    pub async fn complete_login_in(
+    pub async fn complete_in(
         &self,
         browser: Option<&str>,
         state: &str,
@@ -144,43 +150,13 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// [`LoginError`] when the vault cannot be read.
-    pub async fn login_state(&self, name: &ServerName) -> Result<ServerLoginState, LoginError> {
+    pub async fn state(self, name: &ServerName) -> Result<ServerLoginState, LoginError> {
         Logins::state(&*self.connection_pool.secrets, name).await
-    }
-
-    /// Restarts the server's connections on this node now. Other nodes restart theirs when they read the server's
-    /// entry.
-    pub async fn restart(&self, name: &ServerName, requested_at: Option<Timestamp>) {
-        let is_due = |pooled_server: &Arc<PooledServer>| pooled_server.config.is_restart_due(requested_at);
-        let (due, followed) = self
-            .connection_pool
-            .connections_to(name)
-            .into_iter()
-            .partition::<Vec<_>, _>(is_due);
-        reconnect(due).await;
-        // The registry's change event may have restarted these connections already.
-        for pooled_server in followed {
-            settled(&pooled_server).await;
-        }
-    }
-
-    /// Waits until the server's connections on this node follow its current entry. They hear of a change by a message of
-    /// their own, which may arrive after a caller has read the entry.
-    pub async fn follow_entry(&self, name: &ServerName) {
-        let starter = &self.connection_pool.starter;
-        // After a refusal or a timeout, the registry's own message has the same effect later.
-        let _ = starter.tell(StarterMessage::ServerChanged(name.clone()));
-        let _ = starter
-            .ask(StarterMessage::Settled, Deadline::within(STARTER_FOLLOWS_TIMEOUT))
-            .await;
-        if let Some(pooled_server) = self.connection_pool.pooled_server(name) {
-            settled(&pooled_server).await;
-        }
     }
 }
 
 /// Replaces connections, for example to use a new login.
-async fn reconnect(connections: Vec<Arc<PooledServer>>) {
+pub async fn reconnect(connections: Vec<Arc<PooledServer>>) {
     for pooled_server in connections {
         let transport = pooled_server.config.transport.lock().clone();
         // A rejected message is recorded as a dead letter; the next attempt to connect uses the login anyway.
@@ -193,7 +169,7 @@ async fn reconnect(connections: Vec<Arc<PooledServer>>) {
 
 /// Waits until the server's actor has closed its old connection, so that later calls use neither that connection nor
 /// its last error.
-async fn settled(pooled_server: &PooledServer) {
+pub async fn settled(pooled_server: &PooledServer) {
     let within = Deadline::within(RECONNECT_TIMEOUT);
     // After the timeout, calls wait for the new connection.
     let _ = pooled_server.mailbox.ask(UpstreamMessage::Settled, within).await;

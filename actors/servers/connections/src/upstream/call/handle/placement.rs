@@ -1,4 +1,4 @@
-//! What the placement of servers needs of this node's connections.
+//! Starts and restarts servers on this node, and tells their placement about their processes and folders.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
@@ -7,14 +7,20 @@ use troupe_outbound::UpstreamError;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::{Deadline, boxed_future};
 
-use super::UpstreamsHandle;
+use super::logins::STARTER_FOLLOWS_TIMEOUT;
+use super::logins::reconnect;
+use super::logins::settled;
 use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::call::processes::{HomeManager, ServerProcesses, owner_of};
 use crate::upstream::call::running_calls::RunningCalls;
 use crate::upstream::disclosure;
+use crate::upstream::messages::StarterMessage;
 use crate::upstream::placed::address_of;
 use crate::upstream::transport::connection::Connection;
 
@@ -61,24 +67,30 @@ impl Drop for PausedProcesses {
     }
 }
 
-impl UpstreamsHandle {
+/// The servers' connections, processes and folders on this node.
+#[derive(Clone, Copy)]
+pub struct LocalServers<'a> {
+    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
+}
+
+impl LocalServers<'_> {
     /// Names what looks after the files of servers. Called before any server starts.
-    pub fn keep_files_with(&self, homes: Weak<dyn HomeManager>) {
+    pub fn keep_files_with(self, homes: Weak<dyn HomeManager>) {
         let _ = self.connection_pool.processes.homes.set(homes); // it is set only here
     }
 
     /// The folder of a server's files on this node.
-    pub fn folder_of(&self, name: &ServerName) -> Option<PathBuf> {
+    pub fn folder_of(self, name: &ServerName) -> Option<PathBuf> {
         Some(self.connection_pool.settings.server_files.as_ref()?.of(name))
     }
 
     /// The folder with this name on this node, also if its server is not registered.
-    pub fn folder_named(&self, folder: &str) -> Option<PathBuf> {
+    pub fn folder_named(self, folder: &str) -> Option<PathBuf> {
         Some(self.connection_pool.settings.server_files.as_ref()?.named(folder))
     }
 
     /// Begins to delete the home folders of removed servers whose time is over.
-    pub fn remove_outdated_homes(&self) {
+    pub fn remove_outdated_homes(self) {
         if let Some(files) = &self.connection_pool.settings.server_files {
             files.remove_outdated_homes();
         }
@@ -88,14 +100,14 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// When the disk fails.
-    pub fn temporary_folder(&self) -> std::io::Result<tempfile::TempDir> {
+    pub fn temporary_folder(self) -> std::io::Result<tempfile::TempDir> {
         let files = self.connection_pool.settings.server_files.as_ref();
         files.map_or_else(tempfile::tempdir, |files| files.temporary_folder())
     }
 
     /// The node that runs the shared process of a server, also of one with personal accounts.
-    pub fn node_of_shared_process(&self, name: &ServerName) -> Option<NodeId> {
-        let pool = &self.connection_pool;
+    pub fn node_of_shared_process(self, name: &ServerName) -> Option<NodeId> {
+        let pool = self.connection_pool;
         if !pool.is_placed(name) {
             return None;
         }
@@ -103,7 +115,7 @@ impl UpstreamsHandle {
     }
 
     /// The processes of a server on this node.
-    pub fn processes(&self, name: &ServerName) -> Arc<ServerProcesses> {
+    pub fn processes(self, name: &ServerName) -> Arc<ServerProcesses> {
         self.connection_pool.processes.of(name)
     }
 
@@ -113,7 +125,7 @@ impl UpstreamsHandle {
     /// Why it did not start, as every user may read it.
     #[boxed_future]
     pub async fn start_here(&self, name: &ServerName, deadline: Deadline) -> Result<(), UpstreamError> {
-        let pool = &self.connection_pool;
+        let pool = self.connection_pool;
         let pooled_server = pool.server_for(name, &ConnectionKey::SHARED, deadline).await?;
         let ready = pooled_server.ready(deadline).await;
         ready
@@ -127,7 +139,7 @@ impl UpstreamsHandle {
     /// Why it did not answer, for administrators.
     #[boxed_future]
     pub async fn check_start_here(&self, name: &ServerName, deadline: Deadline) -> Result<(), UpstreamError> {
-        let pool = &self.connection_pool;
+        let pool = self.connection_pool;
         let pooled_server = pool.server_for(name, &ConnectionKey::SHARED, deadline).await?;
         let connection = pooled_server.ready_for(method::TOOLS_CALL, deadline).await?;
         let listed = connection
@@ -139,13 +151,13 @@ impl UpstreamsHandle {
     }
 
     /// Whether this node is connected to a server, or about to be.
-    pub fn is_started_here(&self, name: &ServerName) -> bool {
+    pub fn is_started_here(self, name: &ServerName) -> bool {
         let shared = self.connection_pool.pooled_server(name);
         shared.is_some_and(|shared| shared.is_started())
     }
 
     /// Whether a server's processes on this node have no calls, and no open MCP session has used them.
-    pub fn is_idle_here(&self, name: &ServerName) -> bool {
+    pub fn is_idle_here(self, name: &ServerName) -> bool {
         let connections = self.connection_pool.connections_to(name);
         if connections.is_empty() {
             return true;
@@ -157,7 +169,7 @@ impl UpstreamsHandle {
     }
 
     /// The processes of a server that use the private home with this name.
-    pub fn processes_in_home(&self, name: &ServerName, home: &str) -> HomeProcesses {
+    pub fn processes_in_home(self, name: &ServerName, home: &str) -> HomeProcesses {
         let calls = self.processes(name).calls_of(owner_of(home));
         let mut servers = self.connection_pool.connections_to(name);
         servers.retain(|server| Arc::ptr_eq(&server.files.calls_in_home, &calls));
@@ -165,9 +177,39 @@ impl UpstreamsHandle {
     }
 
     /// Reports writes to disks during the calls that were not checked before their answer.
-    pub async fn check_writes(&self, name: &ServerName) {
+    pub async fn check_writes(self, name: &ServerName) {
         for connection in self.connection_pool.connections_to(name) {
             connection.files.check_writes().await;
+        }
+    }
+
+    /// Restarts the server's connections on this node now. Other nodes restart theirs when they read the server's
+    /// entry.
+    pub async fn restart(self, name: &ServerName, requested_at: Option<Timestamp>) {
+        let is_due = |pooled_server: &Arc<PooledServer>| pooled_server.config.is_restart_due(requested_at);
+        let (due, followed) = self
+            .connection_pool
+            .connections_to(name)
+            .into_iter()
+            .partition::<Vec<_>, _>(is_due);
+        reconnect(due).await;
+        // The registry's change event may have restarted these connections already.
+        for pooled_server in followed {
+            settled(&pooled_server).await;
+        }
+    }
+
+    /// Waits until the server's connections on this node follow its current entry. They hear of a change by a message of
+    /// their own, which may arrive after a caller has read the entry.
+    pub async fn follow_entry(self, name: &ServerName) {
+        let starter = &self.connection_pool.starter;
+        // After a refusal or a timeout, the registry's own message has the same effect later.
+        let _ = starter.tell(StarterMessage::ServerChanged(name.clone()));
+        let _ = starter
+            .ask(StarterMessage::Settled, Deadline::within(STARTER_FOLLOWS_TIMEOUT))
+            .await;
+        if let Some(pooled_server) = self.connection_pool.pooled_server(name) {
+            settled(&pooled_server).await;
         }
     }
 }

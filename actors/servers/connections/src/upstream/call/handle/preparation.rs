@@ -19,14 +19,20 @@ use troupe_server_log::LogRing;
 const SECRETS_TIMEOUT: Duration = Duration::from_secs(30);
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 
-impl UpstreamsHandle {
+/// Installs and inspects the packages of servers.
+#[derive(Clone, Copy)]
+pub struct ServerPackages<'a> {
+    pub(in crate::upstream) upstreams: &'a UpstreamsHandle,
+}
+
+impl ServerPackages<'_> {
     /// Installs on this node what a start of the server would install, without starting it. Cancel-safe.
     ///
     /// # Errors
     /// When the server is not registered, a secret is not available, or the installation fails or takes ten minutes.
     #[boxed_future]
-    pub async fn install_packages(&self, name: &ServerName) -> Result<(), UpstreamError> {
-        let pool = &self.connection_pool;
+    pub async fn install(&self, name: &ServerName) -> Result<(), UpstreamError> {
+        let pool = &self.upstreams.connection_pool;
         let Some(server) = pool.servers.find(name) else {
             return Err(UpstreamError::NotFound(name.clone()));
         };
@@ -68,27 +74,32 @@ impl UpstreamsHandle {
     /// The versions with which a sandboxed server has answered under these settings, also in a test.
     #[boxed_future]
     pub async fn locked_versions(&self, name: &ServerName, operation: &Operation) -> Option<LockedVersions> {
-        locked_versions(name, operation, &self.connection_pool.settings).await
+        locked_versions(name, operation, &self.upstreams.connection_pool.settings).await
     }
 
     /// How old the releases must be that a new installation gets.
-    pub fn library_age_min(&self) -> Duration {
-        self.connection_pool.settings.library_age_min
+    pub fn library_age_min(self) -> Duration {
+        self.upstreams.connection_pool.settings.library_age_min
     }
 
     /// Why this node cannot run the server's command, as a phrase that every user may read. `None` if nothing speaks against it.
     /// Has no timeout: it waits for the trial of the sandbox, and for a file system that hangs.
     #[boxed_future]
     pub async fn cannot_run(&self, name: &ServerName) -> Option<String> {
-        let transport = self.connection_pool.servers.find(name)?.transport?;
+        let transport = self.upstreams.connection_pool.servers.find(name)?.transport?;
         if !crate::upstream::placed::is_process(&transport) {
             return None;
         }
-        let sandbox = self.connection_pool.servers.connect_options(name).sandbox;
+        let sandbox = self
+            .upstreams
+            .connection_pool
+            .servers
+            .connect_options(name)
+            .sandbox;
         if let Some(sandbox) = &sandbox {
-            let files = self.connection_pool.settings.server_files.as_deref();
+            let files = self.upstreams.connection_pool.settings.server_files.as_deref();
             // The launcher tries the sandbox once, and remembers the result.
-            let (Some(files), Ok(support)) = (files, self.sandbox_support().await) else {
+            let (Some(files), Ok(support)) = (files, self.upstreams.sandboxes().support().await) else {
                 return Some("the sandbox is not available".to_owned());
             };
             if !sandbox.allow_hosts.is_empty() && !files.launcher.can_allow_hosts(support) {

@@ -10,14 +10,15 @@ use troupe_outbound::{ConnectOptions, FilePersistence, TestFiles, UpstreamError}
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::sandbox::SandboxRefusal;
-use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
+use troupe_protocol::server::{ClearText, ServerName, Transport};
 use troupe_protocol::upstream::{LogLine, UpstreamInfo};
+use troupe_runtime::OpaqueArc;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 
-use super::UpstreamsHandle;
 use crate::upstream::call::calls::CallTable;
 use crate::upstream::call::connection_key::ConnectionIdentity;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::credentials::resolution;
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies, connect};
@@ -69,7 +70,13 @@ struct TrialPlan<'a> {
     test: Option<Arc<TestRun>>,
 }
 
-impl UpstreamsHandle {
+/// Connects to a server once, to see whether it works.
+#[derive(Clone, Copy)]
+pub struct ConnectionTester<'a> {
+    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
+}
+
+impl ConnectionTester<'_> {
     /// Tests the connection to a server that is about to be registered: connects, lists the tools and disconnects.
     /// Without a start timeout, the node's default applies.
     #[boxed_future]
@@ -88,7 +95,7 @@ impl UpstreamsHandle {
 
     /// As [`Self::try_out`], with these secrets and tokens.
     pub(in crate::upstream) async fn try_out_with(
-        &self,
+        self,
         (secrets, bearers): (&dyn SecretSource, &BearerTokens),
         name: &ServerName,
         transport: &Transport,
@@ -140,7 +147,7 @@ impl UpstreamsHandle {
         with_copies
     }
 
-    async fn attempt(&self, plan: &TrialPlan<'_>) -> ConnectionTest {
+    async fn attempt(self, plan: &TrialPlan<'_>) -> ConnectionTest {
         let TrialPlan {
             secrets,
             bearers,
@@ -222,34 +229,15 @@ impl UpstreamsHandle {
         options: ConnectOptions,
         start_timeout: Option<Duration>,
     ) -> ConnectionTest {
-        let pool = &self.connection_pool;
+        let pool = self.connection_pool;
         let secrets = WithUnsaved(unsaved.to_vec(), Arc::clone(&pool.secrets));
         self.try_out_with((&secrets, &pool.bearers), name, transport, options, start_timeout)
             .await
     }
 
     /// Removes the files that a test has kept, unless the server is registered.
-    pub fn remove_unregistered_files(&self, name: &ServerName) {
+    pub fn remove_unregistered_files(self, name: &ServerName) {
         self.connection_pool.remove_unregistered_files(name);
-    }
-
-    /// Whether a sandbox on this node can have allowed hosts.
-    pub async fn can_allow_hosts(&self) -> bool {
-        let support = self.sandbox_support().await;
-        match (&self.connection_pool.settings.server_files, support) {
-            (Some(files), Ok(support)) => files.launcher.can_allow_hosts(support),
-            _ => false,
-        }
-    }
-
-    /// The means of isolation on this node, or why it has no sandbox.
-    pub async fn sandbox_support(&self) -> Result<SandboxSupport, String> {
-        let files = self.connection_pool.settings.server_files.as_ref();
-        files
-            .ok_or("this node has no folder for sandboxes")?
-            .launcher
-            .support()
-            .await
     }
 }
 

@@ -36,7 +36,13 @@ enum ListNews {
     Changed(ServerName, ListKind),
 }
 
-impl UpstreamsHandle {
+/// The lists and instructions of servers.
+#[derive(Clone, Copy)]
+pub struct UpstreamLists<'a> {
+    pub(in crate::upstream) upstreams: &'a UpstreamsHandle,
+}
+
+impl UpstreamLists<'_> {
     /// The last list that a server gave to this caller, or to everybody, as guards show it. Asks no server.
     #[boxed_future]
     pub async fn stored_list(
@@ -51,12 +57,12 @@ impl UpstreamsHandle {
 
     /// Follows the order in which a live list is chosen: the account's, that for the client's capabilities, the shared one.
     async fn stored_list_as_given(
-        &self,
+        self,
         server: &ServerName,
         kind: ListKind,
         caller: Option<&OnBehalfOf<'_>>,
     ) -> Option<GivenList> {
-        let pool = &self.connection_pool;
+        let pool = &self.upstreams.connection_pool;
         let stored = pool.settings.stored_lists.as_ref()?;
         let shared_key = ListKey::shared(server, kind);
         let Some(caller) = caller else {
@@ -71,7 +77,12 @@ impl UpstreamsHandle {
         let own_key = key_of(Some(&identity), Profile::NONE);
         if pool.is_personal(server) {
             let is_usable = |account: &AccountKey| {
-                pool.has_account(account) && self.credentials_rejected_at(account).is_none()
+                pool.has_account(account)
+                    && self
+                        .upstreams
+                        .accounts()
+                        .credentials_rejected_at(account)
+                        .is_none()
             };
             if AccountKey::new(&identity, server).is_some_and(|account| is_usable(&account)) {
                 return stored.get(&own_key).await;
@@ -93,14 +104,14 @@ impl UpstreamsHandle {
     }
 
     /// A server's last shared list as guards show it, if this node has it in memory.
-    pub fn cached_list(&self, server: &ServerName, kind: ListKind) -> Option<Arc<Vec<Descriptor>>> {
-        let stored = self.connection_pool.settings.stored_lists.as_ref()?;
+    pub fn cached_list(self, server: &ServerName, kind: ListKind) -> Option<Arc<Vec<Descriptor>>> {
+        let stored = self.upstreams.connection_pool.settings.stored_lists.as_ref()?;
         let list = stored.cached(&ListKey::shared(server, kind))?;
         Some(self.shown_by_guards(server, kind, list))
     }
 
-    fn shown_by_guards(&self, server: &ServerName, kind: ListKind, list: GivenList) -> Arc<Vec<Descriptor>> {
-        match self.gate().guards() {
+    fn shown_by_guards(self, server: &ServerName, kind: ListKind, list: GivenList) -> Arc<Vec<Descriptor>> {
+        match self.upstreams.gate().guards() {
             Some(guards) => guards.shown_list(server, kind, list.items),
             None => list.items,
         }
@@ -108,8 +119,8 @@ impl UpstreamsHandle {
 
     /// Makes all nodes read a connected server's lists again, and announces the shared ones that have changed.
     #[boxed_future]
-    pub async fn renew_lists(&self, server: &ServerName) {
-        if self.state(server, Audience::Others) != UpstreamState::Ready {
+    pub async fn renew(&self, server: &ServerName) {
+        if self.upstreams.diagnostics().state(server, Audience::Others) != UpstreamState::Ready {
             return;
         }
         let mut former = Vec::new();
@@ -121,26 +132,26 @@ impl UpstreamsHandle {
         self.tell_all(ListNews::Outdated(server.clone())).await;
         let deadline = Deadline::within(RENEWAL_TIMEOUT);
         // The health check reports a server that does not answer.
-        let Ok(upstream) = self.get(server, deadline).await else {
+        let Ok(upstream) = self.upstreams.get(server, deadline).await else {
             return;
         };
         for (kind, former) in former {
             let items = upstream.list_as_given(kind, deadline).await;
             if items.is_ok_and(|items| !is_same_list(&items, &former)) {
-                self.announce_list(server, kind).await;
+                self.announce(server, kind).await;
             }
         }
     }
 
     /// Tells the clients of all nodes that a server's list has changed: a client may list at one node and listen at another.
     #[boxed_future]
-    pub async fn announce_list(&self, server: &ServerName, kind: ListKind) {
+    pub async fn announce(&self, server: &ServerName, kind: ListKind) {
         self.tell_all(ListNews::Changed(server.clone(), kind)).await;
     }
 
-    async fn tell_all(&self, news: ListNews) {
-        self.connection_pool.follow_list_news(&news);
-        let cluster = &self.connection_pool.cluster;
+    async fn tell_all(self, news: ListNews) {
+        self.upstreams.connection_pool.follow_list_news(&news);
+        let cluster = &self.upstreams.connection_pool.cluster;
         let membership = cluster.membership();
         if membership.format() < ClusterFormat::V5 {
             return;

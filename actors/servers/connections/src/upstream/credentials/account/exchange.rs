@@ -22,7 +22,7 @@ use url::{Url, form_urlencoded};
 
 use super::{ACCOUNTS, AccountKey, owner_of};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::UpstreamsHandle;
+use crate::upstream::credentials::account::handle::AccountConnections;
 
 const GRANT: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
 const ACCESS_TOKEN: &str = "urn:ietf:params:oauth:token-type:access_token";
@@ -110,16 +110,16 @@ struct ExchangeRefusal {
     error_description: String,
 }
 
-impl UpstreamsHandle {
+impl AccountConnections<'_> {
     /// Exchanges access tokens of callers at this authorization server. Only the first call counts.
-    pub fn exchange_tokens(&self, settings: TokenExchange) {
-        let _ = self.connection_pool.exchanges.settings.set(settings);
+    pub fn exchange_tokens(self, settings: TokenExchange) {
+        let _ = self.upstreams.connection_pool.exchanges.settings.set(settings);
     }
 
     /// Stores the access token of this issuer that a caller has presented, if a server needs it. Tokens of other
     /// issuers are not exchanged: the authorization server could use them.
-    pub async fn note_access_token(&self, principal: &Principal, issuer: &str, token: &str) {
-        let exchanges = &self.connection_pool.exchanges;
+    pub async fn note_access_token(self, principal: &Principal, issuer: &str, token: &str) {
+        let exchanges = &self.upstreams.connection_pool.exchanges;
         let settings = exchanges.settings.get();
         if settings.is_none_or(|settings| settings.issuer != issuer) {
             return;
@@ -127,13 +127,13 @@ impl UpstreamsHandle {
         let identity = principal.identity();
         let digest: [u8; 32] = Sha256::digest(token).into();
         let is_stored = exchanges.presented.lock().contains(&identity, &digest);
-        if is_stored || !self.connection_pool.servers.has_token_audiences() {
+        if is_stored || !self.upstreams.connection_pool.servers.has_token_audiences() {
             return;
         }
         let Some(secret) = presented_secret(&identity) else {
             return;
         };
-        let secrets = &self.connection_pool.secrets;
+        let secrets = &self.upstreams.connection_pool.secrets;
         match secrets.store_for_account(&secret, token.into(), None).await {
             Ok(()) => exchanges.presented.lock().insert(identity, digest),
             Err(failure) => tracing::warn!(reason = failure.reason, "cannot store an access token"),

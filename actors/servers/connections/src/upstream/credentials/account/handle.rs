@@ -35,31 +35,38 @@ pub(in crate::upstream) type RejectedAccounts = Mutex<HashMap<AccountKey, Timest
 /// Maximum number of entries in [`RejectedAccounts`]. When it is reached, all entries are deleted; later calls add them again.
 const REJECTED_ACCOUNTS_MAX: usize = 10_000;
 
-impl UpstreamsHandle {
+/// Reaches servers with the personal account of a caller.
+#[derive(Clone, Copy)]
+pub struct AccountConnections<'a> {
+    pub(in crate::upstream) upstreams: &'a UpstreamsHandle,
+}
+
+impl AccountConnections<'_> {
     /// Sets the base address of links to the web UI. Only the first call counts.
-    pub fn set_ui_url(&self, url: String) {
-        let _ = self.connection_pool.ui_url.set(url);
+    pub fn set_ui_url(self, url: String) {
+        let _ = self.upstreams.connection_pool.ui_url.set(url);
     }
 
     /// Whether each person and program uses a separate account at this server.
-    pub fn has_personal_accounts(&self, server: &ServerName) -> bool {
-        self.connection_pool.is_personal(server)
+    pub fn has_personal_accounts(self, server: &ServerName) -> bool {
+        self.upstreams.connection_pool.is_personal(server)
     }
 
     /// When the server rejected the credentials of an account in the last call through this node; `None` if it accepted them.
-    pub fn credentials_rejected_at(&self, account: &AccountKey) -> Option<Timestamp> {
-        self.connection_pool
+    pub fn credentials_rejected_at(self, account: &AccountKey) -> Option<Timestamp> {
+        self.upstreams
+            .connection_pool
             .rejected_accounts
             .lock()
             .get(account)
             .copied()
     }
 
-    /// Like [`get`](Self::get), for the calls of this caller: with separate accounts, over the connection of the
+    /// Like [`get`](UpstreamsHandle::get), for the calls of this caller: with separate accounts, over the connection of the
     /// caller's account.
     ///
     /// # Errors
-    /// As [`get`](Self::get); [`UpstreamError::NeedsAccount`] for a caller who has not connected one.
+    /// As [`get`](UpstreamsHandle::get); [`UpstreamError::NeedsAccount`] for a caller who has not connected one.
     #[boxed_future]
     pub async fn get_as(
         &self,
@@ -67,9 +74,9 @@ impl UpstreamsHandle {
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
-        let connection_pool = &self.connection_pool;
+        let connection_pool = &self.upstreams.connection_pool;
         if !connection_pool.is_personal(server) {
-            return self.get(server, deadline).await;
+            return self.upstreams.get(server, deadline).await;
         }
         let identity = on_behalf_of.owner.identity();
         let needs_account = || connection_pool.needs_account(server);
@@ -93,16 +100,16 @@ impl UpstreamsHandle {
     /// Connects once with the credentials of an account, lists the tools and disconnects.
     ///
     /// # Errors
-    /// As [`get`](Self::get); [`UpstreamError::NeedsAccount`] if the server rejects the credentials.
+    /// As [`get`](UpstreamsHandle::get); [`UpstreamError::NeedsAccount`] if the server rejects the credentials.
     #[boxed_future]
     pub async fn try_account(&self, account: &AccountKey, timeout: Duration) -> Result<(), UpstreamError> {
-        let connection_pool = &self.connection_pool;
+        let connection_pool = &self.upstreams.connection_pool;
         let server = &account.server;
         let registered = connection_pool.servers.find(server);
         let transport = registered.and_then(|registered| registered.transport);
         let transport = transport.ok_or_else(|| UpstreamError::NoTransport(server.clone()))?;
         let (secrets, bearers) = connection_pool.credentials_of(Some(account));
-        let trial = self.try_out_with(
+        let trial = self.upstreams.tester().try_out_with(
             (&*secrets, &*bearers),
             server,
             &transport,
@@ -132,13 +139,17 @@ impl UpstreamsHandle {
         browser: &str,
     ) -> Result<ServerLoginStarted, LoginError> {
         let owner = LoginOwner::Account {
-            secrets: self.connection_pool.secrets_of(account),
+            secrets: self.upstreams.connection_pool.secrets_of(account),
             identity: identity.to_owned(),
             browser: browser.to_owned(),
         };
-        let url = self.url_of(&account.server).await?;
-        let target = self.login_target(&account.server, &url).await?;
-        let logins = &self.connection_pool.logins;
+        let url = self.upstreams.logins().url_of(&account.server).await?;
+        let target = self
+            .upstreams
+            .logins()
+            .login_target(&account.server, &url)
+            .await?;
+        let logins = &self.upstreams.connection_pool.logins;
         logins
             .start(owner, &account.server, &target, request, redirect_uri)
             .await
@@ -148,8 +159,8 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// [`LoginError`] when the vault cannot be read.
-    pub async fn account_login_state(&self, account: &AccountKey) -> Result<ServerLoginState, LoginError> {
-        let secrets = self.connection_pool.secrets_of(account);
+    pub async fn account_login_state(self, account: &AccountKey) -> Result<ServerLoginState, LoginError> {
+        let secrets = self.upstreams.connection_pool.secrets_of(account);
         Logins::state(&*secrets, &account.server).await
     }
 }

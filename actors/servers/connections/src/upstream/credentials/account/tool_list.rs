@@ -23,8 +23,8 @@ use url::Url;
 
 use crate::upstream::call::connection_key::OnBehalfOf;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::credentials::account::handle::AccountConnections;
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies};
 use crate::upstream::messages::UpstreamEvent;
@@ -42,19 +42,19 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The secrets of accounts that were set while this node ran. The vault bounds their number.
 pub(in crate::upstream) type KnownAccountSecrets = Mutex<HashSet<SecretName>>;
 
-impl UpstreamsHandle {
+impl AccountConnections<'_> {
     /// The list that a server gives to the principal's own account; `None` if the principal has no valid account there.
     ///
     /// # Errors
-    /// As [`get`](Self::get).
+    /// As [`get`](UpstreamsHandle::get).
     pub async fn list_of_account(
-        &self,
+        self,
         server: &ServerName,
         principal: &Principal,
         kind: ListKind,
         deadline: Deadline,
     ) -> Result<Option<Arc<Vec<Descriptor>>>, UpstreamError> {
-        if !self.connection_pool.is_personal(server) {
+        if !self.upstreams.connection_pool.is_personal(server) {
             return Ok(None);
         }
         let listed = async {
@@ -63,7 +63,7 @@ impl UpstreamsHandle {
             upstream.list(kind, deadline).await
         };
         let listed = Box::pin(listed).await;
-        match listed.map_err(|error| self.connection_pool.for_account_owner(error)) {
+        match listed.map_err(|error| self.upstreams.connection_pool.for_account_owner(error)) {
             Err(UpstreamError::NeedsAccount { .. }) => Ok(None),
             listed => listed.map(Some),
         }
@@ -72,7 +72,7 @@ impl UpstreamsHandle {
     /// The list of a server for this principal: that of the own account, or else the one for everyone.
     ///
     /// # Errors
-    /// As [`get`](Self::get).
+    /// As [`get`](UpstreamsHandle::get).
     #[boxed_future]
     pub async fn list_for(
         &self,
@@ -83,7 +83,13 @@ impl UpstreamsHandle {
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
         match self.list_of_account(server, principal, kind, deadline).await? {
             Some(items) => Ok(items),
-            None => self.get(server, deadline).await?.list(kind, deadline).await,
+            None => {
+                self.upstreams
+                    .get(server, deadline)
+                    .await?
+                    .list(kind, deadline)
+                    .await
+            }
         }
     }
 }

@@ -17,9 +17,8 @@ async fn personal_client(bed: &Bed) -> Result<String, LoginError> {
     let identity = format!("account:{:032x}", 1);
     let account = AccountKey::new(&identity, &name("guarded")).unwrap();
     let login = ServerLogin::default();
-    let started = bed
-        .upstreams
-        .start_account_login(&identity, &account, login, REDIRECT_URI, "browser");
+    let accounts = bed.upstreams.accounts();
+    let started = accounts.start_account_login(&identity, &account, login, REDIRECT_URI, "browser");
     Ok(client_in(&started.await?.url.unwrap()))
 }
 
@@ -78,7 +77,8 @@ async fn the_client_document_comes_before_registration() {
         };
         let started = bed
             .upstreams
-            .start_login(&name("guarded"), login, redirect_uri)
+            .logins()
+            .start(&name("guarded"), login, redirect_uri)
             .await;
         assert_eq!(client_in(&started.unwrap().url.unwrap()), client);
     }

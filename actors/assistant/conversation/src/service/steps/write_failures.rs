@@ -11,8 +11,9 @@ use troupe_protocol::event::FlowEvent;
 use troupe_runtime::Context;
 use troupe_store::WriteError;
 
-use super::actor::ConversationActor;
+use super::StepLog;
 use crate::ConversationMessage;
+use crate::service::actor::ConversationActor;
 
 /// The pause before the next attempt to store the end of a turn.
 pub(crate) const WRITE_AGAIN_AFTER: Duration = Duration::from_secs(5);
@@ -24,9 +25,9 @@ pub(crate) struct UnwrittenEnd {
     steps: Vec<FlowEvent>,
 }
 
-impl ConversationActor {
+impl StepLog {
     /// The next steps could not be stored.
-    pub(crate) fn not_written(&mut self, error: WriteError, ctx: &Context<Self>) {
+    pub(crate) fn not_written(&mut self, error: WriteError, ctx: &Context<ConversationActor>) {
         tracing::error!(conversation = %self.id, %error, "cannot store a step of the conversation");
         let Some(turn_id) = self.current.as_ref().map(|current| current.turn_id) else {
             return;
@@ -48,7 +49,7 @@ impl ConversationActor {
         self.held.release();
     }
 
-    fn give_up(&mut self, error: &WriteError, ctx: &Context<Self>) {
+    fn give_up(&mut self, error: &WriteError, ctx: &Context<ConversationActor>) {
         if let Some(current) = &self.current {
             self.state.heard(current.streamed.lock().clone());
         }
