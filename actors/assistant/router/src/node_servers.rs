@@ -70,6 +70,10 @@ impl ToolSource for NodeServers {
         self.registry.view().get(server.as_str()).is_some()
     }
 
+    fn catch_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { self.registry.refresh().await.is_ok() })
+    }
+
     fn tools<'a>(
         &'a self,
         server: &'a ServerName,

@@ -43,6 +43,10 @@ impl RouterActor {
         let servers = Arc::clone(&self.services.servers);
         ctx.spawn("forget what is gone", async move {
             let all = blocking(move || storage.servers()).await;
+            // A returning node may have stored a new server's tools before its view shows the server.
+            if !servers.catch_up().await {
+                return;
+            }
             let all = all.unwrap_or_default().into_iter();
             let gone: Vec<ToolChange> = all
                 .filter(|server| !servers.is_registered(server))

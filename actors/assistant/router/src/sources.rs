@@ -51,6 +51,11 @@ pub trait ToolSource: Send + Sync + 'static {
     /// Whether a server is registered, live or not.
     fn is_registered(&self, server: &ServerName) -> bool;
 
+    /// Waits until [`is_registered`](Self::is_registered) knows all that this node has stored. Returns whether it does.
+    fn catch_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(std::future::ready(true))
+    }
+
     fn tools<'a>(
         &'a self,
         server: &'a ServerName,

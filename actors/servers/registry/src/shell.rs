@@ -55,6 +55,12 @@ pub fn child(
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
     let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), Arc::clone(&format), node);
+    // Actors start side by side. Those that clean up would take an empty view for the removal of all servers.
+    let mut stored = RegistryStorage::new(store).read_servers()?;
+    stored.capacity = capacity;
+    shared
+        .view
+        .store(Arc::new(RegistryView::new(&stored, &RegistryView::default())));
     let store = store.clone();
     let spec = ChildSpec::actor(mailbox, move || RegistryActor {
         state: RegistryState::default(),
@@ -92,7 +98,7 @@ impl Actor for RegistryActor {
         ctx.spawn("follow the replicated servers", nudges);
         self.state = self.storage.read().await?;
         self.state.capacity = self.capacity;
-        // Readers of the view before it was filled read again.
+        // Readers read again, because the servers may have changed since the last view.
         let count = u32::try_from(self.state.servers().len()).unwrap_or(u32::MAX);
         self.publish((count > 0).then_some(RegistryEvent::Imported { count }));
         Ok(())

@@ -58,6 +58,11 @@ impl RegistryStorage {
         self.store.follow(TREES)
     }
 
+    /// Reads the servers for a first view. Blocks.
+    pub fn read_servers(&self) -> Result<RegistryState, StoreError> {
+        Ok(read_all(&self.tree)?.0)
+    }
+
     /// Reads everything, on a thread that may wait for the disk.
     pub async fn read(&mut self) -> Result<RegistryState, StoreError> {
         self.feed.drain();

@@ -581,3 +581,24 @@ fn disabling() -> ServerPatch {
         ..ServerPatch::default()
     }
 }
+
+#[tokio::test]
+async fn the_view_has_the_stored_servers_before_the_actor_starts() {
+    let bed = Bed::new().await;
+    let server =
+        serde_json::from_value(serde_json::json!({ "name": "time", "command": "time-server" })).unwrap();
+    bed.registry
+        .register(server, &Principal::anonymous())
+        .await
+        .unwrap();
+    let (_unstarted, registry) = child(
+        &System::new(SystemConfig::default()),
+        &bed.store,
+        Arc::clone(&bed.sealer) as _,
+        Capacity::DEFAULT,
+        Arc::new(|| ClusterFormat::CURRENT),
+        bed.registry.node(),
+    )
+    .unwrap();
+    assert!(registry.view().get("time").is_some());
+}
