@@ -44,7 +44,7 @@ const CONFLICT_PAUSE_MAX: Duration = Duration::from_millis(30);
 /// The registry at `node/registry`: how to start it, and its handle.
 ///
 /// # Errors
-/// None at present; that its records cannot be read shows when it starts.
+/// When its records cannot be read.
 pub fn child(
     system: &System,
     store: &Store,
