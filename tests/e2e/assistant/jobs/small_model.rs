@@ -13,6 +13,10 @@ use super::chat::Chat;
 use super::office;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// With the model's true context, release 0.4 would send only the best matches.
+const LARGE_CONTEXT_TOKENS: u32 = 128_000;
+/// Too small for the list of all tools.
+const SMALL_CONTEXT_TOKENS: u32 = 4_096;
 /// Each question, with a text that a tool's result and the answer must both have.
 const QUESTIONS: [(&str, &str); 10] = [
     ("What does the file door.txt on the file server say?", "4711"),
@@ -58,7 +62,7 @@ async fn start_model() -> (Child, String) {
     (server, url)
 }
 
-async fn right_answers(options: NodeOptions) -> usize {
+async fn right_answers(options: NodeOptions, context_tokens: u32) -> usize {
     let (_server, model_url) = start_model().await;
     let timeout_ms = ANSWER_TIMEOUT.as_millis().to_string();
     let node = options
@@ -81,8 +85,7 @@ async fn right_answers(options: NodeOptions) -> usize {
     node.call_tool("memory", "create_entities", json!({ "entities": [entity] }))
         .await;
 
-    // With its true context, release 0.4 would send only the best matches.
-    let model = json!({ "url": model_url, "context_override": 128_000, "extra": { "temperature": 0, "max_tokens": 96 } });
+    let model = json!({ "url": model_url, "context_override": context_tokens, "extra": { "temperature": 0, "max_tokens": 96 } });
     node.api.put("/api/v1/language-model", &model).await.ok();
     eventually("the model is connected", ANSWER_TIMEOUT, async || {
         let status = node.api.get("/api/v1/language-model").await.ok();
@@ -128,7 +131,7 @@ async fn right_answers(options: NodeOptions) -> usize {
 async fn with_descriptions_on_demand() {
     report::figure(
         "right answers of 10, on demand",
-        right_answers(NodeOptions::default()).await,
+        right_answers(NodeOptions::default(), LARGE_CONTEXT_TOKENS).await,
         "none",
     );
 }
@@ -137,7 +140,19 @@ async fn with_descriptions_on_demand() {
 #[ignore = "needs a language model: make bench-model"]
 async fn with_all_descriptions() {
     let released = std::env::var_os("TROUPE_RELEASED").expect("TROUPE_RELEASED names the released program");
-    let right = right_answers(NodeOptions::default().program(released.into())).await;
+    let right = right_answers(
+        NodeOptions::default().program(released.into()),
+        LARGE_CONTEXT_TOKENS,
+    )
+    .await;
     report::figure("right answers of 10, with all descriptions", right, "none");
+    assert!(right > 0, "the model answered from no tool");
+}
+
+#[tokio::test]
+#[ignore = "needs a language model: make bench-model"]
+async fn with_the_best_matches() {
+    let right = right_answers(NodeOptions::default(), SMALL_CONTEXT_TOKENS).await;
+    report::figure("right answers of 10, with the best matches", right, "none");
     assert!(right > 0, "the model answered from no tool");
 }
