@@ -114,7 +114,10 @@ async fn right_answers(options: NodeOptions, context_tokens: u32) -> usize {
             .iter()
             .any(|call| call["failed"] == false && call["result"].to_string().contains(expected));
         let answer = turn["answer"].as_str().unwrap();
-        assert!(turn["usage"].is_object(), "the phrasebook has answered: {turn:#}");
+        assert!(
+            turn["usage"].is_object() && !answer.contains("the phrasebook answered"),
+            "the phrasebook has answered: {turn:#}"
+        );
         let is_right = has_result && answer.contains(expected);
         right += usize::from(is_right);
         let tools: Vec<_> = calls.iter().filter_map(|call| call["tool"].as_str()).collect();
