@@ -29,6 +29,22 @@ test("a login link works in a tab that shows the sign-in page", async () => {
   await page.waitForURL(/#\/console$/);
 });
 
+test("a link that is followed while the session loads is not replaced by the first page", async () => {
+  const page = await loggedIn(browser, node);
+  // The address changes in the same task in which the session arrives, so the router has not heard of it yet.
+  await page.addInitScript(() => {
+    const read = Response.prototype.text;
+    Response.prototype.text = async function () {
+      const text = await read.call(this);
+      if (this.url.endsWith("/api/v1/me")) location.hash = "#/approvals";
+      return text;
+    };
+  });
+  await page.goto(node.base);
+  await page.getByRole("heading", { level: 1 }).waitFor();
+  assert.equal(new URL(page.url()).hash, "#/approvals");
+});
+
 for (const [role, home] of Object.entries({ admin: "console", operator: "console", user: "chat" })) {
   test(`the role ${role} lands in the ${home}, and sees how to connect a client`, async () => {
     const { id, key } = await node.send("POST", "/api/v1/keys", { name: `landing-${role}`, role });

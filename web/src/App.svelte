@@ -1,7 +1,8 @@
 <script lang="ts">
-  import Router, { replace, router } from "svelte-spa-router";
+  import Router, { router } from "svelte-spa-router";
   import { isBelow } from "$lib/manual/addresses";
   import { param, setParams } from "$lib/query";
+  import { redirect } from "$lib/redirect";
   import { askedFor, CONSENT, session } from "$lib/session.svelte";
   import Loading from "./components/Loading.svelte";
   import Shell from "./components/Shell.svelte";
@@ -14,7 +15,7 @@
   session.load().then(() => session.me && router.location !== "/" && askedFor.take());
   $effect(() => {
     if (!session.me || router.location === "/login") return;
-    if (router.location === "/") void replace(askedFor.take() ?? session.home);
+    if (router.location === "/") void redirect(askedFor.take() ?? session.home);
     // Every page accepts a login code, which must not stay in the history.
     else if (param("code")) setParams({ code: "" });
   });

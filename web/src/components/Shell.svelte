@@ -17,12 +17,13 @@
   import Sun from "@lucide/svelte/icons/sun";
   import Users from "@lucide/svelte/icons/users";
   import WifiOff from "@lucide/svelte/icons/wifi-off";
-  import Router, { link, replace, router } from "svelte-spa-router";
+  import Router, { link, router } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { cluster } from "$lib/console/cluster.svelte";
   import { plural, shortId } from "$lib/format";
   import { live } from "$lib/live.svelte";
   import { helpHref } from "$lib/manual/addresses";
+  import { redirect } from "$lib/redirect";
   import { session } from "$lib/session.svelte";
   import { type Theme, theme } from "$lib/theme.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -74,7 +75,7 @@
   async function logout() {
     try {
       await session.logout();
-      await replace("/login");
+      await redirect("/login");
     } catch (error) {
       toasts.failed("Could not sign out", error);
     }

@@ -1,6 +1,7 @@
 // Filters in the address of the page, so that links and the Back button keep them.
-import { replace, router } from "svelte-spa-router";
+import { router } from "svelte-spa-router";
 import { type Query, withQuery } from "./api";
+import { redirect } from "./redirect";
 
 export function param(name: string): string {
   return new URLSearchParams(router.querystring).get(name) ?? "";
@@ -13,8 +14,7 @@ export function withParams(changes: Query): string {
 
 /** For what is typed: adds no entry to the history. */
 export function setParams(changes: Query): void {
-  // The router hears of a followed link a moment later, and must not be sent back.
-  if (location.hash.slice(1).split("?")[0] === router.location) void replace(withParams(changes));
+  void redirect(withParams(changes));
 }
 
 /** Attached to the button of a list that adds an item: an address with `add=ITEM` presses it once. The former page also sees the address. */

@@ -1,7 +1,8 @@
 <script lang="ts">
   // The sign-in page: a code from a login link, an API key, or an account. The page stores none of them; the node sets a cookie.
-  import { replace, router } from "svelte-spa-router";
+  import { router } from "svelte-spa-router";
   import { get, ProblemError } from "$lib/api";
+  import { redirect } from "$lib/redirect";
   import { askedFor, CONSENT, session } from "$lib/session.svelte";
   import { namesOf } from "$lib/sign-in";
   import type { LoginOptions } from "$lib/types";
@@ -30,7 +31,7 @@
   /** A code is valid once and must not stay in the history. A page that was requested before the sign-in stays open. */
   async function leave() {
     const location = askedFor.take();
-    if (router.location === "/login") await replace(location ?? session.home);
+    if (router.location === "/login") await redirect(location ?? session.home);
   }
 
   /** The person may have opened an invitation link in another tab. */

@@ -3,11 +3,12 @@
   import CircleCheck from "@lucide/svelte/icons/circle-check";
   import Plug from "@lucide/svelte/icons/plug";
   import { untrack } from "svelte";
-  import { push, replace, router } from "svelte-spa-router";
+  import { push, router } from "svelte-spa-router";
   import { users } from "$lib/access/api";
   import { accounts, accountsPage } from "$lib/accounts/api";
   import { isComplete, leaveToLogIn, takePendingLogin } from "$lib/accounts/login";
   import { here } from "$lib/address";
+  import { redirect } from "$lib/redirect";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -66,7 +67,7 @@
       connectedAt = account.title;
     } else {
       toasts.ok(`${account.title} account connected`);
-      void replace(`/chat/${encodeURIComponent(chat)}`);
+      void redirect(`/chat/${encodeURIComponent(chat)}`);
     }
   }
 
@@ -81,7 +82,7 @@
   }
 
   function closeForm() {
-    void replace(accountsPage({ user, chat }));
+    void redirect(accountsPage({ user, chat }));
   }
 
   /** The server was tried with new credentials. */

@@ -3,7 +3,7 @@
   import Plus from "@lucide/svelte/icons/plus";
   import UserPen from "@lucide/svelte/icons/user-pen";
   import { untrack } from "svelte";
-  import { link, push, replace } from "svelte-spa-router";
+  import { link, push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
   import { conversations, OpenConversation } from "$lib/chat/conversations.svelte";
   import { forgetDraft, keepDraft, readDraft } from "$lib/chat/drafts";
@@ -11,6 +11,7 @@
   import { isFinal } from "$lib/chat/turns";
   import { Attachments } from "$lib/documents/attachments.svelte";
   import { dropZone } from "$lib/documents/drop";
+  import { redirect } from "$lib/redirect";
   import { toasts } from "$lib/toasts.svelte";
   import type { ApprovalDecision, ApprovalRequest, ConversationPatch, SayRequest } from "$lib/types";
   import { Listening } from "$lib/voice/listening.svelte";
@@ -61,7 +62,7 @@
 
   $effect(() => conversation?.watch());
   $effect(() => {
-    if (conversation?.deleted) replace("/chat");
+    if (conversation?.deleted) redirect("/chat");
   });
   $effect(() => {
     conversation;

@@ -8,13 +8,14 @@
   import Plus from "@lucide/svelte/icons/plus";
   import ShieldQuestion from "@lucide/svelte/icons/shield-question-mark";
   import Trash2 from "@lucide/svelte/icons/trash-2";
-  import { link, replace } from "svelte-spa-router";
+  import { link } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { conversations } from "$lib/chat/conversations.svelte";
   import { type Group, groupsOf } from "$lib/chat/days";
   import { download, type Format } from "$lib/chat/export";
   import { now } from "$lib/clock.svelte";
   import { moment, plural } from "$lib/format";
+  import { redirect } from "$lib/redirect";
   import { Resource } from "$lib/resource.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { ConversationSummary, FoundConversation } from "$lib/types";
@@ -76,7 +77,7 @@
 
   async function remove(id: string) {
     await conversations.remove(id);
-    if (id === current) await replace("/chat");
+    if (id === current) await redirect("/chat");
   }
 
   function focusAndSelect(input: HTMLInputElement) {

@@ -2,11 +2,12 @@
   // What a server offers (tools, resources or prompts), and a form to try each.
   import Wrench from "@lucide/svelte/icons/wrench";
   import { untrack } from "svelte";
-  import { replace, router } from "svelte-spa-router";
+  import { router } from "svelte-spa-router";
   import { callsAddress } from "$lib/access/calls";
   import { plural } from "$lib/format";
   import type { McpResource, Prompt, Tool } from "$lib/mcp";
   import { callAgain, type OfferSource, ofServer, schemaOfPrompt } from "$lib/offers";
+  import { redirect } from "$lib/redirect";
   import { Resource } from "$lib/resource.svelte";
   import Empty from "../../components/Empty.svelte";
   import Pending from "../../components/Pending.svelte";
@@ -60,7 +61,7 @@
   }
 
   function choose(offer: Offer) {
-    replace(`${router.location}?use=${encodeURIComponent(offer.key)}`);
+    redirect(`${router.location}?use=${encodeURIComponent(offer.key)}`);
   }
 </script>
 

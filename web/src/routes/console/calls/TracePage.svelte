@@ -1,7 +1,6 @@
 <script lang="ts">
   // One request through all the actors it reached, as a waterfall. `isOfCall` shows it on the page of a call.
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
-  import { replace } from "svelte-spa-router";
   import { statusOf } from "$lib/access/calls";
   import { get, path, ProblemError } from "$lib/api";
   import { cluster } from "$lib/console/cluster.svelte";
@@ -9,6 +8,7 @@
   import { nameText } from "$lib/console/names";
   import { micros, moment, plural } from "$lib/format";
   import { param } from "$lib/query";
+  import { redirect } from "$lib/redirect";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { layOut, type Row, ticks, visible } from "$lib/trace/layout";
@@ -62,7 +62,7 @@
   async function findCalls(signal: AbortSignal) {
     const page = await get<CallRecordPage>("/call-history/calls", { correlation_id: id, since }, { signal });
     const [only, second] = page.items;
-    if (only && !second && !running && !page.unanswered && location.hash.includes(id)) void replace(callHref(only.id).slice(1));
+    if (only && !second && !running && !page.unanswered && location.hash.includes(id)) void redirect(callHref(only.id).slice(1));
     return page;
   }
   function read() {
