@@ -13,6 +13,7 @@ use troupe_protocol::setup::RiskKind::Unprotects;
 use troupe_protocol::setup::{Setup, SetupRisk};
 use troupe_registry::{origin_of, without_version};
 use troupe_secrets::sensitive::without_credentials;
+use url::Host;
 
 use super::coverage::places_of;
 use super::risk;
@@ -311,13 +312,18 @@ fn is_long_option(word: &str) -> bool {
         .is_some_and(|option| option.splitn(2, '=').all(is_plain))
 }
 
-/// A word that is no path, address or code. A large number can be an IP address.
+/// A word that is no path, address or code.
 fn is_plain(word: &str) -> bool {
     word.starts_with(char::is_alphanumeric)
         && word
             .chars()
             .all(|letter| letter.is_alphanumeric() || "-_,".contains(letter))
-        && !word.parse::<u64>().is_ok_and(|number| number >= 1 << 24)
+        && !word.split(',').any(is_ip_address)
+}
+
+/// Resolvers read one decimal, octal or hexadecimal number as an address. Small numbers lie in 0.0.0.0/8, where no other host is.
+fn is_ip_address(word: &str) -> bool {
+    matches!(Host::parse(word), Ok(Host::Ipv4(address)) if address.octets()[0] != 0)
 }
 
 fn address(url: &str, ca_certificate: Option<&String>) -> DataReceiver {

@@ -147,10 +147,18 @@ fn a_setting_leaves_a_program_the_same() {
             is_risky(&before, &server(&line.replace("notes", "other"))),
             "{line}"
         );
-        assert!(
-            is_risky(&before, &server(&format!("{line} --host b.test"))),
-            "{line}"
-        );
+        for host in [
+            "b.test",
+            "3221225985",
+            "0xc0000201",
+            "030000001001",
+            "a,3221225985",
+        ] {
+            assert!(
+                is_risky(&before, &server(&format!("{line} --host {host}"))),
+                "{line} {host}"
+            );
+        }
         assert!(
             is_risky(&before, &format!("{before}env.HTTPS_PROXY = 'http://b.test'")),
             "{line}"

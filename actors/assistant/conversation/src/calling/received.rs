@@ -97,7 +97,11 @@ impl ReceivedData {
             (SERVER_NAME, _) => return false,
             _ => UrlSchemes::All,
         };
-        !self.reads.is_empty() && urls::has_untyped(arguments, schemes, &self.messages)
+        if self.reads.is_empty() {
+            return false;
+        }
+        urls::has_untyped(arguments, schemes, &self.messages)
+            || urls::has_untyped_host("", arguments, &tool.input_schema.read(), &self.messages)
     }
 }
 

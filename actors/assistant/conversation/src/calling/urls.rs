@@ -1,9 +1,14 @@
 //! URLs in the arguments of a call that the person did not type. Such a URL can carry data to any host. Pure.
 
 use serde_json::Value;
+use troupe_words::analysis::words;
+use url::Url;
 
 /// The URL standard reads `http:host` as `http://host` for these schemes.
 const WEB_SCHEMES: [&str; 5] = ["http", "https", "ws", "wss", "ftp"];
+
+/// A tool declares an address by one of these words in an argument's name or in its `format`.
+const ADDRESS_TERMS: [&str; 5] = ["url", "uri", "iri", "host", "hostname"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum UrlSchemes {
@@ -24,6 +29,37 @@ pub(super) fn has_untyped(value: &Value, schemes: UrlSchemes, messages: &[String
             .any(|(name, member)| is_untyped(name) || has_untyped(member, schemes, messages)),
         _ => false,
     }
+}
+
+/// Whether an argument that the tool declares as an address has a bare host. In other arguments, `notes.md` is more likely a file.
+pub(super) fn has_untyped_host(name: &str, value: &Value, schema: &Value, messages: &[String]) -> bool {
+    match value {
+        Value::String(text) => {
+            let format = schema["format"].as_str().unwrap_or_default();
+            (names_address(name) || names_address(format))
+                && names_host(text)
+                && !messages.iter().any(|message| is_typed(text.trim(), message))
+        }
+        Value::Array(items) => items
+            .iter()
+            .any(|item| has_untyped_host(name, item, &schema["items"], messages)),
+        Value::Object(members) => members
+            .iter()
+            .any(|(name, member)| has_untyped_host(name, member, &schema["properties"][name], messages)),
+        _ => false,
+    }
+}
+
+/// Whether a tool that adds the scheme would reach a host with a dot.
+fn names_host(text: &str) -> bool {
+    Url::parse(&format!("https://{}", text.trim())).is_ok_and(|url| {
+        url.host_str()
+            .is_some_and(|host| host.trim_matches('.').contains('.'))
+    })
+}
+
+fn names_address(name: &str) -> bool {
+    words(name.trim_end_matches('s')).any(|word| ADDRESS_TERMS.contains(&word.to_lowercase().as_str()))
 }
 
 /// The text from its first URL on. Parsers skip line breaks in a URL, and encode its spaces, so neither ends it.
@@ -102,5 +138,30 @@ mod tests {
             );
         }
         assert!(!has_untyped(&json!("notes://board"), UrlSchemes::Web, &messages));
+    }
+
+    #[test]
+    fn a_bare_host_counts_where_the_tool_declares_an_address() {
+        let messages = ["Open example.com, please.".to_owned()];
+        let schema = json!({ "properties": { "targets": { "items": { "format": "idn-hostname" } } } });
+        for (arguments, is_untyped) in [
+            (json!({ "url": "secret.example.com" }), true),
+            (
+                json!({ "page": { "startURL": "secret。example。com.#top" } }),
+                true,
+            ),
+            (json!({ "urls": ["secret@example.com"] }), true),
+            (json!({ "targets": ["secret.example.com"] }), true),
+            (json!({ "url": "example.com" }), false),
+            (json!({ "uri": "file:///srv/notes.md" }), false),
+            (json!({ "host": "web-1" }), false),
+            (json!({ "path": "notes.md", "security": "BRK.B" }), false),
+        ] {
+            assert_eq!(
+                has_untyped_host("", &arguments, &schema, &messages),
+                is_untyped,
+                "{arguments}"
+            );
+        }
     }
 }
