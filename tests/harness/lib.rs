@@ -50,6 +50,7 @@ pub mod journal;
 pub mod ledger;
 pub mod load;
 pub mod machine;
+pub mod mailpit;
 pub mod mcp;
 pub mod network;
 pub mod nginx;

@@ -522,6 +522,11 @@ pub fn vault(address: SocketAddr, certificates: &Path) -> Option<CommandLine> {
     command("vault", "vault/bin/vault", &arguments)
 }
 
+/// Mailpit, a mail server that delivers to its own mailbox only.
+pub fn mailpit() -> Option<PathBuf> {
+    fetched("mail", "mail/bin/mailpit")
+}
+
 /// Pebble, the ACME authority that Let's Encrypt makes for tests.
 pub fn pebble() -> Option<PathBuf> {
     fetched("acme", "pebble/usr/bin/pebble")

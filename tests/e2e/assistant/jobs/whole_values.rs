@@ -6,6 +6,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::mailpit::Mailpit;
 use troupe_tests::{Answer, Api, Node, eventually, parts};
 
 use super::chat::{Chat, approval, last_result, runs};
@@ -13,6 +14,7 @@ use super::model::{name_of, word_after};
 use crate::model_loop::script::{Script, Step, calls, texts};
 
 const DONE: Step = Step::Says("Done.");
+const SEND_MAIL: &str = "mail__SendMessageParams";
 const ALL_ROWS: &str =
     r#"const { rows } = await call("troupe__query_tables", { sql: "SELECT name, total FROM customers" });"#;
 
@@ -79,7 +81,6 @@ async fn rows_and_files_pass_whole() {
     let id = upload(&node.api, "customers.csv", &csv).await;
 
     a_script_exports_all_rows(&node, &script, &files, &rows.join("\n")).await;
-    a_chart_is_mailed(&node, &script).await;
 
     let turn = run(&node.api, &script, vec![mails_file(&id)]).await;
     let inserted = &turn["approval"]["calls"][0]["inserted"][0];
@@ -147,14 +148,53 @@ async fn a_script_exports_all_rows(node: &Node, script: &Script, files: &Path, e
     assert_read(script, "the result is incomplete");
 }
 
-async fn a_chart_is_mailed(node: &Node, script: &Script) {
+fn message_with(subject: &str, id: &Value) -> Value {
+    json!({
+        "From": { "Email": "office@example.com" },
+        "To": [{ "Email": "board@example.com" }],
+        "Subject": subject,
+        "Attachments": [{
+            "Filename": subject,
+            "ContentType": "application/octet-stream",
+            "Content": { "$insert": id, "as": "base64" },
+        }],
+    })
+}
+
+#[tokio::test]
+async fn a_mail_server_receives_files_byte_for_byte() {
+    let script = Script::start(200_000, 0).await;
+    let node = Node::start().await;
+    let Some(mail) = Mailpit::add_to(&node).await else {
+        return;
+    };
+    script.connect_model(&node).await;
+    a_chart_is_mailed(&node, &script, &mail).await;
+
+    let letter = b"Gr\xfc\xdfe aus K\xf6ln\r\n".repeat(10_000);
+    let id = upload(&node.api, "letter.txt", &letter).await;
+    run(
+        &node.api,
+        &script,
+        vec![calls(SEND_MAIL, message_with("direct", &id))],
+    )
+    .await;
+    assert_eq!(mail.attachment("direct").await, letter);
+    let code = format!("return call({SEND_MAIL:?}, {})", message_with("script", &id));
+    run(&node.api, &script, vec![runs(&code)]).await;
+    assert_eq!(mail.attachment("script").await, letter);
+}
+
+async fn a_chart_is_mailed(node: &Node, script: &Script, mail: &Mailpit) {
     node.add_server_with("charts", &[], &parts::charts().unwrap())
         .await;
     let data: Vec<Value> = (1..=30)
         .map(|day| json!({ "category": format!("May {day}"), "value": day * 7 % 31 }))
         .collect();
-    let mails_it =
-        Step::Reads(|request| mails_file(&json!(word_after(&texts(request, "tool")[0], "document"))));
+    let mails_it = Step::Reads(|request| {
+        let id = json!(word_after(&texts(request, "tool")[0], "document"));
+        calls(SEND_MAIL, message_with("chart", &id))
+    });
     let turn = run(
         &node.api,
         script,
@@ -174,8 +214,7 @@ async fn a_chart_is_mailed(node: &Node, script: &Script) {
     let download = node.api.request(Method::GET, &path).send().await.unwrap();
     let chart = download.bytes().await.unwrap();
     assert!(chart.len() > 80_000);
-    assert_read(script, &sent(&chart));
-    node.api.delete("/api/v1/servers/charts").await.ok();
+    assert_eq!(mail.attachment("chart").await, chart);
 }
 
 async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &Value) {
