@@ -136,7 +136,7 @@ impl Setups {
         }
         let this = self.clone();
         let plan = try_blocking(move || {
-            let mut plan = this.plan_in(draft, renamed, before, &wanted, &order)?;
+            let mut plan = this.planner().plan_in(draft, renamed, before, &wanted, &order)?;
             this.parts.store.guard_changes(&mut plan.batch)?;
             plan.report.digest =
                 digest + &digest::of_changes(&plan.before, &plan.after, &plan.report.changes);

@@ -18,13 +18,19 @@ use crate::{ApplyOptions, ObjectId, SetupError, Setups};
 /// The most attempts while accounts change at the same time.
 const WRITES_MAX: u32 = 4;
 
-impl Setups {
+/// Sets aside what depends on a removed object, and restores it.
+#[derive(Clone, Copy)]
+pub struct DependentObjects<'a> {
+    pub(crate) setups: &'a Setups,
+}
+
+impl DependentObjects<'_> {
     /// Sets aside the record and the accounts of a user that a single command has removed.
     ///
     /// # Errors
     /// When the write fails.
-    pub async fn set_user_aside(&self, user: &User) -> Result<(), SetupError> {
-        let parts = &self.parts;
+    pub async fn set_user_aside(self, user: &User) -> Result<(), SetupError> {
+        let parts = &self.setups.parts;
         let mut writes = 1;
         loop {
             let sealer = parts.sealer.clone();
@@ -46,7 +52,7 @@ impl Setups {
 
     /// What the draft takes from users and servers, in words. `before` is the policy before the change.
     pub(super) fn dependents_lost(
-        &self,
+        self,
         draft: &SetupDraft,
         before: &Policy,
     ) -> BTreeMap<ObjectId, Vec<String>> {
@@ -71,7 +77,7 @@ impl Setups {
 
     /// What the order restores. Notes what else the new servers and users could get back.
     pub(super) fn choose_restores(
-        &self,
+        self,
         draft: &SetupDraft,
         order: &ApplyOptions,
         objects: &SetupObjects,
@@ -123,7 +129,7 @@ impl Setups {
     }
 
     /// Shows each restore as a new field `restored`.
-    pub(super) fn report_restores(&self, draft: &SetupDraft, report: &mut SetupReport) {
+    pub(super) fn report_restores(self, draft: &SetupDraft, report: &mut SetupReport) {
         for (id, offer) in &draft.restores {
             let mut words = self.describe_dependents(offer);
             words.push(format!("as removed at {}", offer.at));
@@ -142,7 +148,7 @@ impl Setups {
     }
 
     /// Such as "12 personal accounts", "a login", "a home folder of 3 MB". Empty if people would miss nothing.
-    fn describe_dependents(&self, dependents: &SoftDeleted) -> Vec<String> {
+    fn describe_dependents(self, dependents: &SoftDeleted) -> Vec<String> {
         let mut words = Vec::new();
         for (count, noun) in [
             (dependents.accounts, "personal account"),
@@ -153,7 +159,7 @@ impl Setups {
         if dependents.has_login {
             words.push("a login".to_owned());
         }
-        if let Some(files) = troupe_placement::home_of(&self.parts.store, dependents) {
+        if let Some(files) = troupe_placement::home_of(&self.setups.parts.store, dependents) {
             words.push(match files.copied_bytes() {
                 Some(bytes) => format!("a home folder of {} MB", bytes.div_ceil(1_000_000)),
                 None => "a home folder".to_owned(),

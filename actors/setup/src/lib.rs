@@ -10,6 +10,7 @@
 //! - `former`: renames, and moves between sources; `dependents`: what removals take, and restores bring back
 //! - `rights`: who gains what; `risks`: what `--strict` refuses; `digest`: what `--digest` covers; `redaction`: masked credentials
 //! - `expectations`: whether they hold, and what a change does to them; `findings`: what is wrong with the current state
+//! - `parts`: the way from the handle to the type for each job
 //! - `progress`: which files of the folder are applied, and which servers wait for secrets
 //!
 //! State: replicated (trees `setup_sources`, `setup_expectations`, `setup_folder` and `setup_folder_error`).
@@ -26,6 +27,7 @@ mod findings;
 mod former;
 pub mod kinds;
 mod names;
+mod parts;
 mod plan;
 mod progress;
 mod redaction;

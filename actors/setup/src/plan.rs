@@ -35,9 +35,15 @@ pub struct ApplyPlan {
     pub(super) batch: RecordBatch,
 }
 
-impl Setups {
+/// Computes the changes that setup files ask for.
+#[derive(Clone, Copy)]
+pub(crate) struct SetupPlanner<'a> {
+    pub(crate) setups: &'a Setups,
+}
+
+impl SetupPlanner<'_> {
     pub(super) fn plan_in(
-        &self,
+        self,
         mut draft: SetupDraft,
         mut renamed: AppliedRenames,
         before: Setup,
@@ -60,7 +66,10 @@ impl Setups {
         } else {
             BTreeSet::new()
         };
-        draft.restores = self.choose_restores(&draft, order, &objects, &mut report)?;
+        draft.restores = self
+            .setups
+            .dependents()
+            .choose_restores(&draft, order, &objects, &mut report)?;
 
         let ids = objects
             .keys()
@@ -81,7 +90,7 @@ impl Setups {
         let objects_after = objects_of(&after);
         report.changes = between(&objects, &objects_after);
         faults.extend(changes_of_other_sources(order, &sources, &report));
-        self.report_restores(&draft, &mut report);
+        self.setups.dependents().report_restores(&draft, &mut report);
         renamed.report(&draft.renames, &mut report);
         report
             .notes
@@ -118,7 +127,7 @@ impl Setups {
                     .iter()
                     .map(|gain| printable(&gain.text)),
             );
-            let lost = self.dependents_lost(&draft, &former_policy);
+            let lost = self.setups.dependents().dependents_lost(&draft, &former_policy);
             report.risks = risks_of(&transition, &report.access, &doubts, &lost);
             report.notes.extend(notes_on_settings(&before, &after));
         }
@@ -145,7 +154,7 @@ impl Setups {
 
     /// Adds the differences between the stored sources and the wanted ones to a batch.
     fn store_sources(
-        &self,
+        self,
         batch: &mut RecordBatch,
         sources: &ObjectSources,
         owned: &ObjectSources,
@@ -153,14 +162,14 @@ impl Setups {
         for id in sources.keys().chain(owned.keys()).collect::<BTreeSet<_>>() {
             match (owned.get(id), format!("{}/{}", id.0, id.1)) {
                 (record, _) if record == sources.get(id) => {}
-                (Some(record), key) => self.sources.put_into(batch, &key, record)?,
-                (None, key) => self.sources.remove_into(batch, &key),
+                (Some(record), key) => self.setups.sources.put_into(batch, &key, record)?,
+                (None, key) => self.setups.sources.remove_into(batch, &key),
             }
         }
         Ok(())
     }
 
-    fn note_secrets(&self, wanted: &Setup, draft: &SetupDraft, report: &mut SetupReport) {
+    fn note_secrets(self, wanted: &Setup, draft: &SetupDraft, report: &mut SetupReport) {
         let of_guards = wanted
             .guards
             .values()
@@ -187,7 +196,9 @@ impl Setups {
             .chain(of_headers)
             .chain(draft.waiting.values().flatten().cloned());
         report.missing_secrets = named
-            .filter(|secret| secret.source_reference().is_none() && !self.parts.sealer.contains(secret))
+            .filter(|secret| {
+                secret.source_reference().is_none() && !self.setups.parts.sealer.contains(secret)
+            })
             .collect();
         report.missing_secrets.sort_by(|a, b| a.as_str().cmp(b.as_str()));
         report.missing_secrets.dedup();

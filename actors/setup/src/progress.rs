@@ -76,13 +76,19 @@ pub struct WaitingServer {
     record: SourceRecord,
 }
 
-impl Setups {
+/// Enables the servers that an apply has left waiting.
+#[derive(Clone, Copy)]
+pub struct ServerRollout<'a> {
+    pub(crate) setups: &'a Setups,
+}
+
+impl ServerRollout<'_> {
     /// # Errors
     /// When the store cannot read.
-    pub fn waiting_servers(&self) -> Result<Vec<WaitingServer>, StoreError> {
-        let servers = self.parts.registry.view();
+    pub fn waiting_servers(self) -> Result<Vec<WaitingServer>, StoreError> {
+        let servers = self.setups.parts.registry.view();
         let mut waiting = Vec::new();
-        for stored in self.sources.scan_prefix(SERVERS_PREFIX) {
+        for stored in self.setups.sources.scan_prefix(SERVERS_PREFIX) {
             let (key, record) = stored?;
             let entry = servers.get(&key[SERVERS_PREFIX.len()..]);
             let Some(entry) = entry.filter(|entry| record.waits_for_secrets && !entry.operation.enabled)
@@ -93,7 +99,7 @@ impl Setups {
             missing.retain(|secret| {
                 secret.account_value().is_none()
                     && secret.source_reference().is_none()
-                    && !self.parts.sealer.contains(secret)
+                    && !self.setups.parts.sealer.contains(secret)
             });
             let name = entry.name.clone();
             waiting.push(WaitingServer {
@@ -109,7 +115,7 @@ impl Setups {
     ///
     /// # Errors
     /// When a write fails.
-    pub async fn enable_waiting(&self, source: &str) -> Result<Vec<ServerName>, SetupError> {
+    pub async fn enable_waiting(self, source: &str) -> Result<Vec<ServerName>, SetupError> {
         let mut enabled = Vec::new();
         for mut server in self.waiting_servers()? {
             if server.record.source != source || !server.missing.is_empty() {
@@ -119,10 +125,10 @@ impl Setups {
                 enabled: Some(true),
                 ..ServerPatch::default()
             };
-            self.parts.registry.update(&server.name, patch).await?;
+            self.setups.parts.registry.update(&server.name, patch).await?;
             server.record.waits_for_secrets = false;
             let key = format!("{SERVERS_PREFIX}{}", server.name);
-            self.sources.put(&key, &server.record).await?;
+            self.setups.sources.put(&key, &server.record).await?;
             enabled.push(server.name);
         }
         Ok(enabled)

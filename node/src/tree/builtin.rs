@@ -51,7 +51,7 @@ pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> Toolbo
         text_query: Arc::new(move |name, csv, sql| {
             let tables = tables.clone();
             Box::pin(async move {
-                let content = tables.query_text(name, csv, sql).await;
+                let content = tables.tables().query_text(name, csv, sql).await;
                 content.map_err(|error| Problem::new(error.code(), error.to_string()))
             })
         }),

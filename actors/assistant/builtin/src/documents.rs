@@ -99,7 +99,7 @@ pub async fn search(
         if !read.is_empty() && search.collection.is_none() && analysis::index_terms(&search.text).is_empty() {
             return Ok(Ok(beginnings(documents, &search, principal).await?));
         }
-        let SearchResult { passages, quoted } = documents.search(&search, principal).await?;
+        let SearchResult { passages, quoted } = documents.searcher().search(&search, principal).await?;
         let (answer, confidence) = match figure(services, &search.text, &passages, principal, deadline).await
         {
             Some(figure) => figure,
@@ -133,7 +133,7 @@ async fn beginnings(
     let mut passages = Vec::new();
     let mut answers = Vec::new();
     for id in &search.documents {
-        let found = documents.beginning(*id, each, principal).await?;
+        let found = documents.searcher().beginning(*id, each, principal).await?;
         answers.extend(
             found
                 .first()
@@ -263,7 +263,7 @@ pub async fn similar(
     let found = async {
         let id = documents.find(&picture, principal).await?;
         documents.ready(&[id], principal, deadline).await?;
-        documents.similar(id, principal).await
+        documents.searcher().similar(id, principal).await
     };
     Ok(match found.await {
         Ok(pictures) => structured(

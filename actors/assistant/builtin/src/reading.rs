@@ -103,13 +103,13 @@ async fn list(
 ) -> Result<Value, DocumentError> {
     let mut text = String::new();
     if !results.is_empty() {
-        text = documents.describe_results(results).await?;
+        text = documents.result_queries().describe(results).await?;
         if files.is_empty() {
             return Ok(said(text.trim_end()));
         }
     }
     let ids = documents.find_all(files, principal).await?;
-    let listed = documents.list_tables(&ids, principal, deadline).await?;
+    let listed = documents.tables().list(&ids, principal, deadline).await?;
     let none = "No table was found. read_document shows the text of a document.";
     let mut result = said(&(text + listed.text.as_deref().unwrap_or(none)));
     // As structured content, a language model would get the list twice.
@@ -136,6 +136,7 @@ async fn query(
     let ids = documents.find_all(files, principal).await?;
     let reads_truncated = results.iter().any(|result| result.is_truncated);
     let (rows, sources) = documents
+        .tables()
         .query(sql, &ids, results, limit, principal, call.deadline)
         .await?;
     let mut text = rows.as_markdown();

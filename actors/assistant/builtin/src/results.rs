@@ -127,7 +127,7 @@ pub(super) async fn tables(
     for name in names {
         match whole(services, &name, principal, deadline).await {
             Ok(result) => {
-                let loaded = services.documents.result_tables(name, result).await;
+                let loaded = services.documents.result_queries().tables(name, result).await;
                 tables.push(loaded.map_err(|error| failure(&error))?);
             }
             Err(failed) if failed == failure(&ResultError::NotFound(name.clone())) => {

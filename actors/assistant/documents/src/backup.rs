@@ -1,16 +1,12 @@
 //! Documents in backups: the files that they need, and what happens to a document whose files are missing.
 
-use std::path::PathBuf;
-
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Problem;
-use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 use troupe_store::replicated::RecordChange;
 use troupe_store::{Store, StoreError};
 
 use super::error::DocumentError;
-use super::handle::DocumentsHandle;
 use super::record::{DOCUMENTS_TREE, DocumentRecord, ProcessingStage};
 
 /// A document in a backup.
@@ -56,21 +52,6 @@ impl BackedUp {
 /// Whether a restored document cannot be read.
 pub fn has_failed(record: &DocumentRecord) -> bool {
     matches!(record.stage, ProcessingStage::Failed { .. })
-}
-
-impl DocumentsHandle {
-    /// The path of a file on this node, fetched from another node if necessary; nothing when no node has it.
-    pub async fn file_path(&self, id: &BlobId, deadline: Deadline) -> Option<PathBuf> {
-        self.shared.tools.files.path(id, deadline).await.ok()
-    }
-
-    /// Copies a file of this node to a majority of the nodes.
-    ///
-    /// # Errors
-    /// When too few nodes have it in time.
-    pub async fn replicate_file(&self, id: &BlobId) -> Result<(), DocumentError> {
-        self.shared.tools.files.replicate(id).await
-    }
 }
 
 /// The documents that these identities have given, including attachments and the files of chats, which no list has.

@@ -14,23 +14,31 @@ use super::handle::{DocumentsHandle, PROPAGATION_TIMEOUT};
 use super::record::{CollectionRecord, DocumentRecord, Uploader};
 use super::view::DocumentsView;
 
-impl DocumentsHandle {
+/// Lists, shares and removes collections.
+#[derive(Clone, Copy)]
+pub struct DocumentCollections<'a> {
+    pub(crate) documents: &'a DocumentsHandle,
+}
+
+impl DocumentCollections<'_> {
     /// The collections that the principal may search or manages, by name.
-    pub fn collections(&self, principal: &Principal) -> Vec<Collection> {
-        let view = self.view();
+    pub fn list(self, principal: &Principal) -> Vec<Collection> {
+        let view = self.documents.view();
         let mut collections = view.visible_collections(principal);
         for collection in &mut collections {
             // The status names unreadable records by itself.
             collection.sync = self
-                .sync_state(&view.collections[&collection.name], principal)
+                .documents
+                .syncs()
+                .state(&view.collections[&collection.name], principal)
                 .unwrap_or_default();
         }
         collections
     }
 
     /// Whether the principal knows of this collection, and it has no documents.
-    pub(super) fn is_empty(&self, name: &CollectionName, principal: &Principal) -> bool {
-        let known = self.collections(principal);
+    pub(super) fn is_empty(self, name: &CollectionName, principal: &Principal) -> bool {
+        let known = self.list(principal);
         known
             .iter()
             .any(|known| known.name == *name && known.documents == 0)
@@ -41,7 +49,7 @@ impl DocumentsHandle {
     /// # Errors
     /// When the principal cannot see the collection or does not manage it, or the change is refused.
     pub async fn change_rights(
-        &self,
+        self,
         name: &CollectionName,
         patch: &CollectionPatch,
         principal: &Principal,
@@ -52,24 +60,30 @@ impl DocumentsHandle {
         let change = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
             if patch.take_over && !known.owner.is(principal) {
-                if !known.lacks_owner(&self.view().policy.load()) {
+                if !known.lacks_owner(&self.documents.view().policy.load()) {
                     return Err(DocumentError::HasOwner(name.clone()));
                 }
                 known.owner = Uploader::of(principal);
                 known.is_orphaned = false;
                 known.taken_over_at = Some(clock::now());
             }
-            known.apply(patch, &self.view().policy.load())?;
+            known.apply(patch, &self.documents.view().policy.load())?;
             Ok(())
         };
         self.catch_up().await;
-        let changed = self.shared.tools.trees.change_collection(name, change).await?;
+        let changed = self
+            .documents
+            .shared
+            .tools
+            .trees
+            .change_collection(name, change)
+            .await?;
         self.show_rights().await;
         // Not looked up in the view: an administrator no longer sees another owner's collection once it is private.
-        let view = self.view();
+        let view = self.documents.view();
         let policy = view.policy.load_full();
         Ok(Collection {
-            sync: self.sync_state(&changed, principal)?,
+            sync: self.documents.syncs().state(&changed, principal)?,
             ..changed.shown(view.count_in(name), principal, &policy)
         })
     }
@@ -78,8 +92,8 @@ impl DocumentsHandle {
     ///
     /// # Errors
     /// When the principal cannot see the collection or does not manage it, or it has documents that are to stay.
-    pub async fn remove_collection(
-        &self,
+    pub async fn remove(
+        self,
         name: &CollectionName,
         with_documents: bool,
         principal: &Principal,
@@ -89,7 +103,7 @@ impl DocumentsHandle {
         }
         let check = |known: &CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
-            if with_documents || self.view().count_in(name) == 0 {
+            if with_documents || self.documents.view().count_in(name) == 0 {
                 Ok(())
             } else {
                 Err(DocumentError::NotEmpty(name.clone()))
@@ -102,12 +116,12 @@ impl DocumentsHandle {
     }
 
     async fn close_and_remove(
-        &self,
+        self,
         name: &CollectionName,
         with_documents: bool,
         check: impl Fn(&CollectionRecord) -> Result<(), DocumentError>,
     ) -> Result<(), DocumentError> {
-        let trees = &self.shared.tools.trees;
+        let trees = &self.documents.shared.tools.trees;
         let close = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             known.is_closed = true;
             check(known)
@@ -134,12 +148,12 @@ impl DocumentsHandle {
     /// # Errors
     /// When a write fails. The erasure can be repeated.
     pub async fn erase(
-        &self,
+        self,
         identities: &[String],
         pseudonym: &str,
     ) -> Result<(usize, Vec<String>), DocumentError> {
-        let trees = &self.shared.tools.trees;
-        let policy = self.view().policy.load_full();
+        let trees = &self.documents.shared.tools.trees;
+        let policy = self.documents.view().policy.load_full();
         let is_erased = |giver: &Uploader| identities.iter().any(|identity| identity == giver.identity());
         let forget = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             known.renew_rights(&policy);
@@ -215,8 +229,8 @@ impl DocumentsHandle {
         Ok((removed, kept.into_iter().collect()))
     }
 
-    fn check_manager(&self, known: &CollectionRecord, principal: &Principal) -> Result<(), DocumentError> {
-        let policy = self.view().policy.load_full();
+    fn check_manager(self, known: &CollectionRecord, principal: &Principal) -> Result<(), DocumentError> {
+        let policy = self.documents.view().policy.load_full();
         if !known.shows_to(principal, &policy) {
             return Err(DocumentError::NoCollection(known.name.to_string()));
         }
@@ -228,9 +242,10 @@ impl DocumentsHandle {
     }
 
     /// Waits for a collection that another node has just created or changed.
-    pub(crate) async fn catch_up(&self) {
+    pub(crate) async fn catch_up(self) {
         // Without a majority, the write that follows gives the reason.
         let _ = self
+            .documents
             .shared
             .tools
             .trees
@@ -239,33 +254,33 @@ impl DocumentsHandle {
     }
 
     /// Waits until all nodes follow the rights that this node has stored.
-    async fn show_rights(&self) {
+    async fn show_rights(self) {
         self.follow_rights().await;
-        self.shared.tools.trees.show_everywhere().await;
+        self.documents.shared.tools.trees.show_everywhere().await;
     }
 
     /// Waits until the view has the stored collections.
-    async fn follow_rights(&self) {
+    async fn follow_rights(self) {
         let is_current = |view: &DocumentsView| {
-            let stored = self.shared.tools.trees.collections();
+            let stored = self.documents.shared.tools.trees.collections();
             stored.is_ok_and(|stored| view.collections.values().eq(&stored))
         };
-        self.shown(is_current).await;
+        self.documents.shown(is_current).await;
     }
 
     /// Has this node confirm the change of another node only when it follows the changed rights.
-    pub(super) fn confirm_rights(&self) {
+    pub(super) fn confirm_rights(self) {
         // Weak, because the context holds the cluster.
-        let shared = Arc::downgrade(&self.shared);
+        let shared = Arc::downgrade(&self.documents.shared);
         let refresh = move || -> BoxFuture<'static, ()> {
             let shared = shared.upgrade();
             Box::pin(async move {
                 if let Some(shared) = shared {
                     let documents = DocumentsHandle { shared };
-                    documents.follow_rights().await;
+                    documents.collections().follow_rights().await;
                 }
             })
         };
-        self.shared.cluster.refresh_with(Arc::new(refresh));
+        self.documents.shared.cluster.refresh_with(Arc::new(refresh));
     }
 }

@@ -1,6 +1,7 @@
 //! The content of a document for a language model: its text by range, its picture, or a summary as an attachment. None of this
 //! waits for the vectors of the passages.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -201,15 +202,16 @@ impl DocumentsHandle {
             return self.picture(id, 1, bytes_max, principal, deadline).await;
         }
         let tables = if entry.record.is_sheet() {
-            self.describe_tables(
-                &[id],
-                |table| super::querying::naming::with_id(&table.entry),
-                bytes_max,
-                principal,
-                deadline,
-            )
-            .await?
-            .text
+            self.tables()
+                .describe(
+                    &[id],
+                    |table| super::querying::naming::with_id(&table.entry),
+                    bytes_max,
+                    principal,
+                    deadline,
+                )
+                .await?
+                .text
         } else {
             None
         };
@@ -234,6 +236,19 @@ impl DocumentsHandle {
             }
         };
         Ok(AttachmentContent { text, picture: None })
+    }
+
+    /// The path of a file on this node, fetched from another node if necessary; nothing when no node has it.
+    pub async fn file_path(&self, id: &BlobId, deadline: Deadline) -> Option<PathBuf> {
+        self.shared.tools.files.path(id, deadline).await.ok()
+    }
+
+    /// Copies a file of this node to a majority of the nodes.
+    ///
+    /// # Errors
+    /// When too few nodes have it in time.
+    pub async fn replicate_file(&self, id: &BlobId) -> Result<(), DocumentError> {
+        self.shared.tools.files.replicate(id).await
     }
 }
 

@@ -17,7 +17,10 @@ impl DataOwner for DocumentsHandle {
 
     fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> MaintenanceStep<'a> {
         Box::pin(async {
-            let outcome = self.erase(&erasure.identities(), &erasure.pseudonym()).await;
+            let outcome = self
+                .collections()
+                .erase(&erasure.identities(), &erasure.pseudonym())
+                .await;
             (erased.documents, erased.kept_collections) = outcome.map_err(failed)?;
             Ok(())
         })

@@ -72,13 +72,19 @@ fn searched(entry: Arc<DocumentEntry>) -> Option<(Arc<DocumentEntry>, SearchedSe
     Some((entry, SearchedSegment { id, segment }))
 }
 
-impl DocumentsHandle {
+/// Finds passages and similar pictures.
+#[derive(Clone, Copy)]
+pub struct DocumentSearcher<'a> {
+    pub(crate) documents: &'a DocumentsHandle,
+}
+
+impl DocumentSearcher<'_> {
     /// The passages that fit a question best, among those that the principal may see. One that has the answer comes first.
     ///
     /// # Errors
     /// When the principal cannot see a named document or collection, or the question is empty or too long.
     pub async fn search(
-        &self,
+        self,
         search: &SearchRequest,
         principal: &Principal,
     ) -> Result<SearchResult, DocumentError> {
@@ -89,13 +95,13 @@ impl DocumentsHandle {
         }
         let mut entries: Vec<Arc<DocumentEntry>> = Vec::new();
         for id in search.documents.iter().collect::<BTreeSet<_>>() {
-            entries.push(self.entry(*id, principal).await?);
+            entries.push(self.documents.entry(*id, principal).await?);
         }
         // Several IDs may be versions of one document.
         entries.sort_by_key(|entry| entry.record.id);
         entries.dedup_by_key(|entry| entry.record.id);
         if search.documents.is_empty() {
-            entries.extend(self.view().visible(principal).cloned());
+            entries.extend(self.documents.view().visible(principal).cloned());
         }
         if let Some(wanted) = &search.collection {
             entries.retain(|entry| entry.record.collection == *wanted);
@@ -103,7 +109,7 @@ impl DocumentsHandle {
         if let Some(collection) = &search.collection
             && entries.is_empty()
             && !collection.is_personal()
-            && !self.is_empty(collection, principal)
+            && !self.documents.collections().is_empty(collection, principal)
         {
             return Err(DocumentError::NoCollection(collection.to_string()));
         }
@@ -117,14 +123,15 @@ impl DocumentsHandle {
             .clamp(1, FOUND_PASSAGES_MAX) as usize;
         let (entries, searched): (Vec<_>, Vec<_>) = entries.into_iter().filter_map(searched).unzip();
         let question = question.with_addresses(entries.iter().map(|entry| entry.address_terms()));
-        let is_read_again = self.shared.reranker.is_there();
+        let is_read_again = self.documents.shared.reranker.is_there();
         let candidates = if is_read_again {
             limit.max(RERANK_TOP_K)
         } else {
             limit
         };
         let segments: Vec<Arc<IndexSegment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
-        let ranked = Arc::clone(&self.shared.passages).search(searched, question.clone(), candidates);
+        let ranked =
+            Arc::clone(&self.documents.shared.passages).search(searched, question.clone(), candidates);
         let mut ranked = ranked.await;
         let asked = question.clone();
         let promoted = blocking(move || {
@@ -163,12 +170,7 @@ impl DocumentsHandle {
     }
 
     /// Reranks the best passages by how well their statements answer; `count` says how many.
-    async fn read_again(
-        &self,
-        question: &str,
-        mut passages: Vec<FoundPassage>,
-        count: usize,
-    ) -> SearchResult {
+    async fn read_again(self, question: &str, mut passages: Vec<FoundPassage>, count: usize) -> SearchResult {
         let count = count.min(passages.len());
         let mut candidates = quoting::candidates(question, quoting::statements_of(&passages[..count]));
         if let Some(logits) = self.judge(question, &candidates).await {
@@ -201,12 +203,17 @@ impl DocumentsHandle {
     }
 
     /// How well each candidate answers, if the reranking model can tell.
-    async fn judge(&self, question: &str, candidates: &[QuoteCandidate]) -> Option<Vec<f32>> {
+    async fn judge(self, question: &str, candidates: &[QuoteCandidate]) -> Option<Vec<f32>> {
         if question.contains(|letter: char| letter.is_alphabetic() && letter > LATIN_LETTER_MAX) {
             return None;
         }
         let texts = candidates.iter().map(|one| one.statement.to_judge()).collect();
-        let judged = self.shared.reranker.judge(question, texts, READ_TIMEOUT).await;
+        let judged = self
+            .documents
+            .shared
+            .reranker
+            .judge(question, texts, READ_TIMEOUT)
+            .await;
         if let Err(error) = &judged {
             tracing::warn!(%error, "reranking failed; passages keep their order");
         }
@@ -218,13 +225,13 @@ impl DocumentsHandle {
     /// # Errors
     /// When the principal cannot see the document, or no reachable node has its text.
     pub async fn passages(
-        &self,
+        self,
         id: DocumentId,
         around: Option<u32>,
         principal: &Principal,
     ) -> Result<Vec<Passage>, DocumentError> {
-        let entry = self.version(id, principal).await?;
-        let Some(segment) = self.index_of(&entry).await? else {
+        let entry = self.documents.version(id, principal).await?;
+        let Some(segment) = self.documents.index_of(&entry).await? else {
             return Ok(Vec::new());
         };
         let numbers = match around {
@@ -247,12 +254,12 @@ impl DocumentsHandle {
     /// # Errors
     /// When the principal cannot see the document, or no reachable node has its text.
     pub async fn beginning(
-        &self,
+        self,
         id: DocumentId,
         limit: u32,
         principal: &Principal,
     ) -> Result<Vec<FoundPassage>, DocumentError> {
-        let entry = self.entry(id, principal).await?;
+        let entry = self.documents.entry(id, principal).await?;
         let Some(segment) = &entry.segment else {
             return Ok(Vec::new());
         };
@@ -276,11 +283,11 @@ impl DocumentsHandle {
     /// # Errors
     /// When the principal cannot see the document, or it is not a picture that can be compared.
     pub async fn similar(
-        &self,
+        self,
         id: DocumentId,
         principal: &Principal,
     ) -> Result<Vec<SimilarPicture>, DocumentError> {
-        let entry = self.entry(id, principal).await?;
+        let entry = self.documents.entry(id, principal).await?;
         let name = || entry.record.name.clone();
         let picture = match &entry.segment {
             Some(segment) if segment.has_look() => Arc::clone(segment),
@@ -290,7 +297,7 @@ impl DocumentsHandle {
             }
             _ => return Err(DocumentError::NoLook(name())),
         };
-        let view = self.view();
+        let view = self.documents.view();
         let others = view
             .visible(principal)
             .filter(|other| other.record.id != entry.record.id);
@@ -308,8 +315,8 @@ impl DocumentsHandle {
         Ok(similar)
     }
 
-    async fn question(&self, text: &str) -> SearchQuery {
-        let embedder = &self.shared.tools.embedder;
+    async fn question(self, text: &str) -> SearchQuery {
+        let embedder = &self.documents.shared.tools.embedder;
         let vectors = embedder.embed_question(&[text.to_owned()], VECTOR_TIMEOUT).await;
         let vector = vectors.ok().and_then(|vectors| vectors.into_iter().next());
         let in_english_letters = letters::in_english_letters(text);
@@ -329,7 +336,7 @@ impl DocumentsHandle {
 
     /// A passage of a document; nothing when it has fewer.
     pub(super) async fn passage(
-        &self,
+        self,
         entry: &DocumentEntry,
         segment: &IndexSegment,
         number: usize,
@@ -340,7 +347,7 @@ impl DocumentsHandle {
         let Some(derived) = entry.derived() else {
             return Ok(None);
         };
-        let files = &self.shared.tools.files;
+        let files = &self.documents.shared.tools.files;
         let length = (place.end - place.start) as usize;
         let text = match files
             .blobs

@@ -19,6 +19,7 @@
 //! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person; `handle::sync`: how fresh they are
+//! - `parts`: the way from the handle to the type for each job
 //! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
 //! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
@@ -41,6 +42,7 @@ mod lookup;
 mod meaning;
 mod notes;
 pub mod parser_process;
+mod parts;
 pub mod passages;
 mod produced;
 mod querying;
@@ -267,13 +269,6 @@ impl DocumentsActor {
                 DocumentsMessage::WorkEnded(id, is_retried)
             });
         }
-    }
-}
-
-impl DocumentsHandle {
-    /// Removes the expired documents that are assigned to this node, ahead of the timer.
-    pub async fn remove_expired(&self, now: Timestamp) {
-        remove_passed(&self.shared, now).await;
     }
 }
 

@@ -65,7 +65,7 @@ impl ProducedFiles {
             version: None,
             follows_rights: false,
         };
-        let added = self.documents.store(record, new.file, principal).await?;
+        let added = self.documents.writer().store(record, new.file, principal).await?;
         Ok(Attachment {
             id: added.id,
             name: added.name,

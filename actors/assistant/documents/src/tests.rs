@@ -140,7 +140,7 @@ impl Bed {
             file: Bytes::copy_from_slice(file),
             is_passing: false,
         };
-        let added = self.documents.add(new, by).await.unwrap();
+        let added = self.documents.writer().add(new, by).await.unwrap();
         let read = self
             .documents
             .ready(&[added.id], by, Deadline::within(PATIENCE))
@@ -158,7 +158,7 @@ impl Bed {
             shared: Some(shared),
             ..CollectionPatch::default()
         };
-        self.documents.change_rights(name, &patch, by).await
+        self.documents.collections().change_rights(name, &patch, by).await
     }
 
     /// The answer of one document, as the tool `search_documents` gives it.
@@ -168,7 +168,7 @@ impl Bed {
             documents: vec![id],
             ..SearchRequest::default()
         };
-        let found = self.documents.search(&search, by).await.unwrap();
+        let found = self.documents.searcher().search(&search, by).await.unwrap();
         quoting::answer(&found.passages, found.quoted.as_ref()).0
     }
 
@@ -177,7 +177,13 @@ impl Bed {
             text: text.to_owned(),
             ..SearchRequest::default()
         };
-        let found = self.documents.search(&search, by).await.unwrap().passages;
+        let found = self
+            .documents
+            .searcher()
+            .search(&search, by)
+            .await
+            .unwrap()
+            .passages;
         found
             .into_iter()
             .map(|found| (found.name, found.passage.page, found.passage.text))
@@ -220,7 +226,12 @@ async fn document_survives_a_restart_and_leaves_nothing_when_removed() {
         .await;
     assert_eq!((found[0].0.as_str(), found[0].1), ("contract.pdf", Some(2)));
     assert!(found[0].2.contains("ninety"), "{found:?}");
-    let passages = bed.documents.passages(contract.id, None, &ada).await.unwrap();
+    let passages = bed
+        .documents
+        .searcher()
+        .passages(contract.id, None, &ada)
+        .await
+        .unwrap();
     assert_eq!(passages.len(), contract.passages as usize);
     let (_, file) = bed.documents.file(contract.id, &ada).await.unwrap();
     assert_eq!(file, CONTRACT);
@@ -279,7 +290,7 @@ async fn principals_see_their_own_and_shared_documents() {
     for other in [&bob, &admin] {
         assert_eq!(bed.find("harbour", other).await, []);
         assert_eq!(bed.documents.list(None, other), []);
-        assert_eq!(bed.documents.collections(other), []);
+        assert_eq!(bed.documents.collections().list(other), []);
         let hidden = bed.documents.get(own.id, other).await.unwrap_err();
         assert_eq!(hidden.code(), Code::DocumentNotFound);
         let refused = bed.share(&name, true, other).await.unwrap_err();
@@ -304,7 +315,12 @@ async fn principals_see_their_own_and_shared_documents() {
         is_passing: false,
     };
     assert_eq!(
-        bed.documents.add(foreign, &bob).await.unwrap_err().code(),
+        bed.documents
+            .writer()
+            .add(foreign, &bob)
+            .await
+            .unwrap_err()
+            .code(),
         Code::Forbidden
     );
     // The same file of another principal is another document with the same blobs.
@@ -312,7 +328,12 @@ async fn principals_see_their_own_and_shared_documents() {
     assert!(copy.id != own.id && copy.status == DocumentStatus::Ready);
     bed.documents.remove(own.id, &ada).await.unwrap();
     assert_eq!(
-        bed.documents.passages(copy.id, None, &bob).await.unwrap().len(),
+        bed.documents
+            .searcher()
+            .passages(copy.id, None, &bob)
+            .await
+            .unwrap()
+            .len(),
         1
     );
     bed.root.shutdown().await;
@@ -333,7 +354,7 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
             file: Bytes::from_static(b"Soup of the day: leek."),
             is_passing,
         };
-        bed.documents.add(new, &ada).await.unwrap().id
+        bed.documents.writer().add(new, &ada).await.unwrap().id
     };
     let id = give(true).await;
     let read = bed.documents.ready(&[id], &ada, Deadline::within(PATIENCE)).await;
@@ -345,7 +366,7 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
         documents: vec![id],
         ..SearchRequest::default()
     };
-    let found = bed.documents.search(&named, &ada).await.unwrap();
+    let found = bed.documents.searcher().search(&named, &ada).await.unwrap();
     assert_eq!(found.passages.len(), 1);
 
     let in_hours = |hours| (clock::precise() + Duration::from_hours(hours)).into();
@@ -401,17 +422,17 @@ async fn similar_pictures_are_found_among_visible_documents() {
         bed.add(name, &picture_of(colour), None, owner).await;
     }
     let note = bed.add("note.md", b"Red as a rose.", None, &ada).await;
-    let similar = bed.documents.similar(rose.id, &ada).await.unwrap();
+    let similar = bed.documents.searcher().similar(rose.id, &ada).await.unwrap();
     let names: Vec<&str> = similar.iter().map(|found| found.document.name.as_str()).collect();
     assert_eq!(names, ["cherry.png", "brick.png"]);
     assert!(similar[0].likeness > similar[1].likeness && similar[0].likeness <= 1.0);
-    let refused = bed.documents.similar(note.id, &ada).await.unwrap_err();
+    let refused = bed.documents.searcher().similar(note.id, &ada).await.unwrap_err();
     assert_eq!(refused.code(), Code::DocumentUnreadable, "{refused}");
     assert_eq!(
         refused.to_string(),
         "\"note.md\" is not an image; only images can be compared"
     );
-    let unseen = bed.documents.similar(rose.id, &bob).await.unwrap_err();
+    let unseen = bed.documents.searcher().similar(rose.id, &bob).await.unwrap_err();
     assert_eq!(unseen.code(), Code::DocumentNotFound);
     bed.root.shutdown().await;
 }

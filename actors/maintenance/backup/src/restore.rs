@@ -200,7 +200,7 @@ impl Backups {
         undoes_withdrawals: bool,
     ) -> Result<RestoreAttempt, BackupError> {
         // Before the filter, so that each withdrawal is known to the filter or breaks a guard.
-        let guards = self.access.withdrawal_guards()?;
+        let guards = self.access.withdrawals().guards()?;
         let mut filter = self
             .restore_filter(&source.origin, source.audit_head.clone(), by, undoes_withdrawals)
             .await?;

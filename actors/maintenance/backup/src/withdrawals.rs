@@ -32,7 +32,10 @@ impl Backups {
             .await
             .map_err(failed)?;
         withdrawals.are_complete &= origin.authority == self.authority;
-        Ok(self.access.restore_filter(withdrawals, by, undoes_withdrawals)?)
+        Ok(self
+            .access
+            .withdrawals()
+            .restore_filter(withdrawals, by, undoes_withdrawals)?)
     }
 
     pub(crate) async fn erase_again(

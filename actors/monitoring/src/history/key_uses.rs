@@ -85,14 +85,14 @@ async fn share_former_secrets(access: &AccessHandle, own: &SharedStatus, publish
         if told.len() > UNKNOWN_KEYS_MAX {
             told.clear();
         }
-        for (hash, json) in access.former_secrets() {
+        for (hash, json) in access.withdrawals().former_secrets() {
             if told.insert(hash.clone()) {
                 own.publish(hash, json);
             }
         }
         let heard: Vec<_> = published.former_secrets.lock().drain().collect();
         if !heard.is_empty()
-            && let Err(error) = access.learn_former_secrets(heard).await
+            && let Err(error) = access.withdrawals().learn_former_secrets(heard).await
         {
             tracing::warn!(%error, "cannot store the name of a revoked API key");
         }

@@ -13,29 +13,35 @@ pub struct PreparedObject<K: ObjectKind> {
     batch: RecordBatch,
 }
 
-impl Setups {
+/// Changes one object at a time, as commands and the API do.
+#[derive(Clone, Copy)]
+pub struct ObjectCommands<'a> {
+    pub(crate) setups: &'a Setups,
+}
+
+impl ObjectCommands<'_> {
     /// Creates or replaces an object. All nodes use it when this returns.
     ///
     /// # Errors
     /// When the definition is invalid, there are too many objects, or the write fails.
     pub async fn set<K: ObjectKind>(
-        &self,
+        self,
         name: &str,
         wanted: &K::Definition,
         by: &str,
     ) -> Result<K::Record, ObjectError> {
-        let prepared = self.prepare::<K>(name, wanted, by).await?;
+        let prepared = self.setups.objects().prepare::<K>(name, wanted, by).await?;
         self.store(prepared).await
     }
 
     /// The first half of [`Self::set`], for callers that ask servers before the write.
     pub async fn prepare<K: ObjectKind>(
-        &self,
+        self,
         name: &str,
         wanted: &K::Definition,
         by: &str,
     ) -> Result<PreparedObject<K>, ObjectError> {
-        let parts = &*self.parts;
+        let parts = &*self.setups.parts;
         // On a node that lags behind, a new user or group could seem to be missing.
         parts.store.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         K::check_callers(parts, wanted)?;
@@ -50,45 +56,46 @@ impl Setups {
         };
         let mut batch = RecordBatch::default();
         let record = put::<K>(&context, &mut batch, name, wanted)?.ok_or_else(|| not_found::<K>(name))?;
-        self.check_room::<K>(name)?;
+        self.setups.objects().check_room::<K>(name)?;
         Ok(PreparedObject { record, batch })
     }
 
     /// The second half of [`Self::set`].
-    pub async fn store<K: ObjectKind>(&self, prepared: PreparedObject<K>) -> Result<K::Record, ObjectError> {
-        self.write_object::<K>(prepared.batch).await?;
+    pub async fn store<K: ObjectKind>(self, prepared: PreparedObject<K>) -> Result<K::Record, ObjectError> {
+        self.setups.objects().write_object::<K>(prepared.batch).await?;
         Ok(prepared.record)
     }
 
     /// Refuses a new name if the kind has its maximum of objects.
-    pub fn check_room<K: ObjectKind>(&self, name: &str) -> Result<(), ObjectError> {
-        check_room::<K>(&self.parts, &[name], &[])
+    pub fn check_room<K: ObjectKind>(self, name: &str) -> Result<(), ObjectError> {
+        check_room::<K>(&self.setups.parts, &[name], &[])
     }
 
     /// Removes an object. No node uses it when this returns.
     ///
     /// # Errors
     /// When there is no such object, or the write fails.
-    pub async fn remove<K: ObjectKind>(&self, name: &str) -> Result<(), ObjectError> {
+    pub async fn remove<K: ObjectKind>(self, name: &str) -> Result<(), ObjectError> {
         // Another node may have written it a moment ago.
-        self.parts
+        self.setups
+            .parts
             .store
             .linearize(Deadline::within(WRITE_TIMEOUT))
             .await?;
-        if !K::tree(&self.parts).contains(name)? {
+        if !K::tree(&self.setups.parts).contains(name)? {
             return Err(not_found::<K>(name));
         }
         let mut batch = RecordBatch::default();
-        K::remove_into(&self.parts, &mut batch, name);
-        self.write_object::<K>(batch).await
+        K::remove_into(&self.setups.parts, &mut batch, name);
+        self.setups.objects().write_object::<K>(batch).await
     }
 
-    async fn write_object<K: ObjectKind>(&self, batch: RecordBatch) -> Result<(), ObjectError> {
+    async fn write_object<K: ObjectKind>(self, batch: RecordBatch) -> Result<(), ObjectError> {
         if !batch.is_empty() {
-            self.parts.store.write_whole(batch).await?;
+            self.setups.parts.store.write_whole(batch).await?;
         }
-        K::refresh(&self.parts).await;
-        self.parts.store.show_everywhere().await;
+        K::refresh(&self.setups.parts).await;
+        self.setups.parts.store.show_everywhere().await;
         Ok(())
     }
 }

@@ -5,7 +5,7 @@
 //! - one file for each kind. A kind that names other objects also has a place in `references`
 
 mod catalog;
-mod command;
+pub(crate) mod command;
 mod expectation;
 mod guard;
 mod limit;

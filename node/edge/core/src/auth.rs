@@ -130,7 +130,7 @@ pub(crate) fn count_refusal(
     };
     let client = match (of_token, key) {
         (Some(principal), _) => Some(principal.name.clone()),
-        (None, Some(key)) => key.and_then(|key| state.access.key_name(key)),
+        (None, Some(key)) => key.and_then(|key| state.access.withdrawals().key_name(key)),
         (None, None) => session
             .and_then(|token| state.authenticate_session(token))
             .map(|principal| principal.name),
@@ -156,12 +156,12 @@ fn audit_refusal(
     }
     let caller = identify(state, request.headers(), access).ok();
     let key = presented(request.headers()).flatten();
-    let holder = key.and_then(|key| state.access.refused_holder(key));
+    let holder = key.and_then(|key| state.access.withdrawals().refused_holder(key));
     let holder = holder.unwrap_or_else(Principal::anonymous);
     // Only for a key that is or was valid, so that strangers cause no warning.
     if is_wrong
         && request.uri().path().starts_with("/scim/")
-        && let Some(name) = key.and_then(|key| state.access.key_name(key))
+        && let Some(name) = key.and_then(|key| state.access.withdrawals().key_name(key))
     {
         state.scim_reports.add(&format!(
             "The key {name} was refused: it is revoked, replaced or expired"

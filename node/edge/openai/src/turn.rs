@@ -253,7 +253,7 @@ async fn attached(
             is_passing: true,
         };
         let audited = AuditScope::begin(&state.audit_log, principal, "document.add", &new.name);
-        let added = state.documents.add(new, principal).await;
+        let added = state.documents.writer().add(new, principal).await;
         audited.ended(&added);
         ids.push(added?.id);
     }

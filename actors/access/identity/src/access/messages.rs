@@ -323,4 +323,24 @@ impl AccessHandle {
             .ask(question, Deadline::within(WRITE_TIMEOUT))
             .await?
     }
+
+    /// Gives a key a new secret. Returns the description of the key and the key itself, which is never shown again. The old secret
+    /// stays valid for the overlap; with an overlap of zero, it and the sessions of the key end at once.
+    ///
+    /// # Errors
+    /// When there is no such key, the key has expired, or the store fails.
+    pub async fn rotate(&self, id: KeyId, overlap: Duration) -> Result<(KeyInfo, SecretString), AccessError> {
+        self.change(|reply| AccessMessage::RotateKey { id, overlap, reply })
+            .await
+    }
+
+    /// Treats a key as if this administrator had created it.
+    ///
+    /// # Errors
+    /// When there is no such key, it has no sponsor, or the store fails.
+    pub async fn take_over_key(&self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
+        let by = by.clone();
+        self.change(|reply| AccessMessage::TakeOverKey { id, by, reply })
+            .await
+    }
 }

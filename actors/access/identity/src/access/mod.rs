@@ -34,6 +34,7 @@ mod first_start;
 mod grants;
 mod messages;
 mod own_keys;
+mod parts;
 mod restore_filter;
 mod restored;
 mod revoked;

@@ -9,10 +9,11 @@ use troupe_protocol::api::KeptWithdrawals;
 use troupe_store::replicated::RecordGuard;
 use troupe_store::{RecordBatch, RecordChange};
 
+use super::AccessError;
 use super::directory::USERS_TREE;
 use super::state::{AccessState, KeyRecord};
 use super::storage::{AccessTrees, KEYS_TREE};
-use super::{AccessError, AccessHandle};
+use crate::access::revoked::AccessWithdrawals;
 
 pub struct RestoreFilter {
     trees: AccessTrees,
@@ -27,21 +28,21 @@ pub struct RestoreFilter {
     report: KeptWithdrawals,
 }
 
-impl AccessHandle {
+impl AccessWithdrawals<'_> {
     /// Guards that keep a restore from overwriting what is withdrawn from now on.
     ///
     /// # Errors
     /// When the store cannot read.
-    pub fn withdrawal_guards(&self) -> Result<Vec<RecordGuard>, AccessError> {
+    pub fn guards(self) -> Result<Vec<RecordGuard>, AccessError> {
         let mut batch = RecordBatch::default();
-        self.trees.guard_withdrawals(&mut batch)?;
+        self.access.trees.guard_withdrawals(&mut batch)?;
         Ok(batch.guards)
     }
 
     /// # Errors
     /// When the store cannot read.
     pub fn restore_filter(
-        &self,
+        self,
         mut withdrawals: Withdrawals,
         by: &Principal,
         undoes_withdrawals: bool,
@@ -49,8 +50,8 @@ impl AccessHandle {
         // The caller's account may have returned after its erasure.
         withdrawals.erased.retain(|user| by.user != Some(*user));
         Ok(RestoreFilter {
-            trees: self.trees.clone(),
-            present: self.trees.read()?,
+            trees: self.access.trees.clone(),
+            present: self.access.trees.read()?,
             undoes_withdrawals,
             staying: by.user.into_iter().collect(),
             deletions: Vec::new(),

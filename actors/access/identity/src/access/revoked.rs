@@ -57,10 +57,16 @@ impl AccessActor {
     }
 }
 
-impl AccessHandle {
+/// Access that has been withdrawn, and that no restore may bring back.
+#[derive(Clone, Copy)]
+pub struct AccessWithdrawals<'a> {
+    pub(crate) access: &'a AccessHandle,
+}
+
+impl AccessWithdrawals<'_> {
     /// The former secrets for other nodes: the hash of each, and its record as JSON. Reads local state.
-    pub fn former_secrets(&self) -> Vec<(String, String)> {
-        let secrets = self.trees.former_secrets.scan_prefix("").flatten();
+    pub fn former_secrets(self) -> Vec<(String, String)> {
+        let secrets = self.access.trees.former_secrets.scan_prefix("").flatten();
         secrets
             .filter_map(|(hash, secret)| Some((hash, serde_json::to_string(&secret).ok()?)))
             .collect()
@@ -70,49 +76,55 @@ impl AccessHandle {
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn learn_former_secrets(&self, secrets: Vec<(String, String)>) -> Result<(), StoreError> {
+    pub async fn learn_former_secrets(self, secrets: Vec<(String, String)>) -> Result<(), StoreError> {
         let mut changes = Vec::new();
         for (hash, json) in secrets {
             if let Ok(secret) = serde_json::from_str(&json)
-                && self.trees.former_secrets.get(&hash)?.is_none()
+                && self.access.trees.former_secrets.get(&hash)?.is_none()
             {
                 changes.push(Change::Put(hash, secret));
             }
         }
-        self.trees.former_secrets.batch(changes).await
+        self.access.trees.former_secrets.batch(changes).await
     }
 
     /// The keys that were revoked in the last 30 days, the latest first. Reads local state.
-    pub fn revoked_keys(&self) -> Vec<RevokedKey> {
-        let mut secrets: Vec<_> = self.trees.former_secrets.scan_prefix("").flatten().collect();
+    pub fn revoked_keys(self) -> Vec<RevokedKey> {
+        let mut secrets: Vec<_> = self
+            .access
+            .trees
+            .former_secrets
+            .scan_prefix("")
+            .flatten()
+            .collect();
         secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
         // A rotated key has former secrets too, and a restore can bring a key back.
-        let mut seen: HashSet<KeyId> = self.list().iter().map(|key| key.id).collect();
+        let mut seen: HashSet<KeyId> = self.access.list().iter().map(|key| key.id).collect();
         secrets.retain(|(_, secret)| seen.insert(secret.id));
         secrets.into_iter().map(|(_, secret)| secret.key).collect()
     }
 
     /// Whose secret or access token this is, although it no longer works. Only for the audit log. Reads local state.
-    pub fn refused_holder(&self, presented: &str) -> Option<Principal> {
+    pub fn refused_holder(self, presented: &str) -> Option<Principal> {
         let mut hash = hash_presented(presented)?;
-        let view = self.view.load();
+        let view = self.access.view.load();
         if let Some(token) = view.tokens.load().get(&hash) {
             hash = token.key_hash;
         }
         if let Some(key) = view.current_key(&hash) {
             return Some(Principal::of_user(key.name, Role::User, key.user?));
         }
-        let former = self.trees.former_secrets.get(&hash.to_hex()).ok()??;
+        let former = self.access.trees.former_secrets.get(&hash.to_hex()).ok()??;
         Some(Principal::of_user(former.key.name, Role::User, former.user_id?))
     }
 
     /// The name of the key with this secret, also if the secret no longer works. Not for the caller's eyes. Reads local state.
-    pub fn key_name(&self, presented: &str) -> Option<String> {
+    pub fn key_name(self, presented: &str) -> Option<String> {
         let hash = hash_presented(presented)?;
-        if let Some(key) = self.view.load().current_key(&hash) {
+        if let Some(key) = self.access.view.load().current_key(&hash) {
             return Some(key.name);
         }
-        let former = self.trees.former_secrets.get(&hash.to_hex()).ok()??;
+        let former = self.access.trees.former_secrets.get(&hash.to_hex()).ok()??;
         Some(former.key.name)
     }
 }

@@ -15,7 +15,7 @@ use troupe_runtime::clock;
 
 use super::state::KeyRecord;
 use super::token::{Token, TokenHash, TokenKind};
-use super::{AccessActor, AccessError, AccessHandle, AccessMessage};
+use super::{AccessActor, AccessError};
 
 /// The secret of a key before its last rotation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,18 +86,6 @@ impl AccessActor {
             })
             .await?;
         Ok((info, token.into_secret()))
-    }
-}
-
-impl AccessHandle {
-    /// Gives a key a new secret. Returns the description of the key and the key itself, which is never shown again. The old secret
-    /// stays valid for the overlap; with an overlap of zero, it and the sessions of the key end at once.
-    ///
-    /// # Errors
-    /// When there is no such key, the key has expired, or the store fails.
-    pub async fn rotate(&self, id: KeyId, overlap: Duration) -> Result<(KeyInfo, SecretString), AccessError> {
-        self.change(|reply| AccessMessage::RotateKey { id, overlap, reply })
-            .await
     }
 }
 

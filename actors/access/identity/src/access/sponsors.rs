@@ -4,7 +4,7 @@ use troupe_protocol::access::{KeyId, KeyInfo, Principal, UserId};
 use ulid::Ulid;
 
 use super::state::KeyRecord;
-use super::{AccessActor, AccessError, AccessHandle, AccessMessage};
+use super::{AccessActor, AccessError};
 
 impl KeyRecord {
     /// The key with a sponsor who is no user. It works again only after a takeover, not when its creator returns.
@@ -34,17 +34,5 @@ impl AccessActor {
             Ok(key.info(None))
         })
         .await
-    }
-}
-
-impl AccessHandle {
-    /// Treats a key as if this administrator had created it.
-    ///
-    /// # Errors
-    /// When there is no such key, it has no sponsor, or the store fails.
-    pub async fn take_over_key(&self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
-        let by = by.clone();
-        self.change(|reply| AccessMessage::TakeOverKey { id, by, reply })
-            .await
     }
 }

@@ -143,7 +143,7 @@ impl Clients {
             ClientProof::Secret(secret) => secret.expose_secret(),
             ClientProof::None | ClientProof::Assertion(_) => "",
         };
-        let (mut metadata, has_secret) = match self.access.stored_document(code_or_token).await? {
+        let (mut metadata, has_secret) = match self.access.grants().stored_document(code_or_token).await? {
             Some(stored) if stored.allows(AuthMethod::PrivateKeyJwt) => {
                 (self.refreshed(client_id, *stored).await, false)
             }
@@ -195,7 +195,7 @@ impl Clients {
                 |json: &[u8]| ClientMetadata::parse_document(json, client_id).map_err(ClientError::from);
             return Ok((self.documents.read(&url, read).await?, false));
         }
-        let client = self.access.registered_client(client_id).await?;
+        let client = self.access.grants().registered_client(client_id).await?;
         let client = client.ok_or(ClientError::Unknown)?;
         let has_secret = client.has_secret(secret);
         Ok((client.metadata, has_secret))

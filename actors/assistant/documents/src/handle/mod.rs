@@ -1,6 +1,6 @@
 //! The handle with which the rest of the node uses documents.
 
-mod sync;
+pub(crate) mod sync;
 pub(crate) mod upload;
 
 use std::collections::HashSet;
@@ -19,6 +19,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::document::{Attachment, CollectionName, Document, DocumentId};
 use troupe_protocol::id::ActorPath;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::blocking;
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
@@ -34,6 +35,7 @@ use super::record::{DocumentRecord, DocumentTrees, ProcessingStage};
 use super::view::{DocumentEntry, DocumentsView, LoadedSegments};
 use super::work::{ProcessingDependencies, ReadPicture};
 use crate::handle::upload::Uploads;
+use crate::remove_passed;
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
 /// How long a request waits until the view shows its own write.
@@ -206,7 +208,7 @@ impl DocumentsHandle {
         let of_actor = Arc::clone(&shared);
         let child = ChildSpec::actor(mailbox, move || DocumentsActor::new(Arc::clone(&of_actor)));
         let handle = Self { shared };
-        handle.confirm_rights();
+        handle.collections().confirm_rights();
         Ok((handle, child))
     }
 
@@ -486,5 +488,10 @@ impl DocumentsHandle {
         };
         // A busy actor publishes the change later.
         let _ = tokio::time::timeout(PROPAGATION_TIMEOUT, shown).await;
+    }
+
+    /// Removes the expired documents that are assigned to this node, ahead of the timer.
+    pub async fn remove_expired(&self, now: Timestamp) {
+        remove_passed(&self.shared, now).await;
     }
 }

@@ -9,21 +9,27 @@ use super::DocumentsHandle;
 use crate::error::{DocumentError, SYNC_REPORT_BYTES_MAX};
 use crate::record::{CollectionRecord, CollectionRight, SyncRecord, Uploader};
 
-impl DocumentsHandle {
+/// What collections know about the folders that they mirror.
+#[derive(Clone, Copy)]
+pub struct FolderSyncs<'a> {
+    pub(crate) documents: &'a DocumentsHandle,
+}
+
+impl FolderSyncs<'_> {
     /// What a sync must know before it reads files.
     ///
     /// # Errors
     /// When the store cannot be read.
-    pub async fn sync_target(
-        &self,
+    pub async fn target(
+        self,
         name: &CollectionName,
         file_bytes_max: u64,
         principal: &Principal,
     ) -> Result<SyncTarget, DocumentError> {
-        self.catch_up().await;
-        let view = self.view();
+        self.documents.collections().catch_up().await;
+        let view = self.documents.view();
         let policy = view.policy.load_full();
-        let capacity = &self.shared.capacity;
+        let capacity = &self.documents.shared.capacity;
         let mut documents = 0;
         let mut bytes = 0;
         for entry in view.documents.values() {
@@ -33,18 +39,19 @@ impl DocumentsHandle {
             }
         }
         let known = self
+            .documents
             .shared
             .tools
             .trees
             .collection(name)?
             .filter(|known| known.shows_to(principal, &policy));
         let state = match &known {
-            Some(known) => self.sync_state(known, principal)?,
+            Some(known) => self.state(known, principal)?,
             None => None,
         };
         let left_in_cluster = capacity.documents_max.saturating_sub(view.present().count());
         let takes_reports =
-            !name.is_personal() && self.shared.cluster.membership().format() >= ClusterFormat::V5;
+            !name.is_personal() && self.documents.shared.cluster.membership().format() >= ClusterFormat::V5;
         Ok(SyncTarget {
             is_new: known.is_none() && !name.is_personal(),
             takes_reports,
@@ -62,13 +69,14 @@ impl DocumentsHandle {
     ///
     /// # Errors
     /// When the principal may not write to the collection, the report is too large, or the write fails.
-    pub async fn report_sync(
-        &self,
+    pub async fn report(
+        self,
         name: &CollectionName,
         report: SyncReport,
         principal: &Principal,
     ) -> Result<(), DocumentError> {
-        self.shared
+        self.documents
+            .shared
             .cluster
             .membership()
             .format()
@@ -80,7 +88,7 @@ impl DocumentsHandle {
         if bytes > SYNC_REPORT_BYTES_MAX {
             return Err(DocumentError::ReportTooLarge(bytes));
         }
-        let trees = &self.shared.tools.trees;
+        let trees = &self.documents.shared.tools.trees;
         let now = clock::now();
         let completed_at = if report.is_complete() {
             Some(now)
@@ -96,20 +104,22 @@ impl DocumentsHandle {
         trees
             .put_sync(name, &record, |known| self.admit_report(name, known, principal))
             .await?;
-        self.shown(|view| view.collections.contains_key(name)).await;
+        self.documents
+            .shown(|view| view.collections.contains_key(name))
+            .await;
         Ok(())
     }
 
     fn admit_report(
-        &self,
+        self,
         name: &CollectionName,
         known: Option<CollectionRecord>,
         principal: &Principal,
     ) -> Result<Option<CollectionRecord>, DocumentError> {
-        let view = self.view();
+        let view = self.documents.view();
         let Some(known) = known else {
             // Uploads could make no more collections than documents either.
-            let quota = self.shared.capacity.documents_per_user_max;
+            let quota = self.documents.shared.capacity.documents_per_user_max;
             if view
                 .collections
                 .values()
@@ -136,12 +146,12 @@ impl DocumentsHandle {
     }
 
     /// The states of all watched folders, each with its collection if the principal may know of that.
-    pub fn watched_folders(&self, principal: &Principal) -> Vec<(Option<CollectionName>, SyncState)> {
-        let view = self.view();
+    pub fn watched_folders(self, principal: &Principal) -> Vec<(Option<CollectionName>, SyncState)> {
+        let view = self.documents.view();
         let mut watched = Vec::new();
         for known in view.collections.values() {
             // The status names unreadable records by itself.
-            if let Ok(Some(state)) = self.sync_state(known, principal)
+            if let Ok(Some(state)) = self.state(known, principal)
                 && state.report.is_watching
             {
                 watched.push((
@@ -155,15 +165,15 @@ impl DocumentsHandle {
         watched
     }
 
-    pub(crate) fn sync_state(
-        &self,
+    pub(crate) fn state(
+        self,
         collection: &CollectionRecord,
         principal: &Principal,
     ) -> Result<Option<SyncState>, DocumentError> {
-        let Some(mut record) = self.shared.tools.trees.sync(&collection.name)? else {
+        let Some(mut record) = self.documents.shared.tools.trees.sync(&collection.name)? else {
             return Ok(None);
         };
-        if collection.right_of(principal, &self.view().policy.load()) < CollectionRight::Read {
+        if collection.right_of(principal, &self.documents.view().policy.load()) < CollectionRight::Read {
             record.forget_paths();
             record.report.exclude.clear();
         }

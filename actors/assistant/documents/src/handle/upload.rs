@@ -49,7 +49,13 @@ pub struct NewDocument {
     pub is_passing: bool,
 }
 
-impl DocumentsHandle {
+/// Adds documents and their versions, and moves them.
+#[derive(Clone, Copy)]
+pub struct DocumentWriter<'a> {
+    pub(crate) documents: &'a DocumentsHandle,
+}
+
+impl DocumentWriter<'_> {
     /// Adds a file. When this returns, the file is on the disks of a majority, and reading starts. The same file in the same
     /// collection is the same document, and so is the same file at the same path; it is read again if it has failed, or if
     /// another encoding is named.
@@ -84,7 +90,7 @@ impl DocumentsHandle {
             version,
             follows_rights: false,
         };
-        if let Some(collection) = self.shared.tools.trees.collection(&record.collection)? {
+        if let Some(collection) = self.documents.shared.tools.trees.collection(&record.collection)? {
             self.admit(&mut record, &collection, principal)?;
         }
         let same = match record.version {
@@ -98,11 +104,12 @@ impl DocumentsHandle {
             let has_other_encoding =
                 record.media_type.contains(CHARSET) && same.media_type != record.media_type;
             if !has_failed && !has_other_encoding {
-                let entry = self.view().documents.get(&same.id).cloned();
+                let entry = self.documents.view().documents.get(&same.id).cloned();
                 return Ok(same.shown(entry.is_some_and(|entry| entry.segment.is_some())));
             }
             // A restored backup may have lacked the file.
-            self.shared
+            self.documents
+                .shared
                 .tools
                 .files
                 .keep_as(&record.file, new.file.clone())
@@ -125,7 +132,7 @@ impl DocumentsHandle {
         path: &str,
         principal: &Principal,
     ) -> Result<Document, DocumentError> {
-        let entry = self.version(id, principal).await?;
+        let entry = self.documents.version(id, principal).await?;
         let record = &entry.record;
         let (target, _) = self.next_version(path, &record.collection, principal).await?;
         let name = file_name(target.path.rsplit('/').next().unwrap_or_default())?;
@@ -137,7 +144,7 @@ impl DocumentsHandle {
                 encoding: record.charset().map(str::to_owned),
                 path: None,
                 collection: record.collection.clone(),
-                file: self.file_of(&entry).await?.1,
+                file: self.documents.file_of(&entry).await?.1,
                 is_passing: false,
             };
             new_media_type = Some(media_type_of(&name, &renamed)?).filter(|new| *new != record.media_type);
@@ -153,29 +160,31 @@ impl DocumentsHandle {
             }
             Ok(())
         };
-        self.shared
+        self.documents
+            .shared
             .tools
             .trees
             .move_versions(id, &name, &target, admit)
             .await?;
-        self.shown(|view| {
-            view.documents
-                .get(&id)
-                .is_none_or(|entry| entry.record.title() == target.path)
-        })
-        .await;
-        self.get(id, principal).await
+        self.documents
+            .shown(|view| {
+                view.documents
+                    .get(&id)
+                    .is_none_or(|entry| entry.record.title() == target.path)
+            })
+            .await;
+        self.documents.get(id, principal).await
     }
 
     /// The version that an upload to this path would be, and the present one.
     async fn next_version(
-        &self,
+        self,
         path: &str,
         collection: &CollectionName,
         principal: &Principal,
     ) -> Result<(PathVersion, Option<DocumentRecord>), DocumentError> {
         let path = checked_path(path)?;
-        let trees = &self.shared.tools.trees;
+        let trees = &self.documents.shared.tools.trees;
         // A node that lags would take a replaced version for the present one.
         trees.linearize(Deadline::within(WRITE_TIMEOUT)).await?;
         let key_in = |place: &str| BlobId::of(format!("{place}\n{path}").as_bytes()).to_string();
@@ -210,8 +219,8 @@ impl DocumentsHandle {
     }
 
     /// The document of the principal that has the same file in the same collection.
-    fn same_as(&self, new: &DocumentRecord, principal: &Principal) -> Option<DocumentRecord> {
-        let view = self.view();
+    fn same_as(self, new: &DocumentRecord, principal: &Principal) -> Option<DocumentRecord> {
+        let view = self.documents.view();
         let same = view.present().map(|entry| &entry.record).find(|known| {
             known.file == new.file
                 && !known.is_produced()
@@ -226,12 +235,12 @@ impl DocumentsHandle {
 
     /// Checks that the principal may add the document to the collection, and notes by which right.
     fn admit(
-        &self,
+        self,
         new: &mut DocumentRecord,
         collection: &CollectionRecord,
         principal: &Principal,
     ) -> Result<(), DocumentError> {
-        let policy = self.view().policy.load_full();
+        let policy = self.documents.view().policy.load_full();
         new.follows_rights =
             !collection.owner.is(principal) && (collection.has_named_rights() || new.version.is_some());
         // A restricted key could not read such a document, and must not replace those of others.
@@ -249,35 +258,37 @@ impl DocumentsHandle {
 
     /// Stores a new document within the limits, and its collection if that is new.
     pub(crate) async fn store(
-        &self,
+        self,
         record: DocumentRecord,
         file: Bytes,
         principal: &Principal,
     ) -> Result<Document, DocumentError> {
         let record = self.reserve_room(record, principal)?;
-        let files = &self.shared.tools.files;
+        let files = &self.documents.shared.tools.files;
         // Another document with this file may be removed meanwhile.
         let _pinned = files.blobs.pin(std::slice::from_ref(&record.file));
         files.keep_as(&record.file, file).await?;
         let admit = |new: &mut DocumentRecord, known: &CollectionRecord| self.admit(new, known, principal);
-        let stored = self.shared.tools.trees.add(&record, admit).await?;
-        self.shown(|view| view.documents.contains_key(&stored.id)).await;
+        let stored = self.documents.shared.tools.trees.add(&record, admit).await?;
+        self.documents
+            .shown(|view| view.documents.contains_key(&stored.id))
+            .await;
         Ok(stored.shown(false))
     }
 
     /// Counts a new document against the limits for as long as the result is held. Other nodes see it only once it is stored.
     /// A document counts once, with the bytes of all its versions.
     fn reserve_room(
-        &self,
+        self,
         new: DocumentRecord,
         principal: &Principal,
     ) -> Result<Arc<DocumentRecord>, DocumentError> {
-        let capacity = &self.shared.capacity;
-        let mut uploads = self.shared.uploads.lock();
+        let capacity = &self.documents.shared.capacity;
+        let mut uploads = self.documents.shared.uploads.lock();
         uploads.retain(|upload| upload.strong_count() > 0);
         // Before the view, which gets a document before its upload ends.
         let mut pending: Vec<_> = uploads.iter().filter_map(Weak::upgrade).collect();
-        let view = self.view();
+        let view = self.documents.view();
         pending.retain(|record| !view.documents.contains_key(&record.id));
         let stored = view.documents.values().map(|entry| &entry.record);
         let all = stored.chain(pending.iter().map(Arc::as_ref));
@@ -305,19 +316,27 @@ impl DocumentsHandle {
 
     /// Has a known file read again as this media type. Nothing if its document has been removed.
     async fn start_over(
-        &self,
+        self,
         known: &DocumentRecord,
         media_type: &str,
     ) -> Result<Option<Document>, DocumentError> {
-        if !self.shared.tools.trees.start_over(known.id, media_type).await? {
+        if !self
+            .documents
+            .shared
+            .tools
+            .trees
+            .start_over(known.id, media_type)
+            .await?
+        {
             return Ok(None);
         }
-        self.shown(|view| {
-            view.documents
-                .get(&known.id)
-                .is_none_or(|entry| entry.record != *known)
-        })
-        .await;
+        self.documents
+            .shown(|view| {
+                view.documents
+                    .get(&known.id)
+                    .is_none_or(|entry| entry.record != *known)
+            })
+            .await;
         let renewed = DocumentRecord {
             media_type: media_type.to_owned(),
             stage: ProcessingStage::Reading { progress: 0.0 },
@@ -327,13 +346,21 @@ impl DocumentsHandle {
     }
 
     /// Extends the time of an attachment, or makes it permanent. Returns whether the document still exists.
-    async fn keeps(&self, known: &DocumentRecord, until: Option<Timestamp>) -> Result<bool, DocumentError> {
+    async fn keeps(self, known: &DocumentRecord, until: Option<Timestamp>) -> Result<bool, DocumentError> {
         if known.passing_until.is_none() {
             return Ok(true);
         }
-        let is_there = self.shared.tools.trees.keep_until(known.id, until).await?;
+        let is_there = self
+            .documents
+            .shared
+            .tools
+            .trees
+            .keep_until(known.id, until)
+            .await?;
         if is_there {
-            self.shown(|view| view.stays_until(known.id) == until).await;
+            self.documents
+                .shown(|view| view.stays_until(known.id) == until)
+                .await;
         }
         Ok(is_there)
     }

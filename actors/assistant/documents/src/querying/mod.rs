@@ -133,14 +133,20 @@ fn addresses_for(reason: &str, files: &[TableDocument]) -> Option<String> {
     Some(listed(fitting.map(|address| quoted(&address)))).filter(|names| !names.is_empty())
 }
 
-impl DocumentsHandle {
+/// Lists and queries the tables of documents.
+#[derive(Clone, Copy)]
+pub struct DocumentTables<'a> {
+    pub(crate) documents: &'a DocumentsHandle,
+}
+
+impl DocumentTables<'_> {
     /// Runs a statement over the tables that it names: those of these results, and of these documents or any that the principal may
     /// read.
     ///
     /// # Errors
     /// When the statement is refused or invalid, or a document cannot be read.
     pub async fn query(
-        &self,
+        self,
         sql: &str,
         documents: &[DocumentId],
         results: Vec<ResultTables>,
@@ -179,7 +185,7 @@ impl DocumentsHandle {
         let statement = sql.to_owned();
         let tables = used.clone();
         let job = move || query::run_up_to(&statement, &tables, QUERY_TIMEOUT, limit);
-        let reason = match self.shared.databases.run(job).await {
+        let reason = match self.documents.shared.databases.run(job).await {
             Ok(rows) => return Ok((rows, sources)),
             Err(QueryError::Invalid(reason)) => reason,
             Err(refusal) => return Err(refusal.into()),
@@ -219,13 +225,13 @@ impl DocumentsHandle {
     ///
     /// # Errors
     /// When a document cannot be read.
-    pub async fn list_tables(
-        &self,
+    pub async fn list(
+        self,
         documents: &[DocumentId],
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<TableListing, DocumentError> {
-        self.describe_tables(
+        self.describe(
             documents,
             |table| table.listed_name.clone(),
             LIST_BYTES_MAX,
@@ -235,9 +241,9 @@ impl DocumentsHandle {
         .await
     }
 
-    /// As [`list_tables`](Self::list_tables), with these names and in about so many bytes.
-    pub(super) async fn describe_tables(
-        &self,
+    /// As [`list_tables`](Self::list), with these names and in about so many bytes.
+    pub(super) async fn describe(
+        self,
         documents: &[DocumentId],
         name_of: fn(&TableDocument) -> String,
         bytes_max: usize,
@@ -279,7 +285,7 @@ impl DocumentsHandle {
                 }
                 let room = bytes_max - text.len();
                 let job = move || described(table, &source, room);
-                text.push_str(&self.shared.databases.run(job).await?);
+                text.push_str(&self.documents.shared.databases.run(job).await?);
             }
         }
         if !other_tables.is_empty() {
@@ -300,43 +306,46 @@ impl DocumentsHandle {
 
     /// The present versions of these documents, once they are read.
     async fn read_versions(
-        &self,
+        self,
         documents: &[DocumentId],
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<Vec<DocumentId>, DocumentError> {
         let mut present = Vec::new();
         for id in documents {
-            let (entry, _) = self.text_of(*id, principal, deadline).await?;
+            let (entry, _) = self.documents.text_of(*id, principal, deadline).await?;
             present.push(entry.record.id);
         }
         Ok(present)
     }
 
-    fn with_tables(&self, principal: &Principal) -> Vec<(NamePrecedence, Arc<DocumentEntry>)> {
-        let mut entries = self.view().nameable(principal);
+    fn with_tables(self, principal: &Principal) -> Vec<(NamePrecedence, Arc<DocumentEntry>)> {
+        let mut entries = self.documents.view().nameable(principal);
         entries.retain(|(_, entry)| may_have_tables(entry));
         entries
     }
 
     async fn tables_of(
-        &self,
+        self,
         (file, entry): &QueriedDocument,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<Vec<(Bound, TableSource)>, DocumentError> {
-        let (entry, text) = self.text_of(entry.record.id, principal, deadline).await?;
-        let database = match self.shared.databases.get(&text) {
+        let (entry, text) = self
+            .documents
+            .text_of(entry.record.id, principal, deadline)
+            .await?;
+        let database = match self.documents.shared.databases.get(&text) {
             Some(database) => database,
             None => {
-                let bytes = self.shared.tools.files.get(&text, deadline).await?;
-                let shared = Arc::clone(&self.shared);
+                let bytes = self.documents.shared.tools.files.get(&text, deadline).await?;
+                let shared = Arc::clone(&self.documents.shared);
                 let load = move || {
                     let database = Arc::new(Database::of(&String::from_utf8_lossy(&bytes))?);
                     shared.databases.put(text, Arc::clone(&database));
                     Ok(database)
                 };
-                self.shared.databases.run(load).await?
+                self.documents.shared.databases.run(load).await?
             }
         };
         let has_sheets = entry.record.is_sheet() && entry.record.kind() != Kind::Csv;

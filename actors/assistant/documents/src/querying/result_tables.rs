@@ -11,7 +11,7 @@ use troupe_reading::sql::query::{self, Bound, QUERY_TIMEOUT, QueryError};
 use super::table_list::bound_as;
 use super::{LIST_BYTES_MAX, TableSource, described};
 use crate::error::DocumentError;
-use crate::handle::DocumentsHandle;
+use crate::handle::DocumentsContext;
 use troupe_tools::results::table::TableText;
 use troupe_tools::results::value_of;
 
@@ -38,13 +38,19 @@ fn text_of(name: &str, result: &Value) -> Result<TableText, QueryError> {
     TableText::of(result, &value_of(result)).ok_or_else(|| no_table(name))
 }
 
-impl DocumentsHandle {
+/// Reads the results of tools as tables.
+#[derive(Clone, Copy)]
+pub struct ResultQueries<'a> {
+    pub(crate) shared: &'a Arc<DocumentsContext>,
+}
+
+impl ResultQueries<'_> {
     /// Loads the tables of a whole `CallToolResult`. `name` is valid in SQL.
     ///
     /// # Errors
     /// When the result has no table.
-    pub async fn result_tables(&self, name: String, result: Value) -> Result<ResultTables, DocumentError> {
-        let shared = Arc::clone(&self.shared);
+    pub async fn tables(self, name: String, result: Value) -> Result<ResultTables, DocumentError> {
+        let shared = Arc::clone(self.shared);
         let job = move || {
             let text = text_of(&name, &result)?;
             let database = shared.databases.of_text(&text.markdown, text.layout)?;
@@ -78,7 +84,7 @@ impl DocumentsHandle {
     ///
     /// # Errors
     /// When the rows cannot be read.
-    pub async fn describe_results(&self, results: Vec<ResultTables>) -> Result<String, DocumentError> {
+    pub async fn describe(self, results: Vec<ResultTables>) -> Result<String, DocumentError> {
         let job = move || {
             let mut text = String::new();
             for (table, source) in results.into_iter().flat_map(|result| result.tables) {
@@ -96,8 +102,8 @@ impl DocumentsHandle {
     ///
     /// # Errors
     /// When the result is not one table.
-    pub async fn result_rows(&self, name: &str, result: Value) -> Result<ResultRows, DocumentError> {
-        let loaded = self.result_tables(name.to_lowercase(), result).await?;
+    pub async fn rows(self, name: &str, result: Value) -> Result<ResultRows, DocumentError> {
+        let loaded = self.tables(name.to_lowercase(), result).await?;
         let job = move || {
             let [(bound, _)] = loaded.tables.as_slice() else {
                 return Err(no_table(&loaded.name));
@@ -127,7 +133,7 @@ impl DocumentsHandle {
     ///
     /// # Errors
     /// When the result is not one table.
-    pub async fn result_csv(&self, name: String, result: Value) -> Result<CsvFile, DocumentError> {
+    pub async fn csv(self, name: String, result: Value) -> Result<CsvFile, DocumentError> {
         let job = move || {
             let text = text_of(&name, &result)?;
             let ending = if text.is_truncated { "-truncated" } else { "" };

@@ -11,7 +11,7 @@ use troupe_reading::{Kind, as_markdown};
 
 use super::TableSource;
 use crate::error::DocumentError;
-use crate::handle::DocumentsHandle;
+use crate::querying::DocumentTables;
 use crate::view::DocumentEntry;
 
 /// Tables of a list that come with the passage in which they begin.
@@ -61,9 +61,9 @@ pub(crate) fn bound_as(name: &str, database: &Arc<Database>) -> Vec<Bound> {
     names.into_iter().enumerate().map(bound).collect()
 }
 
-impl DocumentsHandle {
+impl DocumentTables<'_> {
     pub(crate) async fn add_to_listing(
-        &self,
+        self,
         listing: &mut TableListing,
         entry: &DocumentEntry,
         table: &Table,
@@ -86,7 +86,7 @@ impl DocumentsHandle {
             && listing.tables.len() < PASSAGES_MAX
         {
             let number = segment.passage_at(table.at as u32);
-            described["passage"] = json!(self.passage(entry, segment, number).await?);
+            described["passage"] = json!(self.documents.searcher().passage(entry, segment, number).await?);
         }
         listing.tables.push(described);
         Ok(())
@@ -97,12 +97,12 @@ impl DocumentsHandle {
     /// # Errors
     /// When the text has no records, or the statement is refused or invalid.
     pub async fn query_text(
-        &self,
+        self,
         name: String,
         csv: String,
         sql: Option<String>,
     ) -> Result<Value, DocumentError> {
-        let shared = Arc::clone(&self.shared);
+        let shared = Arc::clone(&self.documents.shared);
         let job = move || {
             let text = as_markdown(csv.trim_start_matches('\u{feff}'));
             let text = text.map_err(|error| QueryError::Invalid(error.to_string()))?;
@@ -116,6 +116,6 @@ impl DocumentsHandle {
             let result = query::run(&sql, &tables, QUERY_TIMEOUT)?;
             Ok(json!({ "columns": result.columns, "rows": result.rows, "truncated": result.is_cut }))
         };
-        Ok(self.shared.databases.run(job).await?)
+        Ok(self.documents.shared.databases.run(job).await?)
     }
 }

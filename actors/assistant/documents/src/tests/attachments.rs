@@ -93,6 +93,7 @@ async fn a_sheet_is_queried_while_its_vectors_are_computed() {
     let deadline = Deadline::within(PATIENCE);
     let summed = bed
         .documents
+        .tables()
         .query(
             "SELECT sum(Fee) FROM fees",
             &[],

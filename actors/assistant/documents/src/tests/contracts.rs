@@ -55,6 +55,7 @@ impl Bed {
         };
         let found = self
             .documents
+            .searcher()
             .search(&search, &named("ada", Role::User))
             .await
             .unwrap();

@@ -59,7 +59,10 @@ impl Bed {
             add_writers,
             remove,
         };
-        self.documents.change_rights(&team(), &patch, by).await
+        self.documents
+            .collections()
+            .change_rights(&team(), &patch, by)
+            .await
     }
 
     async fn upload(
@@ -78,7 +81,7 @@ impl Bed {
             file: Bytes::copy_from_slice(text.as_bytes()),
             is_passing: false,
         };
-        self.documents.add(new, by).await
+        self.documents.writer().add(new, by).await
     }
 
     /// Uploads to `team`, and waits until the version is read.
@@ -110,11 +113,11 @@ async fn rights_follow_the_policy_and_never_pass_to_a_namesake() {
     assert_eq!(refused.code(), Code::Forbidden);
     let refused = bed.grant([&["everyone"], &[], &[]], &as_cy).await.unwrap_err();
     assert_eq!(refused.code(), Code::Forbidden);
-    let seen = bed.documents.collections(&as_cy).remove(0);
+    let seen = bed.documents.collections().list(&as_cy).remove(0);
     assert!(seen.may_write && !seen.may_manage && seen.readers.is_empty());
 
     let admin = named("eve", Role::Admin);
-    assert!(bed.documents.collections(&admin)[0].may_manage);
+    assert!(bed.documents.collections().list(&admin)[0].may_manage);
     assert_eq!(bed.find("harbour", &admin).await, [], "no role reads");
     let mut restricted = Principal {
         is_restricted: true,
@@ -173,7 +176,12 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
         (DocumentStatus::Ready, Some(second.id))
     );
     assert!(bed.documents.view().documents[&first.id].segment.is_none());
-    let cited = bed.documents.passages(first.id, None, &ada).await.unwrap();
+    let cited = bed
+        .documents
+        .searcher()
+        .passages(first.id, None, &ada)
+        .await
+        .unwrap();
     assert!(cited[0].text.contains("900"));
     for name in [first.id.to_string().as_str(), "a/lease.txt", "lease.txt", "lease"] {
         assert_eq!(bed.documents.find(name, &ada).await.unwrap(), second.id);
@@ -193,13 +201,14 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
 
     bed.documents.remove(first.id, &ada).await.unwrap();
     assert!(bed.documents.view().documents.keys().eq([&other.id]));
-    let refused = bed.documents.remove_collection(&team(), false, &ada).await;
+    let refused = bed.documents.collections().remove(&team(), false, &ada).await;
     assert_eq!(refused.unwrap_err().code(), Code::StillInUse);
     bed.documents
-        .remove_collection(&team(), true, &ada)
+        .collections()
+        .remove(&team(), true, &ada)
         .await
         .unwrap();
-    assert_eq!(bed.documents.collections(&ada), []);
+    assert_eq!(bed.documents.collections().list(&ada), []);
     eventually(PATIENCE, || blobs_in(folder.path()) == 0)
         .await
         .unwrap();
@@ -217,6 +226,7 @@ async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql(
     let documents = &bed.documents;
     let deadline = Deadline::within(PATIENCE);
     let (rows, _) = documents
+        .tables()
         .query(
             "SELECT max(Rent) FROM rents",
             &[old],
@@ -228,7 +238,7 @@ async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql(
         .await
         .unwrap();
     assert!(rows.as_markdown().contains("950"));
-    let listed = documents.list_tables(&[old], &ada, deadline).await.unwrap();
+    let listed = documents.tables().list(&[old], &ada, deadline).await.unwrap();
     assert!(listed.text.unwrap().contains("950"));
     let search = |ids: &[DocumentId]| SearchRequest {
         text: "rent".to_owned(),
@@ -236,8 +246,12 @@ async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql(
         ..SearchRequest::default()
     };
     assert_eq!(
-        documents.search(&search(&[old, new]), &ada).await.unwrap(),
-        documents.search(&search(&[new]), &ada).await.unwrap()
+        documents
+            .searcher()
+            .search(&search(&[old, new]), &ada)
+            .await
+            .unwrap(),
+        documents.searcher().search(&search(&[new]), &ada).await.unwrap()
     );
     bed.root.shutdown().await;
 }
@@ -283,7 +297,11 @@ async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
         .await;
     bed.grant([&["group:sales"], &[], &[]], &as_ada).await.unwrap();
     bed.publish(&[&bob], 0);
-    let erased = bed.documents.erase(&[as_ada.identity()], "erased-1").await;
+    let erased = bed
+        .documents
+        .collections()
+        .erase(&[as_ada.identity()], "erased-1")
+        .await;
     assert_eq!(erased.unwrap(), (1, texts(&["team"])));
     assert_eq!(bed.documents.list(None, &as_bob)[0].owner, "erased-1");
     assert!(bed.documents.file_of_any(draft.id).await.is_err());
@@ -291,7 +309,8 @@ async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
     let admin = named("eve", Role::Admin);
     bed.grant([&[], &[], &["group:sales"]], &admin).await.unwrap();
     bed.documents
-        .remove_collection(&team(), true, &admin)
+        .collections()
+        .remove(&team(), true, &admin)
         .await
         .unwrap();
     bed.root.shutdown().await;

@@ -30,7 +30,7 @@ pub async fn register(
             OAuthErrorKind::TooManyRequests.because("too many clients have registered; retry in a minute")
         );
     }
-    let (id, secret) = state.access.register_client(metadata).await?;
+    let (id, secret) = state.access.grants().register_client(metadata).await?;
     client["client_id"] = json!(id);
     client["client_id_issued_at"] = json!(clock::unix_s());
     client["grant_types"] = json!(["authorization_code", "refresh_token"]);

@@ -50,10 +50,11 @@ pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Js
         Some(verifier) => {
             state
                 .access
+                .grants()
                 .redeem_code(presented, client, redirect_uri, verifier)
                 .await?
         }
-        None => state.access.renew_grant(presented, client).await?,
+        None => state.access.grants().renew(presented, client).await?,
     };
     Ok(Json(json!({
         "access_token": tokens.access.expose_secret(),
@@ -68,7 +69,7 @@ pub async fn revoke(State(state): State<ApiState>, request: Request) -> Result<(
     let form = TokenForm::read(&state, request).await?;
     let token = form.parameters.require("token")?;
     if form.grant_of(&state, token).await?.is_some() {
-        state.access.end_grant(token, &form.client_id).await?;
+        state.access.grants().end_grant(token, &form.client_id).await?;
     }
     Ok(())
 }
@@ -134,7 +135,7 @@ impl TokenForm {
         state: &ApiState,
         presented: &str,
     ) -> Result<Option<(Grant, Option<Principal>, AuthenticatedClient)>, OauthError> {
-        let Some((grant, principal)) = state.access.grant_of(presented).await? else {
+        let Some((grant, principal)) = state.access.grants().grant_of(presented).await? else {
             return Ok(None);
         };
         if grant.client_id != self.client_id {

@@ -118,6 +118,7 @@ async fn move_document(
     let audited = state.auditing(&caller, "document.move", &id.to_string());
     let moved = state
         .documents
+        .writer()
         .move_to(id, &patch.path, &caller.principal)
         .await
         .map_err(ApiError::from);
@@ -191,7 +192,7 @@ async fn add(
         file: file.shared(),
         is_passing: false,
     };
-    let mut added = state.documents.add(new, &caller.principal).await?;
+    let mut added = state.documents.writer().add(new, &caller.principal).await?;
     owners::name_users(state, [&mut added]);
     Ok(added)
 }
@@ -266,7 +267,11 @@ async fn search_documents(
     request: Request,
 ) -> ApiResult<Json<FoundPassages>> {
     let search = search_of(request.uri().query().unwrap_or_default())?;
-    let found = state.documents.search(&search, &caller.principal).await?;
+    let found = state
+        .documents
+        .searcher()
+        .search(&search, &caller.principal)
+        .await?;
     Ok(Json(FoundPassages {
         passages: found.passages,
     }))
@@ -398,6 +403,7 @@ async fn show_passages(
 ) -> ApiResult<Json<PassageList>> {
     let passages = state
         .documents
+        .searcher()
         .passages(document(&id)?, query.around, &caller.principal);
     let passages = passages.await?;
     Ok(Json(PassageList { passages }))
@@ -413,7 +419,11 @@ async fn show_similar(
     caller: Caller,
     ApiPath(id): ApiPath<String>,
 ) -> ApiResult<Json<SimilarPictures>> {
-    let mut pictures = state.documents.similar(document(&id)?, &caller.principal).await?;
+    let mut pictures = state
+        .documents
+        .searcher()
+        .similar(document(&id)?, &caller.principal)
+        .await?;
     let documents = pictures.iter_mut().map(|picture| &mut picture.document);
     owners::name_users(&state, documents);
     Ok(Json(SimilarPictures { pictures }))

@@ -33,7 +33,7 @@ async fn show_result_rows(
         .results()
         .whole_result(&name, &caller.principal)
         .await?;
-    Ok(Json(state.documents.result_rows(&name, result).await?))
+    Ok(Json(state.documents.result_queries().rows(&name, result).await?))
 }
 
 /// Downloads all rows of a tool result as CSV. If the result is truncated, the file name ends with `-truncated.csv`.
@@ -51,7 +51,11 @@ async fn export_result(
         .results()
         .whole_result(&name, &caller.principal)
         .await?;
-    let file = state.documents.result_csv(name.trim().to_owned(), result).await?;
+    let file = state
+        .documents
+        .result_queries()
+        .csv(name.trim().to_owned(), result)
+        .await?;
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),
         (

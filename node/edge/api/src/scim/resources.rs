@@ -142,6 +142,7 @@ pub async fn remove(call: ResourceRequest) -> ApiResult<StatusCode> {
     let removed = call
         .state
         .access
+        .scim()
         .deprovision(call.resource.kind, &call.id, limited_groups)
         .await;
     audited.ended(&removed);
@@ -184,6 +185,7 @@ impl ResourceRequest {
         let stored = self
             .state
             .access
+            .scim()
             .provisioned(self.resource.kind, &self.id)
             .await?;
         stored.ok_or_else(|| self.not_found())
@@ -223,6 +225,7 @@ impl ResourceRequest {
         let written = self
             .state
             .access
+            .scim()
             .provision(&self.caller.principal, change)
             .await?;
         for (id, _) in &written.related {
@@ -352,16 +355,18 @@ async fn candidates(
 ) -> ApiResult<Vec<ProvisionedResource>> {
     let implied = condition.map(Condition::implied).unwrap_or_default();
     if let Some(id) = implied.get("id").and_then(Value::as_str) {
-        return Ok(Vec::from_iter(state.access.provisioned(resource.kind, id).await?));
+        return Ok(Vec::from_iter(
+            state.access.scim().provisioned(resource.kind, id).await?,
+        ));
     }
     if let Some(name) = implied.get(resource.key).and_then(Value::as_str) {
         return Ok(Vec::from_iter(
-            state.access.provisioned_named(resource.kind, name).await?,
+            state.access.scim().provisioned_named(resource.kind, name).await?,
         ));
     }
     let derived = ["id", resource.related.0];
     let keep = |attributes: &Object| condition.is_none_or(|condition| condition.holds(attributes, &derived));
-    Ok(state.access.all_provisioned(resource.kind, keep).await?)
+    Ok(state.access.scim().all_provisioned(resource.kind, keep).await?)
 }
 
 /// A parameter in a query or in a body. A negative number counts as 0.

@@ -30,6 +30,7 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
     }
     for server in state
         .setups
+        .rollout()
         .waiting_servers()
         .unwrap_or_default()
         .iter()
@@ -58,7 +59,7 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
     }
     warnings.extend(unconfirmed_urls_advice(state));
     warnings.extend(super::sponsored_keys::warnings(state).take(WARNINGS_MAX));
-    let unprovisioned = state.access.unprovisioned_users().unwrap_or_default();
+    let unprovisioned = state.access.scim().unprovisioned_users().unwrap_or_default();
     warnings.extend(second_users(state, &unprovisioned));
     warnings.extend(unprovisioned_warning(state, &unprovisioned));
     let users = state.access.users();
@@ -85,7 +86,7 @@ fn unconfirmed_urls_advice(state: &ApiState) -> Option<Warning> {
 
 /// The warning about a user who is active against the identity provider's word.
 pub(crate) fn override_warning(state: &ApiState, user: &User) -> Option<Warning> {
-    if !state.access.overrides_provider(user).unwrap_or_default() {
+    if !state.access.scim().overrides_provider(user).unwrap_or_default() {
         return None;
     }
     let name = &user.name;
@@ -157,7 +158,7 @@ fn unprovisioned_warning(state: &ApiState, users: &[User]) -> Option<Warning> {
     }
     let mut signed_in = Vec::new();
     for user in users {
-        signed_in.push(match state.access.subject_of(user) {
+        signed_in.push(match state.access.scim().subject_of(user) {
             Some(subject) => format!("{} (subject {subject:?})", user.name),
             None => user.name.clone(),
         });
@@ -168,7 +169,7 @@ fn unprovisioned_warning(state: &ApiState, users: &[User]) -> Option<Warning> {
     candidates.sort_by_key(|other| !shown.iter().any(|user| user.name.starts_with(&other.name)));
     let mut unmatched = Vec::new();
     for user in &candidates {
-        if let Some(id) = state.access.unmatched_external_id(user) {
+        if let Some(id) = state.access.scim().unmatched_external_id(user) {
             unmatched.push(format!("{} (externalId {id:?})", user.name));
         }
     }

@@ -11,7 +11,7 @@ const SHOWN_MAX: usize = 10;
 
 pub(crate) fn warnings(state: &ApiState, principal: &Principal) -> Vec<Warning> {
     let mut warnings = Vec::new();
-    for (name, sync) in state.documents.watched_folders(principal) {
+    for (name, sync) in state.documents.syncs().watched_folders(principal) {
         // A file that cannot be read, such as one with a password, holds nothing up.
         let stuck_files = sync.report.failed.saturating_sub(sync.report.unreadable);
         let cause = if sync.is_silent {

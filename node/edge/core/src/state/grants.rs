@@ -19,12 +19,12 @@ impl EdgeState {
     /// The principal of an access token that works at this path.
     pub(crate) fn authenticate_grant(&self, token: &str, path: &str) -> Option<Arc<Principal>> {
         let admits = |grant: &Grant| self.grant_refusal(grant, path).is_none();
-        self.access.authenticate_grant(token, admits)
+        self.access.grants().authenticate(token, admits)
     }
 
     /// Checks a refused token again, because another node may just have issued it, or says why it is refused.
     pub(crate) async fn recheck_grant(&self, token: &str, path: &str) -> ApiResult<Arc<Principal>> {
-        let found = self.access.grant_of(token).await?;
+        let found = self.access.grants().grant_of(token).await?;
         self.authenticate_grant(token, path).ok_or_else(|| {
             let unknown =
                 "the access token is unknown, expired or revoked; refresh it, or connect the client again";

@@ -327,7 +327,7 @@ impl EdgeState {
         let policy = self.access.policy().load();
         let user = policy.caller(principal).user();
         let has_role = match principal.account {
-            Some(_) => self.access.account_keeps_role(principal),
+            Some(_) => self.access.provider_accounts().account_keeps_role(principal),
             None => user.is_none_or(|user| principal.role <= user.role),
         };
         has_role && self.still_knows(principal)

@@ -37,6 +37,7 @@ impl EdgeState {
             };
             let meeting = self
                 .access
+                .provider_accounts()
                 .meet(statement, terms, || self.issuers.is_of_first(account));
             if is_sign_in {
                 let by = Principal::of_account(name, role.unwrap_or(Role::User), account.clone());
@@ -55,10 +56,10 @@ impl EdgeState {
             let holder = id.map(|id| Principal::of_user(id.to_string(), Role::User, id));
             ApiError::from(error).with_holder(holder)
         };
-        let Some(principal) = self.access.recognise(principal) else {
+        let Some(principal) = self.access.provider_accounts().recognise(principal) else {
             return Err(refusal(TokenError::Deactivated { name }));
         };
-        if self.access.is_barred(&principal) {
+        if self.access.provider_accounts().is_barred(&principal) {
             return Err(refusal(TokenError::Removed { name }));
         }
         Ok(principal)
@@ -68,6 +69,7 @@ impl EdgeState {
     pub fn check_vouched(&self, principal: &Principal) -> ApiResult<()> {
         Ok(self
             .access
+            .provider_accounts()
             .check_vouched(principal, || self.config.oauth.sign_in_age_max())?)
     }
 

@@ -66,7 +66,9 @@ impl AccessActor {
                 return Ok(StatementOutcome::Nothing);
             }
             if report.is_of_scim_provider {
-                access.meet_provisioned(batch, &mut met, &report.name)?;
+                access
+                    .scim_writer()
+                    .meet_provisioned(batch, &mut met, &report.name)?;
             }
             let before = directory.user(met.user.id);
             access.trees.directory.put_met(batch, &met, before)?;
@@ -76,26 +78,38 @@ impl AccessActor {
     }
 }
 
-impl AccessHandle {
+/// Maps the accounts at identity providers to users.
+#[derive(Clone, Copy)]
+pub struct ProviderAccounts<'a> {
+    pub(crate) access: &'a AccessHandle,
+}
+
+impl ProviderAccounts<'_> {
     /// Stores what an authorization server states about an account, if the statement is news. Otherwise reads local state.
     ///
     /// # Errors
     /// When the statement of a sign-in cannot be stored.
     pub async fn meet(
-        &self,
+        self,
         statement: AccountStatement<'_>,
         terms: ProofTerms,
         is_of_scim_provider: impl FnOnce() -> bool,
     ) -> Result<(), AccessError> {
         let is_news = |id: &UserId| {
-            let policy = self.policy().load();
-            let view = self.view.load();
+            let policy = self.access.policy().load();
+            let view = self.access.view.load();
             statement.is_news(policy.user(*id), view.proofs.get(id), terms)
         };
         let Some(id) = statement.id().filter(is_news) else {
             return Ok(());
         };
-        if !statement.is_sign_in && !self.reported.lock().is_due(id, statement.role, Instant::now()) {
+        if !statement.is_sign_in
+            && !self
+                .access
+                .reported
+                .lock()
+                .is_due(id, statement.role, Instant::now())
+        {
             return Ok(());
         }
         let report = Box::new(StatementReport {
@@ -106,20 +120,23 @@ impl AccessHandle {
             is_of_scim_provider: is_of_scim_provider(),
             terms,
         });
-        let storing = Box::pin(self.change_directory(|reply| DirectoryMessage::Meet { report, reply }));
+        let storing = Box::pin(
+            self.access
+                .change_directory(|reply| DirectoryMessage::Meet { report, reply }),
+        );
         if statement.is_sign_in {
             return storing.await.map(drop);
         }
         let stored = tokio::time::timeout(STORE_TIMEOUT, storing).await;
         if matches!(stored, Ok(Ok(StatementOutcome::Stored))) {
-            self.reported.lock().0.remove(&id);
+            self.access.reported.lock().0.remove(&id);
         }
         Ok(())
     }
 
     /// The principal of an account with its user; `None` if the user is deactivated. Reads local state.
-    pub fn recognise(&self, principal: Principal) -> Option<Principal> {
-        let policy = self.policy().load();
+    pub fn recognise(self, principal: Principal) -> Option<Principal> {
+        let policy = self.access.policy().load();
         match own_user(&principal).and_then(|id| policy.user(id)) {
             Some(user) if user.is_deactivated => None,
             Some(user) => Some(principal.belonging_to(user)),
@@ -128,8 +145,8 @@ impl AccessHandle {
     }
 
     /// The principals of the tokens that a user's accounts last brought. Reads local state.
-    pub fn last_tokens_of(&self, user: &User) -> Vec<Principal> {
-        let view = self.view.load();
+    pub fn last_tokens_of(self, user: &User) -> Vec<Principal> {
+        let view = self.access.view.load();
         let linked = user.accounts.iter().map(|account| (account.id, &account.name));
         let mut principals = Vec::new();
         for (id, name) in linked.chain([(user.id, &user.name)]) {
@@ -154,18 +171,18 @@ impl AccessHandle {
 
     /// Whether a [recognised](Self::recognise) account is that of a user who was deactivated and removed. Reads the local store, and
     /// refuses the account if that fails.
-    pub fn is_barred(&self, principal: &Principal) -> bool {
+    pub fn is_barred(self, principal: &Principal) -> bool {
         let account = if principal.user.is_none() {
             own_user(principal)
         } else {
             None
         };
-        account.is_some_and(|account| self.trees.directory.is_barred(account).unwrap_or(true))
+        account.is_some_and(|account| self.access.trees.directory.is_barred(account).unwrap_or(true))
     }
 
     /// Whether the authorization server has not lowered the role of this principal's account since. Reads local state.
-    pub fn account_keeps_role(&self, principal: &Principal) -> bool {
-        let view = self.view.load();
+    pub fn account_keeps_role(self, principal: &Principal) -> bool {
+        let view = self.access.view.load();
         let proof = own_user(principal).and_then(|id| view.proofs.get(&id));
         let stated_at = principal.account.as_ref().and_then(|account| account.stated_at);
         proof.is_none_or(|proof| Some(principal.role) <= proof.role || Some(proof.stated_at) < stated_at)
@@ -176,11 +193,11 @@ impl AccessHandle {
     /// # Errors
     /// When no account of the user has a role, or the last proof is too old.
     pub fn check_vouched(
-        &self,
+        self,
         principal: &Principal,
         age_max: impl FnOnce() -> Option<Duration>,
     ) -> Result<(), AccessError> {
-        let view = self.view.load();
+        let view = self.access.view.load();
         let sponsor = || view.sponsors.get(&principal.key_id?).copied();
         let Some(id) = principal.user.or_else(sponsor) else {
             return Ok(());
@@ -188,7 +205,7 @@ impl AccessHandle {
         if principal.account.is_some() {
             return Ok(());
         }
-        let policy = self.policy().load();
+        let policy = self.access.policy().load();
         let user = policy.user(id);
         let name = || user.map(|user| user.name.clone()).unwrap_or_default();
         // Streams of a sponsored key outlast the request that checked the sponsor's role.

@@ -11,11 +11,11 @@
 //! - [`messages`]: messages to the actor, and the handle's methods
 //! - here: how the actor carries out a change
 
-mod accounts;
+pub(crate) mod accounts;
 mod messages;
 mod owner_rules;
 mod proofs;
-mod provisioning;
+pub(crate) mod provisioning;
 mod setup;
 mod state;
 mod storage;
@@ -190,7 +190,7 @@ impl AccessActor {
     async fn link_account(&mut self, name: &str, account: &str) -> Result<User, AccessError> {
         self.change(|access, batch| {
             let (mut user, linked) = access.state.directory().linked(name, account)?;
-            access.link_provisioned(&mut user, &linked)?;
+            access.scim_writer().link_provisioned(&mut user, &linked)?;
             if user.role != Role::Admin {
                 access.trees.keep_an_admin(&access.state, batch, &linked)?;
             }

@@ -15,8 +15,9 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
 use ulid::Ulid;
 
+use crate::access::AccessError;
+use crate::access::grants::messages::ClientGrants;
 use crate::access::token::{Token, TokenHash, TokenKind};
-use crate::access::{AccessError, AccessHandle};
 use crate::client_metadata::ClientMetadata;
 
 const CLIENTS_TREE: &str = "oauth_clients";
@@ -157,13 +158,13 @@ fn is_of_registration(client_id: &str) -> bool {
     client_id.parse::<Ulid>().is_ok()
 }
 
-impl AccessHandle {
+impl ClientGrants<'_> {
     /// Registers a client. Returns its ID, and its secret if it authenticates with one.
     ///
     /// # Errors
     /// When the store fails.
     pub async fn register_client(
-        &self,
+        self,
         metadata: ClientMetadata,
     ) -> Result<(String, Option<SecretString>), AccessError> {
         let secret = if metadata.has_secret_method() {
@@ -171,7 +172,7 @@ impl AccessHandle {
         } else {
             None
         };
-        let _turn = self.trees.clients.registering.lock().await;
+        let _turn = self.access.trees.clients.registering.lock().await;
         let id = Ulid::generate().to_string();
         let client = RegisteredClient {
             metadata,
@@ -179,10 +180,11 @@ impl AccessHandle {
             used_at: clock::now(),
         };
         let mut batch = RecordBatch::default();
-        self.trees
+        self.access
+            .trees
             .clients
             .add(&mut batch, &id, &client, NEW_CLIENTS_MAX)?;
-        self.trees.write(batch).await?;
+        self.access.trees.write(batch).await?;
         Ok((id, secret.map(Token::into_secret)))
     }
 
@@ -190,15 +192,15 @@ impl AccessHandle {
     ///
     /// # Errors
     /// When the store fails, or this node does not know the client and reaches no majority.
-    pub async fn registered_client(&self, id: &str) -> Result<Option<RegisteredClient>, AccessError> {
+    pub async fn registered_client(self, id: &str) -> Result<Option<RegisteredClient>, AccessError> {
         if !is_of_registration(id) {
             return Ok(None);
         }
-        if let Some(client) = self.trees.clients.get(id, clock::now())? {
+        if let Some(client) = self.access.trees.clients.get(id, clock::now())? {
             return Ok(Some(client));
         }
-        self.await_records().await?;
-        Ok(self.trees.clients.get(id, clock::now())?)
+        self.access.await_records().await?;
+        Ok(self.access.trees.clients.get(id, clock::now())?)
     }
 }
 

@@ -65,48 +65,55 @@ pub fn is_access_token(presented: &str) -> bool {
     presented.starts_with(TokenKind::Access.prefix())
 }
 
-impl AccessHandle {
+/// OAuth clients, and the access that people have granted them.
+#[derive(Clone, Copy)]
+pub struct ClientGrants<'a> {
+    pub(crate) access: &'a AccessHandle,
+}
+
+impl ClientGrants<'_> {
     /// The principal of an access token, if `admits` accepts its grant. Reads local state.
-    pub fn authenticate_grant(
-        &self,
-        token: &str,
-        admits: impl FnOnce(&Grant) -> bool,
-    ) -> Option<Arc<Principal>> {
-        self.view.load().authenticate_grant(token, admits, clock::now())
+    pub fn authenticate(self, token: &str, admits: impl FnOnce(&Grant) -> bool) -> Option<Arc<Principal>> {
+        self.access
+            .view
+            .load()
+            .authenticate_grant(token, admits, clock::now())
     }
 
     /// The key that a person would create by this grant.
     ///
     /// # Errors
     /// When the person could not create such a key.
-    pub async fn check_grant(&self, by: &Principal, grant: &NewGrant) -> Result<KeyFacts, AccessError> {
+    pub async fn check(self, by: &Principal, grant: &NewGrant) -> Result<KeyFacts, AccessError> {
         let grant = Box::new(grant.clone());
         let by = Box::new(by.clone());
-        self.ask(|reply| AccessMessage::Grant(GrantMessage::Check { by, grant, reply }))
+        self.access
+            .ask(|reply| AccessMessage::Grant(GrantMessage::Check { by, grant, reply }))
             .await
     }
 
     /// Creates the key of a grant. Returns its description and the authorization code.
     ///
     /// # Errors
-    /// As [`Self::check_grant`], or when the store fails.
+    /// As [`Self::check`], or when the store fails.
     pub async fn grant(
-        &self,
+        self,
         by: &Principal,
         grant: NewGrant,
         terms: CodeTerms,
     ) -> Result<(KeyInfo, SecretString), AccessError> {
         let by = Box::new(by.clone());
         let grant = Box::new(grant);
-        self.change(|reply| {
-            AccessMessage::Grant(GrantMessage::Create {
-                by,
-                grant,
-                terms,
-                reply,
+        self.access
+            .change(|reply| {
+                AccessMessage::Grant(GrantMessage::Create {
+                    by,
+                    grant,
+                    terms,
+                    reply,
+                })
             })
-        })
-        .await
+            .await
     }
 
     /// The grant of a code or token, which may be used up or expired. The principal is `None` if the user is deactivated.
@@ -114,7 +121,7 @@ impl AccessHandle {
     /// # Errors
     /// When this node does not know the code or token and reaches no majority.
     pub async fn grant_of(
-        &self,
+        self,
         code_or_token: &str,
     ) -> Result<Option<(Grant, Option<Principal>)>, AccessError> {
         let found = self.find_grant(code_or_token).await?;
@@ -126,7 +133,7 @@ impl AccessHandle {
     /// # Errors
     /// [`AccessError::Grant`] when the code does not work, or not with these values; others when the store fails.
     pub async fn redeem_code(
-        &self,
+        self,
         code: &str,
         client: AuthenticatedClient,
         redirect_uri: Option<&str>,
@@ -148,11 +155,7 @@ impl AccessHandle {
     ///
     /// # Errors
     /// [`AccessError::Grant`] when the token does not work; others when renewals are too frequent or the store fails.
-    pub async fn renew_grant(
-        &self,
-        refresh: &str,
-        client: AuthenticatedClient,
-    ) -> Result<GrantTokens, AccessError> {
+    pub async fn renew(self, refresh: &str, client: AuthenticatedClient) -> Result<GrantTokens, AccessError> {
         let family = Token::family_of(refresh).ok_or(TokenRefusal::Unknown)?;
         let presented = PresentedCredential::Refresh(TokenHash::of(refresh));
         self.issue_tokens(refresh, client, presented, family).await
@@ -162,7 +165,7 @@ impl AccessHandle {
     ///
     /// # Errors
     /// When the token is another client's, or the store fails.
-    pub async fn end_grant(&self, token: &str, client_id: &str) -> Result<(), AccessError> {
+    pub async fn end_grant(self, token: &str, client_id: &str) -> Result<(), AccessError> {
         if !is_access_token(token) && Token::family_of(token).is_none() {
             return Ok(());
         }
@@ -173,24 +176,25 @@ impl AccessHandle {
         if key.grant.is_none_or(|grant| grant.client_id != client_id) {
             return Err(TokenRefusal::OtherClient.into());
         }
-        self.change(|reply| AccessMessage::Grant(GrantMessage::End { id, reply }))
+        self.access
+            .change(|reply| AccessMessage::Grant(GrantMessage::End { id, reply }))
             .await
     }
 
     /// The copy of the client's metadata document that the grant of a code or token has.
     pub(crate) async fn stored_document(
-        &self,
+        self,
         code_or_token: &str,
     ) -> Result<Option<Box<ClientMetadata>>, AccessError> {
         let Some((key, _)) = self.find_grant(code_or_token).await? else {
             return Ok(None);
         };
-        let tokens = self.trees.tokens.get(&key.id.to_string())?;
+        let tokens = self.access.trees.tokens.get(&key.id.to_string())?;
         Ok(tokens.and_then(|tokens| tokens.terms.document))
     }
 
     async fn issue_tokens(
-        &self,
+        self,
         code_or_token: &str,
         client: AuthenticatedClient,
         presented: PresentedCredential,
@@ -211,10 +215,10 @@ impl AccessHandle {
         });
         let id = key.id;
         let message = |reply| AccessMessage::Grant(GrantMessage::Exchange { id, exchange, reply });
-        let exchanged = self.change(message).await;
+        let exchanged = self.access.change(message).await;
         // A refusal that has ended the grant holds at all nodes, too.
-        if exchanged.is_err() && !self.has_key(id) {
-            self.trees.show_everywhere().await;
+        if exchanged.is_err() && !self.access.has_key(id) {
+            self.access.trees.show_everywhere().await;
         }
         exchanged?;
         Ok(GrantTokens {
@@ -225,18 +229,18 @@ impl AccessHandle {
     }
 
     async fn find_grant(
-        &self,
+        self,
         code_or_token: &str,
     ) -> Result<Option<(KeyInfo, Option<Principal>)>, AccessError> {
         let hash = match Token::family_of(code_or_token) {
             Some(family) => family.hash(),
             None => TokenHash::of(code_or_token),
         };
-        let known = self.view.load().grant_of(&hash);
+        let known = self.access.view.load().grant_of(&hash);
         if known.is_some() {
             return Ok(known);
         }
-        self.await_records().await?;
-        Ok(self.view.load().grant_of(&hash))
+        self.access.await_records().await?;
+        Ok(self.access.view.load().grant_of(&hash))
     }
 }

@@ -14,7 +14,7 @@
 mod clients;
 mod index;
 mod key;
-mod messages;
+pub(crate) mod messages;
 #[cfg(test)]
 mod tests;
 mod tokens;

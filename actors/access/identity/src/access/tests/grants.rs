@@ -43,42 +43,46 @@ async fn a_grant_is_a_key_that_works_only_through_its_tokens() {
     let (access, first, root, _) = started(folder.path()).await;
     let admin = first.unwrap().principal();
     let (grant, terms) = consent();
-    let (key, code) = access.grant(&admin, grant, terms).await.unwrap();
+    let (key, code) = access.grants().grant(&admin, grant, terms).await.unwrap();
     assert!(key.name.starts_with("My-App-admin-"), "{}", key.name);
     let code = code.expose_secret();
     assert!(
         access
+            .grants()
             .redeem_code(code, client("other"), None, VERIFIER)
             .await
             .is_err()
     );
     let first = access
+        .grants()
         .redeem_code(code, client(CLIENT), None, VERIFIER)
         .await
         .unwrap();
     let second = access
-        .renew_grant(first.refresh.expose_secret(), client(CLIENT))
+        .grants()
+        .renew(first.refresh.expose_secret(), client(CLIENT))
         .await
         .unwrap();
 
     let token = second.access.expose_secret();
-    let principal = access.authenticate_grant(token, |_| true).unwrap();
+    let principal = access.grants().authenticate(token, |_| true).unwrap();
     assert_eq!((principal.role, principal.acts_for), (Role::User, admin.key_id));
-    assert!(access.authenticate_grant(token, |_| false).is_none());
+    assert!(access.grants().authenticate(token, |_| false).is_none());
     assert!(access.authenticate(token).is_none());
     for other in [code, second.refresh.expose_secret()] {
-        assert!(access.authenticate_grant(other, |_| true).is_none());
+        assert!(access.grants().authenticate(other, |_| true).is_none());
     }
     assert!(access.open_session(&principal).await.is_err());
     assert!(access.rotate(key.id, Duration::ZERO).await.is_err());
 
     assert!(
         access
+            .grants()
             .redeem_code(code, client(CLIENT), None, VERIFIER)
             .await
             .is_err()
     );
-    assert!(access.authenticate_grant(token, |_| true).is_none());
+    assert!(access.grants().authenticate(token, |_| true).is_none());
     assert!(!access.still_knows(&principal));
     let _ = root.shutdown().await;
 }
@@ -94,17 +98,18 @@ async fn a_grant_ends_with_the_key_that_consented() {
         .unwrap();
     let shared = access.authenticate(secret.expose_secret()).unwrap();
     let (grant, terms) = consent();
-    let (_, code) = access.grant(&shared, grant, terms).await.unwrap();
+    let (_, code) = access.grants().grant(&shared, grant, terms).await.unwrap();
     let code = code.expose_secret();
     let tokens = access
+        .grants()
         .redeem_code(code, client(CLIENT), None, VERIFIER)
         .await
         .unwrap();
     let token = tokens.access.expose_secret();
-    assert!(access.authenticate_grant(token, |_| true).is_some());
+    assert!(access.grants().authenticate(token, |_| true).is_some());
 
     access.revoke(key.id).await.unwrap();
-    assert!(access.authenticate_grant(token, |_| true).is_none());
+    assert!(access.grants().authenticate(token, |_| true).is_none());
     let _ = root.shutdown().await;
 }
 
@@ -112,7 +117,7 @@ async fn a_grant_ends_with_the_key_that_consented() {
 async fn a_token_is_not_called_unknown_while_the_view_cannot_be_refreshed() {
     let folder = tempfile::tempdir().unwrap();
     let (access, _, root, _) = started(folder.path()).await;
-    assert!(access.grant_of("tra_other").await.unwrap().is_none());
+    assert!(access.grants().grant_of("tra_other").await.unwrap().is_none());
     let _ = root.shutdown().await;
-    assert!(access.grant_of("tra_other").await.is_err());
+    assert!(access.grants().grant_of("tra_other").await.is_err());
 }

@@ -62,15 +62,23 @@ async fn former_secrets_keep_the_name_of_their_key() {
     let admin = first.unwrap().principal();
     let (info, old) = access.create_key(laptop, &admin).await.unwrap();
     let (_, new) = access.rotate(info.id, Duration::ZERO).await.unwrap();
-    assert!(access.revoked_keys().is_empty());
+    assert!(access.withdrawals().revoked_keys().is_empty());
 
     access.revoke(info.id).await.unwrap();
-    let revoked: Vec<String> = access.revoked_keys().into_iter().map(|key| key.name).collect();
+    let revoked: Vec<String> = access
+        .withdrawals()
+        .revoked_keys()
+        .into_iter()
+        .map(|key| key.name)
+        .collect();
     assert_eq!(revoked, ["laptop"]);
     for secret in [&old, &new] {
         assert_eq!(access.authenticate(secret.expose_secret()), None);
-        assert_eq!(access.key_name(secret.expose_secret()).as_deref(), Some("laptop"));
+        assert_eq!(
+            access.withdrawals().key_name(secret.expose_secret()).as_deref(),
+            Some("laptop")
+        );
     }
-    assert_eq!(access.key_name("trp_unknown"), None);
+    assert_eq!(access.withdrawals().key_name("trp_unknown"), None);
     let _ = root.shutdown().await;
 }

@@ -239,7 +239,7 @@ fn differing(
     if person.key().is_some() {
         return Vec::new();
     }
-    let mut credentials = state.access.last_tokens_of(user);
+    let mut credentials = state.access.provider_accounts().last_tokens_of(user);
     for key in state.access.list() {
         if key.user.as_ref() == Some(&user.name) {
             credentials.extend(state.access.principal_of_key(key.id));

@@ -76,7 +76,7 @@ fn holder_of(key: &str, user: Option<&str>) -> RuleCaller {
 fn holders(state: &ApiState) -> ClientHolders {
     let mut holders = ClientHolders::new();
     let keys = state.access.list().into_iter().map(|key| (key.name, key.user));
-    let revoked = state.access.revoked_keys().into_iter();
+    let revoked = state.access.withdrawals().revoked_keys().into_iter();
     for (name, user) in keys.chain(revoked.map(|key| (key.name, key.user))) {
         let holder = holder_of(&name, user.as_deref());
         holders.entry(name).or_default().push(holder);
@@ -125,7 +125,7 @@ fn summary_of(state: &ApiState, asked: &str) -> Option<ClientSummary> {
     let is_user = matches!(client, RuleCaller::User(_));
     let user = users.iter().find(|user| is_user && user.name == *name);
     let mut keys = state.access.list();
-    let mut revoked_keys = state.access.revoked_keys();
+    let mut revoked_keys = state.access.withdrawals().revoked_keys();
     keys.retain(|key| holder_of(&key.name, key.user.as_deref()) == client);
     revoked_keys.retain(|key| holder_of(&key.name, key.user.as_deref()) == client);
     // An earlier user may have had the name.

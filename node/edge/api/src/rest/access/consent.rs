@@ -79,7 +79,7 @@ async fn answer_consent(
             let new = new_grant(&state, &caller, grant, request)?;
             let audited = state.auditing(&caller, "key.create", &format!("client from {}", new.grant.site));
             let granted = match check_person(&state, &caller, &new).await {
-                Ok(_) => state.access.grant(&caller.principal, new, terms).await,
+                Ok(_) => state.access.grants().grant(&caller.principal, new, terms).await,
                 Err(refused) => Err(refused),
             };
             audited.ended(&granted);
@@ -147,7 +147,7 @@ async fn check_person(state: &ApiState, caller: &Caller, new: &NewGrant) -> Resu
         // No limit can name the new key, because its name is random.
         check_evasion(state, caller, "")?;
     }
-    state.access.check_grant(&caller.principal, new).await
+    state.access.grants().check(&caller.principal, new).await
 }
 
 /// The servers that the rules would let a client with this key use.

@@ -74,7 +74,11 @@ async fn set_with_baseline(
     definition: &GuardDefinition,
     by: &str,
 ) -> Result<Guard, ObjectError> {
-    let prepared = state.setups.prepare::<GuardKind>(name, definition, by).await?;
+    let prepared = state
+        .setups
+        .objects()
+        .prepare::<GuardKind>(name, definition, by)
+        .await?;
     state
         .guards
         .check_secret(definition)
@@ -83,7 +87,7 @@ async fn set_with_baseline(
     accept_current_tools(state, definition)
         .await
         .map_err(ObjectError::of)?;
-    state.setups.store(prepared).await
+    state.setups.objects().store(prepared).await
 }
 
 /// Accepts the current tools of the servers whose changes a new guard will hold.
@@ -149,7 +153,7 @@ async fn remove_guard(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "guard.remove", &name);
-    let removed = state.setups.remove::<GuardKind>(&name).await;
+    let removed = state.setups.objects().remove::<GuardKind>(&name).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

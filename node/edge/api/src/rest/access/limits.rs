@@ -117,6 +117,7 @@ async fn set_limit(
     let audited = state.auditing(&caller, "limit.set", &name);
     let set = state
         .setups
+        .objects()
         .set::<LimitKind>(&name, &definition, &caller.principal.name)
         .await;
     audited.ended(&set);
@@ -134,7 +135,7 @@ async fn remove_limit(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "limit.remove", &name);
-    let removed = state.setups.remove::<LimitKind>(&name).await;
+    let removed = state.setups.objects().remove::<LimitKind>(&name).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

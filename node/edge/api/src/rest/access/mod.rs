@@ -126,7 +126,7 @@ async fn change_user(
     let mut cautions = Vec::from_iter(override_warning(&state, &user).map(|warning| warning.text));
     cautions.extend(sponsored_keys::cautions(&state, &[user.id]));
     if let Some(before) = before {
-        for group in state.access.provisioned_groups().unwrap_or_default() {
+        for group in state.access.scim().provisioned_groups().unwrap_or_default() {
             if before.groups.contains(&group) != user.groups.contains(&group) {
                 cautions.push(format!(
                     "the identity provider manages whether `{name}` is in the group `{group}`, and can undo this \
@@ -141,7 +141,7 @@ async fn change_user(
 /// The user with this name, if SCIM manages the user.
 fn provisioned_user(state: &ApiState, name: &str) -> Option<User> {
     let user = state.access.users().into_iter().find(|user| user.name == name);
-    user.filter(|user| state.access.is_provisioned(user).unwrap_or_default())
+    user.filter(|user| state.access.scim().is_provisioned(user).unwrap_or_default())
 }
 
 /// Removes a user with its keys, sessions and accounts at servers. The request fails if an access rule names the user.
@@ -163,7 +163,7 @@ async fn remove_user(
     let removed = removed?;
     let mut cautions = sponsored_keys::cautions(&state, &[removed.id]);
     cautions.extend(caution);
-    state.setups.set_user_aside(&removed).await?;
+    state.setups.dependents().set_user_aside(&removed).await?;
     state.vault.refresh().await;
     Ok((Extension(ChangeWarnings(cautions)), StatusCode::NO_CONTENT))
 }

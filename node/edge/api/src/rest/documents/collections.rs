@@ -24,7 +24,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     get, path = "/api/v1/collections", tag = "documents", responses((status = 200, body = CollectionList))
 )]
 async fn list_collections(State(state): State<ApiState>, caller: Caller) -> Json<CollectionList> {
-    let mut collections = state.documents.collections(&caller.principal);
+    let mut collections = state.documents.collections().list(&caller.principal);
     owners::name_users_of_collections(&state, &mut collections);
     Json(CollectionList { collections })
 }
@@ -51,6 +51,7 @@ async fn change_collection(
     state.access.refresh().await;
     let changed = state
         .documents
+        .collections()
         .change_rights(&name, &patch, &caller.principal)
         .await;
     audited.ended(&changed);
@@ -75,7 +76,8 @@ async fn remove_collection(
     let audited = state.auditing(&caller, "collection.remove", name.as_str());
     let removed = state
         .documents
-        .remove_collection(&name, query.with_documents, &caller.principal)
+        .collections()
+        .remove(&name, query.with_documents, &caller.principal)
         .await;
     audited.ended(&removed);
     removed?;
@@ -99,7 +101,8 @@ async fn show_sync_target(
     Ok(Json(
         state
             .documents
-            .sync_target(&collection(&name)?, file_bytes_max, &caller.principal)
+            .syncs()
+            .target(&collection(&name)?, file_bytes_max, &caller.principal)
             .await?,
     ))
 }
@@ -121,7 +124,8 @@ async fn report_sync(
 ) -> ApiResult<StatusCode> {
     state
         .documents
-        .report_sync(&collection(&name)?, report, &caller.principal)
+        .syncs()
+        .report(&collection(&name)?, report, &caller.principal)
         .await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -81,7 +81,7 @@ async fn add_catalog(
     DocumentJson(new): DocumentJson<NewCatalog>,
 ) -> ApiResult<Json<Catalog>> {
     let audited = state.auditing(&caller, "catalog.add", name.as_str());
-    let added = match state.setups.check_room::<CatalogKind>(name.as_str()) {
+    let added = match state.setups.objects().check_room::<CatalogKind>(name.as_str()) {
         Ok(()) => state.catalogs.add(&name, new).await.map_err(ObjectError::of),
         Err(full) => Err(full),
     };
@@ -116,7 +116,7 @@ async fn remove_catalog(
     ApiPath(name): ApiPath<ServerName>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "catalog.remove", name.as_str());
-    let removed = state.setups.remove::<CatalogKind>(name.as_str()).await;
+    let removed = state.setups.objects().remove::<CatalogKind>(name.as_str()).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

@@ -99,6 +99,7 @@ async fn set_usable(
 ) -> Result<VirtualServer, ObjectError> {
     let prepared = state
         .setups
+        .objects()
         .prepare::<VirtualServers>(name, definition, by)
         .await?;
     state
@@ -107,7 +108,7 @@ async fn set_usable(
         .check_virtual(&prepared.record)
         .await
         .map_err(ObjectError::of)?;
-    state.setups.store(prepared).await
+    state.setups.objects().store(prepared).await
 }
 
 /// Checks the virtual servers that a plan changes, as [`set_usable`] does. The tools of servers that also change are not known yet.
@@ -144,7 +145,11 @@ async fn remove_virtual_server(
 ) -> ApiResult<StatusCode> {
     let name = ServerName::new(&name)?;
     let audited = state.auditing(&caller, "virtual.remove", name.as_str());
-    let removed = state.setups.remove::<VirtualServers>(name.as_str()).await;
+    let removed = state
+        .setups
+        .objects()
+        .remove::<VirtualServers>(name.as_str())
+        .await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

@@ -229,7 +229,7 @@ async fn follow_secrets(state: &ApiState, mut applied: AppliedFolder) -> Result<
         .missing_secrets
         .retain(|secret| !state.vault.contains(secret));
     if applied.missing_secrets.len() < missing_before {
-        for server in state.setups.enable_waiting(SOURCE).await? {
+        for server in state.setups.rollout().enable_waiting(SOURCE).await? {
             state.record(&Principal::node(), "server.enable", server.as_str());
         }
         state.setups.folder.set_applied(&applied).await?;

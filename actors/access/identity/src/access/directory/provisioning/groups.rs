@@ -6,14 +6,15 @@ use troupe_protocol::access::{Delegation, NewGroup, RuleCaller, User, UserId};
 use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
+use super::ScimWriter;
 use super::record::{ProvisionedRecord, free_name};
 use super::{ProvisionRequest, ProvisionedKind, id_among};
+use crate::access::AccessError;
 use crate::access::directory::state::rules_naming;
-use crate::access::{AccessActor, AccessError};
 
 const KIND: ProvisionedKind = ProvisionedKind::Group;
 
-impl AccessActor {
+impl ScimWriter<'_> {
     /// Returns the ID of the record.
     pub(super) fn provision_group(
         &self,

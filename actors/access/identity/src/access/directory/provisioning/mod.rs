@@ -19,6 +19,8 @@ use troupe_protocol::access::{Principal, User, UserId};
 use troupe_protocol::time::Timestamp;
 
 use super::DirectoryMessage;
+use crate::access::state::AccessState;
+use crate::access::storage::AccessTrees;
 use crate::access::{AccessActor, AccessError, AccessHandle};
 use record::ProvisionedRecord;
 pub(super) use storage::ProvisionedTrees;
@@ -65,8 +67,8 @@ impl AccessActor {
         by: &str,
     ) -> Result<String, AccessError> {
         self.change(|access, batch| match change.kind {
-            ProvisionedKind::User => access.provision_user(batch, change, by),
-            ProvisionedKind::Group => access.provision_group(batch, change, by),
+            ProvisionedKind::User => access.scim_writer().provision_user(batch, change, by),
+            ProvisionedKind::Group => access.scim_writer().provision_group(batch, change, by),
         })
         .await
     }
@@ -78,56 +80,81 @@ impl AccessActor {
         limited_groups: &[String],
     ) -> Result<bool, AccessError> {
         self.change(|access, batch| {
-            let Some(record) = access.provisioned().require(batch, kind, id)? else {
+            let Some(record) = access.scim_writer().provisioned().require(batch, kind, id)? else {
                 return Ok(false);
             };
             match kind {
-                ProvisionedKind::User => access.deprovision_user(batch, record)?,
-                ProvisionedKind::Group => access.deprovision_group(batch, &record, limited_groups)?,
+                ProvisionedKind::User => access.scim_writer().deprovision_user(batch, record)?,
+                ProvisionedKind::Group => {
+                    access
+                        .scim_writer()
+                        .deprovision_group(batch, &record, limited_groups)?
+                }
             }
             Ok(true)
         })
         .await
     }
 
+    pub(super) fn scim_writer(&self) -> ScimWriter<'_> {
+        ScimWriter {
+            trees: &self.trees,
+            state: &self.state,
+        }
+    }
+}
+
+/// Puts the changes of an identity provider into a batch.
+pub(super) struct ScimWriter<'a> {
+    trees: &'a AccessTrees,
+    state: &'a AccessState,
+}
+
+impl ScimWriter<'_> {
     fn provisioned(&self) -> &ProvisionedTrees {
         &self.trees.directory.provisioned
     }
 }
 
-impl AccessHandle {
+/// The users and groups that an identity provider manages with SCIM.
+#[derive(Clone, Copy)]
+pub struct ScimDirectory<'a> {
+    pub(crate) access: &'a AccessHandle,
+}
+
+impl ScimDirectory<'_> {
     /// # Errors
     /// When no majority is reachable, or the store fails; so for all further methods.
     pub async fn provisioned(
-        &self,
+        self,
         kind: ProvisionedKind,
         id: &str,
     ) -> Result<Option<ProvisionedResource>, AccessError> {
-        self.trees.linearize_for_write().await?;
-        let record = self.trees.directory.provisioned.get(kind, id)?;
+        self.access.trees.linearize_for_write().await?;
+        let record = self.access.trees.directory.provisioned.get(kind, id)?;
         Ok(self.with_related(kind, Vec::from_iter(record)).await?.pop())
     }
 
     /// The user with this `userName`, or the group with this `displayName`, in any case. Reads no other records of its kind.
     pub async fn provisioned_named(
-        &self,
+        self,
         kind: ProvisionedKind,
         name: &str,
     ) -> Result<Option<ProvisionedResource>, AccessError> {
-        self.trees.linearize_for_write().await?;
-        let record = self.trees.directory.provisioned.named(kind, name)?;
+        self.access.trees.linearize_for_write().await?;
+        let record = self.access.trees.directory.provisioned.named(kind, name)?;
         Ok(self.with_related(kind, Vec::from_iter(record)).await?.pop())
     }
 
     /// Those whose attributes `keep` accepts, in the order of their IDs.
     pub async fn all_provisioned(
-        &self,
+        self,
         kind: ProvisionedKind,
         mut keep: impl FnMut(&Map<String, Value>) -> bool,
     ) -> Result<Vec<ProvisionedResource>, AccessError> {
-        self.trees.linearize_for_write().await?;
+        self.access.trees.linearize_for_write().await?;
         let mut records = Vec::new();
-        for record in self.trees.directory.provisioned.all(kind) {
+        for record in self.access.trees.directory.provisioned.all(kind) {
             let record = record?;
             if keep(&record.attributes) {
                 records.push(record);
@@ -142,18 +169,19 @@ impl AccessHandle {
     /// [`AccessError::Outdated`] if `former` has changed or is gone, [`AccessError::Taken`] if a name or account belongs to another, and
     /// the errors of the same change by command.
     pub async fn provision(
-        &self,
+        self,
         by: &Principal,
         change: ProvisionRequest,
     ) -> Result<ProvisionedResource, AccessError> {
         let kind = change.kind;
         let by = by.name.clone();
         let change = Box::new(change);
-        self.trees.linearize_for_write().await?;
+        self.access.trees.linearize_for_write().await?;
         let id = self
+            .access
             .change_directory(|reply| DirectoryMessage::Provision { change, by, reply })
             .await?;
-        let record = self.trees.directory.provisioned.get(kind, &id)?;
+        let record = self.access.trees.directory.provisioned.get(kind, &id)?;
         let mut shown = self.with_related(kind, Vec::from_iter(record)).await?;
         shown.pop().ok_or(AccessError::Outdated)
     }
@@ -161,31 +189,32 @@ impl AccessHandle {
     /// Deactivates a user, or removes a group. A group that is in use is only emptied; `limited_groups` are the names of those that limits
     /// name. Returns whether the user or group was provisioned.
     pub async fn deprovision(
-        &self,
+        self,
         kind: ProvisionedKind,
         id: &str,
         limited_groups: Vec<String>,
     ) -> Result<bool, AccessError> {
         let id = id.to_owned();
-        self.trees.linearize_for_write().await?;
-        self.change_directory(|reply| DirectoryMessage::Deprovision {
-            kind,
-            id,
-            limited_groups,
-            reply,
-        })
-        .await
+        self.access.trees.linearize_for_write().await?;
+        self.access
+            .change_directory(|reply| DirectoryMessage::Deprovision {
+                kind,
+                id,
+                limited_groups,
+                reply,
+            })
+            .await
     }
 
     /// The active users who have signed in with an account, and whom no deactivation by SCIM reaches. Empty unless SCIM is in use. Reads
     /// local state.
-    pub fn unprovisioned_users(&self) -> Result<Vec<User>, AccessError> {
-        let provisioned = self.trees.directory.provisioned.user_ids()?;
+    pub fn unprovisioned_users(self) -> Result<Vec<User>, AccessError> {
+        let provisioned = self.access.trees.directory.provisioned.user_ids()?;
         if provisioned.is_empty() {
             return Ok(Vec::new());
         }
-        let view = self.view.load();
-        let mut users = self.users();
+        let view = self.access.view.load();
+        let mut users = self.access.users();
         users.retain(|user| {
             let has_signed_in = view.standings.contains_key(&user.id);
             has_signed_in && !user.is_deactivated && id_among(user, &provisioned).is_none()
@@ -194,37 +223,37 @@ impl AccessHandle {
     }
 
     /// Whether SCIM manages the user. Reads local state, as do the next four methods.
-    pub fn is_provisioned(&self, user: &User) -> Result<bool, AccessError> {
-        Ok(self.trees.directory.provisioned.of_user(user)?.is_some())
+    pub fn is_provisioned(self, user: &User) -> Result<bool, AccessError> {
+        Ok(self.access.trees.directory.provisioned.of_user(user)?.is_some())
     }
 
     /// Whether the user is active, although the provider has deactivated or deleted the user.
-    pub fn overrides_provider(&self, user: &User) -> Result<bool, AccessError> {
-        Ok(!user.is_deactivated && self.trees.directory.provisioned.is_inactive(user)? == Some(true))
+    pub fn overrides_provider(self, user: &User) -> Result<bool, AccessError> {
+        Ok(!user.is_deactivated && self.access.trees.directory.provisioned.is_inactive(user)? == Some(true))
     }
 
     /// The names of the groups that SCIM manages.
-    pub fn provisioned_groups(&self) -> Result<HashSet<String>, AccessError> {
-        Ok(self.trees.directory.provisioned.group_names()?)
+    pub fn provisioned_groups(self) -> Result<HashSet<String>, AccessError> {
+        Ok(self.access.trees.directory.provisioned.group_names()?)
     }
 
     /// The subject with which a user has signed in.
-    pub fn subject_of(&self, user: &User) -> Option<String> {
-        let view = self.view.load();
+    pub fn subject_of(self, user: &User) -> Option<String> {
+        let view = self.access.view.load();
         ids_of(user).find_map(|id| view.proofs.get(&id)?.subject.clone())
     }
 
     /// The `externalId` of a provisioned user who has never signed in.
-    pub fn unmatched_external_id(&self, user: &User) -> Option<String> {
-        if self.view.load().standings.contains_key(&user.id) {
+    pub fn unmatched_external_id(self, user: &User) -> Option<String> {
+        if self.access.view.load().standings.contains_key(&user.id) {
             return None;
         }
-        let record = self.trees.directory.provisioned.of_user(user).ok()??;
+        let record = self.access.trees.directory.provisioned.of_user(user).ok()??;
         record.external_id().map(str::to_owned)
     }
 
     async fn with_related(
-        &self,
+        self,
         kind: ProvisionedKind,
         records: Vec<ProvisionedRecord>,
     ) -> Result<Vec<ProvisionedResource>, AccessError> {
@@ -233,21 +262,27 @@ impl AccessHandle {
         }
         match kind {
             ProvisionedKind::User => {
-                self.refresh().await;
+                self.access.refresh().await;
                 self.with_groups(records)
             }
             ProvisionedKind::Group => self.with_members(records),
         }
     }
 
-    fn with_groups(&self, users: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
+    fn with_groups(self, users: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
         let mut groups = HashMap::new();
-        for group in self.trees.directory.provisioned.all(ProvisionedKind::Group) {
+        for group in self
+            .access
+            .trees
+            .directory
+            .provisioned
+            .all(ProvisionedKind::Group)
+        {
             let group = group?;
             let display = group.name(ProvisionedKind::Group).to_owned();
             groups.insert(group.group, (group.id.to_string(), display));
         }
-        let policy = self.policy().load();
+        let policy = self.access.policy().load();
         let mut shown = Vec::new();
         for record in users {
             let names = policy.user(record.id).into_iter().flat_map(|user| &user.groups);
@@ -258,13 +293,13 @@ impl AccessHandle {
     }
 
     /// Reads the store, not the view: members that are older than their group's version would be written back by a PATCH.
-    fn with_members(&self, groups: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
-        let provisioned = self.trees.directory.provisioned.user_ids()?;
+    fn with_members(self, groups: Vec<ProvisionedRecord>) -> Result<Vec<ProvisionedResource>, AccessError> {
+        let provisioned = self.access.trees.directory.provisioned.user_ids()?;
         let mut members = HashMap::new();
         for group in &groups {
             members.insert(group.group.clone(), Vec::new());
         }
-        for user in self.trees.directory.all_users() {
+        for user in self.access.trees.directory.all_users() {
             let user = user?;
             let Some(id) = id_among(&user, &provisioned) else {
                 continue;

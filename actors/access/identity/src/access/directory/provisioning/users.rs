@@ -6,16 +6,17 @@ use troupe_protocol::access::{LinkedAccount, NewUser, Principal, Role, User, Use
 use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
+use super::ScimWriter;
 use super::record::{ProvisionedRecord, free_name};
 use super::{ProvisionRequest, ProvisionedKind};
+use crate::access::AccessError;
 use crate::access::directory::proofs::{StatementRecords, groups_of};
-use crate::access::{AccessActor, AccessError};
 
 const KIND: ProvisionedKind = ProvisionedKind::User;
 const NEEDS_ACCOUNT: &str = "`externalId` is required, because a deactivation would not reach the person's account without it. \
                              At the identity provider, map it to the claim that oauth.subject_claim names";
 
-impl AccessActor {
+impl ScimWriter<'_> {
     /// Returns the ID of the record.
     pub(super) fn provision_user(
         &self,
@@ -51,7 +52,7 @@ impl AccessActor {
             if changed == *user {
                 self.trees.directory.require_user(batch, user.id)?;
             } else {
-                self.trees.replace_user(&self.state, batch, &changed)?;
+                self.trees.replace_user(self.state, batch, &changed)?;
             }
         }
         self.provisioned().put(batch, KIND, former.as_ref(), &record)?;
@@ -73,8 +74,8 @@ impl AccessActor {
                 .filter(|group| provisioned_groups.contains(*group));
             self.note_removal(batch, &user, left.map(String::as_str))?;
             user.groups.retain(|group| !provisioned_groups.contains(group));
-            self.trees.replace_user(&self.state, batch, &user)?;
-            self.trees.revoke_credentials(&self.state, batch, user.id);
+            self.trees.replace_user(self.state, batch, &user)?;
+            self.trees.revoke_credentials(self.state, batch, user.id);
             for key in self.state.sponsored_by(user.id) {
                 self.trees.keep_key(batch, key.id)?;
                 self.trees.replace_key(batch, &key.orphaned())?;
@@ -242,7 +243,7 @@ impl AccessActor {
             record.suspended.push(user.id);
         }
         self.trees
-            .add_user(&self.state, batch, user, record.is_inactive.then_some(true))?;
+            .add_user(self.state, batch, user, record.is_inactive.then_some(true))?;
         Ok(())
     }
 }
