@@ -338,3 +338,23 @@ async fn an_administrator_takes_over_only_from_a_removed_user() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_refusal_counts_all_that_the_confirmation_removes() {
+    let node = Node::start().await;
+    let folder = node.scratch().join("depot");
+    for name in ["a", "b", "c", "d", "old/e"] {
+        write(&folder, &format!("{name}.txt"), format!("Text {name}."));
+    }
+    sync(&node, &folder, &[]).await.ok();
+    for name in ["b", "c", "d", "old/e"] {
+        fs::remove_file(folder.join(format!("{name}.txt"))).unwrap();
+    }
+    let refused = sync(&node, &folder, &[]).await;
+    assert!(
+        format!("{refused:?}").contains("would remove 4 of 5"),
+        "{refused:?}"
+    );
+    sync(&node, &folder, &["--yes"]).await.ok();
+    assert_eq!(Vec::from_iter(ids(&node).await.into_keys()), ["a.txt"]);
+}

@@ -156,9 +156,15 @@ impl<'a> SyncPass<'a> {
         if is_confirmed || !(is_waiting || plan.removes_most()) {
             return Ok(());
         }
+        // The same --yes also removes these.
+        let in_empty_folders = plan
+            .kept
+            .iter()
+            .filter(|(_, reason)| *reason == EMPTY_FOLDER)
+            .count();
         let reason = format!(
             "the sync would remove {} of {} from {}; if {} is the right folder, run the command again with --yes",
-            plan.remove.len(),
+            plan.remove.len() + in_empty_folders,
             counted(self.documents.len(), "document"),
             args.collection,
             args.folder.display()
