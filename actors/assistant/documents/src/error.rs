@@ -25,9 +25,9 @@ pub enum DocumentError {
     #[error("document {0} does not exist, or you do not have access to it")]
     NotFound(DocumentId),
     /// No document that the principal can see has this name.
-    #[error("{name:?} is not the name of exactly one document that you can read; {}", offer(.candidates))]
+    #[error("no document that you can read is named {name:?}; {}", other_documents(.candidates))]
     UnknownName { name: String, candidates: Vec<String> },
-    #[error("{name:?} fits several documents; {}", offer(.candidates))]
+    #[error("{name:?} fits several documents; use one of these: {}", .candidates.join(", "))]
     AmbiguousName { name: String, candidates: Vec<String> },
     #[error("no document that you can read is in the folder {0:?}; name a folder as COLLECTION/FOLDER")]
     NoFolder(String),
@@ -163,10 +163,10 @@ impl From<BlobError> for DocumentError {
     }
 }
 
-fn offer(candidates: &[String]) -> String {
+fn other_documents(candidates: &[String]) -> String {
     match candidates {
         [] => "you have no documents".to_owned(),
-        names => format!("use one of these: {}", names.join(", ")),
+        names => format!("other documents are: {}", names.join(", ")),
     }
 }
 
