@@ -338,10 +338,11 @@ async fn a_client_has_one_key_of_its_own_until_it_is_removed() {
     let mut client = Bare::start(connect(&node, &["--client-key", id]));
     let refused = client.ask(1, "tools/list", modern(json!({}))).await;
     assert!(refused["error"].is_object(), "{refused}");
-    home.cursor("add", &[]).await;
+    assert!(!home.cursor("add", &[]).await.contains("different keys"));
     assert!(!path.exists() && !home.file().contains(id));
 
-    home.cursor("add", &["--name", "second"]).await;
+    let notes = home.cursor("add", &["--name", "second"]).await;
+    assert!(notes.contains("different keys"), "{notes}");
     home.cursor("remove", &[]).await;
     let keys = user_keys(&node).await;
     assert_eq!((keys.len(), &keys[0]["name"]), (1, &json!("cursor-2")));

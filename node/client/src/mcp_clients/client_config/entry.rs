@@ -123,9 +123,11 @@ fn words(entry: &Value) -> Vec<&str> {
 /// Whether an entry runs `troupe connect`, directly or through a program such as `uvx`.
 pub fn starts_troupe(entry: &Value) -> bool {
     let words = words(entry);
+    // The file of this program may have another name, such as one with its version.
+    let own_path = std::env::current_exe().ok();
     let program = words.iter().position(|word| {
         let name = Path::new(word).file_name().and_then(|name| name.to_str());
-        name.is_some_and(|name| PROGRAM_NAMES.contains(&name))
+        name.is_some_and(|name| PROGRAM_NAMES.contains(&name)) || own_path.as_deref() == Some(Path::new(word))
     });
     program.is_some_and(|at| words[at..].contains(&"connect"))
 }
@@ -142,4 +144,9 @@ pub fn missing_program(entry: &Value) -> Option<&str> {
     let program = words(entry).into_iter().next()?;
     let path = Path::new(program);
     (path.is_absolute() && !path.exists()).then_some(program)
+}
+
+pub fn have_same_key(entry: &Value, other: &Value, style: EntryStyle) -> bool {
+    let variables = style.variables();
+    own_key(entry) == own_key(other) && entry[variables][KEY_VARIABLE] == other[variables][KEY_VARIABLE]
 }

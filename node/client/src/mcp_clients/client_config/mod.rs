@@ -234,6 +234,13 @@ async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode
         )
     })?;
     let mut notes = command::notes(target, &command);
+    if file.has_several_keys() {
+        notes.push(format!(
+            "warning: the entries of {} have different keys. A rule for one key does not cover the others, and a rule with --after \
+             misses what the client has read through them. Keep one entry, or pass the same --key for all",
+            profile.title
+        ));
+    }
     if !is_installed {
         notes.push(format!("note: {} was not found on this machine", profile.title));
     }
@@ -439,6 +446,14 @@ impl ConfigFile {
 
     fn refused(&self, what: &str) -> CliError {
         refused(&self.path, what)
+    }
+
+    fn has_several_keys(&self) -> bool {
+        let profile = self.client.profile();
+        let entries = troupe_entries(&*self.document, profile).unwrap_or_default();
+        entries
+            .windows(2)
+            .any(|pair| !entry::have_same_key(&pair[0].1, &pair[1].1, profile.style))
     }
 
     fn no_entry(&self, name: &str) -> CliError {

@@ -307,3 +307,13 @@ fn a_variable_moves_the_file() {
         .map(PathBuf::from)
     );
 }
+
+#[test]
+fn an_entry_of_this_program_is_recognised_under_any_file_name() {
+    let program = std::env::current_exe().unwrap();
+    let entry = |command| serde_json::json!({ "command": command, "args": ["connect"] });
+    assert!(super::entry::starts_troupe(&entry(program.clone())));
+    assert!(!super::entry::starts_troupe(&entry(
+        program.with_file_name("other")
+    )));
+}
