@@ -4,6 +4,15 @@ use std::process::ExitCode;
 
 use serde_json::Value;
 
+/// Says when [`describe`] leaves out a file, which a tool may report as created.
+pub fn note_on_files(result: &Value) -> Option<&'static str> {
+    let has_files = result["content"]
+        .as_array()?
+        .iter()
+        .any(|part| !part["text"].is_string());
+    has_files.then_some("note: the parts in brackets are not shown or saved; --json prints the whole result")
+}
+
 /// The texts of a `CallToolResult`, else its data. Other content is named by its type.
 pub fn describe(result: &Value) -> String {
     let content = result["content"].as_array().map_or(&[][..], Vec::as_slice);
@@ -44,5 +53,7 @@ mod tests {
         }
         let picture = json!({ "content": [{ "type": "image", "data": "" }] });
         assert_eq!(describe(&picture), "[image]");
+        assert!(note_on_files(&picture).is_some());
+        assert_eq!(note_on_files(&json!({ "content": [{ "text": "ok" }] })), None);
     }
 }

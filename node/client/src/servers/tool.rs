@@ -215,7 +215,11 @@ async fn call(client: &Client, first: &str, rest: &[String], output: Output) -> 
     };
     let exit_code = tool_result::exit_code(&answer["result"]);
     output.show(answer, |answer: CallToolResponse| {
-        tool_result::describe(&serde_json::from_str(answer.result.get()).unwrap_or_default())
+        let result = serde_json::from_str(answer.result.get()).unwrap_or_default();
+        if let Some(note) = tool_result::note_on_files(&result) {
+            output.note(note);
+        }
+        tool_result::describe(&result)
     })?;
     Ok(exit_code)
 }
