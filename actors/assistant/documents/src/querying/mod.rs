@@ -241,7 +241,7 @@ impl DocumentTables<'_> {
         .await
     }
 
-    /// As [`list_tables`](Self::list), with these names and in about so many bytes.
+    /// As [`list`](Self::list), with these names and in about so many bytes.
     pub(super) async fn describe(
         self,
         documents: &[DocumentId],
