@@ -10,7 +10,7 @@
 //!   processes
 //! - [`event`], [`conversation`], [`routing`]: the seven steps from a question to its answer; [`approval`]: which calls need
 //!   a yes
-//! - [`document`]: files that people give, and their passages
+//! - [`document`]: files that people give, and their passages; [`content_reference`]: a file as the argument of a tool
 //! - [`trace`], [`observe`], [`live`]: what can be seen of the actors while they work; [`metric`]: metrics for monitoring
 //!   systems
 //! - [`console`]: the history of calls, the events and the overview of the whole cluster
@@ -46,6 +46,7 @@ pub mod cluster;
 pub mod command_paths;
 pub mod condition;
 pub mod console;
+pub mod content_reference;
 pub mod conversation;
 pub mod difference;
 pub mod document;

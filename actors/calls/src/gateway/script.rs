@@ -12,6 +12,8 @@ use serde_json::{Value, json};
 use troupe_connections::upstream::UpstreamHandle;
 use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
 use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
+use troupe_protocol::content_reference;
+use troupe_protocol::error::Coded;
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, method, names};
 use troupe_protocol::server::ServerName;
@@ -130,6 +132,12 @@ impl ClientHost {
         if self.results_bytes.load(Relaxed) > SCRIPT_RESULTS_BYTES_MAX {
             return ScriptOutcome {
                 result: Err("the call was not made, because the earlier results are too large".to_owned()),
+                may_have_changed: false,
+            };
+        }
+        if let Err(error) = content_reference::check_absent(&call.arguments) {
+            return ScriptOutcome {
+                result: Err(format!("{error} ({})", error.code())),
                 may_have_changed: false,
             };
         }

@@ -102,7 +102,28 @@ async fn rows_and_files_pass_whole() {
     .await;
     assert_read(&script, "a reference must be the object");
 
+    a_reference_is_refused_outside_a_chat(&node, &files, &quoted).await;
     a_reference_is_a_read(&node, &script, &id).await;
+}
+
+async fn a_reference_is_refused_outside_a_chat(node: &Node, files: &Path, reference: &str) {
+    let content = format!("content={reference}");
+    let called = node
+        .cli(&["tool", "call", "files", "write_file", "path=copy.csv", &content])
+        .await;
+    assert!(
+        called.stderr.contains("works only in a chat"),
+        "{}",
+        called.stderr
+    );
+
+    let code = format!(r#"return call("files__write_file", {{ path: "copy.csv", content: {reference} }})"#);
+    let result = node
+        .call_tool("troupe", "run_script", json!({ "code": code }))
+        .await;
+    assert_eq!(result["isError"], true);
+    assert!(result.to_string().contains("works only in a chat"), "{result}");
+    assert!(!files.join("copy.csv").exists());
 }
 
 async fn a_script_exports_all_rows(node: &Node, script: &Script, files: &Path, expected: &str) {

@@ -12,6 +12,7 @@ use troupe_outbound::ResultUse;
 use troupe_policy::CallContext;
 use troupe_protocol::access::Principal;
 use troupe_protocol::approval::Approval;
+use troupe_protocol::content_reference::{ContentEncoding, ContentReference, KEY};
 use troupe_protocol::conversation::InsertedContent;
 use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::document::DocumentId;
@@ -28,7 +29,6 @@ use troupe_tools::results;
 
 use super::toolbox::TurnTools;
 
-const KEY: &str = "$insert";
 /// References in one call, and the size of their contents together.
 const REFERENCES_MAX: usize = 20;
 pub const INSERTED_BYTES_MAX: usize = 16 << 20;
@@ -37,22 +37,6 @@ const PREVIEW_CHARS: usize = 200;
 pub(crate) const SUMMARY_BYTES: usize = 1_000;
 /// If the arguments of a script's call are too large for a step, longer strings become documents.
 const INLINE_BYTES_MAX: usize = 2_048;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ContentReference {
-    #[serde(rename = "$insert")]
-    id: String,
-    #[serde(rename = "as")]
-    encoding: ContentEncoding,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum ContentEncoding {
-    Text,
-    Base64,
-}
 
 /// What a built-in tool returns for [`ResultUse::Argument`].
 #[derive(Debug, Serialize, Deserialize)]
@@ -168,9 +152,7 @@ fn reading_tool(id: &str) -> (&'static str, &'static str) {
 /// Also the ID of a reference in quotes. That is refused, because the tool would get it instead of the content.
 fn referenced_id(value: &Value) -> Option<String> {
     match value {
-        Value::String(text) if text.contains(KEY) => {
-            Some(serde_json::from_str::<ContentReference>(text).ok()?.id)
-        }
+        Value::String(text) => Some(ContentReference::parse(text)?.id),
         _ => value[KEY].as_str().map(str::to_owned),
     }
 }

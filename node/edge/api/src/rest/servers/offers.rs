@@ -11,6 +11,7 @@ use troupe_connections::upstream::{CallOptions, OnBehalfOf, UpstreamHandle};
 use troupe_edge::extract::OptionalJson;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::{CallContext, CallSource};
+use troupe_protocol::content_reference;
 use troupe_protocol::{
     api::{CallToolRequest, CallToolResponse, GetPromptRequest, Page, ReadResourceRequest},
     error::Code,
@@ -116,6 +117,7 @@ async fn call_tool(
     ApiPath((name, tool)): ApiPath<(String, String)>,
     ApiJson(request): ApiJson<CallToolRequest>,
 ) -> ApiResult<Json<CallToolResponse>> {
+    content_reference::check_absent(&request.arguments)?;
     let params = json!({ "name": tool, "arguments": request.arguments });
     if name == BUILTIN_SERVER && [names::CALL_TOOL, names::RUN_SCRIPT].contains(&tool.as_str()) {
         return through_gateway(&state, &caller, &params).await;
