@@ -6,10 +6,12 @@ use std::process::ExitCode;
 use std::{env, fs};
 
 use clap::Args;
+use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use troupe_protocol::error::Code;
 
-use crate::client::{Client, NODE_FILE, data_folder};
+use crate::client::{Client, data_folder, node_of};
 use crate::error::CliError;
 use crate::output::Output;
 use crate::servers::secret::read_value;
@@ -42,6 +44,12 @@ fn path() -> Option<PathBuf> {
 pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<ExitCode, CliError> {
     let path =
         path().ok_or_else(|| CliError::Usage("set HOME, so that the login can be saved".to_owned()))?;
+    let url = Url::parse(&args.url).ok().filter(Url::has_host).ok_or_else(|| {
+        CliError::Usage(format!(
+            "invalid address {}; use a URL such as https://troupe.example.org",
+            args.url
+        ))
+    })?;
     let key = match &target.key {
         Some(key) => key.clone(),
         None => read_value("the API key")?.trim().to_owned(),
@@ -52,7 +60,10 @@ pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<
         key: Some(login.key.clone()),
         ..target.clone()
     })?;
-    let me = client.get(&["me"], &[]).await?;
+    let me = client
+        .get(&["me"], &[])
+        .await
+        .map_err(|error| login_error(&url, error))?;
     TextFile::read(&path)?.replace(&json!(login).to_string(), FileAccess::Owner)?;
     for variable in ["TROUPE_DATA", "TROUPE_NODE"] {
         if env::var_os(variable).is_some() {
@@ -71,6 +82,27 @@ pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<
         )
     })?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// People often have the address that their MCP client uses. It is not corrected, because a proxy may serve a node below a path.
+fn login_error(url: &Url, error: CliError) -> CliError {
+    let origin = url.origin().ascii_serialization();
+    match error {
+        CliError::NoNode(_) => error,
+        _ if error.has_code(Code::Unauthenticated) => error.with_detail(Code::Unauthenticated,
+format!("the node at {origin} does not accept this key; an administrator creates one with `troupe key add NAME`")),
+        CliError::Problem(ref problem) if problem.status != 404 => error,
+_ if url.path() != "/" => CliError::Failed(format!(
+            "cannot log in at {url}; use the node's address, such as {origin} ({error})"
+        )),
+        _ => error,
+    }
+}
+
+/// Whether a node runs on this machine, and has another address than the login.
+fn hides_local_node(target: &Target, login: &SavedLogin) -> bool {
+    let local = data_folder(target).and_then(|folder| node_of(&folder));
+    local.is_ok_and(|local| Url::parse(&local.url) != Url::parse(&login.node))
 }
 
 pub fn log_out(output: Output) -> Result<ExitCode, CliError> {
@@ -104,11 +136,8 @@ pub fn with_saved(target: &Target, output: Output) -> Result<Target, CliError> {
             path.display()
         ))
     })?;
-    if data_folder(&target).is_ok_and(|folder| folder.join(NODE_FILE).exists()) {
-        output.note(&format!(
-            "using {}, not the node on this machine; see `troupe logout`",
-            login.node
-        ));
+    if hides_local_node(&target, &login) {
+        output.note(&format!("using the login at {}; see `troupe logout`", login.node));
     }
     target.node = Some(login.node);
     target.key.get_or_insert(login.key);

@@ -1,26 +1,24 @@
 //! `troupe login` remembers a node and a key.
 
 use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Output;
 
 use tokio::process::Command;
 use troupe_tests::{Node, binary};
+
+async fn run(home: &Path, line: &str) -> Output {
+    let mut command = Command::new(binary::path());
+    command.args(line.split(' ')).env_clear().env("HOME", home);
+    command.output().await.unwrap()
+}
 
 #[tokio::test]
 async fn commands_use_the_login_until_the_logout() {
     let node = Node::start().await;
     let home = tempfile::tempdir().unwrap();
     let url = format!("http://{}", node.listen);
-    let succeeds = async |line: &str| {
-        Command::new(binary::path())
-            .args(line.split(' '))
-            .env_clear()
-            .env("HOME", home.path())
-            .output()
-            .await
-            .unwrap()
-            .status
-            .success()
-    };
+    let succeeds = async |line: &str| run(home.path(), line).await.status.success();
     let file = home.path().join(".config/troupe/login.json");
     assert!(!succeeds(&format!("login {url} --key trp_wrong")).await);
     assert!(!file.exists());
@@ -38,4 +36,27 @@ async fn commands_use_the_login_until_the_logout() {
     assert!(entry.contains(&url) && !entry.contains(&node.key), "{entry}");
     assert!(succeeds("logout").await);
     assert!(!file.exists());
+}
+
+#[tokio::test]
+async fn a_failed_login_says_what_to_correct() {
+    let node = Node::start().await;
+    let home = tempfile::tempdir().unwrap();
+    let url = format!("http://{}", node.listen);
+    for (arguments, advice) in [
+        (format!("{url} --key trp_wrong"), "does not accept this key"),
+        (
+            format!("{url}/mcp --key {}", node.key),
+            &format!("such as {url} "),
+        ),
+        (format!("{url}/v1 --key {}", node.key), &format!("such as {url} ")),
+        ("localhost:7500".to_owned(), "use a URL"),
+    ] {
+        let failed = run(home.path(), &format!("login {arguments}")).await;
+        assert!(!failed.status.success());
+        assert!(
+            String::from_utf8_lossy(&failed.stderr).contains(advice),
+            "{failed:?}"
+        );
+    }
 }
