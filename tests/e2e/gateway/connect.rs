@@ -393,3 +393,34 @@ async fn existing_entries_and_given_keys_get_no_new_key() {
     assert!(!home.try_cursor("add", &[]).await.0);
     assert_eq!(user_keys(&node).await.len(), 1);
 }
+
+#[tokio::test]
+async fn client_list_names_an_entry_whose_server_was_renamed() {
+    let node = Node::start().await;
+    let Some(studio) = parts::script("studio") else {
+        return;
+    };
+    node.add_server_with("studio", &[], &studio).await;
+    let home = tempfile::tempdir().unwrap();
+    let troupe = async |line: &str| {
+        let mut command = Command::new(binary::path());
+        command.args(line.split(' ')).arg("--data").arg(node.data());
+        let printed = command
+            .env_clear()
+            .env("HOME", home.path())
+            .output()
+            .await
+            .unwrap();
+        assert!(printed.status.success(), "{printed:?}");
+        String::from_utf8(printed.stdout).unwrap()
+    };
+    troupe("client add cursor --server studio").await;
+    let healthy = troupe("client list").await;
+
+    troupe("server rename studio office").await;
+    let remedy = "client add cursor --name troupe-studio --server";
+    let listed = troupe("client list").await;
+    assert!(listed.contains(remedy) && !healthy.contains(remedy), "{listed}");
+    troupe(&format!("{remedy} office")).await;
+    assert_eq!(troupe("client list").await, healthy);
+}

@@ -63,6 +63,18 @@ impl ConnectCommand {
         }
     }
 
+    /// The single server of an entry, if the entry is for the same node as this command.
+    pub fn server_on_same_node<'a>(&self, entry: &'a Value) -> Option<&'a str> {
+        let own: Vec<&str> = self.arguments.iter().map(String::as_str).collect();
+        let words = words(entry);
+        for flag in ["--node", "--data"] {
+            if word_after(&words, flag) != word_after(&own, flag) {
+                return None;
+            }
+        }
+        word_after(&words, "connect").filter(|word| !word.starts_with('-'))
+    }
+
     /// Writes the entry at this path. In an existing entry of Troupe's, members that other people have added stay.
     ///
     /// # Errors
@@ -120,6 +132,10 @@ fn words(entry: &Value) -> Vec<&str> {
     command.as_str().into_iter().chain(words).collect()
 }
 
+fn word_after<'a>(words: &[&'a str], before: &str) -> Option<&'a str> {
+    words.iter().copied().skip_while(|word| *word != before).nth(1)
+}
+
 /// Whether an entry runs `troupe connect`, directly or through a program such as `uvx`.
 pub fn starts_troupe(entry: &Value) -> bool {
     let words = words(entry);
@@ -134,9 +150,7 @@ pub fn starts_troupe(entry: &Value) -> bool {
 
 /// The key that `troupe client add` created for an entry.
 pub fn own_key(entry: &Value) -> Option<KeyId> {
-    let words = words(entry);
-    let flag = words.iter().position(|word| *word == client_key::FLAG)?;
-    words.get(flag + 1)?.parse().ok()
+    word_after(&words(entry), client_key::FLAG)?.parse().ok()
 }
 
 /// The program of an entry, if it is named by its path and does not exist.

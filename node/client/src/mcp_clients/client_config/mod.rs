@@ -1,7 +1,7 @@
 //! `troupe client`: connects MCP clients by editing their configuration files.
 //!
 //! # Layout
-//! - here: the commands; `catalogue`: clients, their files and formats
+//! - here: `add` and `remove`; `list`: which clients are connected; `catalogue`: clients, their files and formats
 //! - `command`: what a client starts; `entry`: how this looks in a file
 //! - `installed`: whether a client seems to be installed
 //! - `document`: edits one entry of a file; `json` and `toml` do so for each syntax
@@ -12,6 +12,7 @@ mod document;
 mod entry;
 mod installed;
 mod json;
+mod list;
 #[cfg(test)]
 mod tests;
 mod toml;
@@ -22,7 +23,7 @@ use std::{
     process::ExitCode,
 };
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_protocol::{access::KeyId, error::Code};
@@ -38,7 +39,7 @@ use super::connect::LEGACY_URLS_FLAG;
 use crate::Target;
 use crate::client::Client;
 use crate::error::CliError;
-use crate::output::{Output, Table};
+use crate::output::Output;
 use crate::text_file::{FileAccess, TextFile};
 
 const NAME_DEFAULT: &str = "troupe";
@@ -117,17 +118,6 @@ struct EditResult {
     dry_run: bool,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-struct ListedClient {
-    client: String,
-    is_installed: bool,
-    /// Names of the entries that start Troupe.
-    entries: Vec<String>,
-    file: PathBuf,
-    /// Why the client cannot use the file or an entry.
-    problem: Option<String>,
-}
-
 pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
         ClientCommand::Add(args) => {
@@ -145,7 +135,7 @@ pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Res
             add(target, &args, output).await
         }
         ClientCommand::Remove(args) => remove(target, &args, output).await,
-        ClientCommand::List(args) => list(&args, output),
+        ClientCommand::List(args) => list::run(target, &args, output).await,
     }
 }
 
@@ -312,72 +302,6 @@ async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<Ex
         )
     })?;
     Ok(ExitCode::SUCCESS)
-}
-
-fn list(args: &ListArgs, output: Output) -> Result<ExitCode, CliError> {
-    let folders = UserFolders::current()?;
-    let project = if args.project {
-        Some(working_directory()?)
-    } else {
-        None
-    };
-    let mut listed = Vec::new();
-    for client in McpClient::value_variants() {
-        let file = match &project {
-            Some(project) => client.project_file(project),
-            None => Some(client.file(&folders)),
-        };
-        if let Some(file) = file {
-            listed.push(inspect(*client, file, &folders));
-        }
-    }
-    output.show(to_json(&listed)?, |clients: Vec<ListedClient>| {
-        let mut table = Table::new(&["client", "installed", "connected", "file"]);
-        let mut problems = String::new();
-        for client in clients {
-            let connected = match client.entries.as_slice() {
-                [] => "no".to_owned(),
-                entries => format!("as {}", entries.join(", ")),
-            };
-            if let Some(problem) = client.problem {
-                problems += &format!("\n{}: {problem}", client.client);
-            }
-            let installed = if client.is_installed { "yes" } else { "no" };
-            let file = client.file.display().to_string();
-            table.row([client.client, installed.to_owned(), connected, file]);
-        }
-        format!("{table}{problems}")
-    })?;
-    Ok(ExitCode::SUCCESS)
-}
-
-fn inspect(client: McpClient, file: PathBuf, folders: &UserFolders) -> ListedClient {
-    let profile = client.profile();
-    let entries = TextFile::read(&file)
-        .map_err(|error| error.to_string())
-        .and_then(|text| troupe_entries(&*document::parse(profile.syntax, text.text())?, profile));
-    let (entries, problem) = match entries {
-        Ok(entries) => {
-            let missing = entries
-                .iter()
-                .find_map(|(_, entry)| entry::missing_program(entry));
-            let problem = missing.map(|program| {
-                format!(
-                    "{program} does not exist; run `troupe client add {}` again",
-                    client.name()
-                )
-            });
-            (entries.into_iter().map(|(name, _)| name).collect(), problem)
-        }
-        Err(what) => (Vec::new(), Some(what)),
-    };
-    ListedClient {
-        client: client.name(),
-        is_installed: is_installed(client, folders),
-        entries,
-        file,
-        problem,
-    }
 }
 
 /// The file of a client while it is edited.
