@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERSION_MIN};
-use troupe_protocol::cluster::{Epoch, Member, MemberState, NodeLabels, Role};
+use troupe_protocol::cluster::{Member, MemberState, NodeLabels, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_runtime::clock;
@@ -373,14 +373,4 @@ fn serve_finish_work(handle: &ClusterHandle) {
             Ok(true)
         },
     );
-}
-
-impl ClusterHandle {
-    /// Waits until this node is a member that may act, or until the deadline. Answers whether it may.
-    pub async fn ready(&self, deadline: troupe_runtime::Deadline) -> bool {
-        let mut epochs = self.epochs();
-        let is_ready = epochs.wait_for(|(epoch, lease_held)| *lease_held && *epoch > Epoch(0));
-        let waited = tokio::time::timeout_at(deadline.instant(), is_ready).await;
-        matches!(waited, Ok(Ok(_)))
-    }
 }

@@ -17,8 +17,11 @@ use super::dispatcher::{EntityStream, call_node, decoded};
 use super::error::ClusterError;
 use super::host::{EntityHost, PARTS_WAITING_MAX, PartialSender, PlacedCounts};
 use super::view::ActorLocation;
+use crate::context::CutLink;
 use crate::host::{EntityContext, EntityRequest};
+use crate::link::LinksHandle;
 use crate::link::ServiceError;
+use crate::log::LogHandle;
 use crate::rpc::{RawHandler, Rpc, raw_handler};
 use troupe_runtime::{Deadline, OpaqueArc};
 
@@ -280,6 +283,29 @@ impl ClusterHandle {
         }
         let reach = self.shared.reach_of(node)?;
         call_node(reach, node, method, &question, deadline).await
+    }
+
+    /// The cut link that keeps this node from serving, while other nodes serve in full.
+    pub fn cut(&self) -> Option<CutLink> {
+        *self.shared.cut.read()
+    }
+
+    /// Waits until this node is a member that may act, or until the deadline. Answers whether it may.
+    pub async fn ready(&self, deadline: troupe_runtime::Deadline) -> bool {
+        let mut epochs = self.epochs();
+        let is_ready = epochs.wait_for(|(epoch, lease_held)| *lease_held && *epoch > Epoch(0));
+        let waited = tokio::time::timeout_at(deadline.instant(), is_ready).await;
+        matches!(waited, Ok(Ok(_)))
+    }
+
+    /// The links to other nodes; nothing when this node is [`alone`](Self::alone).
+    pub fn links(&self) -> Option<&LinksHandle> {
+        self.shared.reach.get().map(|reach| &reach.links)
+    }
+
+    /// The replicated log; nothing when this node is [`alone`](Self::alone).
+    pub fn log(&self) -> Option<&LogHandle> {
+        self.shared.reach.get().map(|reach| &reach.log)
     }
 }
 

@@ -13,8 +13,8 @@ use super::admission::IssuedInvitation;
 use super::context::PeerAccess;
 use super::error::ClusterError;
 use super::handle::ClusterHandle;
-use super::link::{LinksHandle, ServiceError};
-use super::log::{LogError, LogHandle, MemberCommand};
+use super::link::ServiceError;
+use super::log::{LogError, MemberCommand};
 use super::placement::PlacedCounts;
 use crate::rpc;
 use troupe_runtime::Deadline;
@@ -28,31 +28,35 @@ const FINISH_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 /// How many servers an error names.
 const SERVERS_NAMED_MAX: usize = 20;
 
+/// Invites, drains, promotes and removes nodes.
+#[derive(Clone, Copy)]
+pub struct ClusterOperations<'a> {
+    cluster: &'a ClusterHandle,
+}
+
 impl ClusterHandle {
-    /// The links to other nodes; nothing when this node is [`alone`](Self::alone).
-    pub fn links(&self) -> Option<&LinksHandle> {
-        self.shared.reach.get().map(|reach| &reach.links)
+    pub fn operations(&self) -> ClusterOperations<'_> {
+        ClusterOperations { cluster: self }
     }
+}
 
-    /// The replicated log; nothing when this node is [`alone`](Self::alone).
-    pub fn log(&self) -> Option<&LogHandle> {
-        self.shared.reach.get().map(|reach| &reach.log)
-    }
-
+impl<'a> ClusterOperations<'a> {
     /// How many placed actors a node runs.
     pub(super) async fn placed_at(
-        &self,
+        self,
         node: NodeId,
         deadline: Deadline,
     ) -> Result<PlacedCounts, ClusterError> {
-        self.ask_node(node, rpc::PLACED_COUNTS, &(), deadline).await
+        self.cluster
+            .ask_node(node, rpc::PLACED_COUNTS, &(), deadline)
+            .await
     }
 
     /// The permanent, unique identifier of this cluster.
     ///
     /// # Errors
     /// When this node belongs to no cluster.
-    pub fn authority(&self) -> Result<String, ClusterError> {
+    pub fn authority(self) -> Result<String, ClusterError> {
         Ok(self.reach()?.admission.authority())
     }
 
@@ -60,13 +64,13 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no majority takes the invitation.
-    pub async fn invite(&self, deadline: Deadline) -> Result<IssuedInvitation, ClusterError> {
+    pub async fn invite(self, deadline: Deadline) -> Result<IssuedInvitation, ClusterError> {
         self.invite_for(None, deadline).await
     }
 
     /// Invites a node that joins by itself.
     pub(super) async fn invite_node(
-        &self,
+        self,
         node: NodeId,
         deadline: Deadline,
     ) -> Result<IssuedInvitation, ClusterError> {
@@ -74,7 +78,7 @@ impl ClusterHandle {
     }
 
     async fn invite_for(
-        &self,
+        self,
         node: Option<NodeId>,
         deadline: Deadline,
     ) -> Result<IssuedInvitation, ClusterError> {
@@ -88,19 +92,19 @@ impl ClusterHandle {
 
     /// Lets the placed actors of this node finish their running work, before [`hand_over`](Self::hand_over). New work waits for
     /// their next node. Ends at the deadline at the latest.
-    pub async fn finish_work(&self, deadline: Deadline) {
-        self.shared.hosts.finish_work(deadline).await;
+    pub async fn finish_work(self, deadline: Deadline) {
+        self.cluster.shared.hosts.finish_work(deadline).await;
     }
 
     /// Lets a member finish its running work, and then has it [hand over](Self::hand_over) its placed actors.
     ///
     /// # Errors
     /// As [`hand_over`](Self::hand_over).
-    pub async fn drain(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+    pub async fn drain(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         if self.state_to_drain(node)? == MemberState::Up {
             // At least half of the time remains for the hand-over.
             let within = Deadline::within((deadline.remaining() / 2).min(FINISH_TIMEOUT_MAX));
-            let finished = self.ask_node(node, rpc::FINISH_WORK, &(), within);
+            let finished = self.cluster.ask_node(node, rpc::FINISH_WORK, &(), within);
             if let Err(error) = finished.await {
                 tracing::debug!(%node, %error, "draining a node before all of its running work has finished");
             }
@@ -113,14 +117,14 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// [`ClusterError::DeadlineExceeded`] while it still runs some; it goes on draining.
-    pub async fn hand_over(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+    pub async fn hand_over(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         let state = self.state_to_drain(node)?;
         self.set_state(node, state, MemberState::Draining, deadline)
             .await?;
         let draining_since = self.reach()?.log.membership().borrow().epoch;
         while !deadline.is_over() {
             // That is cleared when all have settled for it, the draining one too: its calls and turns have ended.
-            let view = self.shared.view.load_full();
+            let view = self.cluster.shared.view.load_full();
             let has_settled = view.cleared >= draining_since;
             let mut placements = view.membership.placements.values();
             let have_servers_left = !placements.any(|placement| placement.is_leaving(node));
@@ -136,8 +140,8 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// With the first of these servers, and their reasons.
-    pub fn check_drained(&self, node: NodeId) -> Result<(), ClusterError> {
-        let membership = self.membership();
+    pub fn check_drained(self, node: NodeId) -> Result<(), ClusterError> {
+        let membership = self.cluster.membership();
         let servers = membership.servers_on(node);
         if servers.is_empty() {
             return Ok(());
@@ -155,7 +159,7 @@ impl ClusterHandle {
              `troupe server move SERVER NODE --leave-files`",
             counted(servers.len(), "server"),
             named.join(", "),
-            name = self.name_of(node),
+            name = self.cluster.name_of(node),
         );
         Err(ClusterError::Refused(ServiceError::new(
             Code::ServerStays,
@@ -167,7 +171,7 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no majority takes the changes.
-    pub async fn place(&self, changes: Vec<PlacementChange>, deadline: Deadline) -> Result<(), ClusterError> {
+    pub async fn place(self, changes: Vec<PlacementChange>, deadline: Deadline) -> Result<(), ClusterError> {
         self.change(MemberCommand::Place(AsJson(changes)), deadline)
             .await?;
         // So that the caller reads its own change.
@@ -179,8 +183,8 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// At the deadline.
-    pub async fn wait_for_epoch(&self, epoch: Epoch, deadline: Deadline) -> Result<(), ClusterError> {
-        let mut epochs = self.epochs();
+    pub async fn wait_for_epoch(self, epoch: Epoch, deadline: Deadline) -> Result<(), ClusterError> {
+        let mut epochs = self.cluster.epochs();
         let reached = epochs.wait_for(|(current, _)| *current >= epoch);
         match tokio::time::timeout_at(deadline.instant(), reached).await {
             Ok(Ok(_)) => Ok(()),
@@ -189,8 +193,8 @@ impl ClusterHandle {
     }
 
     /// The state of a member that other nodes can replace.
-    fn state_to_drain(&self, node: NodeId) -> Result<MemberState, ClusterError> {
-        let membership = self.membership();
+    fn state_to_drain(self, node: NodeId) -> Result<MemberState, ClusterError> {
+        let membership = self.cluster.membership();
         let member = membership
             .members
             .get(&node)
@@ -208,7 +212,7 @@ impl ClusterHandle {
         Ok(member.state)
     }
 
-    async fn runs_nothing(&self, node: NodeId, deadline: Deadline) -> bool {
+    async fn runs_nothing(self, node: NodeId, deadline: Deadline) -> bool {
         let within = deadline.earlier(Deadline::within(COUNT_TIMEOUT));
         match self.placed_at(node, within).await {
             Ok(placed) => placed.total() == 0,
@@ -216,8 +220,8 @@ impl ClusterHandle {
         }
     }
 
-    fn is_down(&self, node: NodeId) -> bool {
-        let membership = self.membership();
+    fn is_down(self, node: NodeId) -> bool {
+        let membership = self.cluster.membership();
         let member = membership.members.get(&node);
         member.is_none_or(|member| member.state == MemberState::Down)
     }
@@ -226,8 +230,8 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no majority takes the change.
-    pub async fn undrain(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
-        let membership = self.membership();
+    pub async fn undrain(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+        let membership = self.cluster.membership();
         let member = membership
             .members
             .get(&node)
@@ -242,7 +246,7 @@ impl ClusterHandle {
     }
 
     async fn set_state(
-        &self,
+        self,
         id: NodeId,
         from: MemberState,
         state: MemberState,
@@ -257,12 +261,12 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no majority takes the change.
-    pub async fn keep(&self, keys: BTreeSet<String>, deadline: Deadline) -> Result<(), ClusterError> {
-        let id = self.node_id();
+    pub async fn keep(self, keys: BTreeSet<String>, deadline: Deadline) -> Result<(), ClusterError> {
+        let id = self.cluster.node_id();
         self.change(MemberCommand::Keep { id, keys }, deadline).await
     }
 
-    async fn change(&self, command: MemberCommand, deadline: Deadline) -> Result<(), ClusterError> {
+    async fn change(self, command: MemberCommand, deadline: Deadline) -> Result<(), ClusterError> {
         let written = self.reach()?.log.change(command, deadline).await;
         written.map(drop).map_err(|error| self.refused(&error))
     }
@@ -271,7 +275,7 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no majority takes the change.
-    pub async fn promote(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+    pub async fn promote(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         let promoted = self.reach()?.log.promote(node, deadline).await;
         promoted.map(drop).map_err(|error| self.refused(&error))
     }
@@ -280,7 +284,7 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no majority takes the change, or no voter would be left.
-    pub async fn demote(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+    pub async fn demote(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         let demoted = self.reach()?.log.demote(node, deadline).await;
         demoted.map(drop).map_err(|error| self.refused(&error))
     }
@@ -289,12 +293,12 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// As [`drain`](Self::drain), and when no voter would be left, or too few that are up.
-    pub async fn remove(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+    pub async fn remove(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
         if !self.is_down(node) {
             self.drain(node, deadline).await?;
             self.check_drained(node)?;
             let within = Deadline::within((deadline.remaining() / 2).min(FINISH_TIMEOUT_MAX));
-            let finished = self.ask_node(node, rpc::FINISH_REQUESTS, &(), within);
+            let finished = self.cluster.ask_node(node, rpc::FINISH_REQUESTS, &(), within);
             if let Err(error) = finished.await {
                 tracing::debug!(%node, %error, "removing a node before all forwarded requests have been answered");
             }
@@ -304,11 +308,7 @@ impl ClusterHandle {
 
     /// Removes a member that is down; returns whether it was removed. The member may start at any time, which ends the removal
     /// before its next step.
-    pub(super) async fn remove_if_down(
-        &self,
-        node: NodeId,
-        deadline: Deadline,
-    ) -> Result<bool, ClusterError> {
+    pub(super) async fn remove_if_down(self, node: NodeId, deadline: Deadline) -> Result<bool, ClusterError> {
         self.remove_while(|| self.is_down(node), node, deadline).await
     }
 
@@ -317,8 +317,8 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When no voter would be left, or too few that are up.
-    pub async fn end_vote(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
-        let membership = self.membership();
+    pub async fn end_vote(self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+        let membership = self.cluster.membership();
         let member = membership.members.get(&node);
         if member.is_some_and(|member| member.role == Role::Voter) {
             self.demote(node, deadline).await?;
@@ -329,12 +329,12 @@ impl ClusterHandle {
 
     /// Removes a member in steps. Returns false, and takes no further step, once the condition does not hold.
     async fn remove_while(
-        &self,
+        self,
         condition: impl Fn() -> bool + Send + Sync,
         node: NodeId,
         deadline: Deadline,
     ) -> Result<bool, ClusterError> {
-        let membership = self.membership();
+        let membership = self.cluster.membership();
         let member = membership.members.get(&node);
         self.end_vote(node, deadline).await?;
         let reach = self.reach()?;
@@ -357,27 +357,27 @@ impl ClusterHandle {
     }
 
     /// Removes what belongs to the member alone. Its name identifies these records, because names of members are unique.
-    async fn remove_records_of(&self, member: &Member) -> Result<(), ClusterError> {
-        let steps = self.shared.before_removal.read().clone();
+    async fn remove_records_of(self, member: &Member) -> Result<(), ClusterError> {
+        let steps = self.cluster.shared.before_removal.read().clone();
         for step in steps {
             step(member.name.clone()).await.map_err(ClusterError::Refused)?;
         }
         Ok(())
     }
 
-    fn reach(&self) -> Result<&PeerAccess, ClusterError> {
+    fn reach(self) -> Result<&'a PeerAccess, ClusterError> {
         let alone = || {
             ClusterError::Refused(ServiceError::new(
                 Code::NoQuorum,
                 "this node does not belong to a cluster",
             ))
         };
-        self.shared.reach.get().ok_or_else(alone)
+        self.cluster.shared.reach.get().ok_or_else(alone)
     }
 
-    fn refused(&self, error: &LogError) -> ClusterError {
+    fn refused(self, error: &LogError) -> ClusterError {
         let ServiceError { code, detail } = ServiceError::from(error);
-        ClusterError::Refused(ServiceError::new(code, self.with_names(detail)))
+        ClusterError::Refused(ServiceError::new(code, self.cluster.with_names(detail)))
     }
 }
 
@@ -390,7 +390,9 @@ mod tests {
     fn errors_have_names_of_members_in_place_of_their_ids() {
         let node = NodeId::from_ulid(ulid::Ulid(7));
         let cluster = ClusterHandle::alone(node);
-        let refused = cluster.refused(&LogError::Refused(MemberRefusal::LastVoter(node)));
+        let refused = cluster
+            .operations()
+            .refused(&LogError::Refused(MemberRefusal::LastVoter(node)));
         assert_eq!(refused.code(), Code::MajorityNeeded);
         let lost = cluster.describe(&ClusterError::Lost { node });
         for text in [refused.to_string(), lost] {

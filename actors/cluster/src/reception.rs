@@ -88,7 +88,7 @@ async fn invite(cluster: &ClusterHandle, newcomer: &NewNode) -> Result<JoinStrin
         log.linearize(deadline).await.map_err(|error| refused(&error))?;
     }
     make_way(cluster, newcomer, deadline).await?;
-    let invited = cluster.invite_node(newcomer.node, deadline).await;
+    let invited = cluster.operations().invite_node(newcomer.node, deadline).await;
     let invited = invited.map_err(|error| refused(&error))?;
     let join = invited.join.expose_secret().parse::<JoinString>();
     join.map_err(|error| refused(&error))
@@ -110,7 +110,7 @@ async fn make_way(
     };
     if former.state == MemberState::Down {
         tracing::info!(name = %former.name, former = %former.id, new = %newcomer.node, "replacing a node that is down");
-        let removed = cluster.remove_if_down(former.id, deadline).await;
+        let removed = cluster.operations().remove_if_down(former.id, deadline).await;
         if removed.map_err(|error| refused(&error))? {
             return Ok(());
         }

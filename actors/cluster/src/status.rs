@@ -83,7 +83,8 @@ impl ClusterHandle {
         } else if member.state == MemberState::Down {
             None
         } else {
-            self.placed_at(member.id, Deadline::within(COUNT_TIMEOUT))
+            self.operations()
+                .placed_at(member.id, Deadline::within(COUNT_TIMEOUT))
                 .await
                 .ok()
         };

@@ -57,7 +57,7 @@ impl DependentObjects<'_> {
         before: &Policy,
     ) -> BTreeMap<ObjectId, Vec<String>> {
         let mut keys: BTreeMap<String, usize> = BTreeMap::new();
-        for principal in before.principals() {
+        for principal in before.analysis().principals() {
             let caller = before.caller(&principal);
             if let (Some(_), Some(user)) = (caller.key(), caller.user()) {
                 *keys.entry(user.name.clone()).or_default() += 1;

@@ -58,7 +58,8 @@ impl<'a> SetupState<'a> {
             expectations: expectations.clone(),
             ..Setup::default()
         };
-        for found in KnownNames::of(self.setup, self.policy.key_names().collect()).dangling(&alone) {
+        for found in KnownNames::of(self.setup, self.policy.analysis().key_names().collect()).dangling(&alone)
+        {
             if found.reference.is_required() {
                 verdicts.insert(found.object, ExpectationVerdict::Dangles);
             }
@@ -73,6 +74,7 @@ impl<'a> SetupState<'a> {
         }
         let reasons = self
             .policy
+            .analysis()
             .contradictions(&Vec::from_iter(resolved.values()), self.known);
         for ((name, expectation), reason) in resolved.into_iter().zip(reasons) {
             verdicts.insert(
@@ -230,7 +232,7 @@ impl SetupTransition<'_> {
             }
         }
         match self.after.tools.resolved(name, expectation) {
-            Ok(resolved) if was_broken => self.after.policy.new_contradiction(
+            Ok(resolved) if was_broken => self.after.policy.analysis().new_contradiction(
                 &resolved,
                 self.after.known,
                 self.before.policy,

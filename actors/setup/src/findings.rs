@@ -96,7 +96,7 @@ impl FindingsCache {
         let tools = KnownTools::of_state(&views.tools, &setup);
         let mut faults = tools.doubts();
         let mut missing = Vec::new();
-        for found in KnownNames::of(&setup, views.policy.key_names().collect()).dangling(&setup) {
+        for found in KnownNames::of(&setup, views.policy.analysis().key_names().collect()).dangling(&setup) {
             let reference = found.reference;
             if !reference.is_pattern() && reference.need != ReferenceStrength::Prefix {
                 let text = format!("no {} matches `{}`", noun_of(reference.target), reference.name);
@@ -168,7 +168,7 @@ impl FindingsCache {
         if Arc::ptr_eq(&own.policy, &views.policy) {
             return Some(self);
         }
-        let added: Vec<Principal> = views.policy.callers_added_since(&own.policy)?;
+        let added: Vec<Principal> = views.policy.analysis().callers_added_since(&own.policy)?;
         if added.iter().any(|caller| self.missing.contains(&caller.name)) {
             return None;
         }
@@ -176,6 +176,7 @@ impl FindingsCache {
         for (name, expectation) in std::mem::take(&mut self.holding) {
             match views
                 .policy
+                .analysis()
                 .contradiction(&expectation, &self.known, &added, None)
             {
                 Some(reason) => {

@@ -27,7 +27,6 @@ mod findings;
 mod former;
 pub mod kinds;
 mod names;
-mod parts;
 mod plan;
 mod progress;
 mod redaction;
@@ -40,7 +39,11 @@ mod upgrade;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dependents::DependentObjects;
+use kinds::command::ObjectCommands;
 use parking_lot::Mutex;
+use plan::SetupPlanner;
+use progress::ServerRollout;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinError;
 use troupe_catalog::Catalogs;
@@ -48,6 +51,7 @@ use troupe_identity::access::{AccessError, AccessHandle};
 use troupe_identity::issuer::Issuers;
 use troupe_limits::LimitsHandle;
 use troupe_policy::guards::GuardsHandle;
+use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::setup::ManagedObject;
@@ -58,6 +62,7 @@ use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::staged_tree;
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 use troupe_tools::document::ToolDocument;
+use upgrade::steps_for;
 
 use draft::SetupDraft;
 use files::ParsedFiles;
@@ -258,5 +263,33 @@ impl Setups {
         let node = parts.registry.node();
         let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
         try_blocking(move || SetupDraft::read(parts, registry)).await
+    }
+
+    /// The steps for a cluster that an earlier release has created.
+    ///
+    /// # Errors
+    /// When the setup cannot be read.
+    pub async fn upgrade_steps(&self) -> Result<Vec<UpgradeStep>, SetupError> {
+        let draft = self.draft().await?;
+        let mut files: Vec<String> = self.managed()?.into_iter().map(|object| object.source).collect();
+        files.sort();
+        files.dedup();
+        try_blocking(move || Ok(steps_for(&draft.export(), files))).await
+    }
+
+    pub fn dependents(&self) -> DependentObjects<'_> {
+        DependentObjects { setups: self }
+    }
+
+    pub fn objects(&self) -> ObjectCommands<'_> {
+        ObjectCommands { setups: self }
+    }
+
+    pub(crate) fn planner(&self) -> SetupPlanner<'_> {
+        SetupPlanner { setups: self }
+    }
+
+    pub fn rollout(&self) -> ServerRollout<'_> {
+        ServerRollout { setups: self }
     }
 }

@@ -40,9 +40,9 @@ pub(super) fn impact_of(
             _ => {}
         }
     }
-    let mut impact = after.impact_since(before, known);
+    let mut impact = after.analysis().impact_since(before, known);
     if !refilled.virtual_servers.is_empty() {
-        let offered = after.impact_since(before, refilled);
+        let offered = after.analysis().impact_since(before, refilled);
         impact.gains.extend(offered.gains);
         impact.warnings.extend(offered.warnings);
     }

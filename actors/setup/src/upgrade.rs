@@ -1,7 +1,5 @@
 //! The steps of `docs/upgrade.md` that concern the objects of a setup.
 
-use crate::SetupError;
-use crate::Setups;
 use std::collections::BTreeMap;
 
 use troupe_protocol::access::NewAccessRule;
@@ -9,21 +7,6 @@ use troupe_protocol::access::RuleCaller;
 use troupe_protocol::access::RuleEffect;
 use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::setup::Setup;
-use troupe_runtime::try_blocking;
-
-impl Setups {
-    /// The steps for a cluster that an earlier release has created.
-    ///
-    /// # Errors
-    /// When the setup cannot be read.
-    pub async fn upgrade_steps(&self) -> Result<Vec<UpgradeStep>, SetupError> {
-        let draft = self.draft().await?;
-        let mut files: Vec<String> = self.managed()?.into_iter().map(|object| object.source).collect();
-        files.sort();
-        files.dedup();
-        try_blocking(move || Ok(steps_for(&draft.export(), files))).await
-    }
-}
 
 fn names<T>(objects: &BTreeMap<String, T>, is_concerned: impl Fn(&T) -> bool) -> Vec<String> {
     objects
@@ -33,7 +16,7 @@ fn names<T>(objects: &BTreeMap<String, T>, is_concerned: impl Fn(&T) -> bool) ->
         .collect()
 }
 
-fn steps_for(setup: &Setup, files: Vec<String>) -> Vec<UpgradeStep> {
+pub fn steps_for(setup: &Setup, files: Vec<String>) -> Vec<UpgradeStep> {
     let mut steps = Vec::new();
     let mut add = |from: &str, text: &str, objects: Vec<String>| {
         if !objects.is_empty() {

@@ -98,7 +98,7 @@ impl Bed {
     /// A second node, in the cluster of this one.
     async fn joined(&self) -> Self {
         let within = Deadline::within(Duration::from_secs(60));
-        let invited = self.node.state.cluster.invite(within).await.unwrap();
+        let invited = self.node.state.cluster.operations().invite(within).await.unwrap();
         Self::start(|_| {}, Some(invited.join)).await
     }
 

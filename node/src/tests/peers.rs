@@ -134,7 +134,7 @@ async fn a_response_ends_when_its_node_is_lost() {
         .unwrap();
     assert_eq!(answer.status(), StatusCode::OK);
 
-    state.cluster.remove(id, within).await.unwrap();
+    state.cluster.operations().remove(id, within).await.unwrap();
     let rest = tokio::time::timeout(SOON, answer.into_body().collect())
         .await
         .unwrap();
@@ -166,7 +166,13 @@ async fn connections_of_a_removed_node_end() {
     assert!(hear(&mut stream, "\r\n\r\n").await.starts_with("HTTP/1.1 200"));
 
     let within = Deadline::within(SOON);
-    bed.node.state.cluster.remove(id, within).await.unwrap();
+    bed.node
+        .state
+        .cluster
+        .operations()
+        .remove(id, within)
+        .await
+        .unwrap();
     hear(&mut waiting, "").await;
     hear(&mut stream, "").await;
 }

@@ -296,7 +296,10 @@ pub async fn hand_over(cluster: &ClusterHandle, within: Duration) {
     }
     let deadline = Deadline::within(within);
     // Calls finish on the process where they run. A fifth of the time remains for the hand-over.
-    cluster.finish_work(Deadline::within(within * 4 / 5)).await;
+    cluster
+        .operations()
+        .finish_work(Deadline::within(within * 4 / 5))
+        .await;
     tokio::select! {
         () = hand_over_by(cluster, &membership, deadline) => {}
         () = no_successor_left(cluster) => tracing::info!("no other node can take over; stopping without moving work"),
@@ -311,7 +314,7 @@ async fn hand_over_by(cluster: &ClusterHandle, membership: &Membership, deadline
         .is_some_and(|member| member.state == MemberState::Up);
     if is_up {
         tracing::info!("moving work to other nodes");
-        if let Err(error) = cluster.hand_over(own, deadline).await {
+        if let Err(error) = cluster.operations().hand_over(own, deadline).await {
             tracing::warn!(%error, "some work could not be moved to other nodes");
         }
     }

@@ -258,7 +258,7 @@ async fn open_store(data: &Path, name: Option<NodeName>) -> Result<(Store, Optio
     let store = blocking(move || {
         let store = Store::open_in(folder)?;
         stored_trees::open(&store)?;
-        store.inspect_in_background();
+        store.inspector().inspect_in_background();
         Ok::<_, StoreError>(store)
     });
     let (store, record, orphans) = tokio::join!(store, record, orphans);
@@ -284,7 +284,7 @@ async fn prepare(
             troupe_conversation::TREES,
         ]
         .concat();
-        store.adopt_former_trees(&replicated).await?;
+        store.former_trees().adopt(&replicated).await?;
         let mut records = troupe_catalog::first_records(store)?;
         records.append(troupe_conversation::defaults::first_records(store)?);
         if let Some(first) = access::prepare(store, records).await? {

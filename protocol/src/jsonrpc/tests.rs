@@ -274,7 +274,7 @@ proptest! {
         // One character is another, or gone: mostly that is JSON no more.
         let at = at.index(object.chars().count());
         let before = object.chars().take(at);
-let after = object.chars().skip(at + 1);
+        let after = object.chars().skip(at + 1);
         let changed: String = before.chain(other.chars()).chain(after).collect();
         let is_object = changed.starts_with('{') && changed != "{}";
         let is_json = serde_json::from_str::<&RawValue>(&changed).is_ok();

@@ -116,7 +116,11 @@ impl DataOwner for ResultsHandle {
 
     fn take_over<'a>(&'a self, leaving: NodeId, staying: &'a BTreeSet<NodeId>) -> MaintenanceStep<'a> {
         Box::pin(async move {
-            let missing = self.copy_results_of(leaving, staying).await.map_err(failed)?;
+            let missing = self
+                .copies()
+                .copy_results_of(leaving, staying)
+                .await
+                .map_err(failed)?;
             if missing > 0 {
                 let detail = format!("{missing} of its kept results cannot be fetched");
                 return Err(ServiceError::new(Code::NodeUnreachable, detail));

@@ -141,7 +141,7 @@ proptest! {
     fn every_message_ends_the_turn(messages in prop::collection::vec(damaged(), 3)) {
         let phrasebook = Phrasebook::new(Arc::new(routing::planner::RulesPlanner));
         let mut turns = Vec::<Turn>::new();
-let mut memo = None;
+        let mut memo = None;
         for question in messages {
             let turn = json!({"id": "01ARZ3NDEKTSV4RRFFQ69G5FAV", "correlation_id": troupe_protocol::id::CorrelationId(1),
                 "at": "2026-03-04T10:00:00Z", "question": question, "answer": "", "status": "routing", "calls": []});

@@ -229,7 +229,7 @@ proptest! {
             *at.get_mut(&mut file) = byte;
         }
         let begin = repeated_range.0.index(file.len());
-let end = repeated_range.1.index(file.len());
+        let end = repeated_range.1.index(file.len());
         let repeated = file.get(begin..end).unwrap_or_default().to_vec();
         file.splice(begin..begin, repeated);
         if let Some(cut) = cut {

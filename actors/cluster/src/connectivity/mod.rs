@@ -122,10 +122,3 @@ fn leaves_out(shared: &ClusterContext, node: NodeId) -> bool {
     let member = view.membership.members.get(&node);
     shared.lease.is_held() && member.is_some_and(|member| member.state == MemberState::Down)
 }
-
-impl ClusterHandle {
-    /// The cut link that keeps this node from serving, while other nodes serve in full.
-    pub fn cut(&self) -> Option<CutLink> {
-        *self.shared.cut.read()
-    }
-}

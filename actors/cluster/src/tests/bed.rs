@@ -99,7 +99,7 @@ impl Bed {
 
     pub async fn invitation(&self, node: usize) -> String {
         let within = soon();
-        let invited = self.node(node).cluster.invite(within).await.unwrap();
+        let invited = self.node(node).cluster.operations().invite(within).await.unwrap();
         invited.join.expose_secret().to_owned()
     }
 

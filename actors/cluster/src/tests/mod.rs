@@ -152,7 +152,12 @@ async fn a_new_member_takes_its_share_and_a_drained_member_gives_all_away() {
     bed.settle_in().await;
 
     let drained = bed.node(1).id();
-    bed.node(2).cluster.drain(drained, soon()).await.unwrap();
+    bed.node(2)
+        .cluster
+        .operations()
+        .drain(drained, soon())
+        .await
+        .unwrap();
     assert_eq!(bed.node(1).cluster.placed().total(), 0);
     assert!(
         bed.account.finished_with(drained) > 0,
@@ -167,7 +172,12 @@ async fn a_new_member_takes_its_share_and_a_drained_member_gives_all_away() {
         assert_ne!(bed.ask(1, key, soon()).await.unwrap(), drained);
     }
     let failures = load.failures();
-    bed.node(2).cluster.undrain(drained, soon()).await.unwrap();
+    bed.node(2)
+        .cluster
+        .operations()
+        .undrain(drained, soon())
+        .await
+        .unwrap();
     bed.settle_in().await;
     load.stop().await;
     assert_eq!(
@@ -177,7 +187,12 @@ async fn a_new_member_takes_its_share_and_a_drained_member_gives_all_away() {
     // The node may still work on actors that it has given away.
     bed.account.linger(Duration::from_millis(500));
     let began = Instant::now();
-    bed.node(2).cluster.drain(drained, soon()).await.unwrap();
+    bed.node(2)
+        .cluster
+        .operations()
+        .drain(drained, soon())
+        .await
+        .unwrap();
     assert!(
         began.elapsed() >= Duration::from_millis(500),
         "{:?}",
@@ -260,7 +275,7 @@ async fn a_join_string_can_be_reused_only_by_its_node_and_only_until_its_removal
         removed.send(name).unwrap();
         Box::pin(async { Ok(()) })
     }));
-    cluster.remove(beta, soon()).await.unwrap();
+    cluster.operations().remove(beta, soon()).await.unwrap();
     assert_eq!(removals.try_recv().unwrap(), applicant(2, "beta").name);
     let removed = admit(applicant(2, "beta")).await.unwrap_err();
     assert_eq!(removed.code, Code::JoinRefused);
@@ -314,17 +329,21 @@ async fn a_voter_stays_while_its_removal_would_cost_the_majority() {
     let cluster = bed.node(leader).cluster.clone();
     let is_down = || cluster.membership().members[&lost_id].state == MemberState::Down;
     assert!(wait_until(is_down).await.is_some());
-    cluster.drain(unwanted_id, soon()).await.unwrap();
+    cluster.operations().drain(unwanted_id, soon()).await.unwrap();
     // The removal waits until its deadline for the lost voter to return.
     let a_while = Deadline::within(unhurried().stall_tolerance * 3);
-    let refused = cluster.remove(unwanted_id, a_while).await.unwrap_err();
+    let refused = cluster
+        .operations()
+        .remove(unwanted_id, a_while)
+        .await
+        .unwrap_err();
     assert!(refused.to_string().contains("must keep its vote"), "{refused}");
-    cluster.invite(soon()).await.unwrap();
+    cluster.operations().invite(soon()).await.unwrap();
     bed.restart(lost).await;
-    cluster.remove(unwanted_id, soon()).await.unwrap();
+    cluster.operations().remove(unwanted_id, soon()).await.unwrap();
     let is_gone = || !cluster.membership().members.contains_key(&unwanted_id);
     assert!(wait_until(is_gone).await.is_some());
-    cluster.invite(soon()).await.unwrap();
+    cluster.operations().invite(soon()).await.unwrap();
     bed.end().await;
 }
 
@@ -339,7 +358,7 @@ async fn a_removed_node_is_refused_by_a_restarted_member() {
     let removed = usize::from(bed.node(0).id() > bed.node(1).id());
     let kept = 1 - removed;
     let removed_id = bed.node(removed).id();
-    let removal = bed.node(kept).cluster.remove(removed_id, soon());
+    let removal = bed.node(kept).cluster.operations().remove(removed_id, soon());
     removal.await.unwrap();
     bed.stop(removed).await;
     bed.stop(kept).await;

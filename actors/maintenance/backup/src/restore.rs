@@ -393,7 +393,7 @@ fn check(
     if kept_trees.contains(&tree) {
         return Ok(());
     }
-    store.check_record(change).map_err(|error| {
+    store.inspector().check_record(change).map_err(|error| {
         tracing::warn!(%error, "cannot read a record of the backup");
         BackupError::TooNew {
             version: header.origin.version.clone(),

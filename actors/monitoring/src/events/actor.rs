@@ -155,7 +155,7 @@ impl EventsActor {
         if !events.leads() {
             return Ok(());
         }
-        let Some(crashed) = events.crashed_unnoticed(&membership).await else {
+        let Some(crashed) = events.crashes().crashed_unnoticed(&membership).await else {
             return Ok(());
         };
         let members = || membership.members.values();
@@ -178,9 +178,13 @@ impl EventsActor {
             });
             Some(
                 match failed.zip(before.and_then(|state| state.strip_prefix("up "))) {
-                    Some((member, run)) => {
-                        events.begin_failover(event, member, run, self.last_up.get(&member.id), &self.sources)
-                    }
+                    Some((member, run)) => events.failovers().begin(
+                        event,
+                        member,
+                        run,
+                        self.last_up.get(&member.id),
+                        &self.sources,
+                    ),
                     None => event,
                 },
             )
@@ -323,20 +327,27 @@ impl Actor for EventsActor {
     const KIND: &'static str = "events";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        self.events.mark_running(true).await;
-        let events = || self.events.clone();
-        let sources = &self.sources;
-        ctx.spawn("follow failovers", events().follow_failovers(sources.clone()));
-        ctx.spawn("wait for a drill", events().wait_for_drill(sources.generation));
+        self.events.crashes().mark_running(true).await;
+        let events = self.events.clone();
+        let sources = self.sources.clone();
+        ctx.spawn("follow failovers", async move {
+            events.failovers().follow(sources).await
+        });
+        let events = self.events.clone();
+        let generation = self.sources.generation;
+        ctx.spawn("wait for a drill", async move {
+            events.drills().wait_for_drill(generation).await
+        });
         ctx.spawn(
             "send to the webhook",
-            events().send_to_webhook(self.vault.clone()),
+            self.events.clone().send_to_webhook(self.vault.clone()),
         );
         for index in 0..self.events.deliveries.len() {
-            ctx.spawn(
-                "deliver audit entries",
-                events().deliver(index, self.vault.clone()),
-            );
+            let events = self.events.clone();
+            let vault = self.vault.clone();
+            ctx.spawn("deliver audit entries", async move {
+                events.audit_sender().deliver(index, vault).await
+            });
         }
         let mut epochs = self.events.cluster.epochs();
         let mailbox = ctx.mailbox().clone();
@@ -376,7 +387,7 @@ impl Actor for EventsActor {
 
     async fn stopped(&mut self, reason: &ExitReason) {
         if reason.is_clean() {
-            self.events.mark_running(false).await;
+            self.events.crashes().mark_running(false).await;
         }
     }
 

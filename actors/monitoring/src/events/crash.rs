@@ -18,20 +18,27 @@ use super::{EventsHandle, NODE};
 const RPC: Rpc<(), bool> = Rpc::new("has_crashed");
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl EventsHandle {
-    fn marker(&self) -> PathBuf {
-        self.store.folder().join("running")
+/// Notes crashes of this node, and asks the others about theirs.
+#[derive(Clone, Copy)]
+pub(crate) struct CrashDetector<'a> {
+    pub(crate) handle: &'a EventsHandle,
+}
+
+impl CrashDetector<'_> {
+    fn marker(self) -> PathBuf {
+        self.handle.store.folder().join("running")
     }
 
     /// Tells other nodes whether the last run of this node ended in a crash.
-    pub(super) fn serve_crash(&self) {
+    pub(super) fn serve(self) {
         let has_crashed = self.marker().exists();
-        self.cluster
+        self.handle
+            .cluster
             .serve(RPC, move |(), _| async move { Ok(has_crashed) });
     }
 
     /// A failure costs at most the type of one event.
-    pub(super) async fn mark_running(&self, is_running: bool) {
+    pub(super) async fn mark_running(self, is_running: bool) {
         let marker = self.marker();
         let marking = move || {
             if is_running {
@@ -44,10 +51,11 @@ impl EventsHandle {
     }
 
     /// The members that are back from a crash without an event. `None` while a restarted member does not answer yet.
-    pub(super) async fn crashed_unnoticed(&self, membership: &Membership) -> Option<BTreeSet<NodeId>> {
+    pub(super) async fn crashed_unnoticed(self, membership: &Membership) -> Option<BTreeSet<NodeId>> {
         let mut crashed = BTreeSet::new();
         for member in membership.eligible() {
             let announced = self
+                .handle
                 .states
                 .get(&format!("{NODE}{}", member.name))
                 .ok()?
@@ -57,6 +65,7 @@ impl EventsHandle {
                 .is_some_and(|run| run != member.generation.to_string());
             if has_restarted
                 && self
+                    .handle
                     .cluster
                     .ask_node(member.id, RPC, &(), Deadline::within(RESPONSE_TIMEOUT))
                     .await

@@ -48,17 +48,23 @@ impl AuditDelivery {
     }
 }
 
-impl EventsHandle {
+/// Sends the entries of the audit chain to their receivers.
+#[derive(Clone, Copy)]
+pub struct AuditSender<'a> {
+    pub(crate) handle: &'a EventsHandle,
+}
+
+impl AuditSender<'_> {
     /// On the leader: the receivers of audit entries that are behind.
-    pub fn delivery_warnings(&self) -> Vec<Warning> {
+    pub fn delivery_warnings(self) -> Vec<Warning> {
         let mut warnings = Vec::new();
-        for delivery in self.deliveries.iter() {
+        for delivery in self.handle.deliveries.iter() {
             let setting = match delivery.receiver {
                 AuditReceiver::Webhook(_) => "audit.webhook_url",
                 AuditReceiver::Collector(_) => "telemetry.endpoint",
                 AuditReceiver::Events(_) => continue,
             };
-            if self.leads()
+            if self.handle.leads()
                 && let Some(since) = self.behind_since(&delivery.key, WARNING_AFTER_MS)
             {
                 let failure = delivery.failure.lock().clone();
@@ -81,10 +87,10 @@ impl EventsHandle {
     }
 
     /// The time of the first entry that waits for a receiver, if it is older than `age_ms`.
-    fn behind_since(&self, key: &str, age_ms: i64) -> Option<Timestamp> {
-        let position: AuditId = self.states.get(key).ok()??.parse().ok()?;
+    fn behind_since(self, key: &str, age_ms: i64) -> Option<Timestamp> {
+        let position: AuditId = self.handle.states.get(key).ok()??.parse().ok()?;
         // An unreadable record stops the delivery, too.
-        let since = match self.audit.chain().after(position).next()? {
+        let since = match self.handle.audit.chain().after(position).next()? {
             Ok(entries) => entries.first()?.at,
             Err(_) => Timestamp::from_unix_ms(position.as_ulid().timestamp_ms() as i64),
         };
@@ -92,20 +98,20 @@ impl EventsHandle {
     }
 
     /// Removes the positions of receivers that are no longer set.
-    pub(super) async fn forget_receivers(&self) -> Result<(), WriteError> {
+    pub(super) async fn forget_receivers(self) -> Result<(), WriteError> {
         let mut batch = RecordBatch::default();
-        for record in self.states.scan_prefix(POSITION) {
+        for record in self.handle.states.scan_prefix(POSITION) {
             let (key, _) = record?;
-            let is_set = self.deliveries.iter().any(|delivery| delivery.key == key);
+            let is_set = self.handle.deliveries.iter().any(|delivery| delivery.key == key);
             if !is_set && self.behind_since(&key, UNSET_RETENTION_MS).is_some() {
-                self.states.remove_into(&mut batch, &key);
+                self.handle.states.remove_into(&mut batch, &key);
             }
         }
-        self.write(batch).await
+        self.handle.write(batch).await
     }
 
     pub(super) async fn deliver(self, index: usize, vault: VaultHandle) {
-        let delivery = &self.deliveries[index];
+        let delivery = &self.handle.deliveries[index];
         loop {
             match self.deliver_batch(delivery, &vault).await {
                 Ok(true) => continue,
@@ -117,21 +123,22 @@ impl EventsHandle {
     }
 
     /// Returns whether the position has moved.
-    async fn deliver_batch(&self, delivery: &AuditDelivery, vault: &VaultHandle) -> Result<bool, WriteError> {
-        if !self.leads() {
+    async fn deliver_batch(self, delivery: &AuditDelivery, vault: &VaultHandle) -> Result<bool, WriteError> {
+        if !self.handle.leads() {
             return Ok(false);
         }
-        let stored = self.states.get_versioned(&delivery.key)?;
+        let stored = self.handle.states.get_versioned(&delivery.key)?;
         let mut batch = RecordBatch::default();
-        self.states.guard_into(
+        self.handle.states.guard_into(
             &mut batch,
             &delivery.key,
             stored.as_ref().map(|stored| stored.version),
         );
         // A new receiver begins when the node has started with its setting.
-        let mut reached = self.started;
+        let mut reached = self.handle.started;
         if let Some(position) = stored.and_then(|stored| stored.value.parse::<AuditId>().ok()) {
             let records: Vec<Vec<AuditEvent>> = self
+                .handle
                 .audit
                 .chain()
                 .after(position)
@@ -145,15 +152,16 @@ impl EventsHandle {
             }
             reached = last.id;
         }
-        self.states
+        self.handle
+            .states
             .put_into(&mut batch, &delivery.key, &reached.to_string())?;
-        self.write(batch).await?;
+        self.handle.write(batch).await?;
         Ok(true)
     }
 
     /// Returns nothing if this node stops leading first.
     async fn send_records(
-        &self,
+        self,
         delivery: &AuditDelivery,
         vault: &VaultHandle,
         records: &[Vec<AuditEvent>],
@@ -175,7 +183,7 @@ impl EventsHandle {
             AuditReceiver::Events(webhook) => {
                 for entries in records {
                     for event in sentences::of_record(entries, false) {
-                        self.until_taken(delivery, || self.send_event(webhook, vault, &event))
+                        self.until_taken(delivery, || self.handle.send_event(webhook, vault, &event))
                             .await?;
                     }
                 }
@@ -185,12 +193,12 @@ impl EventsHandle {
     }
 
     /// Repeats one request, so that a receiver that limits its rate makes progress.
-    async fn until_taken<F>(&self, delivery: &AuditDelivery, send: impl Fn() -> F) -> Option<()>
+    async fn until_taken<F>(self, delivery: &AuditDelivery, send: impl Fn() -> F) -> Option<()>
     where
         F: Future<Output = Result<(), DeliveryFailure>>,
     {
         let mut retries = 0;
-        while self.leads() {
+        while self.handle.leads() {
             let (failure, requested) = send().await.err().unzip();
             *delivery.failure.lock() = failure;
             let Some(requested) = requested else {

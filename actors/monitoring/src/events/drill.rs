@@ -38,32 +38,48 @@ impl Coded for DrillError {
     }
 }
 
-impl EventsHandle {
+/// Starts a drill, and ends this node if it is the target.
+#[derive(Clone, Copy)]
+pub struct FailoverDrills<'a> {
+    pub(crate) handle: &'a EventsHandle,
+}
+
+impl FailoverDrills<'_> {
     /// Orders a member to end.
     ///
     /// # Errors
     /// When the cluster would not survive that.
-    pub async fn drill(&self, member: &Member, deadline: Deadline) -> Result<(), DrillError> {
-        self.store.linearize(deadline).await?;
-        let earlier = self.states.get_versioned(ORDER).map_err(WriteError::from)?;
+    pub async fn start(self, member: &Member, deadline: Deadline) -> Result<(), DrillError> {
+        self.handle.store.linearize(deadline).await?;
+        let earlier = self
+            .handle
+            .states
+            .get_versioned(ORDER)
+            .map_err(WriteError::from)?;
         if let Some(reason) = self.obstacle(member) {
             return Err(DrillError::Refused(member.name.to_string(), reason));
         }
         let order = format!("{} {} {}", member.id, member.generation, clock::unix_s());
         let mut batch = RecordBatch::default();
-        self.states
+        self.handle
+            .states
             .guard_into(&mut batch, ORDER, earlier.map(|earlier| earlier.version));
-        self.states
+        self.handle
+            .states
             .put_into(&mut batch, ORDER, &order)
             .map_err(WriteError::from)?;
-        Ok(self.write(batch).await?)
+        Ok(self.handle.write(batch).await?)
     }
 
-    fn obstacle(&self, ending: &Member) -> Option<&'static str> {
-        let membership = self.cluster.membership();
+    fn obstacle(self, ending: &Member) -> Option<&'static str> {
+        let membership = self.handle.cluster.membership();
         let is_up = |member: &Member| {
-            let is_linked = self.cluster.links().is_some_and(|links| links.is_up(member.id));
-            member.state == MemberState::Up && (is_linked || member.id == self.cluster.node_id())
+            let is_linked = self
+                .handle
+                .cluster
+                .links()
+                .is_some_and(|links| links.is_up(member.id));
+            member.state == MemberState::Up && (is_linked || member.id == self.handle.cluster.node_id())
         };
         let voters = || {
             membership
@@ -74,7 +90,11 @@ impl EventsHandle {
         let staying = voters()
             .filter(|voter| voter.id != ending.id && is_up(voter))
             .count();
-        let voters_in_log = self.cluster.log().map_or(0, |log| log.status().voters as usize);
+        let voters_in_log = self
+            .handle
+            .cluster
+            .log()
+            .map_or(0, |log| log.status().voters as usize);
         let obstacles = [
             (!is_up(ending), "the node is not up; see `troupe node list`"),
             (
@@ -96,13 +116,14 @@ impl EventsHandle {
     }
 
     /// Whether this run of the member was just ordered to end.
-    fn is_drilled(&self, member: &Member) -> bool {
+    fn is_drilled(self, member: &Member) -> bool {
         self.is_run_drilled(member.id, &member.generation.to_string())
     }
 
-    pub(super) fn is_run_drilled(&self, node: NodeId, generation: &str) -> bool {
+    pub(super) fn is_run_drilled(self, node: NodeId, generation: &str) -> bool {
         let ordered_s = || {
-            self.states
+            self.handle
+                .states
                 .get(ORDER)
                 .ok()??
                 .strip_prefix(&format!("{node} {generation} "))?
@@ -114,13 +135,14 @@ impl EventsHandle {
 
     /// Ends the process when that is ordered.
     pub(super) async fn wait_for_drill(self, generation: Generation) {
-        let mut changes = self.states.follow();
+        let mut changes = self.handle.states.follow();
         loop {
             let own = self
+                .handle
                 .cluster
                 .membership()
                 .members
-                .get(&self.cluster.node_id())
+                .get(&self.handle.cluster.node_id())
                 .cloned();
             // After a restart, the log still has the earlier run for a moment.
             if own.is_some_and(|own| own.generation == generation && self.is_drilled(&own)) {

@@ -43,17 +43,27 @@ pub(super) fn serve(cluster: &ClusterHandle, upstreams: WeakUpstreams) {
     });
 }
 
-impl EventsHandle {
+/// Completes the event of a failed node as its servers return.
+#[derive(Clone, Copy)]
+pub(crate) struct FailoverTracker<'a> {
+    pub(crate) handle: &'a EventsHandle,
+}
+
+impl FailoverTracker<'_> {
     /// Turns the event of a member that failed in this `generation` into a report. `before` is a membership in which the member was up.
-    pub(super) fn begin_failover(
-        &self,
+    pub(super) fn begin(
+        self,
         mut event: ClusterEvent,
         member: &Member,
         generation: &str,
         before: Option<&Arc<Membership>>,
         sources: &EventSources,
     ) -> ClusterEvent {
-        let mut before = Arc::unwrap_or_clone(before.cloned().unwrap_or_else(|| self.cluster.membership()));
+        let mut before = Arc::unwrap_or_clone(
+            before
+                .cloned()
+                .unwrap_or_else(|| self.handle.cluster.membership()),
+        );
         before
             .members
             .entry(member.id)
@@ -68,7 +78,7 @@ impl EventsHandle {
         let mut failover = Failover {
             node: member.id,
             generation: generation.parse().ok().map(Generation),
-            is_drill: self.is_run_drilled(member.id, generation),
+            is_drill: self.handle.drills().is_run_drilled(member.id, generation),
             servers: ran
                 .take(SERVERS_MAX)
                 .map(|entry| entry.name.to_string())
@@ -86,7 +96,7 @@ impl EventsHandle {
             is_complete: false,
         };
         // Callers wait from the start of the silence, which is long before a silent link closes.
-        let down_for = self.cluster.since_silence(member.id);
+        let down_for = self.handle.cluster.since_silence(member.id);
         // Without a majority, a node may have been gone for long; its failover begins only now.
         let down_for = down_for
             .filter(|time| *time < OPEN_FOR_MAX / 4)
@@ -101,8 +111,8 @@ impl EventsHandle {
         }
     }
 
-    fn note_servers(&self, failover: &mut Failover, age: Duration, upstreams: &UpstreamsHandle) {
-        let membership = self.cluster.membership();
+    fn note_servers(self, failover: &mut Failover, age: Duration, upstreams: &UpstreamsHandle) {
+        let membership = self.handle.cluster.membership();
         let mut nodes = BTreeSet::new();
         let mut starting = 0;
         let mut failed = 0;
@@ -131,7 +141,7 @@ impl EventsHandle {
                 starting += u32::from(placement.is_some());
                 continue;
             };
-            nodes.insert(self.cluster.name_of(node));
+            nodes.insert(self.handle.cluster.name_of(node));
             match upstreams.state_at(&server, node) {
                 Some(UpstreamState::Ready) => {}
                 Some(UpstreamState::Waiting { .. }) => failed += 1,
@@ -146,13 +156,13 @@ impl EventsHandle {
     }
 
     /// Ends with the store.
-    pub(super) async fn follow_failovers(self, sources: EventSources) {
-        let mut changes = self.states.follow();
+    pub(super) async fn follow(self, sources: EventSources) {
+        let mut changes = self.handle.states.follow();
         loop {
-            let open: Vec<(String, String)> = self.states.scan_prefix(OPEN).flatten().collect();
+            let open: Vec<(String, String)> = self.handle.states.scan_prefix(OPEN).flatten().collect();
             for (_, id) in &open {
-                if self.leads()
-                    && let Err(error) = self.update_failover(id, &sources).await
+                if self.handle.leads()
+                    && let Err(error) = self.update(id, &sources).await
                 {
                     tracing::debug!(%error, "cannot update the report of a failover yet");
                 }
@@ -165,8 +175,8 @@ impl EventsHandle {
         }
     }
 
-    async fn update_failover(&self, id: &str, sources: &EventSources) -> Result<(), WriteError> {
-        let stored = self.events.get_versioned(id)?;
+    async fn update(self, id: &str, sources: &EventSources) -> Result<(), WriteError> {
+        let stored = self.handle.events.get_versioned(id)?;
         let failover = stored.as_ref().and_then(|stored| stored.value.failover.clone());
         let Some((
             Versioned {
@@ -176,13 +186,13 @@ impl EventsHandle {
             mut failover,
         )) = stored.zip(failover)
         else {
-            return self.states.remove(&format!("{OPEN}{id}")).await;
+            return self.handle.states.remove(&format!("{OPEN}{id}")).await;
         };
         let age = clock::precise().duration_since(event.at.as_jiff()).unsigned_abs();
         if failover.moved_ms.is_none() {
             self.note_servers(&mut failover, age, &sources.upstreams);
         }
-        let membership = self.cluster.membership();
+        let membership = self.handle.cluster.membership();
         let question = (failover.node, age + MARGIN);
         let others = membership
             .members
@@ -190,7 +200,8 @@ impl EventsHandle {
             .filter(|member| member.state != MemberState::Down);
         let asked: Vec<_> = others
             .map(|member| {
-                self.cluster
+                self.handle
+                    .cluster
                     .ask_node(member.id, RPC, &question, Deadline::within(MARGIN))
             })
             .collect();
@@ -202,7 +213,7 @@ impl EventsHandle {
             note_unknown_calls(&mut failover, sources).await;
             note_continued_calls(&mut failover, event.at, &sources.upstreams);
             // Calls of sessions are repeated only after the lease of the failed node has run out.
-            let has_settled = failover.moved_ms.is_some() && age > self.cluster.with_failover(MARGIN);
+            let has_settled = failover.moved_ms.is_some() && age > self.handle.cluster.with_failover(MARGIN);
             failover.is_complete = has_settled && answers.iter().all(|calls| calls.running == 0);
         }
         // A report that release 0.3 left open lacks these fields.
@@ -212,14 +223,14 @@ impl EventsHandle {
             return Ok(());
         }
         let mut batch = RecordBatch::default();
-        self.events.guard_into(&mut batch, id, Some(version));
+        self.handle.events.guard_into(&mut batch, id, Some(version));
         if failover.is_complete {
-            self.states.remove_into(&mut batch, &format!("{OPEN}{id}"));
+            self.handle.states.remove_into(&mut batch, &format!("{OPEN}{id}"));
         }
         (event.severity, event.text) = sentences::of_failover(&event.subject, &failover);
         event.failover = Some(failover.clone());
-        self.put_into(&mut batch, event)?;
-        self.write(batch).await?;
+        self.handle.put_into(&mut batch, event)?;
+        self.handle.write(batch).await?;
         // Only one write in the cluster completes a report.
         if failover.is_complete {
             add_unknown_calls_to_history(&failover, sources).await;

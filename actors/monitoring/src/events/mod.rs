@@ -43,6 +43,11 @@ pub use webhook::Webhook;
 
 use delivery::AuditDelivery;
 
+use crate::events::crash::CrashDetector;
+use crate::events::delivery::AuditSender;
+use crate::events::drill::FailoverDrills;
+use crate::events::failover::FailoverTracker;
+
 const EVENTS_MAX: usize = 10_000;
 const WRITTEN_AT_ONCE_MAX: usize = 200;
 /// With the ID of an event, in `event_states`: a failover whose figures are not final, and an event that the webhook has not taken.
@@ -105,7 +110,7 @@ impl EventsHandle {
             deliveries: receivers.into_iter().map(AuditDelivery::new).collect(),
             started: position_at(clock::unix_ms()),
         };
-        handle.serve_crash();
+        handle.crashes().serve();
         handle
     }
 
@@ -222,6 +227,22 @@ impl EventsHandle {
             }
             self.write(batch).await?;
         }
-        self.forget_receivers().await
+        self.audit_sender().forget_receivers().await
+    }
+
+    pub(crate) fn crashes(&self) -> CrashDetector<'_> {
+        CrashDetector { handle: self }
+    }
+
+    pub fn audit_sender(&self) -> AuditSender<'_> {
+        AuditSender { handle: self }
+    }
+
+    pub fn drills(&self) -> FailoverDrills<'_> {
+        FailoverDrills { handle: self }
+    }
+
+    pub(crate) fn failovers(&self) -> FailoverTracker<'_> {
+        FailoverTracker { handle: self }
     }
 }

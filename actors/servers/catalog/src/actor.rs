@@ -10,7 +10,7 @@ use troupe_protocol::retry::Backoff;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
+use troupe_runtime::{Actor, ActorError, Context};
 
 use crate::reading::CatalogRefresh;
 use crate::source::RegistryReader;
@@ -39,15 +39,18 @@ struct RefreshAttempt {
     task: AbortHandle,
 }
 
-struct CatalogsActor(Arc<Catalogs>);
+#[derive(Clone)]
+pub(super) struct CatalogsActor {
+    pub catalogs: Arc<Catalogs>,
+}
 
 impl Actor for CatalogsActor {
     type Message = NoMessage;
     const KIND: &'static str = "catalogs";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        ctx.spawn_untraced("follow the catalogues", Arc::clone(&self.0).follow_changes());
-        ctx.spawn_untraced("refresh the catalogues", Arc::clone(&self.0).refresh_when_due());
+        ctx.spawn_untraced("follow the catalogues", self.clone().follow_changes());
+        ctx.spawn_untraced("refresh the catalogues", self.clone().refresh_when_due());
         Ok(())
     }
 
@@ -56,32 +59,25 @@ impl Actor for CatalogsActor {
     }
 
     fn snapshot(&self) -> serde_json::Value {
-        let copies = self.0.copies.load();
-        copies
-            .iter()
-            .map(|(name, held)| (name.to_string(), held.copy.entries.len()))
-            .collect()
+        self.catalogs.copies.snapshot()
     }
 }
 
-impl Catalogs {
-    /// The actor at `path`.
-    pub fn child(self: &Arc<Self>, system: &System, path: ActorPath) -> ChildSpec {
-        let catalogs = Arc::clone(self);
-        ChildSpec::actor(Mailbox::new(system, path, 1), move || {
-            CatalogsActor(Arc::clone(&catalogs))
-        })
-    }
-
-    async fn follow_changes(self: Arc<Self>) {
+impl CatalogsActor {
+    async fn follow_changes(self) {
         let mut changes = self
+            .catalogs
             .parts
             .store
-            .follow(&[self.records.name(), self.requests.name()]);
+            .follow(&[self.catalogs.records.name(), self.catalogs.requests.tree.name()]);
         let mut failures = 0;
         loop {
-            self.count_requests();
-            failures = if self.follow().await { 0 } else { failures + 1 };
+            self.catalogs.requests.count_pending();
+            failures = if self.catalogs.copies.follow().await {
+                0
+            } else {
+                failures + 1
+            };
             tokio::select! {
                 changed = changes.next() => if changed.is_none() { return },
                 () = tokio::time::sleep(BACKOFF.pause(failures, fastrand::f64())), if failures > 0 => {}
@@ -91,19 +87,19 @@ impl Catalogs {
     }
 
     /// Each catalogue has its own task, because a slow registry can take hours.
-    async fn refresh_when_due(self: Arc<Self>) {
-        let mut changes = self.records.follow();
+    async fn refresh_when_due(self) {
+        let mut changes = self.catalogs.records.follow();
         let mut tasks = JoinSet::new();
         let mut attempts: HashMap<ServerName, RefreshAttempt> = HashMap::new();
         loop {
-            let has_steps = self.all().any(|(_, record)| record.unread.is_some());
+            let has_steps = self.catalogs.all().any(|(_, record)| record.unread.is_some());
             tokio::select! {
                 changed = changes.next() => if changed.is_some() { continue } else { return },
                 () = tokio::time::sleep(if has_steps { STEP_PAUSE } else { POLL_INTERVAL }) => {}
             }
             while tasks.try_join_next().is_some() {}
-            let records: HashMap<_, _> = self.all().collect();
-            let leads = self.parts.cluster.leads();
+            let records: HashMap<_, _> = self.catalogs.all().collect();
+            let leads = self.catalogs.parts.cluster.leads();
             attempts.retain(|name, attempt| {
                 let stays = records
                     .get(name)
@@ -120,7 +116,7 @@ impl Catalogs {
                 let Some(how) = self.due(&record, attempts.get(&name)) else {
                     continue;
                 };
-                let catalogs = Arc::clone(&self);
+                let catalogs = Arc::clone(&self.catalogs);
                 let catalog = name.clone();
                 let task = tasks.spawn(async move {
                     if let Err(error) = catalogs.update(&catalog, None, how).await {
@@ -147,7 +143,7 @@ impl Catalogs {
         }
         let is_older =
             |at: Timestamp, age: Duration| clock::now().unix_ms() - at.unix_ms() >= age.as_millis() as i64;
-        let is_complete = record.unread.is_none() && self.loaded(&record.copy).is_some();
+        let is_complete = record.unread.is_none() && self.catalogs.copies.loaded(&record.copy).is_some();
         if is_complete && !is_older(record.refreshed_at, REFRESH_INTERVAL) {
             return None;
         }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use troupe_protocol::api::{Page, PageQuery, Remedy, RemedyAction, Severity, Warning, WarningScope};
+use troupe_protocol::server::catalog::InstallRequestState;
 use troupe_protocol::server::catalog::{CatalogEntry, CatalogEntryDetail, CatalogEntryQuery, OutdatedServer};
 use troupe_protocol::server::official::LATEST;
 use troupe_protocol::server::{Audience, OfficialStatus, ServerName};
@@ -39,7 +39,9 @@ impl Catalogs {
         let chosen = self
             .all()
             .filter(|(name, _)| only.is_none_or(|only| name.as_str() == only));
-        chosen.map(|(name, record)| self.open(name, &record)).collect()
+        chosen
+            .map(|(name, record)| self.copies.open(name, &record))
+            .collect()
     }
 
     /// The entries that fit a search, best first; without one, the recipes and then all others by name. Deleted entries are left out.
@@ -203,7 +205,7 @@ impl Catalogs {
         let outdated = registry.entries().filter_map(|server| {
             let origin = server.operation.origin.as_ref()?;
             let record = self.records.get(origin.catalog.as_str()).ok()??;
-            let catalog = self.open(origin.catalog.clone(), &record);
+            let catalog = self.copies.open(origin.catalog.clone(), &record);
             let entry = catalog.copy.as_ref()?.entry(&origin.entry);
             let version = &origin.installed.version;
             let latest = entry
@@ -240,7 +242,7 @@ impl Catalogs {
                 continue;
             };
             let record = self.records.get(origin.catalog.as_str()).ok().flatten();
-            if record.is_none_or(|record| self.open(origin.catalog.clone(), &record).copy.is_none()) {
+            if record.is_none_or(|record| self.copies.open(origin.catalog.clone(), &record).copy.is_none()) {
                 unchecked
                     .entry(origin.catalog.clone())
                     .or_default()
@@ -316,7 +318,7 @@ impl Catalogs {
                 ));
             }
         }
-        let text = match self.pending_requests.load(Ordering::Relaxed) {
+        let text = match self.requests.pending() {
             0 => return warnings,
             1 => "1 request to install a server waits".to_owned(),
             count => format!("{count} requests to install servers wait"),
@@ -331,5 +333,27 @@ impl Catalogs {
         );
         warnings.push(requests.with_severity(Severity::Info));
         warnings
+    }
+
+    /// Rejects the pending requests for an entry, which may have left its catalogue.
+    ///
+    /// # Errors
+    /// When there is none, a short name may stand for several entries, or a write fails.
+    pub async fn reject(&self, entry: &str, catalog: Option<&str>) -> Result<(), CatalogError> {
+        let entry = match resolve(&self.opened(catalog), entry) {
+            Ok(found) => found.entry.name.to_string(),
+            Err(error @ CatalogError::Ambiguous(_)) if !entry.contains('/') => return Err(error),
+            Err(_) => entry.to_owned(),
+        };
+        match self
+            .requests
+            .decide(&entry, catalog, InstallRequestState::Rejected)
+            .await?
+        {
+            0 => Err(CatalogError::EntryNotFound(format!(
+                "no request for {entry:?} is pending; see `troupe catalog requests`"
+            ))),
+            _ => Ok(()),
+        }
     }
 }

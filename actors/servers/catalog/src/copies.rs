@@ -4,19 +4,25 @@ use std::collections::{BTreeMap, HashSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
+use troupe_blobs::RecordedBlobs;
 use troupe_blobs::{BlobError, BlobOwner, BlobPins, BlobService};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::OFFICIAL_REGISTRY;
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
+use troupe_store::ReplicatedTree;
+use troupe_store::Store;
 
 use crate::copy::CatalogCopy;
 use crate::draft::CatalogDraft;
-use crate::{CatalogRecord, Catalogs, builtin};
+use crate::named_records;
+use crate::{CatalogRecord, builtin};
 
 /// Releases up to 0.4 kept the copies in this folder.
 const FORMER_FOLDER: &str = "catalogs";
@@ -25,9 +31,9 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// A copy from a file.
 #[derive(Clone)]
-pub(super) struct LoadedCopy {
+struct LoadedCopy {
     id: BlobId,
-    pub copy: Arc<CatalogCopy>,
+    copy: Arc<CatalogCopy>,
     is_partial: bool,
 }
 
@@ -51,7 +57,18 @@ pub(super) struct OpenCatalog {
     pub is_official: bool,
 }
 
-impl BlobOwner for Catalogs {
+/// The copies that this node has opened.
+pub struct CatalogCopies {
+    blobs: BlobService,
+    former_folder: PathBuf,
+    records: ReplicatedTree<CatalogRecord>,
+    recorded: RecordedBlobs<CatalogRecord, BlobId>,
+    copies: ArcSwap<BTreeMap<ServerName, LoadedCopy>>,
+    /// Held while the copies that serve are changed.
+    pub(super) changing: tokio::sync::Mutex<()>,
+}
+
+impl BlobOwner for CatalogCopies {
     /// The copies of the records, and older ones that serve in their place.
     fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
         self.recorded.read(|by_name| {
@@ -66,7 +83,33 @@ impl BlobOwner for Catalogs {
     }
 }
 
-impl Catalogs {
+impl CatalogCopies {
+    pub(super) fn new(
+        store: &Store,
+        blobs: &BlobService,
+        records: ReplicatedTree<CatalogRecord>,
+    ) -> Arc<Self> {
+        let copies = Arc::new(Self {
+            blobs: blobs.clone(),
+            former_folder: store.folder().join(FORMER_FOLDER),
+            recorded: RecordedBlobs::new(records.clone(), |record| record.copy),
+            records,
+            copies: ArcSwap::default(),
+            changing: tokio::sync::Mutex::default(),
+        });
+        blobs.register(Arc::<Self>::downgrade(&copies));
+        copies
+    }
+
+    /// The number of entries in each copy, for the actor console.
+    pub(super) fn snapshot(&self) -> serde_json::Value {
+        let copies = self.copies.load();
+        copies
+            .iter()
+            .map(|(name, held)| (name.to_string(), held.copy.entries.len()))
+            .collect()
+    }
+
     pub(super) fn open(&self, name: ServerName, record: &CatalogRecord) -> OpenCatalog {
         let (copy, is_partial) = match self.copies.load().get(&name) {
             _ if record.is_builtin => (builtin::COPY.as_ref().cloned(), false),
@@ -104,7 +147,7 @@ impl Catalogs {
         draft: CatalogDraft,
     ) -> Result<(BlobId, Arc<CatalogCopy>, BlobPins), String> {
         let failed = |error| format!("cannot write the copy ({error})");
-        let blobs = self.parts.blobs.clone();
+        let blobs = self.blobs.clone();
         let write = move || {
             blobs
                 .put_with(|file| draft.write_to(file))
@@ -122,7 +165,7 @@ impl Catalogs {
     }
 
     async fn open_file(&self, id: &BlobId) -> Result<Arc<CatalogCopy>, String> {
-        let path = self.parts.blobs.path(id);
+        let path = self.blobs.path(id);
         try_blocking(move || CatalogCopy::open(Box::new(File::open(path)?), false).map(Arc::new))
             .await
             .map_err(|error| error.to_string())
@@ -130,7 +173,7 @@ impl Catalogs {
 
     /// Opens the copy in the data folder, or that of another node.
     async fn obtain(&self, id: &BlobId) -> Option<Arc<CatalogCopy>> {
-        let blobs = &self.parts.blobs;
+        let blobs = &self.blobs;
         let deadline = Deadline::within(FETCH_TIMEOUT);
         if let Err(error) = blobs.fetch(id, &blobs.other_nodes(), deadline).await {
             tracing::debug!(%error, "this node has no copy of a catalogue yet");
@@ -141,8 +184,8 @@ impl Catalogs {
 
     /// Moves the copies of an earlier release to the blobs. Returns whether none is left.
     async fn adopt_former_copies(&self) -> bool {
-        let blobs = self.parts.blobs.clone();
-        let folder = self.parts.store.folder().join(FORMER_FOLDER);
+        let blobs = self.blobs.clone();
+        let folder = self.former_folder.clone();
         let adopted = try_blocking(move || move_to_blobs(&folder, &blobs))
             .await
             .map_err(|error| error.to_string());
@@ -157,11 +200,11 @@ impl Catalogs {
         let _changing = self.changing.lock().await;
         let mut copies = BTreeMap::new();
         let mut are_current = self.adopt_former_copies().await;
-        let mut records: Vec<_> = self.all().collect();
+        let mut records: Vec<_> = named_records(&self.records).collect();
         records.retain(|(_, record)| !record.is_builtin);
         // A record may change again before its copy serves.
         let ids: Vec<BlobId> = records.iter().map(|(_, record)| record.copy.clone()).collect();
-        let _pinned = self.parts.blobs.pin(&ids);
+        let _pinned = self.blobs.pin(&ids);
         for (name, record) in records {
             let current = match self.loaded(&record.copy) {
                 None => self.obtain(&record.copy).await,
@@ -175,7 +218,7 @@ impl Catalogs {
         }
         let before = self.copies.swap(Arc::new(copies));
         if before.values().any(|held| self.loaded(&held.id).is_none()) {
-            self.parts.blobs.sweep_now().await;
+            self.blobs.sweep_now().await;
         }
         are_current
     }

@@ -1,8 +1,11 @@
 //! Installs servers. Each is tested before it is saved; a failure leaves nothing behind.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use tokio::task::JoinSet;
 use troupe_connections::upstream::PathUse;
 use troupe_outbound::{ConnectOptions, FilePersistence, TestFiles, UpstreamError};
 use troupe_protocol::access::Principal;
@@ -21,11 +24,16 @@ use crate::{CatalogError, Catalogs};
 const INSTALLATIONS_AT_ONCE_MAX: usize = 16;
 
 /// The right to install a server of this name. Its end removes the files of a server that was not saved.
-pub(super) struct InstallClaim(Arc<Catalogs>, ServerName);
+pub(super) struct InstallClaim(Arc<CatalogInstaller>, ServerName);
 
 impl Drop for InstallClaim {
     fn drop(&mut self) {
-        self.0.parts.upstreams.tester().remove_unregistered_files(&self.1);
+        self.0
+            .catalogs
+            .parts
+            .upstreams
+            .tester()
+            .remove_unregistered_files(&self.1);
         self.0.installing.lock().remove(&self.1);
     }
 }
@@ -53,7 +61,24 @@ pub(super) fn reason_of(error: UpstreamError) -> String {
     }
 }
 
-impl Catalogs {
+/// Installs and upgrades the servers of catalogues.
+pub struct CatalogInstaller {
+    pub(super) catalogs: Arc<Catalogs>,
+    /// The servers that are being installed.
+    installing: Mutex<BTreeSet<ServerName>>,
+    /// Upgrades that have passed their test. They go on without their caller, who would leave them half done.
+    pub(super) switches: Mutex<JoinSet<()>>,
+}
+
+impl CatalogInstaller {
+    pub fn new(catalogs: Arc<Catalogs>) -> Arc<Self> {
+        Arc::new(Self {
+            catalogs,
+            installing: Mutex::default(),
+            switches: Mutex::default(),
+        })
+    }
+
     pub(super) fn claim(self: &Arc<Self>, name: &ServerName) -> Result<InstallClaim, CatalogError> {
         let mut installing = self.installing.lock();
         if let Some(other) = installing.first()
@@ -72,8 +97,8 @@ impl Catalogs {
         entry: &str,
         query: &CatalogEntryQuery,
     ) -> Result<CatalogEntryDetail, CatalogError> {
-        self.follow().await;
-        let found = self.entry(entry, query, Audience::Administrators)?;
+        self.catalogs.copies.follow().await;
+        let found = self.catalogs.entry(entry, query, Audience::Administrators)?;
         match &found.problem {
             Some(problem) => Err(not_installable(format!(
                 "cannot install {} {}: {problem}",
@@ -86,8 +111,8 @@ impl Catalogs {
     /// What a sandbox on this node can be allowed.
     pub async fn sandbox_limits(&self) -> SandboxLimits {
         SandboxLimits {
-            data: self.parts.store.folder().to_owned(),
-            can_allow_hosts: self.parts.upstreams.sandboxes().can_allow_hosts().await,
+            data: self.catalogs.parts.store.folder().to_owned(),
+            can_allow_hosts: self.catalogs.parts.upstreams.sandboxes().can_allow_hosts().await,
         }
     }
 
@@ -122,12 +147,12 @@ impl Catalogs {
             .or(found.server_name.as_ref().map(ServerName::as_str));
         let name = ServerName::new(name.unwrap_or_default()).map_err(RegistryError::from)?;
         let _claim = self.claim(&name)?;
-        if self.parts.registry.view().entry(name.as_str()).is_some() {
+        if self.catalogs.parts.registry.view().entry(name.as_str()).is_some() {
             return Err(RegistryError::Exists { name }.into());
         }
         let entered = EnteredValues::new(&request.values, &request.env, &request.args);
         let entered = self.examined(entered).await;
-        let format = self.parts.registry.cluster_format();
+        let format = self.catalogs.parts.registry.cluster_format();
         check_install_format(request.sandbox.as_ref(), false, format)?;
         let mut installation = Installation::new(
             (&found.entry.catalog, &found.manifest),
@@ -149,8 +174,10 @@ impl Catalogs {
             ))
             .with_refusal(refusal));
         }
-        self.parts.registry.install(installation).await?;
+        self.catalogs.parts.registry.install(installation).await?;
         if let Err(error) = self
+            .catalogs
+            .requests
             .decide(
                 &found.entry.name,
                 Some(found.entry.catalog.as_str()),
@@ -198,6 +225,7 @@ impl Catalogs {
         };
         let start_timeout = operation.start_timeout_ms.map(Duration::from_millis);
         let trial = self
+            .catalogs
             .parts
             .upstreams
             .tester()

@@ -29,27 +29,31 @@ mod source;
 mod switch;
 mod upgrade;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 
-use arc_swap::ArcSwap;
+use actor::CatalogsActor;
+use requests::InstallRequests;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::Catalog;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::ActorPath;
+use troupe_runtime::ChildSpec;
+use troupe_runtime::Mailbox;
+use troupe_runtime::System;
 use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 pub use builtin::keeps_no_files;
-use copies::LoadedCopy;
+use copies::CatalogCopies;
 pub use error::CatalogError;
+pub use installer::CatalogInstaller;
 use requests::StoredRequest;
 pub use source::download;
 use source::{PagePosition, RegistryReader};
-use troupe_blobs::{BlobService, RecordedBlobs};
+use troupe_blobs::BlobService;
 use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_placement::PlacementHandle;
@@ -154,43 +158,27 @@ pub struct CatalogDependencies {
     pub placement: PlacementHandle,
 }
 
-/// Reads and changes catalogues, and installs their entries.
+/// Reads and changes catalogues.
 pub struct Catalogs {
     parts: CatalogDependencies,
     records: ReplicatedTree<CatalogRecord>,
-    recorded: RecordedBlobs<CatalogRecord, BlobId>,
-    requests: ReplicatedTree<StoredRequest>,
-    pending_requests: AtomicUsize,
-    copies: ArcSwap<BTreeMap<ServerName, LoadedCopy>>,
-    /// Held while the copies that serve are changed.
-    changing: tokio::sync::Mutex<()>,
-    /// The servers that are being installed.
-    installing: parking_lot::Mutex<BTreeSet<ServerName>>,
-    /// Upgrades that have passed their test. They go on without their caller, who would leave them half done.
-    switches: parking_lot::Mutex<tokio::task::JoinSet<()>>,
+    pub requests: InstallRequests,
+    pub copies: Arc<CatalogCopies>,
 }
 
 impl Catalogs {
     pub fn new(parts: CatalogDependencies) -> Arc<Self> {
         let (records, requests) = open_trees(&parts.store);
-        let catalogs = Arc::new(Self {
-            parts,
-            recorded: RecordedBlobs::new(records.clone(), |record| record.copy),
+        Arc::new(Self {
+            requests: InstallRequests::new(requests),
+            copies: CatalogCopies::new(&parts.store, &parts.blobs, records.clone()),
             records,
-            requests,
-            pending_requests: AtomicUsize::new(0),
-            copies: ArcSwap::default(),
-            changing: tokio::sync::Mutex::default(),
-            installing: parking_lot::Mutex::default(),
-            switches: parking_lot::Mutex::default(),
-        });
-        catalogs.parts.blobs.register(Arc::<Self>::downgrade(&catalogs));
-        catalogs
+            parts,
+        })
     }
 
     fn all(&self) -> impl Iterator<Item = (ServerName, CatalogRecord)> + use<> {
-        let records = self.records.scan_prefix("").flatten();
-        records.filter_map(|(name, record)| Some((ServerName::new(&name).ok()?, record)))
+        named_records(&self.records)
     }
 
     /// The catalogues, by name.
@@ -201,7 +189,7 @@ impl Catalogs {
     }
 
     fn shown(&self, name: ServerName, record: CatalogRecord) -> Catalog {
-        let copy = self.open(name.clone(), &record).copy;
+        let copy = self.copies.open(name.clone(), &record).copy;
         Catalog {
             name,
             url: record.source.map(|source| source.url),
@@ -248,6 +236,14 @@ impl Catalogs {
         self.records.show_everywhere().await;
         Ok(())
     }
+
+    /// The actor at `path`.
+    pub fn child(self: &Arc<Self>, system: &System, path: ActorPath) -> ChildSpec {
+        let catalogs = Arc::clone(self);
+        ChildSpec::actor(Mailbox::new(system, path, 1), move || CatalogsActor {
+            catalogs: Arc::clone(&catalogs),
+        })
+    }
 }
 
 /// The record with which an administrator adds the built-in catalogue.
@@ -258,4 +254,11 @@ fn builtin_record(name: &ServerName) -> Result<CatalogRecord, CatalogError> {
         )));
     }
     Ok(CatalogRecord::builtin())
+}
+
+fn named_records(
+    tree: &ReplicatedTree<CatalogRecord>,
+) -> impl Iterator<Item = (ServerName, CatalogRecord)> + use<> {
+    let records = tree.scan_prefix("").flatten();
+    records.filter_map(|(name, record)| Some((ServerName::new(&name).ok()?, record)))
 }

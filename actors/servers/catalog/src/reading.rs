@@ -86,7 +86,7 @@ impl Catalogs {
         source: Option<RegistryReader>,
         how: CatalogRefresh,
     ) -> Result<Catalog, CatalogError> {
-        self.follow().await;
+        self.copies.follow().await;
         let not_found = || CatalogError::NotFound(name.to_string());
         let known = self.records.get_versioned(name.as_str())?.ok_or_else(not_found)?;
         let earlier = known.value;
@@ -142,7 +142,8 @@ impl Catalogs {
         let mut draft = self.new_draft()?;
         let mut start = PagePosition::start_of(ReadPass::Latest);
         record.read_whole_at = Some(record.refreshed_at);
-        let earlier = earlier.filter(|earlier| !source.is_file() && self.loaded(&earlier.copy).is_some());
+        let earlier =
+            earlier.filter(|earlier| !source.is_file() && self.copies.loaded(&earlier.copy).is_some());
         if let Some(earlier) = earlier {
             let mut only = None;
             if let Some(position) = &earlier.unread {
@@ -206,12 +207,16 @@ impl Catalogs {
         draft: CatalogDraft,
         replaces: Option<RecordVersion>,
     ) -> Result<Catalog, CatalogError> {
-        let _changing = self.changing.lock().await;
-        let (id, copy, _pinned) = self.keep_draft(draft).await.map_err(CatalogError::Unreadable)?;
+        let _changing = self.copies.changing.lock().await;
+        let (id, copy, _pinned) = self
+            .copies
+            .keep_draft(draft)
+            .await
+            .map_err(CatalogError::Unreadable)?;
         record.copy = id;
         record.entries = copy.count();
         self.write(name, &record, replaces).await?;
-        self.serve(name, &record, copy);
+        self.copies.serve(name, &record, copy);
         Ok(self.shown(name.clone(), record))
     }
 }

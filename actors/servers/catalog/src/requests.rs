@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
@@ -9,9 +10,11 @@ use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::server::catalog::{CatalogEntry, InstallRequest, InstallRequestState};
 use troupe_runtime::clock;
 use troupe_store::BlobId;
+use troupe_store::RecordBatch;
+use troupe_store::ReplicatedTree;
 
-use crate::names::{is_named, resolve};
-use crate::{CatalogError, Catalogs};
+use crate::CatalogError;
+use crate::names::is_named;
 
 const REASON_CHARS_MAX: usize = 500;
 const PENDING_PER_USER_MAX: usize = 20;
@@ -30,23 +33,48 @@ impl StoredRequest {
     }
 }
 
-impl Catalogs {
-    fn stored_requests(&self, prefix: &str) -> Vec<(String, StoredRequest)> {
-        self.requests.scan_prefix(prefix).flatten().collect()
+/// The requests of all users.
+pub struct InstallRequests {
+    pub(super) tree: ReplicatedTree<StoredRequest>,
+    pending: AtomicUsize,
+}
+
+impl InstallRequests {
+    pub(super) fn new(tree: ReplicatedTree<StoredRequest>) -> Self {
+        Self {
+            tree,
+            pending: AtomicUsize::new(0),
+        }
     }
 
-    pub(super) fn count_requests(&self) {
+    /// As of the last [count](Self::count_pending).
+    pub(super) fn pending(&self) -> usize {
+        self.pending.load(Ordering::Relaxed)
+    }
+
+    /// Removes the requests for the entries of a catalogue.
+    pub(super) fn remove_into(&self, batch: &mut RecordBatch, catalog: &str) {
+        for key in self.tree.keys_with_prefix(&format!("{catalog}/")).flatten() {
+            self.tree.remove_into(batch, &key);
+        }
+    }
+
+    fn stored(&self, prefix: &str) -> Vec<(String, StoredRequest)> {
+        self.tree.scan_prefix(prefix).flatten().collect()
+    }
+
+    pub(super) fn count_pending(&self) {
         let pending = self
-            .stored_requests("")
+            .stored("")
             .iter()
             .filter(|(_, stored)| stored.is_pending())
             .count();
-        self.pending_requests.store(pending, Ordering::Relaxed);
+        self.pending.store(pending, Ordering::Relaxed);
     }
 
     /// The requests of a user, or all for an administrator: pending ones first, then the newest.
-    pub fn requests_for(&self, reader: &Principal) -> Vec<InstallRequest> {
-        let mut stored = self.stored_requests("");
+    pub fn list(&self, reader: &Principal) -> Vec<InstallRequest> {
+        let mut stored = self.stored("");
         stored.retain(|(_, stored)| reader.may(Role::Admin) || reader.has_identity(&stored.identity));
         stored.sort_by_key(|(_, stored)| Reverse((stored.is_pending(), stored.request.at)));
         stored.into_iter().map(|(_, stored)| stored.request).collect()
@@ -56,7 +84,7 @@ impl Catalogs {
     ///
     /// # Errors
     /// When a limit is reached, or the write fails.
-    pub async fn request(
+    pub async fn add(
         &self,
         entry: &CatalogEntry,
         reason: String,
@@ -76,7 +104,7 @@ impl Catalogs {
             entry.name,
             BlobId::of(identity.as_bytes()).as_str()
         );
-        let mut others = self.stored_requests("");
+        let mut others = self.stored("");
         others.retain(|(other, _)| *other != key);
         if others
             .iter()
@@ -94,7 +122,7 @@ impl Catalogs {
                 .filter(|(_, other)| !other.is_pending())
                 .min_by_key(|(_, other)| other.request.at)
             {
-                Some((oldest, _)) => self.requests.remove(oldest).await?,
+                Some((oldest, _)) => self.tree.remove(oldest).await?,
                 None => {
                     return invalid(format!(
                         "{REQUESTS_MAX} requests are pending; ask an administrator to decide them"
@@ -110,7 +138,7 @@ impl Catalogs {
             at: clock::now(),
             state: InstallRequestState::Pending,
         };
-        self.requests
+        self.tree
             .put(
                 &key,
                 &StoredRequest {
@@ -119,29 +147,8 @@ impl Catalogs {
                 },
             )
             .await?;
-        self.count_requests();
+        self.count_pending();
         Ok(request)
-    }
-
-    /// Rejects the pending requests for an entry, which may have left its catalogue.
-    ///
-    /// # Errors
-    /// When there is none, a short name may stand for several entries, or a write fails.
-    pub async fn reject(&self, entry: &str, catalog: Option<&str>) -> Result<(), CatalogError> {
-        let entry = match resolve(&self.opened(catalog), entry) {
-            Ok(found) => found.entry.name.to_string(),
-            Err(error @ CatalogError::Ambiguous(_)) if !entry.contains('/') => return Err(error),
-            Err(_) => entry.to_owned(),
-        };
-        match self
-            .decide(&entry, catalog, InstallRequestState::Rejected)
-            .await?
-        {
-            0 => Err(CatalogError::EntryNotFound(format!(
-                "no request for {entry:?} is pending; see `troupe catalog requests`"
-            ))),
-            _ => Ok(()),
-        }
     }
 
     /// Returns the number of requests that were pending.
@@ -151,8 +158,7 @@ impl Catalogs {
         catalog: Option<&str>,
         state: InstallRequestState,
     ) -> Result<usize, CatalogError> {
-        let mut pending =
-            self.stored_requests(&catalog.map(|catalog| format!("{catalog}/")).unwrap_or_default());
+        let mut pending = self.stored(&catalog.map(|catalog| format!("{catalog}/")).unwrap_or_default());
         pending.retain(|(_, stored)| stored.is_pending() && is_named(&stored.request.entry, entry));
         let names: BTreeSet<String> = pending
             .iter()
@@ -166,9 +172,9 @@ impl Catalogs {
         }
         for (key, stored) in &mut pending {
             stored.request.state = state;
-            self.requests.put(key, stored).await?;
+            self.tree.put(key, stored).await?;
         }
-        self.count_requests();
+        self.count_pending();
         Ok(pending.len())
     }
 }

@@ -50,9 +50,7 @@ impl Catalogs {
     /// Removes a catalogue with its requests. Servers that were installed from it stay.
     pub fn remove_into(&self, batch: &mut RecordBatch, name: &str) {
         self.records.remove_into(batch, name);
-        for key in self.requests.keys_with_prefix(&format!("{name}/")).flatten() {
-            self.requests.remove_into(batch, &key);
-        }
+        self.requests.remove_into(batch, name);
     }
 }
 

@@ -6,7 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use secrecy::ExposeSecret;
+use tokio::task::JoinSet;
 use troupe_outbound::UpstreamError;
 use troupe_placement::{HomeSnapshots, PlacementError};
 use troupe_protocol::access::SecretTemplate;
@@ -41,8 +43,8 @@ impl VersionSwitch {
         self,
         installation: Installation,
         claim: InstallClaim,
+        switches: &Mutex<JoinSet<()>>,
     ) -> Result<Vec<String>, CatalogError> {
-        let catalogs = Arc::clone(&self.catalogs);
         let (sender, outcome) = tokio::sync::oneshot::channel();
         let switching = acting::within(acting::current(), async move {
             let outcome = self.run(installation).await;
@@ -52,7 +54,7 @@ impl VersionSwitch {
             }
         });
         {
-            let mut switches = catalogs.switches.lock();
+            let mut switches = switches.lock();
             while switches.try_join_next().is_some() {}
             switches.spawn(switching);
         }

@@ -22,6 +22,7 @@ use troupe_registry::{Installation, RegistryError, check_install_format};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 
+use crate::installer::CatalogInstaller;
 use crate::installer::{TestVerdict, not_installable};
 use crate::switch::VersionSwitch;
 use crate::{CatalogError, Catalogs};
@@ -30,7 +31,7 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The end of today, in any time zone, is no mistake.
 const DATE_AHEAD_MAX: Duration = Duration::from_hours(48);
 
-impl Catalogs {
+impl CatalogInstaller {
     /// Changes the version or the libraries of a server. The installed ones run until the new ones have passed their test.
     ///
     /// # Errors
@@ -41,16 +42,18 @@ impl Catalogs {
         request: &Upgrade,
     ) -> Result<UpgradeReport, CatalogError> {
         let claim = self.claim(name)?;
-        let server = self.parts.registry.view().get(name.as_str());
+        let server = self.catalogs.parts.registry.view().get(name.as_str());
         let server = server.ok_or_else(|| RegistryError::NotFound {
             name: name.to_string(),
         })?;
         let upgrader = Upgrader {
-            catalogs: self,
+            installer: self,
+            catalogs: &self.catalogs,
             server: &server,
             request,
-            homes: self.parts.placement.snapshots(&server),
+            homes: self.catalogs.parts.placement.snapshots(&server),
             installed: self
+                .catalogs
                 .parts
                 .upstreams
                 .packages()
@@ -70,12 +73,14 @@ impl Catalogs {
         let operation = installation.operation.clone();
         if !request.dry_run {
             let switch = VersionSwitch {
-                catalogs: Arc::clone(self),
+                catalogs: Arc::clone(&self.catalogs),
                 former: Arc::clone(&server),
                 is_undo: request.undo,
                 restores,
             };
-            report.notes.extend(switch.run_to_end(installation, claim).await?);
+            report
+                .notes
+                .extend(switch.run_to_end(installation, claim, &self.switches).await?);
         } else if let Some(at) = restores {
             report.notes.push(format!(
                 "the home folder would be replaced by that of {at}; the newer files would be kept for seven days"
@@ -88,6 +93,7 @@ impl Catalogs {
 
 /// One request for one server.
 struct Upgrader<'a> {
+    installer: &'a CatalogInstaller,
     catalogs: &'a Catalogs,
     server: &'a ServerEntry,
     request: &'a Upgrade,
@@ -213,7 +219,7 @@ impl Upgrader<'_> {
                 listed.map_or(OfficialStatus::Active, |listed| listed.entry.status),
             )
         } else {
-            let found = catalogs.installable(&origin.entry, &query).await?;
+            let found = self.installer.installable(&origin.entry, &query).await?;
             (found.manifest, found.entry.status)
         };
         if server.manifest.version == new.version
@@ -223,7 +229,8 @@ impl Upgrader<'_> {
         {
             return Ok(None);
         }
-        let entered = catalogs
+        let entered = self
+            .installer
             .examined(EnteredValues::new(&request.values, &BTreeMap::new(), &[]))
             .await;
         let mut plan = Replacement::new((server, origin), (&server.manifest, &new), (request, &entered))?;
@@ -330,7 +337,7 @@ impl Upgrader<'_> {
         let old_tools = self.present_tools().await;
         let home = self.homes.as_ref().and_then(|homes| homes.shared_home(restores));
         let files = home.map_or(TestFiles::Empty, TestFiles::CopyOf);
-        let new_tools = match self.catalogs.test(&plan.installation, files).await? {
+        let new_tools = match self.installer.test(&plan.installation, files).await? {
             TestVerdict::Passed(tools) => {
                 report.is_tested = true;
                 Some(tools)

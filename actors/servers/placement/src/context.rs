@@ -215,6 +215,7 @@ impl PlacementContext {
                 placement: Some(placement),
             };
             self.cluster
+                .operations()
                 .place(vec![change.clone()], Deadline::within(WRITE_TIMEOUT))
                 .await?;
             if self.took_effect(&change) {

@@ -58,7 +58,11 @@ impl PeerResponder<'_> {
         match question {
             PlacementRequest::Reports(servers) => json(&self.own_reports(&servers, checks, deadline).await?),
             PlacementRequest::Release(server, epoch) => {
-                self.context.cluster.wait_for_epoch(epoch, deadline).await?;
+                self.context
+                    .cluster
+                    .operations()
+                    .wait_for_epoch(epoch, deadline)
+                    .await?;
                 json(&self.context.handover().release(&server).await?)
             }
             PlacementRequest::Copy(server) => json(&self.context.handover().copy_for_backup(&server).await?),

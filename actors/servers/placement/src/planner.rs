@@ -257,6 +257,7 @@ impl Planner {
         let shared = &self.shared;
         shared
             .cluster
+            .operations()
             .place(changes.clone(), Deadline::within(WRITE_TIMEOUT))
             .await?;
         let mut announcing = Vec::new();
@@ -307,7 +308,11 @@ impl Planner {
         shared.registry.linearized_view(deadline).await?;
         let (placements, keys) = self.leftovers(membership)?;
         for changes in placements.chunks(CHANGES_AT_ONCE_MAX) {
-            shared.cluster.place(changes.to_vec(), deadline).await?;
+            shared
+                .cluster
+                .operations()
+                .place(changes.to_vec(), deadline)
+                .await?;
         }
         for key in keys {
             shared.files.remove(&key).await?;

@@ -58,6 +58,6 @@ impl ObjectKind for CatalogKind {
     }
 
     async fn refresh(parts: &SetupDependencies) {
-        parts.catalogs.follow().await;
+        parts.catalogs.copies.follow().await;
     }
 }

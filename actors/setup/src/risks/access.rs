@@ -125,6 +125,7 @@ fn uses_of(setup: &Setup, server: &str) -> Vec<Expectation> {
 fn usable<'a>(state: &SetupState<'_>, statements: &'a [Expectation]) -> BTreeSet<&'a str> {
     let found = state
         .policy
+        .analysis()
         .contradictions(&Vec::from_iter(statements), state.known);
     statements
         .iter()

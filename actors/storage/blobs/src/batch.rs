@@ -14,17 +14,15 @@ pub struct BlobBatch {
     pins: BlobPins,
 }
 
-impl BlobService {
-    pub fn batch(&self) -> BlobBatch {
-        BlobBatch {
-            service: self.clone(),
+impl BlobBatch {
+    pub(crate) fn new(service: BlobService) -> Self {
+        Self {
+            service,
             written: HashMap::new(),
             pins: BlobPins::default(),
         }
     }
-}
 
-impl BlobBatch {
     /// Pins the blob with this content, and writes it unless this node or this batch has it.
     ///
     /// # Errors
@@ -33,14 +31,14 @@ impl BlobBatch {
         let id = BlobId::of(content);
         if !self.reuse(&id) {
             let written = self.write(content);
-            let file = written.map_err(|error| self.service.as_lack_of_space(error))?;
+            let file = written.map_err(|error| self.service.reserve().as_lack_of_space(error))?;
             self.written.insert(id.clone(), file);
         }
         Ok(id)
     }
 
     fn write(&self, content: &[u8]) -> Result<UnfinishedFile, BlobError> {
-        self.service.check_space(content.len() as u64)?;
+        self.service.reserve().check_space(content.len() as u64)?;
         let (unfinished, mut file) = UnfinishedFile::create(self.service.files())?;
         unfinished.append(&mut file, content)?;
         Ok(unfinished)
@@ -60,7 +58,7 @@ impl BlobBatch {
         let written = Vec::from_iter(self.written);
         match self.service.commit(&written) {
             Ok(()) => Ok(self.pins),
-            Err(error) => Err(self.service.as_lack_of_space(error.into())),
+            Err(error) => Err(self.service.reserve().as_lack_of_space(error.into())),
         }
     }
 }

@@ -52,6 +52,8 @@ pub use transfer::{BlobStream, BlobTransport};
 use pins::BlobUsage;
 use unfinished::UnfinishedFile;
 
+use crate::space::DiskReserve;
+
 /// A feature that keeps blobs.
 pub trait BlobOwner: Send + Sync + 'static {
     /// All blobs that it needs on this node, whether they are here or not. Blocks.
@@ -249,6 +251,14 @@ impl BlobService {
         let service = self.clone();
         let done = blocking(move || work(&service)).await;
         done.map_err(io::Error::from)?
+    }
+
+    pub fn batch(&self) -> BlobBatch {
+        BlobBatch::new(self.clone())
+    }
+
+    pub fn reserve(&self) -> DiskReserve<'_> {
+        DiskReserve { store: &self.0.store }
     }
 }
 

@@ -2,9 +2,10 @@
 //!
 //! Single blobs that a request stores, such as documents and results, may use the reserve.
 
+use troupe_store::Store;
 use troupe_store::StoreError;
 
-use crate::{BlobError, BlobService};
+use crate::BlobError;
 
 /// Twice the largest batch of the store, which is written to the log and to the database.
 const RESERVE_BYTES_MIN: u64 = 2 * troupe_store::BATCH_BYTES_MAX as u64;
@@ -21,10 +22,16 @@ struct DiskSpace {
     reserve_bytes: u64,
 }
 
-impl BlobService {
+/// The free space that copies must leave.
+#[derive(Clone, Copy)]
+pub struct DiskReserve<'a> {
+    pub(crate) store: &'a Store,
+}
+
+impl DiskReserve<'_> {
     /// `None` for a file system that does not report its size.
-    fn disk(&self) -> Option<DiskSpace> {
-        let found = rustix::fs::statvfs(self.0.store.folder()).ok()?;
+    fn disk(self) -> Option<DiskSpace> {
+        let found = rustix::fs::statvfs(self.store.folder()).ok()?;
         (found.f_blocks > 0).then(|| DiskSpace {
             free_bytes: found.f_bavail.saturating_mul(found.f_frsize),
             reserve_bytes: reserve_bytes(found.f_blocks.saturating_mul(found.f_frsize)),
@@ -35,7 +42,7 @@ impl BlobService {
     ///
     /// # Errors
     /// [`BlobError::NoSpace`].
-    pub fn check_space(&self, bytes: u64) -> Result<(), BlobError> {
+    pub fn check_space(self, bytes: u64) -> Result<(), BlobError> {
         match self.disk() {
             Some(disk) if disk.free_bytes < bytes.saturating_add(disk.reserve_bytes) => {
                 Err(BlobError::NoSpace {
@@ -47,7 +54,7 @@ impl BlobService {
     }
 
     /// Reports a disk that has filled up since the check, or a quota, in the same way as the check.
-    pub(crate) fn as_lack_of_space(&self, error: BlobError) -> BlobError {
+    pub(crate) fn as_lack_of_space(self, error: BlobError) -> BlobError {
         match error {
             BlobError::Store(StoreError::DiskFull { .. }) => BlobError::NoSpace {
                 reserve_bytes: self.disk().map_or(RESERVE_BYTES_MIN, |disk| disk.reserve_bytes),

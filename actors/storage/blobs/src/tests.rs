@@ -308,7 +308,7 @@ fn copies_leave_a_reserve_that_fits_the_disk() {
     assert_eq!(reserves, [25, 128, 256, 512]);
 
     let node = Node::alone();
-    node.blobs.check_space(1).unwrap();
-    let error = node.blobs.check_space(u64::MAX).unwrap_err();
+    node.blobs.reserve().check_space(1).unwrap();
+    let error = node.blobs.reserve().check_space(u64::MAX).unwrap_err();
     assert!(matches!(error, BlobError::NoSpace { .. }), "{error}");
 }

@@ -131,7 +131,7 @@ impl BlobDestination for ToDisk {
                 let has_ended = response.fill(&mut buffer, BUFFER_BYTES).await?;
                 let write = move |service: &BlobService| {
                     if leaves_reserve {
-                        service.check_space(buffer.len() as u64)?;
+                        service.reserve().check_space(buffer.len() as u64)?;
                     }
                     let (unfinished, mut file) = match begun {
                         Some(begun) => begun,
@@ -199,7 +199,7 @@ impl BlobService {
     pub async fn fetch_all(&self, ids: &[BlobId], nodes: &[NodeId]) -> Result<BlobPins, BlobError> {
         let pins = self.pin(ids);
         let fetched = self.fetch_missing(ids, nodes).await;
-        fetched.map_err(|error| self.as_lack_of_space(error))?;
+        fetched.map_err(|error| self.reserve().as_lack_of_space(error))?;
         Ok(pins)
     }
 

@@ -12,10 +12,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use troupe_protocol::record::TreeScope;
 
-#[cfg(any(test, feature = "testkit"))]
-use super::envelope;
+use crate::StoreError;
 use crate::codec::Codec;
-use crate::{Store, StoreError};
 
 /// The record format of one tree.
 pub(super) trait RecordFormat: Send + Sync {
@@ -57,6 +55,11 @@ pub(super) struct Formats {
 }
 
 impl Formats {
+    /// Notes that every tree has registered its format.
+    pub fn close(&self) {
+        self.is_complete.store(true, Ordering::Relaxed);
+    }
+
     /// Registers a tree's format, in place of an earlier one.
     pub(super) fn register<V>(&self, scope: TreeScope, codec: Codec<V>)
     where
@@ -95,46 +98,5 @@ impl Formats {
     /// The trees whose format is registered.
     pub(super) fn trees(&self) -> Vec<(TreeScope, &'static str)> {
         self.known.read().keys().copied().collect()
-    }
-}
-
-impl Store {
-    /// Says that every tree of this program has been opened once.
-    pub fn close_declarations(&self) {
-        self.records().formats.is_complete.store(true, Ordering::Relaxed);
-    }
-
-    /// Reads a record that was written with this schema version and content. Gives the schema version and the content with
-    /// which this program writes it.
-    #[cfg(any(test, feature = "testkit"))]
-    pub fn rewrite_record(
-        &self,
-        scope: TreeScope,
-        tree: &str,
-        key: &str,
-        schema: u16,
-        content: &str,
-    ) -> Result<(u16, String), StoreError> {
-        let place = envelope::RecordAddress {
-            tree,
-            key: key.as_bytes(),
-        };
-        let format = self.records().formats.of(scope, tree)?;
-        let record = format.rewrite(key, &envelope::seal(place, schema, content.as_bytes()))?;
-        let opened = envelope::open(place, &record).map_err(|error| StoreError::Shape {
-            tree: tree.to_owned(),
-            key: key.to_owned(),
-            schema,
-            reason: error.to_string(),
-        })?;
-        Ok((
-            opened.schema,
-            String::from_utf8_lossy(opened.payload).into_owned(),
-        ))
-    }
-
-    /// The trees that this program knows.
-    pub fn known_trees(&self) -> Vec<(TreeScope, &'static str)> {
-        self.records().formats.trees()
     }
 }

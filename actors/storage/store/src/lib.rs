@@ -28,6 +28,7 @@ use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
+use troupe_protocol::record::TreeScope;
 
 pub mod apply_changes;
 mod blobs;
@@ -83,6 +84,9 @@ use replicated::{ReplicatedCore, WriteHook};
 use sled_engine::SledEngine;
 use troupe_runtime::{Deadline, OpaqueArc, boxed_future};
 use unreadable::Inspection;
+
+use crate::replicated::former::FormerTrees;
+use crate::unreadable::RecordInspector;
 
 /// A data folder that is this process's alone, before its store is opened.
 pub struct DataFolder {
@@ -373,6 +377,57 @@ impl Store {
 
     fn core(&self) -> &Arc<ReplicatedCore> {
         &self.inner.core
+    }
+
+    fn records(&self) -> &RecordCheck {
+        &self.inner.records
+    }
+
+    pub fn inspector(&self) -> RecordInspector<'_> {
+        RecordInspector { store: self }
+    }
+
+    pub fn former_trees(&self) -> FormerTrees<'_> {
+        FormerTrees { store: self }
+    }
+
+    /// Says that every tree of this program has been opened once.
+    pub fn close_declarations(&self) {
+        self.records().formats.close();
+    }
+
+    /// Reads a record that was written with this schema version and content. Gives the schema version and the content with
+    /// which this program writes it.
+    #[cfg(any(test, feature = "testkit"))]
+    pub fn rewrite_record(
+        &self,
+        scope: TreeScope,
+        tree: &str,
+        key: &str,
+        schema: u16,
+        content: &str,
+    ) -> Result<(u16, String), StoreError> {
+        let place = envelope::RecordAddress {
+            tree,
+            key: key.as_bytes(),
+        };
+        let format = self.records().formats.of(scope, tree)?;
+        let record = format.rewrite(key, &envelope::seal(place, schema, content.as_bytes()))?;
+        let opened = envelope::open(place, &record).map_err(|error| StoreError::Shape {
+            tree: tree.to_owned(),
+            key: key.to_owned(),
+            schema,
+            reason: error.to_string(),
+        })?;
+        Ok((
+            opened.schema,
+            String::from_utf8_lossy(opened.payload).into_owned(),
+        ))
+    }
+
+    /// The trees that this program knows.
+    pub fn known_trees(&self) -> Vec<(TreeScope, &'static str)> {
+        self.records().formats.trees()
     }
 }
 

@@ -20,7 +20,7 @@ use troupe_protocol::record::{ExportedRecord, TreeScope, UnreadableRecord};
 use troupe_runtime::Deadline;
 
 use crate::engine::{EngineError, RawChange, RawRange};
-use crate::record_check::{RecordCheck, RecordLocation};
+use crate::record_check::RecordLocation;
 use crate::replicated::{RecordBatch, RecordChange, WRITE_TIMEOUT, raw_key};
 use crate::{Store, StoreError, WriteError, envelope};
 
@@ -55,20 +55,26 @@ impl Coded for UnreadableRecordError {
     }
 }
 
-impl Store {
+/// Finds, exports and removes the records that cannot be read.
+#[derive(Clone, Copy)]
+pub struct RecordInspector<'a> {
+    pub(crate) store: &'a Store,
+}
+
+impl RecordInspector<'_> {
     /// The records that this program cannot read, as far as they were met; at most [`UNREADABLE_RECORDS_MAX`]. Reads each
     /// again.
     ///
     /// # Errors
     /// When the engine cannot read.
-    pub fn unreadable_records(&self) -> Result<Vec<UnreadableRecord>, StoreError> {
-        let places: Vec<RecordLocation> = self.records().unreadable.lock().iter().cloned().collect();
+    pub fn unreadable_records(self) -> Result<Vec<UnreadableRecord>, StoreError> {
+        let places: Vec<RecordLocation> = self.store.records().unreadable.lock().iter().cloned().collect();
         let mut records = Vec::new();
         for place in places {
             match self.examine(&place)? {
                 Some((record, _)) => records.push(record),
                 None => {
-                    self.records().unreadable.lock().remove(&place);
+                    self.store.records().unreadable.lock().remove(&place);
                 }
             }
         }
@@ -79,7 +85,7 @@ impl Store {
     ///
     /// # Errors
     /// When there is none, or the engine cannot read.
-    pub fn export_unreadable(&self, tree: &str, key: &str) -> Result<ExportedRecord, UnreadableRecordError> {
+    pub fn export_unreadable(self, tree: &str, key: &str) -> Result<ExportedRecord, UnreadableRecordError> {
         let (place, record, bytes) = self.find_unreadable(tree, key)?;
         let at = envelope::RecordAddress {
             tree,
@@ -98,7 +104,7 @@ impl Store {
     ///
     /// # Errors
     /// When there is none, or the removal is not written.
-    pub async fn remove_unreadable(&self, tree: &str, key: &str) -> Result<(), UnreadableRecordError> {
+    pub async fn remove_unreadable(self, tree: &str, key: &str) -> Result<(), UnreadableRecordError> {
         let (place, ..) = self.find_unreadable(tree, key)?;
         match place.scope {
             TreeScope::Replicated => {
@@ -111,24 +117,26 @@ impl Store {
                     guards: Vec::new(),
                     changes: vec![removal],
                 };
-                self.write_records(batch, Deadline::within(WRITE_TIMEOUT)).await?;
+                self.store
+                    .write_records(batch, Deadline::within(WRITE_TIMEOUT))
+                    .await?;
             }
             TreeScope::Local => {
-                let raw = self.inner.engine.tree(&place.tree);
-                let raw = raw.map_err(|error| StoreError::engine(self.folder(), &error))?;
+                let raw = self.store.inner.engine.tree(&place.tree);
+                let raw = raw.map_err(|error| StoreError::engine(self.store.folder(), &error))?;
                 let removal = RawChange::Remove { key: place.key };
-                self.committer().write(raw, vec![removal]).await?;
+                self.store.committer().write(raw, vec![removal]).await?;
             }
         }
         Ok(())
     }
 
     /// Reads every record once, on a thread of its own, and registers those that are unreadable. The thread ends with the
-    /// store, or with [`end_replication`](Self::end_replication).
-    pub fn inspect_in_background(&self) {
-        let inspection = Arc::clone(&self.inner.inspection);
-        let store = self.inner.downgrade();
-        let mut trees = self.known_trees();
+    /// store, or with [`end_replication`](Store::end_replication).
+    pub fn inspect_in_background(self) {
+        let inspection = Arc::clone(&self.store.inner.inspection);
+        let store = self.store.inner.downgrade();
+        let mut trees = self.store.known_trees();
         let mut last = Bound::Unbounded;
         let mut is_complete = true;
         let inspect = move || {
@@ -140,7 +148,7 @@ impl Store {
                 if inspection.is_ended() {
                     return;
                 }
-                match (Store { inner: inner.into() }).inspect_part(
+                match (Store { inner: inner.into() }).inspector().inspect_part(
                     scope,
                     tree,
                     std::mem::replace(&mut last, Bound::Unbounded),
@@ -174,24 +182,24 @@ impl Store {
 
     /// Inspects some records of a tree after `from`; gives the key of the last, or nothing at the end of the tree.
     fn inspect_part(
-        &self,
+        self,
         scope: TreeScope,
         tree: &'static str,
         from: Bound<Vec<u8>>,
     ) -> Result<Option<Vec<u8>>, StoreError> {
-        let failed = |error: EngineError| StoreError::engine(self.folder(), &error);
+        let failed = |error: EngineError| StoreError::engine(self.store.folder(), &error);
         let records: RawRange = match scope {
             TreeScope::Local => {
-                let raw = self.inner.engine.tree(tree).map_err(failed)?;
+                let raw = self.store.inner.engine.tree(tree).map_err(failed)?;
                 raw.range(from, Bound::Unbounded)
             }
-            TreeScope::Replicated => self.core().range(tree, from, Bound::Unbounded),
+            TreeScope::Replicated => self.store.core().range(tree, from, Bound::Unbounded),
         };
         let mut count = 0;
         let mut last = None;
         for record in records.take(INSPECTED_AT_ONCE) {
             let (key, record) = record.map_err(failed)?;
-            self.records().inspect(scope, tree, &key, &record);
+            self.store.records().inspect(scope, tree, &key, &record);
             count += 1;
             last = Some(key);
         }
@@ -199,17 +207,20 @@ impl Store {
     }
 
     /// The unreadable record at a place, with its bytes; nothing when there is none any more.
-    fn examine(&self, place: &RecordLocation) -> Result<Option<(UnreadableRecord, Vec<u8>)>, StoreError> {
+    fn examine(self, place: &RecordLocation) -> Result<Option<(UnreadableRecord, Vec<u8>)>, StoreError> {
         let record = match place.scope {
             TreeScope::Local => {
-                let raw = self.inner.engine.tree(&place.tree);
+                let raw = self.store.inner.engine.tree(&place.tree);
                 raw.and_then(|raw| raw.get(&place.key))
             }
-            TreeScope::Replicated => self.core().raw().get(&raw_key(&place.tree, &place.key)),
+            TreeScope::Replicated => self.store.core().raw().get(&raw_key(&place.tree, &place.key)),
         };
-        let record = record.map_err(|error| StoreError::engine(self.folder(), &error))?;
+        let record = record.map_err(|error| StoreError::engine(self.store.folder(), &error))?;
         let Some(bytes) = record else { return Ok(None) };
-        let checked = self.records().check(place.scope, &place.tree, &place.key, &bytes);
+        let checked = self
+            .store
+            .records()
+            .check(place.scope, &place.tree, &place.key, &bytes);
         let Err(error) = checked else { return Ok(None) };
         let reason = error.record_problem().unwrap_or_else(|| error.to_string());
         let record = UnreadableRecord {
@@ -222,12 +233,12 @@ impl Store {
     }
 
     fn find_unreadable(
-        &self,
+        self,
         tree: &str,
         key: &str,
     ) -> Result<(RecordLocation, UnreadableRecord, Vec<u8>), UnreadableRecordError> {
         let places: Vec<RecordLocation> = {
-            let unreadable = self.records().unreadable.lock();
+            let unreadable = self.store.records().unreadable.lock();
             let meant = unreadable
                 .iter()
                 .filter(|place| place.tree == tree && place.key_text() == key);
@@ -249,16 +260,16 @@ impl Store {
     /// # Errors
     /// [`StoreError::UnknownTree`] and [`StoreError::SchemaTooNew`] for what a later version wrote; else what is wrong with
     /// the record.
-    pub fn check_record(&self, change: &RecordChange) -> Result<(), StoreError> {
+    pub fn check_record(self, change: &RecordChange) -> Result<(), StoreError> {
         let Some(record) = &change.record else {
             return Ok(());
         };
-        let format = self.records().formats.of(TreeScope::Replicated, &change.tree)?;
+        let format = self
+            .store
+            .records()
+            .formats
+            .of(TreeScope::Replicated, &change.tree)?;
         format.check(&change.key, &record.0)
-    }
-
-    pub(super) fn records(&self) -> &RecordCheck {
-        &self.inner.records
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::{Arc, Weak};
 use troupe_backup::BackupsHandle;
 use troupe_blobs::BlobService;
 use troupe_calls::{Gateway, SessionsHandle};
+use troupe_catalog::CatalogInstaller;
 use troupe_catalog::Catalogs;
 use troupe_compaction::CompactionHandle;
 use troupe_connections::health::HealthHandle;
@@ -49,6 +50,7 @@ pub struct ApiContext {
     pub history: HistoryHandle,
     pub events: EventsHandle,
     pub catalogs: Arc<Catalogs>,
+    pub installer: Arc<CatalogInstaller>,
     pub setups: Setups,
     pub backups: BackupsHandle,
     pub compaction: CompactionHandle,

@@ -45,6 +45,7 @@ async fn node_with_all_parts(first: &Bed, folder: &Path) -> Bed {
         .node
         .state
         .cluster
+        .operations()
         .invite(Deadline::within(SOON))
         .await
         .unwrap();

@@ -6,6 +6,7 @@ use tokio::sync::{Mutex, mpsc};
 use troupe_backup::BackupsHandle;
 use troupe_calls::suspended::{self, ParkingLimits, StateKey};
 use troupe_calls::{Gateway, GatewayLimits, SessionsHandle};
+use troupe_catalog::CatalogInstaller;
 use troupe_certificates::{AcmeDependencies, Challenges};
 use troupe_cluster::link::HttpStream;
 use troupe_compaction::CompactionHandle;
@@ -89,6 +90,7 @@ pub(super) fn state(
         history: records.history,
         events: servers.events,
         placement: servers.placement,
+        installer: CatalogInstaller::new(Arc::clone(&servers.catalogs)),
         catalogs: servers.catalogs,
         setups,
         removals: Arc::clone(&backups.removals),

@@ -122,7 +122,11 @@ fn backups(
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
-        authority: ground.cluster.authority().map_err(|_| no_cluster())?,
+        authority: ground
+            .cluster
+            .operations()
+            .authority()
+            .map_err(|_| no_cluster())?,
         documents: assistant.documents.clone(),
         placement: servers.placement.clone(),
         vault: records.vault.clone(),

@@ -87,7 +87,7 @@ pub(super) async fn build(
         settings: settings::kept(config),
     };
     let (kept, results_child) = stored_results::actor(system, top.child("kept_results"), kept_parts)?;
-    kept.follow_renames(registry.clone());
+    kept.renames().follow(registry.clone());
     let (guards, guards_child) = guards::actor(system, top.child("guards"), store, vault.clone(), kept)?;
     let (call_records, call_records_child) = build_call_records(config, ground)?.unzip();
     let history = HistoryHandle::new(

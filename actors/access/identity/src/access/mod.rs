@@ -40,7 +40,6 @@ mod restored;
 mod revoked;
 mod rotation;
 mod session;
-mod sponsors;
 mod state;
 mod storage;
 pub(crate) mod token;
@@ -403,7 +402,7 @@ impl AccessActor {
         }
         let before = self.view.load_full();
         self.publish();
-        if let Err(error) = self.note_former_secrets(&before).await {
+        if let Err(error) = revoked::note_former_secrets(&self.trees, &before, &self.view.load_full()).await {
             tracing::warn!(%error, "cannot store the name of a revoked API key");
         }
         if let Err(error) = self.trees.forget_usage(gone).await {
@@ -427,7 +426,7 @@ impl AccessActor {
         self.catch_up().await?;
         let used = self.state.take_fresh_usage(&self.view.load());
         self.trees.write_usage(used.keys).await?;
-        self.prune_former_secrets().await?;
+        revoked::prune_former_secrets(&self.trees).await?;
         let ExpiredCredentials { sessions, codes } = self.state.expired(&self.view.load(), clock::now());
         let mut batch = RecordBatch::default();
         for hash in codes {
@@ -462,5 +461,58 @@ impl AccessActor {
             self.policy.publish(Policy::new(records));
         }
         self.view.store(Arc::new(self.state.view(&self.view.load())));
+    }
+
+    async fn rotate_key(
+        &mut self,
+        id: KeyId,
+        overlap: Duration,
+    ) -> Result<(KeyInfo, SecretString), AccessError> {
+        let token = Token::generate(TokenKind::Key)?;
+        let info = self
+            .change(|access, batch| {
+                let key = access.trees.read_key(batch, id)?;
+                let key = key.ok_or(AccessError::NotFound { id })?;
+                if key.grant.is_some() {
+                    return Err(AccessError::OfClient { name: key.name });
+                }
+                if key.has_expired(clock::now()) {
+                    return Err(AccessError::Expired { name: key.name });
+                }
+                let rotated = key.rotated(&token, overlap, clock::now());
+                access.trees.replace_key(batch, &rotated)?;
+                if overlap.is_zero() {
+                    let (sessions, codes) = access.state.sign_ins_of(id);
+                    for hash in sessions {
+                        access.trees.remove_session(batch, hash);
+                    }
+                    for hash in codes {
+                        access.trees.remove_code(batch, hash);
+                    }
+                }
+                let owner = rotated.user.and_then(|user| access.state.directory().user(user));
+                Ok(rotated.info(owner.map(|user| user.name.clone())))
+            })
+            .await?;
+        Ok((info, token.into_secret()))
+    }
+
+    async fn take_over_key(&mut self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
+        self.change(|access, batch| {
+            let mut key = access
+                .trees
+                .read_key(batch, id)?
+                .ok_or(AccessError::NotFound { id })?;
+            if key.sponsor.is_none() {
+                return Err(AccessError::Rule(format!(
+                    "the key `{}` does not depend on its creator, so it cannot be taken over",
+                    key.name
+                )));
+            }
+            key.sponsor = access.state.sponsor_of(&key, by);
+            access.trees.replace_key(batch, &key)?;
+            Ok(key.info(None))
+        })
+        .await
     }
 }

@@ -11,8 +11,9 @@ use troupe_protocol::access::{KeyId, KeyInfo, Principal, RevokedKey, Role, UserI
 use troupe_runtime::clock;
 use troupe_store::{Change, StoreError};
 
+use super::AccessHandle;
+use super::storage::AccessTrees;
 use super::view::{AccessView, hash_presented};
-use super::{AccessActor, AccessHandle};
 
 const RETENTION_MS: i64 = 30 * 86_400_000;
 const SECRETS_MAX: usize = 1_000;
@@ -26,35 +27,36 @@ pub(super) struct FormerSecret {
     user_id: Option<UserId>,
 }
 
-impl AccessActor {
-    /// Notes the secrets that an earlier view had, and the current one lacks.
-    pub(super) async fn note_former_secrets(&self, before: &AccessView) -> Result<(), StoreError> {
-        let mut changes = Vec::new();
-        for (hash, KeyInfo { id, name, user, .. }) in before.keys_missing_in(&self.view.load()) {
-            let revoked_at = clock::now();
-            let key = RevokedKey {
-                name,
-                user,
-                revoked_at,
-            };
-            let user_id = before.current_key(&hash).and_then(|record| record.user);
-            changes.push(Change::Put(hash.to_hex(), FormerSecret { id, key, user_id }));
-        }
-        self.trees.former_secrets.batch(changes).await
+/// Notes the secrets that an earlier view had, and the current one lacks.
+pub(super) async fn note_former_secrets(
+    trees: &AccessTrees,
+    before: &AccessView,
+    current: &AccessView,
+) -> Result<(), StoreError> {
+    let mut changes = Vec::new();
+    for (hash, KeyInfo { id, name, user, .. }) in before.keys_missing_in(current) {
+        let revoked_at = clock::now();
+        let key = RevokedKey {
+            name,
+            user,
+            revoked_at,
+        };
+        let user_id = before.current_key(&hash).and_then(|record| record.user);
+        changes.push(Change::Put(hash.to_hex(), FormerSecret { id, key, user_id }));
     }
+    trees.former_secrets.batch(changes).await
+}
 
-    pub(super) async fn prune_former_secrets(&self) -> Result<(), StoreError> {
-        let mut secrets: Vec<_> = self.trees.former_secrets.scan_prefix("").flatten().collect();
-        secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
-        let mut changes = Vec::new();
-        for (newer, (hash, secret)) in secrets.into_iter().enumerate() {
-            if newer >= SECRETS_MAX || clock::now().unix_ms() - secret.key.revoked_at.unix_ms() > RETENTION_MS
-            {
-                changes.push(Change::Remove(hash));
-            }
+pub(super) async fn prune_former_secrets(trees: &AccessTrees) -> Result<(), StoreError> {
+    let mut secrets: Vec<_> = trees.former_secrets.scan_prefix("").flatten().collect();
+    secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
+    let mut changes = Vec::new();
+    for (newer, (hash, secret)) in secrets.into_iter().enumerate() {
+        if newer >= SECRETS_MAX || clock::now().unix_ms() - secret.key.revoked_at.unix_ms() > RETENTION_MS {
+            changes.push(Change::Remove(hash));
         }
-        self.trees.former_secrets.batch(changes).await
     }
+    trees.former_secrets.batch(changes).await
 }
 
 /// Access that has been withdrawn, and that no restore may bring back.

@@ -7,15 +7,11 @@
 
 use std::time::Duration;
 
-use secrecy::SecretString;
 use serde::{Deserialize, Serialize};
-use troupe_protocol::access::{KeyId, KeyInfo};
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::clock;
 
 use super::state::KeyRecord;
-use super::token::{Token, TokenHash, TokenKind};
-use super::{AccessActor, AccessError};
+use super::token::{Token, TokenHash};
 
 /// The secret of a key before its last rotation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,51 +49,16 @@ impl KeyRecord {
     }
 }
 
-impl AccessActor {
-    pub(super) async fn rotate_key(
-        &mut self,
-        id: KeyId,
-        overlap: Duration,
-    ) -> Result<(KeyInfo, SecretString), AccessError> {
-        let token = Token::generate(TokenKind::Key)?;
-        let info = self
-            .change(|access, batch| {
-                let key = access.trees.read_key(batch, id)?;
-                let key = key.ok_or(AccessError::NotFound { id })?;
-                if key.grant.is_some() {
-                    return Err(AccessError::OfClient { name: key.name });
-                }
-                if key.has_expired(clock::now()) {
-                    return Err(AccessError::Expired { name: key.name });
-                }
-                let rotated = key.rotated(&token, overlap, clock::now());
-                access.trees.replace_key(batch, &rotated)?;
-                if overlap.is_zero() {
-                    let (sessions, codes) = access.state.sign_ins_of(id);
-                    for hash in sessions {
-                        access.trees.remove_session(batch, hash);
-                    }
-                    for hash in codes {
-                        access.trees.remove_code(batch, hash);
-                    }
-                }
-                let owner = rotated.user.and_then(|user| access.state.directory().user(user));
-                Ok(rotated.info(owner.map(|user| user.name.clone())))
-            })
-            .await?;
-        Ok((info, token.into_secret()))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use secrecy::ExposeSecret;
+    use secrecy::{ExposeSecret, SecretString};
     use troupe_protocol::access::{NewKey, Role};
 
     use super::super::state::AccessState;
     use super::super::view::AccessView;
     use super::*;
+    use crate::access::token::TokenKind;
 
     fn at(ms: i64) -> Timestamp {
         Timestamp::from_unix_ms(ms)

@@ -316,7 +316,7 @@ impl AuditHandle {
         let Some(policy) = self.policy.get() else {
             return Vec::new();
         };
-        policy.load().keys_of(user)
+        policy.load().analysis().keys_of(user)
     }
 
     /// Waits until all earlier events are written.

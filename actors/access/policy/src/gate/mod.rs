@@ -7,7 +7,7 @@
 //! A request that runs while rules, groups, users or keys change is decided [again](CallGate::check_again).
 //!
 //! # Layout
-//! - [`permit`]: the right to one request; [`pre_check`]: the check before guards see a call; [`holding`]: approvals and guards
+//! - [`permit`]: the right to one request; [`holding`]: approvals and guards
 //! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets; [`early`]: requests that end before they enter
 //! - [`meter`]: counts of all calls; [`interruptions`]: calls during which a node failed
 //! - [`reads`]: marks for rules that depend on earlier reads
@@ -18,7 +18,6 @@ pub(crate) mod interruptions;
 pub(crate) mod limit_check;
 pub(crate) mod meter;
 pub(crate) mod permit;
-mod pre_check;
 mod reads;
 pub(crate) mod recording;
 
@@ -400,7 +399,9 @@ impl CallGate {
         if decision.allowed {
             return Ok(decision);
         }
-        let decider = policy.decider(decision, caller, context.server.as_str(), &action);
+        let decider = policy
+            .explainer()
+            .decider(decision, caller, context.server.as_str(), &action);
         let mut denial = Denial::of(policy, decision, decider);
         if let Some(read) = decision
             .rule
@@ -409,5 +410,47 @@ impl CallGate {
             denial.reason = format!("{}, because the caller has received {read}", denial.reason);
         }
         Err(denial)
+    }
+
+    /// Refuses and records a call that access rules deny or that exceeds a limit, so that no webhook of a guard is asked about it.
+    /// The call does not count yet: what guards make of it [enters](Self::enter) as every other call does.
+    ///
+    /// # Errors
+    /// [`CallRefused::Denied`] or [`CallRefused::Limited`].
+    pub async fn check_before_guards(&self, context: &CallContext<'_>) -> Result<(), CallRefused> {
+        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
+        let caller = policy.caller(context.principal);
+        let name = context.name();
+        let tool = if context.is_tool_call() {
+            name.as_deref()
+        } else {
+            None
+        };
+        let refuse = |rule, decider, refused: CallRefused| {
+            if let Some(record) = self.open_refused(context, rule, refused.code(), decider) {
+                record.refuse(&refused);
+            }
+            refused
+        };
+        let decision = self
+            .judge(&policy, &caller, context, tool)
+            .map_err(|denial| refuse(denial.rule, denial.decider, CallRefused::Denied(denial.reason)))?;
+        let limits = if context.counted_as().is_some() {
+            self.limits.get()
+        } else {
+            None
+        };
+        let Some(limits) = limits else {
+            return Ok(());
+        };
+        let checked = limits.check_room(&caller, context.server, tool, context.source);
+        let room = checked.await;
+        room.map_err(|limited| {
+            refuse(
+                decision.rule,
+                limited.decider.clone(),
+                CallRefused::Limited(limited),
+            )
+        })
     }
 }

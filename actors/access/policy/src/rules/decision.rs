@@ -16,6 +16,8 @@ use super::asking;
 use super::caller::{Caller, KeyFacts, PersonFacts};
 use super::condition::CallerUse;
 use super::rule::{AllowVerdict, CompiledRule, RuleMatch};
+use crate::rules::explanation::PolicyExplainer;
+use crate::rules::overview::PolicyAnalysis;
 
 /// The records from which a [`Policy`] is made.
 #[derive(Debug, Clone, Default)]
@@ -502,6 +504,14 @@ impl Policy {
             Ok(Some(rule)) => Decision::of(DecisionReason::Allowed, Some(rule)),
             Ok(None) => Decision::of(DecisionReason::Unrestricted, None),
         }
+    }
+
+    pub fn analysis(&self) -> PolicyAnalysis<'_> {
+        PolicyAnalysis { policy: self }
+    }
+
+    pub fn explainer(&self) -> PolicyExplainer<'_> {
+        PolicyExplainer { policy: self }
     }
 }
 

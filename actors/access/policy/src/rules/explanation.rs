@@ -12,11 +12,17 @@ use super::rule::{CompiledRule, RuleMatch};
 /// The most rules that an explanation names.
 const RULES_SHOWN_MAX: usize = 10;
 
-impl Policy {
+/// Finds the rules behind a decision.
+#[derive(Clone, Copy)]
+pub struct PolicyExplainer<'a> {
+    pub(crate) policy: &'a Policy,
+}
+
+impl<'a> PolicyExplainer<'a> {
     /// The rules that cover tools of the server for this caller, but not its resources and prompts, in words; nothing if there are
     /// none.
-    pub fn rules_for_tools(&self, caller: &Caller<'_>, server: &str) -> Option<String> {
-        let rules = self.rules_about(caller.via(), server);
+    pub fn rules_for_tools(self, caller: &Caller<'_>, server: &str) -> Option<String> {
+        let rules = self.policy.rules_about(caller.via(), server);
         let rules = rules
             .filter(|compiled| compiled.is_for(caller) && !covers(&compiled.rule, server, &Action::Read));
         let rules: Vec<String> = rules.map(|compiled| describe(&compiled.rule)).collect();
@@ -29,18 +35,13 @@ impl Policy {
     }
 
     /// The conditions of the rules that cover the action for this caller.
-    pub fn conditions_on<'a>(
-        &'a self,
-        caller: &Caller<'a>,
-        server: &'a str,
-        action: &Action<'_>,
-    ) -> Vec<&'a str> {
+    pub fn conditions_on(self, caller: &Caller<'a>, server: &'a str, action: &Action<'_>) -> Vec<&'a str> {
         // Without arguments, every condition that reads them is open.
         let mut action = *action;
         if let Action::Tool { arguments, .. } = &mut action {
             *arguments = Arguments::Any;
         }
-        let rules = self.rules_about(caller.via(), server);
+        let rules = self.policy.rules_about(caller.via(), server);
         let rules = rules.filter(|compiled| compiled.applies(caller, server, &action) != RuleMatch::No);
         rules
             .filter_map(|compiled| compiled.rule.definition.condition.as_deref())
@@ -48,15 +49,18 @@ impl Policy {
     }
 
     /// The first allow rules that close the server, or the virtual server in front of it, to all other calls.
-    pub fn closing_rules(&self, via: Option<&Via>, server: &str) -> Vec<AccessRule> {
-        let rules = self.rules_about(via, server).map(|compiled| &compiled.rule);
+    pub fn closing_rules(self, via: Option<&Via>, server: &str) -> Vec<AccessRule> {
+        let rules = self
+            .policy
+            .rules_about(via, server)
+            .map(|compiled| &compiled.rule);
         let allowing = rules.filter(|rule| rule.definition.effect == RuleEffect::Allow);
         allowing.take(RULES_SHOWN_MAX).cloned().collect()
     }
 
     /// What has refused an action, for the record of calls. `None` if the decision refuses nothing.
     pub(crate) fn decider(
-        &self,
+        self,
         decision: Decision,
         caller: &Caller<'_>,
         server: &str,
@@ -64,7 +68,7 @@ impl Policy {
     ) -> Option<Box<Decider>> {
         let key = &caller.principal.name;
         let of_key = |what: &str| Decider::boxed(DeciderKind::Key, key, format!("key {key:?} {what}"));
-        let rule = || self.rule(decision.rule?);
+        let rule = || self.policy.rule(decision.rule?);
         Some(match decision.reason {
             DecisionReason::Unrestricted | DecisionReason::Allowed | DecisionReason::Asks => return None,
             DecisionReason::Denied => of_rule(rule()?, "denied it"),
@@ -95,13 +99,13 @@ impl Policy {
     }
 
     /// An allow rule of the server, or of the virtual server if it is the one that is closed to the action.
-    fn closing_rule<'a>(
-        &'a self,
+    fn closing_rule(
+        self,
         caller: &Caller<'a>,
         server: &'a str,
         action: &Action<'_>,
     ) -> Option<&'a AccessRule> {
-        let mut rules: Vec<&CompiledRule> = self.rules_about(caller.via(), server).collect();
+        let mut rules: Vec<&CompiledRule> = self.policy.rules_about(caller.via(), server).collect();
         rules.retain(|compiled| compiled.rule.definition.effect == RuleEffect::Allow);
         // The caller's own rule is the one to widen.
         rules.sort_by_key(|compiled| !compiled.is_for(caller));
@@ -122,7 +126,7 @@ impl Policy {
     /// The rule whose condition decides about a permitted call once its arguments are known. `None` if the decision is the same for
     /// all arguments.
     pub fn rule_on_arguments(
-        &self,
+        self,
         caller: &Caller<'_>,
         server: &str,
         action: &Action<'_>,
@@ -132,7 +136,7 @@ impl Policy {
         }
         let mut conditional = Vec::new();
         let mut certain = Vec::new();
-        for compiled in self.rules_about(caller.via(), server) {
+        for compiled in self.policy.rules_about(caller.via(), server) {
             let effect = compiled.rule.definition.effect;
             match compiled.applies(caller, server, action) {
                 RuleMatch::Perhaps if !compiled.rule.definition.after.is_empty() => {}

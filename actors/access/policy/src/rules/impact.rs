@@ -18,6 +18,7 @@ use super::caller::Caller;
 use super::condition::strings_in;
 use super::decision::Policy;
 use super::rule::{CompiledRule, RuleMatch};
+use crate::rules::overview::PolicyAnalysis;
 
 /// The most examples that are decided for one change.
 const DECISIONS_MAX: usize = 1_000_000;
@@ -131,7 +132,7 @@ impl<'a> PolicyComparison<'a> {
         }
         let before = self.before;
         let after = self.after;
-        self.note_state(server, |policy| policy.is_closed(server));
+        self.note_state(server, |policy| policy.analysis().is_closed(server));
         let rules = before
             .rules_about(None, server)
             .chain(after.rules_about(None, server));
@@ -269,7 +270,7 @@ impl<'a> PolicyComparison<'a> {
         let sides = [self.before, self.after].map(|policy| {
             let principal = Principal {
                 via: example.via.clone(),
-                role: policy.role_of(principal),
+                role: policy.analysis().role_of(principal),
                 ..principal.clone()
             };
             (policy, principal)
@@ -285,7 +286,7 @@ impl<'a> PolicyComparison<'a> {
             });
             [0, 1].map(|side| match &sides[side] {
                 _ if is_new && side == 0 => AllowedShare::Nothing,
-                (policy, principal) => policy.reach(principal, example.server, &action),
+                (policy, principal) => policy.analysis().reach(principal, example.server, &action),
             })
         });
         let reaches: Vec<[AllowedShare; 2]> = reaches.collect();
@@ -311,10 +312,10 @@ pub(super) fn annotations_to_try(are_needed: bool) -> impl Iterator<Item = ToolA
         .map(|bits| ToolAnnotations::of_hints([1, 2, 4, 8].map(|bit| Some(bits & bit != 0))))
 }
 
-impl Policy {
+impl PolicyAnalysis<'_> {
     /// The role of a user or key under this policy.
-    pub(super) fn role_of(&self, principal: &Principal) -> Role {
-        let caller = self.caller(principal);
+    pub(super) fn role_of(self, principal: &Principal) -> Role {
+        let caller = self.policy.caller(principal);
         let roles = caller
             .key()
             .map(|key| key.role)
@@ -324,27 +325,28 @@ impl Policy {
     }
 
     /// Whether the principal may make this call with some arguments.
-    pub(super) fn reaches(&self, principal: &Principal, server: &str, action: &Action<'_>) -> bool {
+    pub(super) fn reaches(self, principal: &Principal, server: &str, action: &Action<'_>) -> bool {
         self.reach(principal, server, action) != AllowedShare::Nothing
     }
 
     /// Whether calls to the server need an allow rule.
-    pub fn is_closed(&self, server: &str) -> bool {
-        let mut rules = self.rules_about(None, server);
-        self.is_closed_by_default(server) || rules.any(|compiled| compiled.rule.definition.closes(server))
+    pub fn is_closed(self, server: &str) -> bool {
+        let mut rules = self.policy.rules_about(None, server);
+        self.policy.is_closed_by_default(server)
+            || rules.any(|compiled| compiled.rule.definition.closes(server))
     }
 
-    fn reach(&self, principal: &Principal, server: &str, action: &Action<'_>) -> AllowedShare {
-        let caller = self.caller(principal);
+    fn reach(self, principal: &Principal, server: &str, action: &Action<'_>) -> AllowedShare {
+        let caller = self.policy.caller(principal);
         let address = principal.virtual_server().map(|name| name.as_str());
         if !caller.key().is_none_or(|key| is_usable_at(key, address))
-            || !self.decide(&caller, server, action).allowed
+            || !self.policy.decide(&caller, server, action).allowed
         {
             return AllowedShare::Nothing;
         }
         let mut allowing = 0_usize;
         let mut denying = 0;
-        for compiled in self.rules_about(caller.via(), server) {
+        for compiled in self.policy.rules_about(caller.via(), server) {
             match (
                 compiled.rule.definition.effect,
                 compiled.applies(&caller, server, action),

@@ -22,13 +22,20 @@ use super::impact::{ImpactScope, annotations_to_try, impact_of};
 const EVERYTHING: [&str; 2] = ["resources, prompts, all tools", "all tools"];
 const CELL_RULES_MAX: usize = 5;
 
-impl Policy {
+/// Works out what the rules mean for all callers. No call waits for it.
+#[derive(Clone, Copy)]
+pub struct PolicyAnalysis<'a> {
+    pub(crate) policy: &'a Policy,
+}
+
+impl<'a> PolicyAnalysis<'a> {
     /// All users, then all keys.
-    pub fn principals(&self) -> Vec<Principal> {
+    pub fn principals(self) -> Vec<Principal> {
         let users = self
+            .policy
             .users()
             .map(|user| Principal::of_user(user.name.clone(), user.role, user.id));
-        let keys = self.keys().map(|key| {
+        let keys = self.policy.keys().map(|key| {
             let principal = Principal::of_key(key.name.clone(), key.role, key.id);
             Principal {
                 role: self.role_of(&principal),
@@ -39,22 +46,22 @@ impl Policy {
     }
 
     /// Names of the keys that belong to the user with this name.
-    pub fn keys_of(&self, user: &str) -> Vec<String> {
-        let Some(owner) = self.users().find(|known| known.name == user) else {
+    pub fn keys_of(self, user: &str) -> Vec<String> {
+        let Some(owner) = self.policy.users().find(|known| known.name == user) else {
             return Vec::new();
         };
-        let keys = self.keys().filter(|key| key.user == Some(owner.id));
+        let keys = self.policy.keys().filter(|key| key.user == Some(owner.id));
         keys.map(|key| key.name.clone()).collect()
     }
 
     /// The names of all keys.
-    pub fn key_names(&self) -> impl Iterator<Item = &str> {
-        self.keys().map(|key| key.name.as_str())
+    pub fn key_names(self) -> impl Iterator<Item = &'a str> {
+        self.policy.keys().map(|key| key.name.as_str())
     }
 
     /// The users and keys that a former policy lacks, if nothing else differs.
-    pub fn callers_added_since(&self, before: &Self) -> Option<Vec<Principal>> {
-        if !self.keeps_rights_of(before) || self.groups().count() != before.groups().count() {
+    pub fn callers_added_since(self, before: &Policy) -> Option<Vec<Principal>> {
+        if !self.policy.keeps_rights_of(before) || self.policy.groups().count() != before.groups().count() {
             return None;
         }
         let mut added = self.principals();
@@ -66,8 +73,8 @@ impl Policy {
     }
 
     /// The policy with one more user for each of these callers, who matches no other caller.
-    fn with_examples(&self, callers: &[RuleCaller]) -> (Self, Vec<Principal>) {
-        let mut records = self.records();
+    fn with_examples(self, callers: &[RuleCaller]) -> (Policy, Vec<Principal>) {
+        let mut records = self.policy.records();
         let mut principals = Vec::new();
         for caller in callers {
             let user = User {
@@ -93,12 +100,13 @@ impl Policy {
             principals.push(Principal::of_user(user.name.clone(), user.role, user.id));
             records.users.push(user);
         }
-        (Self::new(records), principals)
+        (Policy::new(records), principals)
     }
 
     /// What one principal may use, or else a user without groups and a member of each group.
-    pub fn matrix(&self, mut known: ImpactScope, only: Option<Principal>) -> AccessMatrix {
+    pub fn matrix(self, mut known: ImpactScope, only: Option<Principal>) -> AccessMatrix {
         let mut callers: Vec<_> = self
+            .policy
             .groups()
             .map(|group| RuleCaller::Group(group.name.clone()))
             .collect();
@@ -132,7 +140,7 @@ impl Policy {
                 let behind = behind.iter().map(|name| name.as_str());
                 let names: Vec<&str> = [own_name.unwrap_or(server)].into_iter().chain(behind).collect();
                 let calls = gains.and_then(|gains| gains.get(server.as_str()));
-                let ids = policy.deciding_rules(&named, &names, calls.is_some());
+                let ids = policy.analysis().deciding_rules(&named, &names, calls.is_some());
                 let Some(calls) = calls else {
                     return (String::new(), ids);
                 };
@@ -160,9 +168,12 @@ impl Policy {
     }
 
     /// The rules behind a cell of the matrix; see [`AccessMatrix::rules`].
-    fn deciding_rules(&self, caller: &Caller<'_>, servers: &[&str], may_use: bool) -> Vec<RuleId> {
+    fn deciding_rules(self, caller: &Caller<'_>, servers: &[&str], may_use: bool) -> Vec<RuleId> {
         let mut found = Vec::new();
-        for compiled in servers.iter().flat_map(|name| self.rules_about(None, name)) {
+        for compiled in servers
+            .iter()
+            .flat_map(|name| self.policy.rules_about(None, name))
+        {
             let rank = match (compiled.rule.definition.effect, compiled.is_for(caller)) {
                 (RuleEffect::Deny, true) => 0,
                 (RuleEffect::Ask, true) if may_use => 1,
@@ -182,8 +193,8 @@ impl Policy {
 
     /// What changes for callers when users, groups, rules and servers change together. Of users whom the rules cannot tell apart, only one
     /// is decided.
-    pub fn impact_since(&self, before: &Self, mut known: ImpactScope) -> AccessImpact {
-        let policies = [before, self];
+    pub fn impact_since(self, before: &Policy, mut known: ImpactScope) -> AccessImpact {
+        let policies = [before, self.policy];
         let named: HashSet<_> = policies
             .iter()
             .flat_map(|policy| policy.rules())
@@ -195,13 +206,14 @@ impl Policy {
         let mut principals = self.principals();
         principals.extend(
             before
+                .analysis()
                 .principals()
                 .into_iter()
-                .filter(|former| former.user.is_some_and(|id| self.user(id).is_none())),
+                .filter(|former| former.user.is_some_and(|id| self.policy.user(id).is_none())),
         );
         let mut classes: HashMap<_, (Principal, Vec<RuleCaller>)> = HashMap::new();
         for principal in principals {
-            let key = self.caller(&principal).key();
+            let key = self.policy.caller(&principal).key();
             let name = principal.name.as_str();
             let caller = key.map_or_else(
                 || RuleCaller::User(name.to_owned()),
@@ -209,9 +221,9 @@ impl Policy {
             );
             let is_named = has_conditions || named.contains(&caller);
             // Any other key of a user shares the user's fate, unless rules tell their roles apart.
-            let has_other_role = |policy: &&Self| {
+            let has_other_role = |policy: &&Policy| {
                 let user = policy.caller(&principal).user();
-                user.is_some_and(|user| user.role != policy.role_of(&principal))
+                user.is_some_and(|user| user.role != policy.analysis().role_of(&principal))
             };
             let is_apart = is_named
                 || (names_clients && key.is_some_and(|key| key.grant.is_some()))
@@ -245,7 +257,7 @@ impl Policy {
         let mut classes: Vec<_> = classes.into_values().collect();
         classes.sort_by_key(|(principal, _)| principal.key_id.is_some());
         known.principals = classes.iter().map(|(principal, _)| principal.clone()).collect();
-        let impact = impact_of(before, self, &known);
+        let impact = impact_of(before, self.policy, &known);
         let of_members = |all: &[AffectedCalls]| {
             let found = by_caller(all);
             let mut callers_of = BTreeMap::<_, Vec<RuleCaller>>::new();
@@ -279,7 +291,7 @@ impl Policy {
     }
 
     /// For each expectation: the first caller who contradicts it, in words.
-    pub fn contradictions(&self, expectations: &[&Expectation], known: &ImpactScope) -> Vec<Option<String>> {
+    pub fn contradictions(self, expectations: &[&Expectation], known: &ImpactScope) -> Vec<Option<String>> {
         let callers: Vec<_> = expectations
             .iter()
             .map(|expectation| expectation.caller.clone())
@@ -288,48 +300,55 @@ impl Policy {
         let principals = self.principals();
         let check = |(expectation, example): (&&Expectation, &Principal)| {
             let is_one = matches!(expectation.caller, RuleCaller::User(_) | RuleCaller::Key(_));
-            policy.contradiction(expectation, known, &principals, (!is_one).then_some(example))
+            policy
+                .analysis()
+                .contradiction(expectation, known, &principals, (!is_one).then_some(example))
         };
         expectations.iter().zip(&examples).map(check).collect()
     }
 
     /// The first caller who contradicts an expectation, and gains calls or did not contradict it under a former policy, in words.
     pub fn new_contradiction(
-        &self,
+        self,
         expectation: &Expectation,
         known: &ImpactScope,
-        former: &Self,
+        former: &Policy,
         former_known: &ImpactScope,
         gaining: &HashSet<&RuleCaller>,
     ) -> Option<String> {
         let mut principals = self.principals();
         principals.retain(|principal| {
-            gaining.contains(&caller_of(self, principal))
+            gaining.contains(&caller_of(self.policy, principal))
                 || former
+                    .analysis()
                     .contradiction(expectation, former_known, std::slice::from_ref(principal), None)
                     .is_none()
         });
-        let of_example = |policy: &Self, known| {
-            let (policy, examples) = policy.with_examples(std::slice::from_ref(&expectation.caller));
-            policy.contradiction(expectation, known, &examples, None)
+        let of_example = |policy: &Policy, known| {
+            let (policy, examples) = policy
+                .analysis()
+                .with_examples(std::slice::from_ref(&expectation.caller));
+            policy
+                .analysis()
+                .contradiction(expectation, known, &examples, None)
         };
         let found = self.contradiction(expectation, known, &principals, None);
         if found.is_some() || of_example(former, former_known).is_some() {
             return found;
         }
-        of_example(self, known)
+        of_example(self.policy, known)
     }
 
     /// The first of these callers who contradicts an expectation, in words.
     pub fn contradiction(
-        &self,
+        self,
         expectation: &Expectation,
         known: &ImpactScope,
         principals: &[Principal],
         example: Option<&Principal>,
     ) -> Option<String> {
         let is_meant = |principal: &&Principal| {
-            let caller = self.caller(principal);
+            let caller = self.policy.caller(principal);
             // Keys and deactivation only take rights away.
             let is_restricted =
                 caller.key().is_some() || caller.user().is_some_and(|user| user.is_deactivated);
@@ -343,12 +362,12 @@ impl Policy {
         let ways = ways_of(expectation, known);
         let mut meant = principals.iter().filter(is_meant).chain(example);
         meant.find_map(|principal| {
-            let way = ways.iter().find(|way| way.is_open(self, principal));
+            let way = ways.iter().find(|way| way.is_open(self.policy, principal));
             let who = || {
                 if principal.name.starts_with('\0') {
                     format!("a user who matches only {}", expectation.caller)
                 } else {
-                    caller_of(self, principal).to_string()
+                    caller_of(self.policy, principal).to_string()
                 }
             };
             match (way, expectation.allowed) {
@@ -386,7 +405,7 @@ impl CallPath<'_> {
                 },
                 Err(action) => action,
             };
-            policy.reaches(&principal, self.server, &action)
+            policy.analysis().reaches(&principal, self.server, &action)
         })
     }
 }

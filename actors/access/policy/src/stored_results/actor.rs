@@ -97,16 +97,15 @@ impl ResultsActor {
     /// Updates the open calls, counts the results of guards, and copies the results whose copy belongs on this node.
     fn take(&self, changed: &TreeChange, ctx: &Context<Self>) -> Result<(), StoreError> {
         let context = Arc::clone(&self.context);
-        context.refresh_open_calls();
+        context.changes().refresh_open_calls();
         context
             .large_results
             .store(context.index.count("large/")?, Relaxed);
         let results = super::copies::to_copy(&context.records, context.cluster.node_id(), changed);
         if !results.is_empty() {
-            ctx.spawn(
-                "copy kept results",
-                async move { context.copy_all(results).await },
-            );
+            ctx.spawn("copy kept results", async move {
+                context.copies().copy_all(results).await
+            });
         }
         Ok(())
     }
@@ -205,7 +204,7 @@ impl ResultsContext {
         loop {
             ticker.tick().await;
             let ids: Vec<LongCallId> = self.here.lock().changed.iter().copied().collect();
-            join_all(ids.into_iter().map(|id| self.write_change(id))).await;
+            join_all(ids.into_iter().map(|id| self.changes().write_change(id))).await;
         }
     }
 

@@ -12,10 +12,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::json;
 use sha2::{Digest, Sha256};
-use troupe_outbound::UpstreamError;
 use troupe_protocol::access::ToolAnnotation;
-use troupe_protocol::error::Coded;
-use troupe_protocol::long_call::{LongCallId, LongCallState};
+use troupe_protocol::long_call::LongCallId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
@@ -24,7 +22,7 @@ use ulid::Ulid;
 
 use super::presence::{LocalCalls, WaitingCaller};
 use super::record::{LongCallRecord, LongCallStage, OutdatedReason, StoredResult};
-use super::{CALLS_MAX, RESULT_BYTES_MAX, ResultsContext, ResultsError, ResultsHandle};
+use super::{CALLS_MAX, RESULT_BYTES_MAX, ResultsContext, ResultsError};
 use crate::call::{CallContext, canonical};
 
 /// A client's repeated call can overtake the cancellation of its first one by this time.
@@ -69,82 +67,20 @@ impl Drop for Waiter {
     }
 }
 
-impl ResultsHandle {
-    /// Joins an equal call, or writes a pending one. With `id`, joins or writes exactly that call. The caller starts a call that
-    /// [needs a runner](LongCallRecord::needs_runner), also one that it has joined, and checks the principal's rights. A tool counts as
-    /// read-only if the annotations of the request say so.
-    ///
-    /// # Errors
-    /// At a limit or without a majority. This request has sent nothing, but without a majority an equal one may have.
-    pub async fn begin(
-        &self,
-        request: &CallContext<'_>,
-        server_registered_at: Option<Timestamp>,
-        id: Option<LongCallId>,
-    ) -> Result<Waiter, UpstreamError> {
-        let begun = self.context.begin(request, server_registered_at, id).await;
-        begun.map_err(|error| {
-            let server = request.server.clone();
-let what = request.subject();
-let code = error.code();
-            let reason = match &error {
-                ResultsError::Write(WriteError::OutcomeUnknown) => {
-                    "the cluster did not store the call in time; retry later".to_owned()
-                }
-                other => other.to_string(),
-            };
-            if !matches!(error, ResultsError::Write(_) | ResultsError::Store(_)) {
-                return UpstreamError::Held { server, what, reason, code, approval: None };
-            }
-            let reason = format!(
-                "this request for {what} was not sent to server {server}: {reason}. An earlier call with the same \
-                 arguments may still be running, or may have taken effect"
-            );
-            UpstreamError::LongCall { reason, code }
-        })
-    }
-
-    /// Cancels a call that its caller could not give to a runner, so that an equal call is a new one. Returns `false`, and changes
-    /// nothing, if the call has got a runner meanwhile.
-    ///
-    /// # Errors
-    /// When the write is not taken.
-    pub async fn withdraw(&self, id: LongCallId) -> Result<bool, ResultsError> {
-        let withdraw = |call: &mut LongCallRecord| {
-            let applies = call.needs_runner() && call.approval().is_none();
-            if applies {
-                call.end(
-                    LongCallState::Cancelled,
-                    clock::now(),
-                    self.context.settings.retention,
-                );
-                call.deliver(clock::now());
-            }
-            applies
-        };
-        Ok(self.context.change(id, None, withdraw).await?.is_some())
-    }
-
-    /// Notes that a caller receives the outcome of an ended call, so that an equal call is a new one. Call it with no `await` before
-    /// the outcome is returned, and before the [`Waiter`] is dropped.
-    pub fn deliver(&self, id: LongCallId) {
-        self.context.deliver(id);
-    }
-
-    /// Lets an ended call expire now, because no caller will read it again.
-    pub async fn discard(&self, id: LongCallId) {
-        self.context.expire(id).await;
-    }
+/// Begins and joins long calls, within the limits of their callers.
+#[derive(Clone, Copy)]
+pub(crate) struct CallAdmission<'a> {
+    pub(super) context: &'a ResultsContext,
 }
 
-impl ResultsContext {
-    fn deliver(&self, id: LongCallId) {
-        self.here.lock().delivered.insert(id);
-        self.delivered.notify_one();
+impl CallAdmission<'_> {
+    pub(super) fn deliver(self, id: LongCallId) {
+        self.context.here.lock().delivered.insert(id);
+        self.context.delivered.notify_one();
     }
 
-    async fn begin(
-        &self,
+    pub(super) async fn begin(
+        self,
         request: &CallContext<'_>,
         server_registered_at: Option<Timestamp>,
         chosen: Option<LongCallId>,
@@ -152,18 +88,18 @@ impl ResultsContext {
         let id = chosen.unwrap_or_else(|| LongCallId::from_ulid(Ulid::generate()));
         let (identity, call) = self.pending(request, server_registered_at, id);
         let key = id.to_string();
-        self.linearize().await?;
+        self.context.linearize().await?;
         let is_read_only = request.annotations.has(ToolAnnotation::ReadOnly);
         if chosen.is_none() {
             let mut digests = vec![call.digest.clone()];
-            for name in self.former_names(request.server) {
+            for name in self.context.renames.former_names(request.server) {
                 digests.push(digest(request, &name, server_registered_at, &identity));
             }
             if let Some(waiter) = self.join_equal(request.server, &digests, is_read_only).await? {
                 return Ok(waiter);
             }
         }
-        if !self.records.contains(&key)? {
+        if !self.context.records.contains(&key)? {
             // Before the record exists, so that no equal call finds it without its caller.
             let waiter = self.waiter(id, Some(identity.clone()));
             self.check_room(&identity, id)?;
@@ -181,18 +117,19 @@ impl ResultsContext {
                 call: Some(call.clone()),
             };
             let mut batch = RecordBatch::default();
-            self.records.guard_into(&mut batch, &key, None);
-            match self.put(batch, &key, &record).await {
+            self.context.records.guard_into(&mut batch, &key, None);
+            match self.context.put(batch, &key, &record).await {
                 Ok(()) => return Ok(waiter),
                 Err(WriteError::Conflict(_)) => {}
                 Err(error) => return Err(error.into()),
             }
         }
         let record = self
+            .context
             .records
             .get(&key)?
-            .map(|record| self.with_present_name(record));
-        match record.filter(|record| self.is_visible(record, Some(request.principal))) {
+            .map(|record| self.context.renames.with_present_name(record));
+        match record.filter(|record| self.context.is_visible(record, Some(request.principal))) {
             Some(record) if record.server == call.server && record.tool == call.tool => {
                 Ok(self.waiter(id, None))
             }
@@ -202,12 +139,12 @@ impl ResultsContext {
 
     /// The identity of the caller, and the new call.
     fn pending(
-        &self,
+        self,
         request: &CallContext<'_>,
         server_registered_at: Option<Timestamp>,
         id: LongCallId,
     ) -> (String, LongCallRecord) {
-        let policy = self.policy.load();
+        let policy = self.context.policy.load();
         let caller = policy.caller(request.principal);
         let identity = caller.identity();
         let began_at = clock::now();
@@ -222,7 +159,7 @@ impl ResultsContext {
                 .map_or(&request.principal.name, |user| &user.name)
                 .clone(),
             confined_key: request.principal.confined_key(),
-            entry: self.cluster.node_id(),
+            entry: self.context.cluster.node_id(),
             runner: None,
             began_at,
             expires_at: began_at.plus(UNCLAIMED_FOR_MAX),
@@ -233,11 +170,11 @@ impl ResultsContext {
         (identity, call)
     }
 
-    fn waiter(&self, call: LongCallId, original: Option<String>) -> Waiter {
+    fn waiter(self, call: LongCallId, original: Option<String>) -> Waiter {
         let caller = WaitingCaller { call, original };
-        self.here.lock().callers.push(caller.clone());
+        self.context.here.lock().callers.push(caller.clone());
         Waiter {
-            here: Arc::clone(&self.here),
+            here: Arc::clone(&self.context.here),
             caller,
             outdated: None,
         }
@@ -245,13 +182,13 @@ impl ResultsContext {
 
     /// The undelivered calls at this server that have one of these digests, oldest first.
     fn equal_calls(
-        &self,
+        self,
         server: &ServerName,
         digests: &[String],
     ) -> Result<Vec<LongCallRecord>, ResultsError> {
         let mut calls = Vec::new();
         for digest in digests {
-            calls.extend(self.calls_at(&format!("undelivered/{digest}/"), None)?);
+            calls.extend(self.context.calls_at(&format!("undelivered/{digest}/"), None)?);
         }
         calls.retain(|call| call.server == *server);
         calls.sort_by_key(|call| call.id);
@@ -260,7 +197,7 @@ impl ResultsContext {
 
     /// Joins the oldest [equal call](Self::equal_calls) that may be joined.
     async fn join_equal(
-        &self,
+        self,
         server: &ServerName,
         digests: &[String],
         is_read_only: bool,
@@ -270,18 +207,21 @@ impl ResultsContext {
             .iter()
             .map(|call| call.id)
             .collect();
-        let (mut presences, changed) = tokio::join!(self.presences(&ids), self.unwritten_changes(&ids));
+        let (mut presences, changed) = tokio::join!(
+            self.context.presences(&ids),
+            self.context.changes().unwritten_changes(&ids)
+        );
         let is_waiting = presences.values().any(|presence| presence.has_original_caller);
         if is_waiting && !presences.values().any(|presence| presence.lets_join()) {
             tokio::time::sleep(GRACE).await;
-            presences = self.presences(&ids).await;
+            presences = self.context.presences(&ids).await;
         }
         presences.retain(|_, presence| presence.lets_join());
         if presences.is_empty() {
             return Ok(None);
         }
         // A node forgets a delivery or a change when it has written it, which may have been just before it answered.
-        self.linearize().await?;
+        self.context.linearize().await?;
         for mut call in self.equal_calls(server, digests)? {
             if !presences.contains_key(&call.id) {
                 continue;
@@ -304,10 +244,11 @@ impl ResultsContext {
     }
 
     /// Checks the limits for the call `id`, whose caller is registered.
-    fn check_room(&self, identity: &str, id: LongCallId) -> Result<(), ResultsError> {
+    fn check_room(self, identity: &str, id: LongCallId) -> Result<(), ResultsError> {
         // Calls that began here a moment ago have no record yet.
         let mut own = HashSet::new();
         for caller in self
+            .context
             .here
             .lock()
             .callers
@@ -318,17 +259,23 @@ impl ResultsContext {
                 own.insert(caller.call);
             }
         }
-        let stored = self.calls_at(&format!("unfinished/{identity}/"), None)?;
+        let stored = self.context.calls_at(&format!("unfinished/{identity}/"), None)?;
         own.extend(stored.iter().map(|call| call.id));
-        if own.len() >= self.settings.calls_per_caller_max {
-            return Err(ResultsError::TooManyOfCaller(self.settings.calls_per_caller_max));
+        if own.len() >= self.context.settings.calls_per_caller_max {
+            return Err(ResultsError::TooManyOfCaller(
+                self.context.settings.calls_per_caller_max,
+            ));
         }
-        let unfinished = self.index.count("unfinished/")? as u64;
+        let unfinished = self.context.index.count("unfinished/")? as u64;
         for (used, limit, unit) in [
             (unfinished, UNFINISHED_CALLS_MAX, "unfinished long calls"),
-            (self.calls.load(Relaxed), CALLS_MAX, "undelivered long calls"),
             (
-                self.result_bytes.load(Relaxed),
+                self.context.calls.load(Relaxed),
+                CALLS_MAX,
+                "undelivered long calls",
+            ),
+            (
+                self.context.result_bytes.load(Relaxed),
                 RESULT_BYTES_MAX,
                 "bytes in undelivered results of long calls",
             ),
@@ -340,10 +287,10 @@ impl ResultsContext {
         Ok(())
     }
 
-    fn check_unread(&self, identity: &str) -> Result<(), ResultsError> {
+    fn check_unread(self, identity: &str) -> Result<(), ResultsError> {
         let mut results = 0;
         let mut bytes = 0;
-        for record in self.index.scan(&format!("unread/{identity}/")) {
+        for record in self.context.index.scan(&format!("unread/{identity}/")) {
             let record = record?;
             if !record.is_expired(clock::now()) {
                 results += 1;

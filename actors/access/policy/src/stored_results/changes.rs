@@ -20,8 +20,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_store::{StoreError, TreeChange, TreeFeed};
 
+use super::ResultsContext;
 use super::record::{CURRENT_FOR, LongCallRecord, LongCallStage, StoredResult};
-use super::{ResultsContext, ResultsHandle};
 
 /// Asks a node which of these calls have a mark that it has not written yet.
 const RPC: Rpc<Vec<LongCallId>, Vec<LongCallId>> = Rpc::new("long_call_changes");
@@ -119,41 +119,46 @@ pub(super) fn serve(context: &Arc<ResultsContext>) {
         let context = weak.upgrade();
         Box::pin(async move {
             if let Some(context) = context {
-                context.refresh_open_calls();
+                context.changes().refresh_open_calls();
             }
         })
     };
     context.cluster.refresh_with(Arc::new(refresh));
 }
 
-impl ResultsHandle {
+/// Tracks the changes that make the result of a long call out of date.
+#[derive(Clone, Copy)]
+pub struct CallerChanges<'a> {
+    pub(super) context: &'a ResultsContext,
+}
+
+impl CallerChanges<'_> {
     /// The long calls that a change of this caller at this server would make out of date. Reads only memory.
-    pub fn open_calls(&self, server: &ServerName, principal: &Principal) -> Vec<LongCallId> {
+    pub fn open_calls(self, server: &ServerName, principal: &Principal) -> Vec<LongCallId> {
         self.open_calls_of(server, Some(principal))
     }
 
     /// Notes that a server has got other files, which makes the results of all its callers out of date.
-    pub async fn note_replaced_files(&self, server: &ServerName) {
+    pub async fn note_replaced_files(self, server: &ServerName) {
         self.note_change(&self.open_calls_of(server, None)).await;
     }
 
     /// `None` stands for all callers.
-    fn open_calls_of(&self, server: &ServerName, principal: Option<&Principal>) -> Vec<LongCallId> {
-        let context = &self.context;
+    fn open_calls_of(self, server: &ServerName, principal: Option<&Principal>) -> Vec<LongCallId> {
         let mut ids = Vec::new();
-        if context.open.is_empty.load(Ordering::Acquire) {
+        if self.context.open.is_empty.load(Ordering::Acquire) {
             return ids;
         }
-        for name in context.former_names(server).iter().chain([server]) {
-            if let Some(callers) = context.open.calls.read().get(name) {
+        for name in self.context.renames.former_names(server).iter().chain([server]) {
+            if let Some(callers) = self.context.open.calls.read().get(name) {
                 let of_callers = match principal {
                     Some(principal) => {
-                        Vec::from_iter(callers.get(&context.policy.load().caller(principal).identity()))
+                        Vec::from_iter(callers.get(&self.context.policy.load().caller(principal).identity()))
                     }
                     None => Vec::from_iter(callers.values()),
                 };
                 for (id, call) in of_callers.into_iter().flatten() {
-                    let new_name = context.new_name(name, call.server_registered_at);
+                    let new_name = self.context.renames.new_name(name, call.server_registered_at);
                     let is_current = call.current_until.is_none_or(|until| clock::now() <= until);
                     if is_current && new_name.as_ref().unwrap_or(name) == server {
                         ids.push(*id);
@@ -161,42 +166,21 @@ impl ResultsHandle {
                 }
             }
         }
-        ids.retain(|id| !context.here.lock().changed.contains(id));
+        ids.retain(|id| !self.context.here.lock().changed.contains(id));
         ids
     }
 
-    /// Whether the result of an ended call is out of date, or may be: changes are not noted after its delivery.
-    pub async fn may_be_outdated(&self, id: LongCallId) -> bool {
-        let context = &self.context;
-        // Before the record: a node forgets a delivery or a change when it has written it.
-        let is_delivered = context.here.lock().delivered.contains(&id);
-        if is_delivered || context.unwritten_changes(&[id]).await.contains(&id) {
-            return true;
-        }
-        // This node may not have applied a mark that another node has just written.
-        if context.linearize().await.is_err() {
-            return true;
-        }
-        let Ok(call) = self.get(id, None).await else {
-            return true;
-        };
-        call.is_delivered || call.outdated(clock::now()).is_some()
-    }
-
     /// Notes that the caller of these [open calls](Self::open_calls) is about to make a change at their server.
-    pub async fn note_change(&self, ids: &[LongCallId]) {
-        let context = &self.context;
-        context.here.lock().changed.extend(ids);
-        let writes = ids.iter().map(|id| context.write_change(*id));
+    pub async fn note_change(self, ids: &[LongCallId]) {
+        self.context.here.lock().changed.extend(ids);
+        let writes = ids.iter().map(|id| self.write_change(*id));
         // The actor repeats writes that fail.
         let _ = tokio::time::timeout(WRITE_TIMEOUT, join_all(writes)).await;
     }
-}
 
-impl ResultsContext {
     /// Brings the open calls up to date with the records that this node has applied.
-    pub(super) fn refresh_open_calls(&self) {
-        let mut follower = self.open.follower.lock();
+    pub(super) fn refresh_open_calls(self) {
+        let mut follower = self.context.open.follower.lock();
         if let Some(changed) = follower.feed.drain()
             && let Err(error) = self.read_open_calls(&mut follower, &changed)
         {
@@ -205,11 +189,11 @@ impl ResultsContext {
     }
 
     /// Reads the open calls from all records.
-    pub(super) fn load_open_calls(&self) -> Result<(), StoreError> {
-        self.read_open_calls(&mut self.open.follower.lock(), &TreeChange::Everything)
+    pub(super) fn load_open_calls(self) -> Result<(), StoreError> {
+        self.read_open_calls(&mut self.context.open.follower.lock(), &TreeChange::Everything)
     }
 
-    fn read_open_calls(&self, follower: &mut RecordFollower, changed: &TreeChange) -> Result<(), StoreError> {
+    fn read_open_calls(self, follower: &mut RecordFollower, changed: &TreeChange) -> Result<(), StoreError> {
         let mut ids: HashSet<LongCallId> = HashSet::new();
         match changed {
             TreeChange::Keys(keys) => {
@@ -220,14 +204,19 @@ impl ResultsContext {
             }
             TreeChange::Everything => {
                 ids.extend(follower.places.keys());
-                ids.extend(self.calls_at("undelivered/", None)?.iter().map(|call| call.id));
+                ids.extend(
+                    self.context
+                        .calls_at("undelivered/", None)?
+                        .iter()
+                        .map(|call| call.id),
+                );
             }
         }
         // A record that cannot be read must not hide the others.
         let mut read = Ok(());
         for id in ids {
-            match self.records.get(&id.to_string()) {
-                Ok(record) => self.open.update(follower, id, record),
+            match self.context.records.get(&id.to_string()) {
+                Ok(record) => self.context.open.update(follower, id, record),
                 Err(error) => read = Err(error),
             }
         }
@@ -235,22 +224,25 @@ impl ResultsContext {
     }
 
     /// Moves a mark from this node's memory to the record, if the cluster takes it.
-    pub(super) async fn write_change(&self, id: LongCallId) {
-        let is_settled = if self.cluster.membership().format() >= ClusterFormat::V5 {
-            self.change(id, None, LongCallRecord::note_change).await.is_ok()
+    pub(super) async fn write_change(self, id: LongCallId) {
+        let is_settled = if self.context.cluster.membership().format() >= ClusterFormat::V5 {
+            self.context
+                .change(id, None, LongCallRecord::note_change)
+                .await
+                .is_ok()
         } else {
-            !self.open.follower.lock().places.contains_key(&id)
+            !self.context.open.follower.lock().places.contains_key(&id)
         };
         if is_settled {
-            self.here.lock().changed.remove(&id);
+            self.context.here.lock().changed.remove(&id);
         }
     }
 
     /// Those of these calls for which a node has a mark that it has not written yet.
-    pub(super) async fn unwritten_changes(&self, ids: &[LongCallId]) -> HashSet<LongCallId> {
-        let answers: Vec<Vec<LongCallId>> = self.ask_others(RPC, ClusterFormat::V5, ids).await;
+    pub(super) async fn unwritten_changes(self, ids: &[LongCallId]) -> HashSet<LongCallId> {
+        let answers: Vec<Vec<LongCallId>> = self.context.ask_others(RPC, ClusterFormat::V5, ids).await;
         let mut changed: HashSet<LongCallId> = answers.into_iter().flatten().collect();
-        let here = self.here.lock();
+        let here = self.context.here.lock();
         changed.extend(ids.iter().filter(|id| here.changed.contains(id)));
         changed
     }

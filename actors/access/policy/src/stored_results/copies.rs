@@ -17,7 +17,7 @@ use troupe_runtime::clock;
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, TreeChange, WriteError};
 
 use super::record::StoredResult;
-use super::{ResultsContext, ResultsError, ResultsHandle};
+use super::{ResultsContext, ResultsError};
 
 /// How many nodes are asked, one after the other, and the timeout for each. The caller waits meanwhile.
 const ASKED_NODES_MAX: usize = 3;
@@ -97,14 +97,20 @@ fn held_by(stored: &StoredResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Op
     Some(stored)
 }
 
-impl ResultsHandle {
+/// Keeps the file of each result on two nodes.
+#[derive(Clone, Copy)]
+pub struct ResultCopies<'a> {
+    pub(super) context: &'a ResultsContext,
+}
+
+impl ResultCopies<'_> {
     /// Copies the results of a leaving node to this node, unless two of the `staying` nodes have them. Returns the number of results
     /// that are not copied, because no node returned their content.
     ///
     /// # Errors
     /// When the records cannot be changed.
     pub async fn copy_results_of(
-        &self,
+        self,
         leaving: NodeId,
         staying: &BTreeSet<NodeId>,
     ) -> Result<u64, ResultsError> {
@@ -114,19 +120,17 @@ impl ResultsHandle {
         let ids: Vec<String> = records.map(|(id, _)| id).collect();
         let mut missing = 0;
         for id in ids {
-            missing += u64::from(!self.context.take_over(&id, staying).await?);
+            missing += u64::from(!self.take_over(&id, staying).await?);
         }
         Ok(missing)
     }
-}
 
-impl ResultsContext {
     /// Has another node copy a file of this node now. Returns the node that has stored it.
-    pub(super) async fn have_copied(&self, blob: &BlobId) -> Option<NodeId> {
-        let nodes = nodes_for_copy(&self.cluster.membership(), self.cluster.node_id());
+    pub(super) async fn have_copied(self, blob: &BlobId) -> Option<NodeId> {
+        let nodes = nodes_for_copy(&self.context.cluster.membership(), self.context.cluster.node_id());
         for node in nodes.into_iter().take(ASKED_NODES_MAX) {
-            let deadline = Deadline::within(self.cluster.with_stall(RESPONSE_TIMEOUT));
-            match self.blobs.copy_result_to(node, blob, deadline).await {
+            let deadline = Deadline::within(self.context.cluster.with_stall(RESPONSE_TIMEOUT));
+            match self.context.blobs.copy_result_to(node, blob, deadline).await {
                 Ok(true) => return Some(node),
                 answer => tracing::debug!(%node, ?answer, "another node has not copied a kept result"),
             }
@@ -135,10 +139,10 @@ impl ResultsContext {
     }
 
     /// Makes this node one of the two that have a result, if it is needed. Returns `false` if the content cannot be fetched.
-    async fn take_over(&self, id: &str, staying: &BTreeSet<NodeId>) -> Result<bool, WriteError> {
-        let tree = &self.records;
+    async fn take_over(self, id: &str, staying: &BTreeSet<NodeId>) -> Result<bool, WriteError> {
+        let tree = &self.context.records;
         while let Some(known) = tree.get_versioned(id)? {
-            let Some(stored) = held_by(&known.value, self.cluster.node_id(), staying) else {
+            let Some(stored) = held_by(&known.value, self.context.cluster.node_id(), staying) else {
                 break;
             };
             if !self.copy(&known.value).await {
@@ -150,7 +154,7 @@ impl ResultsContext {
             let mut batch = RecordBatch::default();
             tree.guard_into(&mut batch, id, Some(known.version));
             tree.put_into(&mut batch, id, &stored)?;
-            match self.write(batch).await {
+            match self.context.write(batch).await {
                 // The other node of the result is leaving, too.
                 Err(WriteError::Conflict(_)) => {}
                 written => return written.map(|()| true),
@@ -160,7 +164,7 @@ impl ResultsContext {
     }
 
     /// Copies the content of these results to this node. Failed copies are repeated until the results expire.
-    pub(super) async fn copy_all(&self, mut results: Vec<StoredResult>) {
+    pub(super) async fn copy_all(self, mut results: Vec<StoredResult>) {
         let mut pause = RETRY_AFTER;
         loop {
             let mut failed = Vec::new();
@@ -181,16 +185,21 @@ impl ResultsContext {
     }
 
     /// Copies the content of a result to this node. Returns `false` if a later attempt may succeed.
-    async fn copy(&self, stored: &StoredResult) -> bool {
+    async fn copy(self, stored: &StoredResult) -> bool {
         let Ok(blob) = stored.blob.parse::<BlobId>() else {
             return true;
         };
-        self.blobs.recorded([&blob]);
-        if self.blobs.has(&blob) {
+        self.context.blobs.recorded([&blob]);
+        if self.context.blobs.has(&blob) {
             return true;
         }
-        let nodes = nodes_with(stored, &self.cluster.membership(), self.cluster.node_id());
+        let nodes = nodes_with(
+            stored,
+            &self.context.cluster.membership(),
+            self.context.cluster.node_id(),
+        );
         match self
+            .context
             .blobs
             .fetch(&blob, &nodes, Deadline::within(COPY_TIMEOUT))
             .await
@@ -205,13 +214,17 @@ impl ResultsContext {
     }
 
     /// The file of a stored result: from this node, or from one that has it.
-    pub(super) async fn file_of(&self, stored: &StoredResult, deadline: Deadline) -> Option<Bytes> {
+    pub(super) async fn file_of(self, stored: &StoredResult, deadline: Deadline) -> Option<Bytes> {
         let blob: BlobId = stored.blob.parse().ok()?;
-        if let Ok(Some(content)) = self.blobs.read(&blob).await {
+        if let Ok(Some(content)) = self.context.blobs.read(&blob).await {
             return Some(content);
         }
-        let nodes = nodes_with(stored, &self.cluster.membership(), self.cluster.node_id());
-        self.blobs.read_from(&blob, &nodes, deadline).await.ok()
+        let nodes = nodes_with(
+            stored,
+            &self.context.cluster.membership(),
+            self.context.cluster.node_id(),
+        );
+        self.context.blobs.read_from(&blob, &nodes, deadline).await.ok()
     }
 }
 

@@ -36,12 +36,15 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use renames::ServerRenames;
 use tokio::sync::Notify;
 use troupe_blobs::{BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
+use troupe_protocol::error::Coded;
 use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
-use troupe_registry::RegistryHandle;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
 use troupe_secrets::vault::VaultHandle;
@@ -57,6 +60,11 @@ pub use record::{LongCallRecord, LongCallStage, OutdatedReason, StoredResult};
 pub use run::CallClaim;
 
 use crate::PolicyHandle;
+use crate::call::CallContext;
+use crate::stored_results::callers::CallAdmission;
+use crate::stored_results::changes::CallerChanges;
+use crate::stored_results::copies::ResultCopies;
+use crate::stored_results::questions::CallQuestions;
 
 const TREE: &str = "kept_results";
 const SCHEMA_VERSION: u16 = 1;
@@ -116,7 +124,7 @@ struct ResultsContext {
     delivered: Notify,
     run_dropped: Notify,
     on_orphan: OnceLock<Box<OnCall>>,
-    registry: OnceLock<RegistryHandle>,
+    renames: ServerRenames,
 }
 
 impl fmt::Debug for ResultsHandle {
@@ -174,9 +182,9 @@ pub fn actor(
         delivered: Notify::new(),
         run_dropped: Notify::new(),
         on_orphan: OnceLock::new(),
-        registry: OnceLock::new(),
+        renames: ServerRenames::default(),
     });
-    context.load_open_calls()?;
+    context.changes().load_open_calls()?;
     changes::serve(&context);
     context.blobs.register(Arc::<ResultsContext>::downgrade(&context));
     questions::serve(&context);
@@ -205,7 +213,7 @@ impl ResultsHandle {
     pub(crate) fn read(&self, key: &str, of: Option<&Principal>) -> Result<Option<StoredResult>, StoreError> {
         let record = self.context.records.get(key)?;
         let record = record.filter(|record| self.context.is_visible(record, of));
-        Ok(record.map(|record| self.context.with_present_name(record)))
+        Ok(record.map(|record| self.context.renames.with_present_name(record)))
     }
 
     /// A long call of this principal, or with `None` of any caller.
@@ -303,6 +311,92 @@ impl ResultsHandle {
         self.context.store.show_everywhere().await;
         self.get(id, of).await
     }
+
+    /// Joins an equal call, or writes a pending one. With `id`, joins or writes exactly that call. The caller starts a call that
+    /// [needs a runner](LongCallRecord::needs_runner), also one that it has joined, and checks the principal's rights. A tool counts as
+    /// read-only if the annotations of the request say so.
+    ///
+    /// # Errors
+    /// At a limit or without a majority. This request has sent nothing, but without a majority an equal one may have.
+    pub async fn begin(
+        &self,
+        request: &CallContext<'_>,
+        server_registered_at: Option<Timestamp>,
+        id: Option<LongCallId>,
+    ) -> Result<Waiter, UpstreamError> {
+        let begun = self
+            .context
+            .admission()
+            .begin(request, server_registered_at, id)
+            .await;
+        begun.map_err(|error| {
+            let server = request.server.clone();
+            let what = request.subject();
+            let code = error.code();
+            let reason = match &error {
+                ResultsError::Write(WriteError::OutcomeUnknown) => {
+                    "the cluster did not store the call in time; retry later".to_owned()
+                }
+                other => other.to_string(),
+            };
+            if !matches!(error, ResultsError::Write(_) | ResultsError::Store(_)) {
+                return UpstreamError::Held { server, what, reason, code, approval: None };
+            }
+            let reason = format!(
+                "this request for {what} was not sent to server {server}: {reason}. An earlier call with the same \
+                 arguments may still be running, or may have taken effect"
+            );
+            UpstreamError::LongCall { reason, code }
+        })
+    }
+
+    /// Cancels a call that its caller could not give to a runner, so that an equal call is a new one. Returns `false`, and changes
+    /// nothing, if the call has got a runner meanwhile.
+    ///
+    /// # Errors
+    /// When the write is not taken.
+    pub async fn withdraw(&self, id: LongCallId) -> Result<bool, ResultsError> {
+        let withdraw = |call: &mut LongCallRecord| {
+            let applies = call.needs_runner() && call.approval().is_none();
+            if applies {
+                call.end(
+                    LongCallState::Cancelled,
+                    clock::now(),
+                    self.context.settings.retention,
+                );
+                call.deliver(clock::now());
+            }
+            applies
+        };
+        Ok(self.context.change(id, None, withdraw).await?.is_some())
+    }
+
+    /// Notes that a caller receives the outcome of an ended call, so that an equal call is a new one. Call it with no `await` before
+    /// the outcome is returned, and before the [`Waiter`] is dropped.
+    pub fn deliver(&self, id: LongCallId) {
+        self.context.admission().deliver(id);
+    }
+
+    /// Lets an ended call expire now, because no caller will read it again.
+    pub async fn discard(&self, id: LongCallId) {
+        self.context.expire(id).await;
+    }
+
+    pub fn renames(&self) -> &ServerRenames {
+        &self.context.renames
+    }
+
+    pub fn changes(&self) -> CallerChanges<'_> {
+        self.context.changes()
+    }
+
+    pub fn copies(&self) -> ResultCopies<'_> {
+        self.context.copies()
+    }
+
+    pub fn questions(&self) -> CallQuestions<'_> {
+        self.context.questions()
+    }
 }
 
 impl ResultsContext {
@@ -320,7 +414,7 @@ impl ResultsContext {
         for record in self.index.scan(prefix) {
             let record = record?;
             if self.is_visible(&record, of) {
-                calls.extend(self.with_present_name(record).call);
+                calls.extend(self.renames.with_present_name(record).call);
             }
         }
         Ok(calls)
@@ -383,5 +477,21 @@ impl ResultsContext {
 
     async fn linearize(&self) -> Result<(), WriteError> {
         self.store.linearize(Deadline::within(WRITE_TIMEOUT)).await
+    }
+
+    pub(crate) fn admission(&self) -> CallAdmission<'_> {
+        CallAdmission { context: self }
+    }
+
+    pub fn changes(&self) -> CallerChanges<'_> {
+        CallerChanges { context: self }
+    }
+
+    pub fn copies(&self) -> ResultCopies<'_> {
+        ResultCopies { context: self }
+    }
+
+    pub fn questions(&self) -> CallQuestions<'_> {
+        CallQuestions { context: self }
     }
 }

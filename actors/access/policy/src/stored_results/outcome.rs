@@ -115,7 +115,7 @@ impl ResultsHandle {
         let identity = context.policy.load().caller(request.principal).identity();
         let mut server_registered_at = None;
         if context.cluster.membership().format() >= ClusterFormat::V5 {
-            server_registered_at = context.registered_at(request.server);
+            server_registered_at = context.renames.registered_at(request.server);
         }
         let record = StoredResult {
             node: file.node,
@@ -135,9 +135,27 @@ impl ResultsHandle {
 
     /// The content of a result, from this node or from one that has it.
     pub(crate) async fn content(&self, record: &StoredResult, deadline: Deadline) -> Option<Bytes> {
-        let file = self.context.file_of(record, deadline).await?;
+        let file = self.context.copies().file_of(record, deadline).await?;
         let end_of_id = memchr::memchr(b'\n', &file)?;
         Some(file.slice(end_of_id + 1..))
+    }
+
+    /// Whether the result of an ended call is out of date, or may be: changes are not noted after its delivery.
+    pub async fn may_be_outdated(&self, id: LongCallId) -> bool {
+        let context = &self.context;
+        // Before the record: a node forgets a delivery or a change when it has written it.
+        let is_delivered = context.here.lock().delivered.contains(&id);
+        if is_delivered || context.changes().unwritten_changes(&[id]).await.contains(&id) {
+            return true;
+        }
+        // This node may not have applied a mark that another node has just written.
+        if context.linearize().await.is_err() {
+            return true;
+        }
+        let Ok(call) = self.get(id, None).await else {
+            return true;
+        };
+        call.is_delivered || call.outdated(clock::now()).is_some()
     }
 }
 
@@ -149,7 +167,7 @@ impl ResultsContext {
         let pinned = self.blobs.pin(std::slice::from_ref(&blob));
         self.blobs.put(&blob, file).await?;
         let node = self.cluster.node_id();
-        let copied = self.have_copied(&blob).await;
+        let copied = self.copies().have_copied(&blob).await;
         Ok(OutcomeFile {
             blob,
             bytes: content.len() as u64,
@@ -181,7 +199,7 @@ impl ResultsContext {
         let file = file_with(&id.to_string(), &content);
         let blob = id_of(&file).await;
         let _offered = self.blobs.offer(&blob, file);
-        let node = self.have_copied(&blob).await?;
+        let node = self.copies().have_copied(&blob).await?;
         Some(OutcomeFile {
             blob,
             bytes: content.len() as u64,

@@ -16,7 +16,7 @@ use troupe_runtime::{Deadline, boxed_future};
 
 use super::presence::{HeldQuestion, OpenQuestion};
 use super::record::{LongCallStage, StoredResult};
-use super::{CallClaim, ResultsContext, ResultsHandle};
+use super::{CallClaim, ResultsContext};
 
 const RPC: Rpc<QuestionsRequest, Vec<OpenQuestion>> = Rpc::new("long_call_questions");
 /// Timeout for the answer of the runner's node.
@@ -58,7 +58,7 @@ pub(super) fn serve(context: &Arc<ResultsContext>) {
     context
         .cluster
         .serve_with(RPC, context, |context, request, _| async move {
-            Ok(context.answer_request(request))
+            Ok(context.questions().answer_request(request))
         });
 }
 
@@ -107,31 +107,29 @@ impl CallClaim {
     }
 }
 
-impl ResultsHandle {
+/// Passes the questions of a server to a later caller, and the answers back.
+#[derive(Clone, Copy)]
+pub struct CallQuestions<'a> {
+    pub(super) context: &'a ResultsContext,
+}
+
+impl CallQuestions<'_> {
     /// The open questions of a call that a client with this profile can answer, oldest first.
     #[boxed_future]
-    pub async fn questions(&self, call: LongCallId, client: Profile) -> Vec<OpenQuestion> {
+    pub async fn list(&self, call: LongCallId, client: Profile) -> Vec<OpenQuestion> {
         if !client.can_be_asked() {
             return Vec::new();
         }
-        let mut questions = self
-            .context
-            .inquire(QuestionsRequest { call, answer: None })
-            .await;
+        let mut questions = self.inquire(QuestionsRequest { call, answer: None }).await;
         questions.retain(|question| client.admits(&question.method, question.params().as_deref()));
         questions
     }
 
-    /// Waits until there are [questions](Self::questions) other than those with the numbers in `asked`. Cancel safe.
+    /// Waits until there are [questions](Self::list) other than those with the numbers in `asked`. Cancel safe.
     #[boxed_future]
-    pub async fn next_questions(
-        &self,
-        call: LongCallId,
-        client: Profile,
-        asked: &[u64],
-    ) -> Vec<OpenQuestion> {
+    pub async fn next(&self, call: LongCallId, client: Profile, asked: &[u64]) -> Vec<OpenQuestion> {
         loop {
-            let mut questions = self.questions(call, client).await;
+            let mut questions = self.list(call, client).await;
             questions.retain(|question| !asked.contains(&question.number));
             if !questions.is_empty() {
                 return questions;
@@ -149,26 +147,29 @@ impl ResultsHandle {
             is_error: matches!(reply, RawReply::Error(_)),
             text: text.get().to_owned(),
         });
-        self.context.inquire(QuestionsRequest { call, answer }).await;
-    }
-}
-
-impl ResultsContext {
-    fn record_of(&self, call: LongCallId) -> Option<StoredResult> {
-        self.records.get(&call.to_string()).ok().flatten()
+        self.inquire(QuestionsRequest { call, answer }).await;
     }
 
-    async fn inquire(&self, request: QuestionsRequest) -> Vec<OpenQuestion> {
+    fn record_of(self, call: LongCallId) -> Option<StoredResult> {
+        self.context.records.get(&call.to_string()).ok().flatten()
+    }
+
+    async fn inquire(self, request: QuestionsRequest) -> Vec<OpenQuestion> {
         let call = self.record_of(request.call).and_then(|record| record.call);
         let running = call.filter(|call| call.stage == LongCallStage::Running);
         let Some(runner) = running.and_then(|call| call.runner) else {
             return Vec::new();
         };
-        if self.cluster.membership().format() < ClusterFormat::V5 {
+        if self.context.cluster.membership().format() < ClusterFormat::V5 {
             return Vec::new();
         }
         let deadline = Deadline::within(RESPONSE_TIMEOUT);
-        match self.cluster.ask_node(runner, RPC, &request, deadline).await {
+        match self
+            .context
+            .cluster
+            .ask_node(runner, RPC, &request, deadline)
+            .await
+        {
             Ok(questions) => questions,
             Err(error) => {
                 tracing::debug!(call = %request.call, %error, "cannot reach the runner for the questions of a long call");
@@ -177,7 +178,7 @@ impl ResultsContext {
         }
     }
 
-    fn answer_request(&self, request: QuestionsRequest) -> Vec<OpenQuestion> {
+    fn answer_request(self, request: QuestionsRequest) -> Vec<OpenQuestion> {
         let mut questions = self.questions_of(request.call);
         if let Some(answer) = request.answer
             && let Some(position) = questions.iter().position(|open| open.number == answer.number)
@@ -189,7 +190,7 @@ impl ResultsContext {
             } else {
                 RawReply::Result(text)
             };
-            let all = &mut self.here.lock().questions;
+            let all = &mut self.context.here.lock().questions;
             if let Some(position) = all.iter().position(|held| held.question.number == answer.number) {
                 // The call may have ended.
                 let _ = all.remove(position).answer_to.send(reply);
@@ -200,9 +201,9 @@ impl ResultsContext {
     }
 
     /// The questions on this node that belong to a call, or may.
-    fn questions_of(&self, call: LongCallId) -> Vec<OpenQuestion> {
+    fn questions_of(self, call: LongCallId) -> Vec<OpenQuestion> {
         let mut candidates = Vec::new();
-        for held in &self.here.lock().questions {
+        for held in &self.context.here.lock().questions {
             if held.call == call || held.may_belong_to_others {
                 candidates.push((held.call, held.question.clone()));
             }
@@ -211,7 +212,7 @@ impl ResultsContext {
         candidates.into_iter().map(|(_, question)| question).collect()
     }
 
-    fn have_same_caller_and_server(&self, one: LongCallId, other: LongCallId) -> bool {
+    fn have_same_caller_and_server(self, one: LongCallId, other: LongCallId) -> bool {
         let Some(one) = self.record_of(one) else {
             return false;
         };

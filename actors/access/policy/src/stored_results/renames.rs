@@ -3,34 +3,39 @@
 //! The rename itself does not rewrite the records: runners change them at the same time, and a call's digest cannot be computed again
 //! without its arguments.
 
+use std::sync::OnceLock;
+
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
 
 use super::record::StoredResult;
-use super::{ResultsContext, ResultsHandle};
 
-impl ResultsHandle {
+/// The former and present names of servers.
+#[derive(Default)]
+pub struct ServerRenames {
+    registry: OnceLock<RegistryHandle>,
+}
+
+impl ServerRenames {
     /// Sets the registry that knows the former names of servers. Only the first one counts.
-    pub fn follow_renames(&self, registry: RegistryHandle) {
-        let _ = self.context.registry.set(registry);
+    pub fn follow(&self, registry: RegistryHandle) {
+        let _ = self.registry.set(registry);
     }
 
     /// Whether the server that had this name and time of registration has another name now.
     pub fn is_renamed(&self, server: &ServerName, registered_at: Option<Timestamp>) -> bool {
-        self.context.new_name(server, registered_at).is_some()
+        self.new_name(server, registered_at).is_some()
     }
 
     /// Waits until this node knows all renames that its store has applied.
-    pub async fn refresh_renames(&self) {
-        if let Some(registry) = self.context.registry.get() {
+    pub async fn refresh(&self) {
+        if let Some(registry) = self.registry.get() {
             // The registry itself reports that it cannot be read.
             let _ = registry.refresh().await;
         }
     }
-}
 
-impl ResultsContext {
     /// The present name of the server that had this name and time of registration; `None` if it is unchanged or the server is gone.
     pub(super) fn new_name(
         &self,

@@ -95,7 +95,7 @@ impl CallClaim {
         self.advance(LongCallStage::Running).await?;
         // The caller's next change may pass through any node, which has to know this call by then.
         let context = &self.stored.context;
-        context.refresh_open_calls();
+        context.changes().refresh_open_calls();
         context.store.show_everywhere().await;
         Ok(())
     }

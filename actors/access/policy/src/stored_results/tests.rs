@@ -206,14 +206,19 @@ async fn a_change_concerns_only_sent_calls_of_its_caller_and_counts_without_a_ma
     let bed = Bed::new(DAY).await;
     let server = ServerName::new("crm").unwrap();
     let run = bed.claimed("{}").await;
-    bed.stored.context.refresh_open_calls();
-    assert!(bed.stored.open_calls(&server, &principal(1)).is_empty());
+    bed.stored.context.changes().refresh_open_calls();
+    assert!(bed.stored.changes().open_calls(&server, &principal(1)).is_empty());
 
     run.start().await.unwrap();
     let other_server = ServerName::new("mail").unwrap();
-    assert!(bed.stored.open_calls(&other_server, &principal(1)).is_empty());
-    assert!(bed.stored.open_calls(&server, &principal(2)).is_empty());
-    let open = bed.stored.open_calls(&server, &principal(1));
+    assert!(
+        bed.stored
+            .changes()
+            .open_calls(&other_server, &principal(1))
+            .is_empty()
+    );
+    assert!(bed.stored.changes().open_calls(&server, &principal(2)).is_empty());
+    let open = bed.stored.changes().open_calls(&server, &principal(1));
     assert_eq!(open, [run.id()]);
 
     let stores = [bed.stored.context.store.clone()];
@@ -221,9 +226,9 @@ async fn a_change_concerns_only_sent_calls_of_its_caller_and_counts_without_a_ma
     log.refuse(Some(|| WriteError::NoQuorum {
         reason: "no leader".to_owned(),
     }));
-    bed.stored.note_change(&open).await;
+    bed.stored.changes().note_change(&open).await;
     log.refuse(None);
-    assert!(bed.stored.open_calls(&server, &principal(1)).is_empty());
+    assert!(bed.stored.changes().open_calls(&server, &principal(1)).is_empty());
     let joined = bed.begin(1, "{}").await.unwrap();
     part(&stores);
     assert_eq!(joined.outdated(), Some(OutdatedReason::ByChange));

@@ -11,13 +11,13 @@ fn rules_for_single_tools_are_named() {
     ]);
     let policy = Policy::new(records);
     let caller = policy.caller(&ada);
-    let text = policy.rules_for_tools(&caller, "shop").unwrap();
+    let text = policy.explainer().rules_for_tools(&caller, "shop").unwrap();
     assert!(
         text.starts_with("deny delete_* (rule ") && !text.contains("refund"),
         "{text}"
     );
     assert_eq!(
-        policy.rules_for_tools(&caller, "crm"),
+        policy.explainer().rules_for_tools(&caller, "crm"),
         None,
         "the answer covers that rule"
     );
@@ -52,7 +52,9 @@ fn a_condition_on_arguments_is_named_if_it_can_change_the_decision() {
         let wanted = expected.map(|at: usize| (rules[at].definition.effect, rules[at].id));
         let Team { records, ada } = team(rules);
         let policy = Policy::new(records);
-        let found = policy.rule_on_arguments(&policy.caller(&ada), "shop", &tool("refund"));
+        let found = policy
+            .explainer()
+            .rule_on_arguments(&policy.caller(&ada), "shop", &tool("refund"));
         assert_eq!(found, wanted);
     }
 }

@@ -52,7 +52,7 @@ impl ConversationActor {
                 answers: Some(asked),
                 reply,
                 ..
-            } if !self.log.state.waits_for_approval(asked, 0) => {
+            } if !self.log.state.approvals().waits_for_approval(asked, 0) => {
                 reply.send(Err(ConversationError::ApprovalNotPending(self.id)));
             }
             ConversationMessage::UserInput {
@@ -174,7 +174,7 @@ impl ConversationActor {
         let has_model = self.shared.services.router.language_models().is_any();
         self.log.state.lead_by_model(has_model);
         // A model streams its answer, which watchers can place only after the steps before it.
-        turn.may_hold = !has_model && replaced.is_none() && !self.log.state.has_waiting_calls();
+        turn.may_hold = !has_model && replaced.is_none() && !self.log.state.approvals().has_waiting_calls();
         let turn_id = turn.turn_id;
         self.take(turn, String::new(), ctx);
         self.log.asker = Some((reply, turn_id));
@@ -198,18 +198,26 @@ impl ConversationActor {
         reply: ConversationReply<TurnId>,
         ctx: &Context<Self>,
     ) {
-        let is_pending = decision
-            .number
-            .is_some_and(|number| self.log.state.waits_for_approval(turn.turn_id, number));
+        let is_pending = decision.number.is_some_and(|number| {
+            self.log
+                .state
+                .approvals()
+                .waits_for_approval(turn.turn_id, number)
+        });
         let pending = if is_pending {
-            self.log.state.open_request()
+            self.log.state.approvals().open_request()
         } else {
             None
         };
         let Some(request) = pending else {
             // The first answer to a repeated request may have been lost.
             reply.send(
-                if self.log.state.is_decided_by(turn.correlation_id, decision.number) {
+                if self
+                    .log
+                    .state
+                    .approvals()
+                    .is_decided_by(turn.correlation_id, decision.number)
+                {
                     Ok(turn.turn_id)
                 } else {
                     Err(ConversationError::ApprovalNotPending(self.id))

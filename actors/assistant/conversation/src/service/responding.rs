@@ -205,7 +205,7 @@ fn thinking(
     ];
     let conversation = log.id;
     let contents = log.shared.trees.contents.clone();
-    let limit = log.state.limit_reached();
+    let limit = log.state.checks().limit_reached();
     let tokens_max = services.settings.context_tokens_max;
     let answer = AnswerStream {
         turn_id: current.turn_id,

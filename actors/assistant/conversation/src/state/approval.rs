@@ -10,7 +10,6 @@ use troupe_protocol::text::escape_markdown;
 use troupe_protocol::time::Timestamp;
 
 use super::effect::CallOutcome;
-use super::fold::running_script;
 use super::wording;
 use super::{ConversationState, RunningCall, RunningTurn, TurnEffect};
 use troupe_router::responder::{PlannedCall, TurnEnding};
@@ -35,7 +34,7 @@ pub enum UserDecision<'a> {
 }
 
 impl UserDecision<'_> {
-    fn allowed_tools(self, request: &ApprovalRequest, at: Timestamp) -> Vec<String> {
+    pub fn allowed_tools(self, request: &ApprovalRequest, at: Timestamp) -> Vec<String> {
         let mut tools = Vec::new();
         if let Self::Allow { rejected } = self
             && at <= request.expires_at
@@ -124,13 +123,19 @@ impl RunningCall {
     }
 }
 
-impl ConversationState {
+/// Decides which proposed calls wait for the person, and what follows from the reply.
+#[derive(Clone, Copy)]
+pub struct ChatApprovals<'a> {
+    pub(crate) state: &'a ConversationState,
+}
+
+impl<'a> ChatApprovals<'a> {
     /// The state of a turn that begins with this message. Unless the message decides on the calls that wait, the answer names them.
-    pub(super) fn begun_by(&self, text: &str) -> RunningTurn {
-        let Some(PausedTurn { request, .. }) = self.waiting.as_ref() else {
+    pub(super) fn begun_by(self, text: &str) -> RunningTurn {
+        let Some(PausedTurn { request, .. }) = self.state.waiting.as_ref() else {
             return RunningTurn::default();
         };
-        if self.submission(text).is_some() {
+        if self.state.submission(text).is_some() {
             return RunningTurn::default();
         }
         let calls = request.calls.iter().filter(|call| call.needs_approval);
@@ -146,9 +151,13 @@ impl ConversationState {
     }
 
     /// What follows from a message that may decide on the calls that wait. `yes` and `no` are part of the API.
-    pub(super) fn decision(&self, text: &str, at: Timestamp) -> Option<Vec<TurnEffect>> {
-        let waiting = self.waiting.as_ref()?;
-        let is_new = self.running.as_ref().is_some_and(|running| running.replies == 0);
+    pub(super) fn decision(self, text: &str, at: Timestamp) -> Option<Vec<TurnEffect>> {
+        let waiting = self.state.waiting.as_ref()?;
+        let is_new = self
+            .state
+            .running
+            .as_ref()
+            .is_some_and(|running| running.replies == 0);
         match text.to_lowercase().trim_end_matches('.') {
             word @ ("yes" | "no") => Some(self.decided_by_message(waiting, word == "yes", at)),
             _ => (is_new && text.chars().count() <= REPLY_CHARS_MAX).then(|| vec![TurnEffect::Judge]),
@@ -156,48 +165,35 @@ impl ConversationState {
     }
 
     /// Whether the next message may approve calls.
-    pub fn has_waiting_calls(&self) -> bool {
-        self.waiting.is_some()
+    pub fn has_waiting_calls(self) -> bool {
+        self.state.waiting.is_some()
     }
 
     /// Whether this turn pauses at the request with this number.
-    pub fn waits_for_approval(&self, turn_id: TurnId, number: u32) -> bool {
+    pub fn waits_for_approval(self, turn_id: TurnId, number: u32) -> bool {
         let asks = |turn: &Turn| turn.id == turn_id && turn.status == TurnStatus::ApprovalNeeded;
         self.open_request()
             .is_some_and(|request| request.number == number)
-            && self.turns.back().is_some_and(asks)
+            && self.state.turns.back().is_some_and(asks)
     }
 
     /// The request for approval at which the last turn pauses.
-    pub fn open_request(&self) -> Option<&ApprovalRequest> {
-        let waiting = self.waiting.as_ref()?;
-        if self.running.is_some() {
+    pub fn open_request(self) -> Option<&'a ApprovalRequest> {
+        let waiting = self.state.waiting.as_ref()?;
+        if self.state.running.is_some() {
             return None;
         }
         Some(&waiting.request)
     }
 
     /// Whether this request has made the last decision, on the pause with this number.
-    pub fn is_decided_by(&self, request: CorrelationId, number: Option<u32>) -> bool {
-        self.decided_by == Some((request, number))
-    }
-
-    /// The person has decided, and the paused turn continues. Only when no turn is running.
-    pub fn continued(&mut self, decision: UserDecision<'_>, at: Timestamp) -> Vec<TurnEffect> {
-        self.running = self.unpaused();
-        let Some(waiting) = &self.waiting else {
-            return Vec::new();
-        };
-        let allowed_tools = decision.allowed_tools(&waiting.request, at);
-        let script = self.turns.back().and_then(running_script);
-        let mut effects = vec![TurnEffect::Write(FlowStep::ApprovalDecided { allowed_tools })];
-        effects.extend(self.decided(&waiting.request, decision, script, at));
-        effects
+    pub fn is_decided_by(self, request: CorrelationId, number: Option<u32>) -> bool {
+        self.state.decided_by == Some((request, number))
     }
 
     /// The state in which the paused turn continues.
-    pub(super) fn unpaused(&self) -> Option<RunningTurn> {
-        let paused = self.waiting.as_ref()?.paused.clone();
+    pub(super) fn unpaused(self) -> Option<RunningTurn> {
+        let paused = self.state.waiting.as_ref()?.paused.clone();
         Some(RunningTurn {
             steps_before: paused.steps,
             calls_before: paused.calls.len(),
@@ -208,17 +204,18 @@ impl ConversationState {
         })
     }
 
-    fn is_allowed_for_answer(&self, call: &ProposedCall) -> bool {
+    fn is_allowed_for_answer(self, call: &ProposedCall) -> bool {
         let tool = format!("{}/{}", call.server, call.tool);
         !call.is_asked_each_time
             && self
+                .state
                 .running
                 .as_ref()
                 .is_some_and(|running| running.allowed_tools.contains(&tool))
     }
 
     /// Makes the calls if all may be made unasked; asks for all if not, because their order may matter.
-    pub(super) fn propose(&self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<TurnEffect> {
+    pub(super) fn propose(self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<TurnEffect> {
         let mut allowed = Vec::new();
         let mut refused = Vec::new();
         for call in planned {
@@ -229,7 +226,7 @@ impl ConversationState {
             if let Some(problem) = call
                 .problem
                 .clone()
-                .or_else(|| self.refusal(&proposed, call.approval, &allowed))
+                .or_else(|| self.state.checks().refusal(&proposed, call.approval, &allowed))
             {
                 refused.push((proposed, problem));
                 continue;
@@ -237,7 +234,7 @@ impl ConversationState {
             if self.is_allowed_for_answer(&proposed) {
                 proposed.needs_approval = false;
             }
-            proposed.may_repeat = self.may_repeat_change(&proposed);
+            proposed.may_repeat = self.state.checks().may_repeat_change(&proposed);
             proposed.needs_approval |= proposed.may_repeat;
             allowed.push(proposed);
         }
@@ -262,7 +259,7 @@ impl ConversationState {
 
     /// The numbers of the calls that are made follow from those that are there: they are written down first.
     pub(super) fn make_and_refuse(
-        &self,
+        self,
         made: Vec<ProposedCall>,
         refused: Vec<(ProposedCall, Problem)>,
     ) -> Vec<TurnEffect> {
@@ -272,9 +269,10 @@ impl ConversationState {
         effects
     }
 
-    fn ask(&self, calls: Vec<ProposedCall>, at: Timestamp) -> [TurnEffect; 2] {
-        let mut asking = self.running.clone().unwrap_or_default();
+    fn ask(self, calls: Vec<ProposedCall>, at: Timestamp) -> [TurnEffect; 2] {
+        let mut asking = self.state.running.clone().unwrap_or_default();
         if self
+            .state
             .waiting
             .as_ref()
             .is_some_and(|waiting| waiting.request.calls == calls)
@@ -282,13 +280,13 @@ impl ConversationState {
             asking.undecided = None;
         }
         asking.note_replaced(&calls);
-        let question = if self.turns.back().is_some_and(Turn::is_spoken) {
+        let question = if self.state.turns.back().is_some_and(Turn::is_spoken) {
             wording::of_spoken_approval(&calls)
         } else {
             wording::of_approval(&calls)
         };
         let ending = TurnEnding::new(TurnStatus::ApprovalNeeded, question);
-        let expires_ms = self.limits.approval_expires_after.as_millis() as i64;
+        let expires_ms = self.state.limits.approval_expires_after.as_millis() as i64;
         let expires_at = Timestamp::from_unix_ms(at.unix_ms() + expires_ms);
         [
             TurnEffect::Write(FlowStep::ApprovalRequested { calls, expires_at }),
@@ -298,7 +296,7 @@ impl ConversationState {
 
     /// A message has approved or rejected the calls. Its turn takes over what the paused turn has not finished.
     pub(super) fn decided_by_message(
-        &self,
+        self,
         waiting: &PausedTurn,
         is_approved: bool,
         at: Timestamp,
@@ -312,8 +310,8 @@ impl ConversationState {
     }
 
     /// `script` is the number of the call that waits for the decision.
-    fn decided(
-        &self,
+    pub(super) fn decided(
+        self,
         request: &ApprovalRequest,
         decision: UserDecision<'_>,
         script: Option<u32>,
@@ -334,7 +332,11 @@ impl ConversationState {
                 made.push(call)
             }
         }
-        let is_unheard = self.waiting.as_ref().is_some_and(|waiting| waiting.is_unheard);
+        let is_unheard = self
+            .state
+            .waiting
+            .as_ref()
+            .is_some_and(|waiting| waiting.is_unheard);
         if (is_unheard || at > request.expires_at) && made.iter().any(|call| call.needs_approval) {
             return self.ask(request.calls.clone(), at).into();
         }

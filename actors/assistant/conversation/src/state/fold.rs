@@ -29,9 +29,9 @@ impl ConversationState {
                     if let Some(first) = replaces {
                         state.mark_replaced(*first);
                     }
-                    state.running = Some(state.begun_by(text));
+                    state.running = Some(state.approvals().begun_by(text));
                 }
-                FlowStep::ApprovalDecided { .. } => state.running = state.unpaused(),
+                FlowStep::ApprovalDecided { .. } => state.running = state.approvals().unpaused(),
                 _ => {}
             }
             state.apply(event);

@@ -11,18 +11,25 @@ use troupe_tools::builtin::general::is_wait;
 /// Equal calls in a row: with equal results, the next is refused; if none was made, the model has to answer.
 const REPEATS_MAX: usize = 3;
 
-impl ConversationState {
+/// Checks the calls of the running turn against its limits and its earlier calls.
+#[derive(Clone, Copy)]
+pub struct CallChecks<'a> {
+    pub(crate) state: &'a ConversationState,
+}
+
+impl<'a> CallChecks<'a> {
     /// The calls of the running turn with their states. The turn may not have the last outcome yet; the state has it.
-    fn calls(&self) -> impl DoubleEndedIterator<Item = (&ToolCall, &RunningCall)> {
-        let running = self.turns.back().zip(self.running.as_ref());
+    fn calls(self) -> impl DoubleEndedIterator<Item = (&'a ToolCall, &'a RunningCall)> {
+        let running = self.state.turns.back().zip(self.state.running.as_ref());
         running
             .into_iter()
             .flat_map(|(turn, running)| turn.calls.iter().zip(&running.calls))
     }
 
     /// The calls that count for the limit. Scripts have a limit of their own.
-    fn calls_counted(&self) -> usize {
+    fn calls_counted(self) -> usize {
         let calls = self
+            .state
             .running
             .iter()
             .flat_map(|running| &running.calls[running.calls_before..]);
@@ -31,7 +38,7 @@ impl ConversationState {
 
     /// Why a call is not made. `before` are the calls of the same reply that precede it.
     pub(super) fn refusal(
-        &self,
+        self,
         call: &ProposedCall,
         approval: Approval,
         before: &[ProposedCall],
@@ -51,7 +58,7 @@ impl ConversationState {
             Some(Problem::new(Code::CallDenied, "the call was rejected before"))
         } else if call.in_script {
             None
-        } else if self.calls_counted() + before.len() >= self.limits.calls_max {
+        } else if self.calls_counted() + before.len() >= self.state.limits.calls_max {
             Some(Problem::new(Code::CallForbidden, self.calls_limit()))
         } else if self.goes_in_circles(call) && !before.iter().any(|call| is_wait(&call.server, &call.tool)) {
             let detail = format!(
@@ -63,7 +70,7 @@ impl ConversationState {
         }
     }
 
-    fn goes_in_circles(&self, call: &ProposedCall) -> bool {
+    fn goes_in_circles(self, call: &ProposedCall) -> bool {
         let in_a_row = self.calls().rev().take_while(|(made, _)| is_same(made, call));
         let made = in_a_row.filter(|(made, _)| made.started_at.is_some());
         let outcomes: Vec<_> = made.take(REPEATS_MAX).map(|(_, state)| &state.outcome).collect();
@@ -72,8 +79,8 @@ impl ConversationState {
 
     /// Whether a call may repeat a change, and so needs an approval whatever the settings say. A model words a new answer
     /// differently, so after a replaced turn the tool alone decides.
-    pub(super) fn may_repeat_change(&self, call: &ProposedCall) -> bool {
-        let before = self.turns.iter().rev().skip(1);
+    pub(super) fn may_repeat_change(self, call: &ProposedCall) -> bool {
+        let before = self.state.turns.iter().rev().skip(1);
         let for_request =
             before.take_while(|turn| turn.is_replaced || turn.status == TurnStatus::ApprovalNeeded);
         let mut replaced = for_request
@@ -88,9 +95,9 @@ impl ConversationState {
     }
 
     /// Why the language model may call no further tool in this turn.
-    pub fn limit_reached(&self) -> Option<String> {
-        let running = self.running.as_ref()?;
-        let limits = &self.limits;
+    pub fn limit_reached(self) -> Option<String> {
+        let running = self.state.running.as_ref()?;
+        let limits = &self.state.limits;
         if running.replies + 1 >= limits.replies_max {
             Some(format!(
                 "the limit of {} replies per question is reached (conversation.replies_max)",
@@ -110,15 +117,15 @@ impl ConversationState {
         }
     }
 
-    fn calls_limit(&self) -> String {
+    fn calls_limit(self) -> String {
         format!(
             "the limit of {} calls per question is reached (conversation.calls_max)",
-            self.limits.calls_max
+            self.state.limits.calls_max
         )
     }
 
     /// Whether the model requests a refused call again and again. Small models do.
-    fn insists(&self) -> bool {
+    fn insists(self) -> bool {
         let direct = self.calls().rev().filter(|(_, state)| !state.in_script);
         let refused = direct
             .take(REPEATS_MAX)

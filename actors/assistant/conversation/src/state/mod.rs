@@ -11,9 +11,9 @@
 //! - `approval`: calls that wait for a yes; `guarding`: calls that are refused or asked for again, and the limits of a turn
 //! - `sight`: questions about what is on the screen
 //! - `response`: what follows from a response
-//! - `ending`: the answer made of the calls' outcomes; cancelling
+//! - `ending`: the answer made of the calls' outcomes; cancelling, also when the person speaks
 //! - `reading`: calls that have read what an answer says
-//! - `resumption`: turns whose node has stopped; `interruption`: turns during which the person speaks
+//! - `resumption`: turns whose node has stopped
 //! - `wording`: what the loop itself says
 //! - `fold`: the turns, step by step
 //! - here: the way from the question to the calls and their outcomes
@@ -23,7 +23,6 @@ mod effect;
 mod ending;
 mod fold;
 mod guarding;
-mod interruption;
 mod reading;
 mod response;
 mod resumption;
@@ -33,6 +32,8 @@ pub(super) mod wording;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use approval::UserDecision;
+use fold::running_script;
 use serde_json::Value;
 use troupe_protocol::conversation::{CallForm, CallProgress, ResultTable, ToolCall, ToolOffer, Turn};
 use troupe_protocol::document::Attachment;
@@ -53,6 +54,9 @@ use troupe_router::responder::PlannedCall;
 use troupe_tool_calls::CallFailure;
 use troupe_tools::form::FormSubmission;
 use troupe_tools::results;
+
+use crate::state::approval::ChatApprovals;
+use crate::state::guarding::CallChecks;
 
 /// The error of a call that the operator denies.
 pub(crate) const FORBIDDEN: &str =
@@ -283,7 +287,7 @@ impl ConversationState {
 
     /// A person sends a message. Only when no turn is running.
     pub fn said(&mut self, text: &str, attachments: Vec<Attachment>, at: Timestamp) -> Vec<TurnEffect> {
-        self.running = Some(self.begun_by(text));
+        self.running = Some(self.approvals().begun_by(text));
         let mut effects = vec![TurnEffect::Write(FlowStep::UserQueryReceived {
             text: text.to_owned(),
             replaces: None,
@@ -300,7 +304,10 @@ impl ConversationState {
     fn begin(&self, text: &str, at: Timestamp) -> Vec<TurnEffect> {
         match self.submission(text) {
             Some(submission) => vec![TurnEffect::Run(Box::new(submission))],
-            None => self.decision(text, at).unwrap_or_else(|| vec![self.think()]),
+            None => self
+                .approvals()
+                .decision(text, at)
+                .unwrap_or_else(|| vec![self.think()]),
         }
     }
 
@@ -384,7 +391,7 @@ impl ConversationState {
         if let Some(running) = self.running.as_mut() {
             running.note_replaced(&planned.iter().map(PlannedCall::proposed).collect::<Vec<_>>());
         }
-        self.propose(planned, true, at)
+        self.approvals().propose(planned, true, at)
     }
 
     /// A call brought no result. It is made once more where that is safe.
@@ -487,6 +494,27 @@ impl ConversationState {
             effects.push(TurnEffect::GoOn);
         }
         effects
+    }
+
+    /// The person has decided, and the paused turn continues. Only when no turn is running.
+    pub fn continued(&mut self, decision: UserDecision<'_>, at: Timestamp) -> Vec<TurnEffect> {
+        self.running = self.approvals().unpaused();
+        let Some(waiting) = &self.waiting else {
+            return Vec::new();
+        };
+        let allowed_tools = decision.allowed_tools(&waiting.request, at);
+        let script = self.turns.back().and_then(running_script);
+        let mut effects = vec![TurnEffect::Write(FlowStep::ApprovalDecided { allowed_tools })];
+        effects.extend(self.approvals().decided(&waiting.request, decision, script, at));
+        effects
+    }
+
+    pub fn approvals(&self) -> ChatApprovals<'_> {
+        ChatApprovals { state: self }
+    }
+
+    pub fn checks(&self) -> CallChecks<'_> {
+        CallChecks { state: self }
     }
 }
 

@@ -8,7 +8,9 @@ use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::time::Timestamp;
 use troupe_tools::builtin::general::is_script;
 
+use super::ScreenResult;
 use super::approval::refuse;
+use super::sight::ScreenState;
 use super::{ConversationState, TurnEffect, sight, wording};
 use troupe_router::responder::{PlannedCall, Response};
 
@@ -38,7 +40,7 @@ impl ConversationState {
                 may_call: calls.all(|call| call.is_mistake),
             };
         }
-        let may_call = self.limit_reached().is_none();
+        let may_call = self.checks().limit_reached().is_none();
         TurnEffect::Think { may_call }
     }
 
@@ -60,7 +62,7 @@ impl ConversationState {
         let Some(ModelReply { usage, mut notes }) = model else {
             return self.follow(response, false, at);
         };
-        notes.extend(self.limit_reached().as_deref().map(wording::of_limit));
+        notes.extend(self.checks().limit_reached().as_deref().map(wording::of_limit));
         if let Some(running) = self.running.as_mut() {
             for note in &notes {
                 running.note(note.clone());
@@ -129,7 +131,7 @@ impl ConversationState {
                         .notes
                         .extend(planned.iter().filter_map(|call| call.note.clone()));
                     running.note_replaced(&planned.iter().map(PlannedCall::proposed).collect::<Vec<_>>());
-                    effects.extend(self.propose(&planned, false, at));
+                    effects.extend(self.approvals().propose(&planned, false, at));
                 } else {
                     // The model learns about invalid calls before any change is made. A read after a change has to wait for it.
                     let only_reads = |call: &&PlannedCall| {
@@ -139,13 +141,13 @@ impl ConversationState {
                     };
                     let reads = planned.iter().take_while(only_reads).count();
                     effects.extend(refuse(refused));
-                    effects.extend(self.propose(&planned[..reads], false, at));
+                    effects.extend(self.approvals().propose(&planned[..reads], false, at));
                 }
                 effects
             }
             Response::Look => sight::look(),
             Response::Judged(decision) => match self.waiting.as_ref().zip(decision) {
-                Some((waiting, is_approved)) => self.decided_by_message(waiting, is_approved, at),
+                Some((waiting, is_approved)) => self.approvals().decided_by_message(waiting, is_approved, at),
                 None => vec![self.think()],
             },
             Response::Limited { said, problem } => {
@@ -172,5 +174,21 @@ impl ConversationState {
             said.trim_end().clone_into(&mut running.said);
         }
         self.go_on()
+    }
+
+    /// The turn continues with the content of the screen, or without it if it could not be read.
+    pub fn seen(&self, seen: ScreenResult) -> Vec<TurnEffect> {
+        let step = seen.map_or_else(
+            |problem| FlowStep::ContextFailed { problem },
+            FlowStep::ContextReady,
+        );
+        vec![TurnEffect::Write(step), self.think()]
+    }
+
+    /// Whether the turn has tried to read the screen.
+    pub fn has_looked(&self) -> bool {
+        self.running
+            .as_ref()
+            .is_some_and(|running| running.sight == ScreenState::Had)
     }
 }

@@ -8,7 +8,7 @@ use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::screen::ScreenContext;
 
-use super::{ConversationState, TurnEffect};
+use super::TurnEffect;
 use troupe_glazyr::WantedParts;
 use troupe_tools::SERVER_NAME;
 
@@ -56,22 +56,4 @@ pub(super) fn in_result(call: Option<&ToolCall>, result: &Value) -> Option<TurnE
     call.filter(|call| call.server == SERVER_NAME && call.tool == "look_at_screen")?;
     let context = serde_json::from_value(result["_meta"].get("troupe/screen")?.clone()).ok()?;
     Some(TurnEffect::Write(FlowStep::ContextReady(context)))
-}
-
-impl ConversationState {
-    /// The turn continues with the content of the screen, or without it if it could not be read.
-    pub fn seen(&self, seen: ScreenResult) -> Vec<TurnEffect> {
-        let step = seen.map_or_else(
-            |problem| FlowStep::ContextFailed { problem },
-            FlowStep::ContextReady,
-        );
-        vec![TurnEffect::Write(step), self.think()]
-    }
-
-    /// Whether the turn has tried to read the screen.
-    pub fn has_looked(&self) -> bool {
-        self.running
-            .as_ref()
-            .is_some_and(|running| running.sight == ScreenState::Had)
-    }
 }

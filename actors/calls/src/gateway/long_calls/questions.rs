@@ -27,7 +27,7 @@ impl LongCallReader {
         request: &ClientRequest,
     ) -> Vec<OpenQuestion> {
         match self.upstreams.gate().stored_results() {
-            Some(stored) => stored.questions(id, profile_of(request)).await,
+            Some(stored) => stored.questions().list(id, profile_of(request)).await,
             None => Vec::new(),
         }
     }
@@ -45,7 +45,7 @@ impl LongCallReader {
         for question in self.open_questions(id, request).await {
             if let Some(response) = edit::member(responses, &question.key()) {
                 let reply = RawReply::Result(response.to_owned());
-                stored.answer(id, &question, &reply).await;
+                stored.questions().answer(id, &question, &reply).await;
             }
         }
     }
@@ -55,7 +55,7 @@ impl LongCallReader {
         if let Some(stored) = self.upstreams.gate().stored_results()
             && request.client.era == Era::Modern
         {
-            return input_requests(&stored.next_questions(id, profile_of(request), &[]).await);
+            return input_requests(&stored.questions().next(id, profile_of(request), &[]).await);
         }
         std::future::pending().await
     }
@@ -83,7 +83,7 @@ impl LongCallReader {
             let questions = tokio::select! {
                 biased;
                 waited = self.wait_for(id, request, time) => return waited,
-                questions = stored.next_questions(id, profile_of(request), &asked) => questions,
+                questions = async { stored.questions().next(id, profile_of(request), &asked).await } => questions,
             };
             for question in questions {
                 asked.push(question.number);
@@ -96,7 +96,7 @@ impl LongCallReader {
                 };
                 // Without a reply, the question stays open for the next caller.
                 if let Ok(reply) = reply {
-                    stored.answer(id, &question, &reply).await;
+                    stored.questions().answer(id, &question, &reply).await;
                 }
             }
         }

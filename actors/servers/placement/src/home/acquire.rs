@@ -377,13 +377,13 @@ impl FilesAcquirer<'_> {
     /// Their unread results tell of files that the server no longer has.
     pub(super) async fn outdate_long_calls(self, name: &ServerName) {
         if let Some(kept) = self.context.upstreams.gate().stored_results() {
-            kept.note_replaced_files(name).await;
+            kept.changes().note_replaced_files(name).await;
         }
     }
 
     /// Returns the ID of the copy's archive.
     async fn unpack(self, name: &ServerName, copy: &HomeCopy, to: &Path) -> Result<BlobId, PlacementError> {
-        self.context.blobs.check_space(copy.bytes)?;
+        self.context.blobs.reserve().check_space(copy.bytes)?;
         let folders = self.context.folders(name)?;
         let blobs = self.context.blobs.clone();
         let copy = copy.clone();

@@ -196,6 +196,7 @@ impl HomeCopier<'_> {
             let copied_bytes = known.newest().map_or(0, |version| version.bytes);
             self.context
                 .blobs
+                .reserve()
                 .check_space(listing.bytes.saturating_sub(copied_bytes))?;
         }
 

@@ -116,7 +116,9 @@ impl HomeReverter<'_> {
         let blobs = self.context.blobs.clone();
         let unpacked = folders.temporary()?;
         let unpacked = try_blocking(move || {
-            blobs.check_space(versions.iter().map(|version| version.bytes).sum())?;
+            blobs
+                .reserve()
+                .check_space(versions.iter().map(|version| version.bytes).sum())?;
             archive::unpack(ArchiveReader::of(&blobs, &versions)?, unpacked.path())?;
             Ok::<_, PlacementError>(unpacked)
         })

@@ -169,7 +169,7 @@ pub(super) fn write_archive(
     folder: &Path,
     copy: &HomeCopy,
 ) -> Result<HomeCopy, PlacementError> {
-    blobs.check_space(index.bytes())?;
+    blobs.reserve().check_space(index.bytes())?;
     let newest: Vec<HomeVersion> = index.newest().cloned().collect();
     let file = unfinished_in(folder)?;
     let mut written = DigestStream::new(BufWriter::new(file.as_file()));

@@ -52,7 +52,7 @@ impl WholeArchives<'_> {
         if id_of(&to).await.is_ok_and(|id| id == copy.id) && renew(&to).is_ok() {
             return Ok(());
         }
-        self.context.blobs.check_space(copy.bytes)?;
+        self.context.blobs.reserve().check_space(copy.bytes)?;
         let membership = self.context.cluster.membership();
         let mut error = PlacementError::FilesAway {
             server: server.clone(),

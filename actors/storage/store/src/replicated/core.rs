@@ -312,7 +312,7 @@ impl ReplicatedCore {
         }
     }
 
-    pub(super) fn failed(&self, error: &EngineError) -> StoreError {
+    pub fn failed(&self, error: &EngineError) -> StoreError {
         StoreError::engine(&self.folder, error)
     }
 

@@ -21,7 +21,7 @@
 mod batch;
 mod core;
 mod feed;
-mod former;
+pub(crate) mod former;
 mod hook;
 mod index;
 mod raw_record;

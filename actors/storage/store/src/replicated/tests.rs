@@ -361,7 +361,7 @@ async fn the_records_of_a_former_tree_move_once_and_wherever_it_is_cut_off() {
     numbers.put("00007", &7).await.unwrap();
     let mut feed = store.follow(&["numbers"]);
 
-    assert_eq!(store.adopt_former_trees(TREES).await.unwrap(), 3_020);
+    assert_eq!(store.former_trees().adopt(TREES).await.unwrap(), 3_020);
     assert!(former.is_empty().unwrap() && texts.is_empty().unwrap());
     let expected: Vec<_> = (0..3_000_u64).map(|n| (format!("{n:05}"), n)).collect();
     assert_eq!(all(&numbers), expected);
@@ -370,7 +370,7 @@ async fn the_records_of_a_former_tree_move_once_and_wherever_it_is_cut_off() {
     assert!(feed.drain().is_some());
 
     numbers.put("00007", &8).await.unwrap();
-    assert_eq!(store.adopt_former_trees(TREES).await.unwrap(), 0);
+    assert_eq!(store.former_trees().adopt(TREES).await.unwrap(), 0);
     assert_eq!(numbers.get("00007").unwrap(), Some(8));
     assert_eq!(store.verify().unwrap().damaged, 0);
 }

@@ -148,7 +148,7 @@ where
     /// # Errors
     /// When the engine cannot read.
     pub fn is_readable(&self) -> Result<bool, StoreError> {
-        let unreadable = self.store.unreadable_records()?;
+        let unreadable = self.store.inspector().unreadable_records()?;
         // Of a full list it is not known what is missing.
         let is_complete = unreadable.len() < UNREADABLE_RECORDS_MAX;
         Ok(is_complete && unreadable.iter().all(|record| record.tree != self.name()))

@@ -296,7 +296,7 @@ async fn a_record_whose_piece_is_missing_is_damaged() {
     assert_eq!(texts.get("a").unwrap(), None);
     let report = store.verify().unwrap();
     assert_eq!((report.damaged, report.problems[0].key.as_str()), (1, "a"));
-    store.remove_unreadable("texts", "a").await.unwrap();
+    store.inspector().remove_unreadable("texts", "a").await.unwrap();
     texts.put("a", &text(2, 10)).await.unwrap();
     assert_eq!(texts.get("a").unwrap(), Some(text(2, 10)));
 }

@@ -60,7 +60,7 @@ fn places(records: &[UnreadableRecord]) -> Vec<(TreeScope, &str, &str)> {
 #[tokio::test]
 async fn an_unreadable_record_is_skipped_and_named() {
     let bed = bed().await;
-    assert_eq!(bed.store.unreadable_records().unwrap(), []);
+    assert_eq!(bed.store.inspector().unreadable_records().unwrap(), []);
     let locals = bed.local.scan_prefix("");
     let shared = bed.replicated.scan_prefix("");
     let readable = vec![("a".to_owned(), 7)];
@@ -72,7 +72,7 @@ async fn an_unreadable_record_is_skipped_and_named() {
     );
     assert_eq!((bed.local.len().unwrap(), bed.replicated.len().unwrap()), (3, 3));
 
-    let unreadable = bed.store.unreadable_records().unwrap();
+    let unreadable = bed.store.inspector().unreadable_records().unwrap();
     let shared = TreeScope::Replicated;
     let local = TreeScope::Local;
     let expected = [
@@ -122,7 +122,7 @@ async fn inspected_records_are_protected_without_being_read_again() {
         scopes.map(|(scope, tree)| records.is_known_readable(scope, tree, key))
     };
     assert_eq!(is_known_readable("a"), [false; 2], "nothing was inspected yet");
-    bed.store.inspect_in_background();
+    bed.store.inspector().inspect_in_background();
     eventually(PATIENCE, || is_known_readable("a") == [true; 2])
         .await
         .unwrap();
@@ -137,7 +137,12 @@ async fn inspected_records_are_protected_without_being_read_again() {
 #[tokio::test]
 async fn an_unreadable_record_can_be_exported_and_removed() {
     let bed = bed().await;
-    let missing = bed.store.remove_unreadable("shared", "a").await.unwrap_err();
+    let missing = bed
+        .store
+        .inspector()
+        .remove_unreadable("shared", "a")
+        .await
+        .unwrap_err();
     assert!(matches!(missing, UnreadableRecordError::NotFound { .. }));
     for key in ["b", "c"] {
         assert_eq!(
@@ -145,18 +150,18 @@ async fn an_unreadable_record_can_be_exported_and_removed() {
             (None, None)
         );
     }
-    let exported = bed.store.export_unreadable("shared", "b").unwrap();
+    let exported = bed.store.inspector().export_unreadable("shared", "b").unwrap();
     assert_eq!(
         (exported.schema_version, exported.value),
         (Some(LATER), Some(7.into()))
     );
-    let damaged = bed.store.export_unreadable("local", "c").unwrap();
+    let damaged = bed.store.inspector().export_unreadable("local", "c").unwrap();
     assert_eq!((damaged.schema_version, damaged.value), (None, None));
     assert!(!damaged.bytes_base64.is_empty());
     for (tree, key) in [("shared", "b"), ("shared", "c"), ("local", "b"), ("local", "c")] {
-        bed.store.remove_unreadable(tree, key).await.unwrap();
+        bed.store.inspector().remove_unreadable(tree, key).await.unwrap();
     }
-    assert_eq!(bed.store.unreadable_records().unwrap(), []);
+    assert_eq!(bed.store.inspector().unreadable_records().unwrap(), []);
     assert_eq!((bed.local.len().unwrap(), bed.replicated.len().unwrap()), (1, 1));
     bed.replicated.put("b", &1).await.unwrap();
 }
@@ -169,7 +174,7 @@ async fn what_the_log_applies_and_a_snapshot_brings_is_inspected() {
     let _present = bed.store.replicated::<u64>("shared", 1, LifeCycle::TEST);
     let applied = later.clone();
     applied.put("f", &1).await.unwrap();
-    let named = bed.store.unreadable_records().unwrap();
+    let named = bed.store.inspector().unreadable_records().unwrap();
     assert_eq!(places(&named), [(TreeScope::Replicated, "shared", "f")]);
 
     let mut snapshot = bed.store.replicated_state().snapshot().unwrap();
@@ -189,6 +194,7 @@ async fn what_the_log_applies_and_a_snapshot_brings_is_inspected() {
         .await
         .unwrap();
     let keys: Vec<String> = other
+        .inspector()
         .unreadable_records()
         .unwrap()
         .into_iter()
@@ -202,9 +208,9 @@ async fn what_the_log_applies_and_a_snapshot_brings_is_inspected() {
 async fn a_damaged_record_of_a_former_tree_stays_behind() {
     let bed = bed().await;
     let _present = bed.store.replicated::<u64>("local", 1, LifeCycle::TEST);
-    assert_eq!(bed.store.adopt_former_trees(&["local"]).await.unwrap(), 2);
-    assert_eq!(bed.store.adopt_former_trees(&["local"]).await.unwrap(), 0);
-    let named = bed.store.unreadable_records().unwrap();
+    assert_eq!(bed.store.former_trees().adopt(&["local"]).await.unwrap(), 2);
+    assert_eq!(bed.store.former_trees().adopt(&["local"]).await.unwrap(), 0);
+    let named = bed.store.inspector().unreadable_records().unwrap();
     let expected = [
         (TreeScope::Replicated, "local", "b"),
         (TreeScope::Local, "local", "c"),
@@ -221,7 +227,7 @@ async fn a_replicated_record_is_checked_with_the_type_of_its_tree() {
         record: record.map(RecordBytes),
     };
     let stored = |key: &str| bed.store.core().get("shared", key).unwrap();
-    let check = |change| bed.store.check_record(&change);
+    let check = |change| bed.store.inspector().check_record(&change);
     assert_eq!(check(change("shared", "a", stored("a"))), Ok(()));
     assert_eq!(check(change("unknown", "a", None)), Ok(()));
     let later = check(change("shared", "b", stored("b"))).unwrap_err();

@@ -1,4 +1,5 @@
 #![allow(clippy::unwrap_used)]
+use clap::ValueEnum;
 use serde_json::json;
 
 use super::{

@@ -51,7 +51,7 @@ async fn show_cluster(State(state): State<ApiState>) -> Json<ClusterStatus> {
 )]
 async fn invite(State(state): State<ApiState>, caller: Caller) -> ApiResult<impl IntoResponse> {
     let audited = state.auditing(&caller, "node.invite", "");
-    let made = state.cluster.invite(state.work_deadline()).await;
+    let made = state.cluster.operations().invite(state.work_deadline()).await;
     audited.ended(&made);
     let invitation = made?;
     Ok((
@@ -120,12 +120,17 @@ async fn command_member(
     let within = state.work_deadline();
     let audited = state.auditing(&caller, format!("node.{command}"), member.name.as_str());
     let done = match command {
-        MemberCommand::Drain => cluster.drain(member.id, drain_deadline(&state, member.id)).await,
-        MemberCommand::Undrain => cluster.undrain(member.id, within).await,
-        MemberCommand::Promote => cluster.promote(member.id, within).await,
-        MemberCommand::Demote => cluster.demote(member.id, within).await,
+        MemberCommand::Drain => {
+            cluster
+                .operations()
+                .drain(member.id, drain_deadline(&state, member.id))
+                .await
+        }
+        MemberCommand::Undrain => cluster.operations().undrain(member.id, within).await,
+        MemberCommand::Promote => cluster.operations().promote(member.id, within).await,
+        MemberCommand::Demote => cluster.operations().demote(member.id, within).await,
         MemberCommand::Drill => {
-            let ordered = state.events.drill(&member, within).await;
+            let ordered = state.events.drills().start(&member, within).await;
             audited.ended(&ordered);
             ordered?;
             return Ok(Json(cluster.status().await));
@@ -133,7 +138,7 @@ async fn command_member(
     };
     let is_drain = matches!(command, MemberCommand::Drain);
     let emptied = if is_drain && member.state != MemberState::Down {
-        cluster.check_drained(member.id)
+        cluster.operations().check_drained(member.id)
     } else {
         Ok(())
     };
@@ -191,7 +196,13 @@ async fn remove_member(
         if member.state != MemberState::Down {
             hand_over(&state, &caller, &member).await?;
         }
-        Ok::<_, ApiError>(state.cluster.remove(member.id, state.work_deadline()).await?)
+        Ok::<_, ApiError>(
+            state
+                .cluster
+                .operations()
+                .remove(member.id, state.work_deadline())
+                .await?,
+        )
     };
     let done = tokio::select! {
         done = removing => done,
@@ -206,9 +217,10 @@ async fn remove_member(
 async fn hand_over(state: &ApiState, caller: &Caller, member: &Member) -> ApiResult<()> {
     state
         .cluster
+        .operations()
         .drain(member.id, drain_deadline(state, member.id))
         .await?;
-    state.cluster.check_drained(member.id)?;
+    state.cluster.operations().check_drained(member.id)?;
     check_no_long_calls(state, member).await?;
     if member.id == state.node_id {
         // The entry with the outcome comes too late for the copy.
@@ -222,7 +234,11 @@ async fn hand_over(state: &ApiState, caller: &Caller, member: &Member) -> ApiRes
         .removals
         .copy_history(&everywhere::ApiPeers(state, caller), member)
         .await?;
-    state.cluster.end_vote(member.id, state.work_deadline()).await?;
+    state
+        .cluster
+        .operations()
+        .end_vote(member.id, state.work_deadline())
+        .await?;
     everywhere::close(state, member.id).await;
     Ok(state
         .removals

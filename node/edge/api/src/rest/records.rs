@@ -30,7 +30,7 @@ async fn list_records(
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> ApiResult<Json<Page<UnreadableRecord>>> {
     let store = state.store.clone();
-    let mut records = blocking(move || store.unreadable_records().map_err(ApiError::from))
+    let mut records = blocking(move || store.inspector().unreadable_records().map_err(ApiError::from))
         .await
         .map_err(|error| ApiError::new(Code::Internal, error.to_string()))??;
     if let Some(search) = &query.search {
@@ -60,9 +60,14 @@ async fn export_record(
 ) -> ApiResult<Json<ExportedRecord>> {
     let store = state.store.clone();
     let subject = format!("{tree}/{key}");
-    let exported = blocking(move || store.export_unreadable(&tree, &key).map_err(ApiError::from))
-        .await
-        .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
+    let exported = blocking(move || {
+        store
+            .inspector()
+            .export_unreadable(&tree, &key)
+            .map_err(ApiError::from)
+    })
+    .await
+    .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
     let outcome = exported.as_ref().map_err(|error| error.problem());
     state.audit(&caller, "record.export", &subject, &outcome);
     exported.map(Json)
@@ -83,7 +88,7 @@ async fn remove_record(
     ApiPath((tree, key)): ApiPath<(String, String)>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "record.remove", &format!("{tree}/{key}"));
-    let removed = state.store.remove_unreadable(&tree, &key).await;
+    let removed = state.store.inspector().remove_unreadable(&tree, &key).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

@@ -135,7 +135,7 @@ pub async fn status_within(state: &ApiState, cluster: &ClusterStatus) -> NodeSta
     warnings.extend(own_warnings(state, &reports));
     warnings.extend(of_offline_servers(&registry.offline(&health)));
     let is_exposed = |operation: &Operation| operation.is_process() && operation.sandbox.is_none();
-    let mut unreadable = state.store.unreadable_records().unwrap_or_default();
+    let mut unreadable = state.store.inspector().unreadable_records().unwrap_or_default();
     let unreadable_total = u32::try_from(unreadable.len()).unwrap_or(u32::MAX);
     unreadable.truncate(UNREADABLE_SHOWN_MAX);
     warnings.sort_by_key(Warning::harm_order);

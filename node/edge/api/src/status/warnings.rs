@@ -44,13 +44,13 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(setup::other_files_warning(state));
     warnings.extend(state.language_model.warnings());
     warnings.extend(state.events.webhook_warning());
-    warnings.extend(state.events.delivery_warnings());
+    warnings.extend(state.events.audit_sender().delivery_warnings());
     match &state.certificates {
         Some(certificates) => warnings.extend(certificates.warnings(clock::precise())),
         None => warnings.extend(state.config.edge.is_unencrypted().then(unencrypted_warning)),
     }
     warnings.extend(unreadable_warning(
-        &state.store.unreadable_records().unwrap_or_default(),
+        &state.store.inspector().unreadable_records().unwrap_or_default(),
     ));
     warnings.sort_by_key(Warning::harm_order);
     warnings

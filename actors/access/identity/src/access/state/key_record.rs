@@ -6,6 +6,7 @@ use troupe_protocol::access::{
     ClientFit, Grant, KeyId, KeyInfo, KeyScope, Principal, Role, ToolsShown, UserId,
 };
 use troupe_protocol::time::Timestamp;
+use ulid::Ulid;
 
 use crate::access::rotation::OldSecret;
 use crate::access::token::TokenHash;
@@ -105,6 +106,14 @@ impl KeyRecord {
             created_at: self.created_at,
             created_by: self.created_by.clone(),
             last_used_at: self.last_used_at,
+        }
+    }
+
+    /// The key with a sponsor who is no user. It works again only after a takeover, not when its creator returns.
+    pub(in crate::access) fn orphaned(&self) -> Self {
+        Self {
+            sponsor: Some(UserId::from_ulid(Ulid::nil())),
+            ..self.clone()
         }
     }
 }

@@ -27,7 +27,7 @@ fn done() -> Response {
 fn a_decision_continues_the_same_turn_for_each_call() {
     let played = paused(vec![asking("send"), asking("fax"), asking("print")]);
     for mut played in [played.crashed().with_model(), played] {
-        let request = played.state.open_request().unwrap();
+        let request = played.state.approvals().open_request().unwrap();
         assert_eq!((request.number, request.said.as_str()), (0, "I will."));
         let effects = played.decide(ApprovalChoice::Approve { rejected: &[1] });
         assert_eq!(effects, [TurnEffect::Call { number: 0 }]);
@@ -43,7 +43,7 @@ fn a_decision_continues_the_same_turn_for_each_call() {
         );
         assert_eq!(played.crashed().state.steps_written(), played.written.len());
         played.thought(calls_of(vec![asking("call")]));
-        assert_eq!(played.state.open_request().unwrap().number, 1);
+        assert_eq!(played.state.approvals().open_request().unwrap().number, 1);
         assert_eq!(played.state.turns().len(), 1);
         assert_eq!(played.crashed().last(), played.last());
     }
@@ -54,7 +54,7 @@ fn a_late_decision_is_asked_for_again() {
     let mut played = paused(vec![asking("send")]);
     played.now_ms = 601_000;
     assert_eq!(played.decide(APPROVE), []);
-    assert_eq!(played.state.open_request().unwrap().number, 1);
+    assert_eq!(played.state.approvals().open_request().unwrap().number, 1);
     assert_eq!(played.decide(APPROVE), [TurnEffect::Call { number: 0 }]);
 }
 

@@ -131,7 +131,7 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
         "{}",
         played.last().answer
     );
-    assert!(played.state.waits_for_approval(played.last().id, 0));
+    assert!(played.state.approvals().waits_for_approval(played.last().id, 0));
 
     let mut denied = played.crashed();
     let effects = denied.say("no");
@@ -167,7 +167,7 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
         matches!(effects.as_slice(), [TurnEffect::Call { number }] if played.tool(*number) == "now"),
         "{effects:?}"
     );
-    assert!(!played.state.waits_for_approval(played.last().id, 0));
+    assert!(!played.state.approvals().waits_for_approval(played.last().id, 0));
     let effects = played.answered("21:30");
     assert!(
         matches!(effects.as_slice(), [TurnEffect::Call { number }] if played.tool(*number) == "send"),

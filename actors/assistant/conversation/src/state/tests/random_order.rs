@@ -107,7 +107,7 @@ impl World {
 
     /// The person sees a request for approval, and agrees to it.
     fn agree(&mut self) {
-        let request = self.played.state.open_request().unwrap();
+        let request = self.played.state.approvals().open_request().unwrap();
         if at(self.played.now_ms) <= request.expires_at {
             let mail = request.calls[0].arguments["mail"].as_u64().unwrap();
             *self.agreed.entry(mail).or_default() += 1;
@@ -153,7 +153,7 @@ impl World {
             Action::Decide {
                 is_approved,
                 is_message,
-            } if self.played.state.open_request().is_some() => {
+            } if self.played.state.approvals().open_request().is_some() => {
                 if is_approved {
                     self.agree();
                 }
@@ -205,7 +205,7 @@ proptest! {
             let effects = world.act(action);
             world.begin(effects);
             let live = &world.played.state;
-let stored = world.played.crashed().state;
+            let stored = world.played.crashed().state;
             prop_assert!(live.turns().eq(stored.turns()));
             prop_assert_eq!(live.running_turn().is_some(), !world.work.is_empty(), "a running turn has work");
             for (mail, sent) in &world.sent {

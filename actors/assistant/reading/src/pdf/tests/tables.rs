@@ -176,7 +176,7 @@ proptest! {
         strokes in prop::collection::vec((0..10u32, 0..5u32, 1..10u32, any::<bool>()), 0..20),
     ) {
         let mut page = String::new();
-let mut words = Vec::new();
+        let mut words = Vec::new();
         for ((row, column), (shift, kind)) in cells {
             let word = format!("{}{row}{column}", ["Name", "7.", "20"][kind]);
             page += &drawn(&[(20 + 70 * column + shift, 260 - 14 * row, &word)]);
@@ -184,7 +184,7 @@ let mut words = Vec::new();
         }
         for (row, column, length, is_rule) in strokes {
             let x = 15 + 70 * column;
-let y = 270 - 14 * row;
+            let y = 270 - 14 * row;
             page += &stroked(&[if is_rule { [x, y, 365.min(x + 70 * length), y] } else { [x, y, x, y - 14 * length] }]);
         }
         let text = text_of(&[page.clone(), page]);

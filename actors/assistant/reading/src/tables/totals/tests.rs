@@ -141,10 +141,10 @@ proptest! {
             format!("|{label}|{}.{:02}|", cents / 100, cents % 100)
         };
         let mut rows = Vec::new();
-let mut all = 0;
+        let mut all = 0;
         for (items, name) in groups.iter().zip(&names) {
             let first = rows.len();
-let sum = items.iter().map(|(_, cents)| cents).sum();
+            let sum = items.iter().map(|(_, cents)| cents).sum();
             rows.extend(items.iter().map(|(item, cents)| (line(name, item, *cents), false)));
             if has_subtotals {
                 rows.insert(if is_above { first } else { rows.len() }, (line(name, "", sum), true));

@@ -20,6 +20,7 @@ use super::handle::StoredInstructions;
 use super::lists::AnnouncedListChanges;
 use super::pooled_server::{ConnectionState, PooledServer};
 use super::processes::ProcessesByServer;
+use crate::upstream::credentials::account::handle::PersonalCredentials;
 use crate::upstream::credentials::account::{
     AccountBearers, KnownAccountSecrets, RejectedAccounts, TokenExchanges,
 };
@@ -27,6 +28,7 @@ use crate::upstream::logs::ServerLogs;
 use crate::upstream::long::RunnersMessage;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent};
 use crate::upstream::placed::{self, DrainState, FinishingServers, RemoteServer, RemoteStatuses};
+use crate::upstream::session::route::SessionRouter;
 use crate::upstream::to_client::of_session::OpenSessions;
 use crate::upstream::to_client::watch::ResourceWatches;
 use crate::upstream::transport::builtin::BuiltinConnection;
@@ -159,7 +161,8 @@ impl UpstreamConnectionPool {
             return pooled_server.is_placed();
         }
         let registered = self.servers.find(name).and_then(|server| server.transport);
-        self.is_personal(name) || registered.is_some_and(|transport| placed::is_process(&transport))
+        self.personal().is_personal(name)
+            || registered.is_some_and(|transport| placed::is_process(&transport))
     }
 
     /// Returns the shared connection to a server. Creates it if necessary.
@@ -338,5 +341,13 @@ impl UpstreamConnectionPool {
         let dedicated = self.dedicated.load();
         let dedicated = dedicated.values().filter(|connection| connection.name == *name);
         dedicated.cloned().chain(self.pooled_server(name)).collect()
+    }
+
+    pub fn personal(&self) -> PersonalCredentials<'_> {
+        PersonalCredentials { pool: self }
+    }
+
+    pub(crate) fn sessions(&self) -> SessionRouter<'_> {
+        SessionRouter { pool: self }
     }
 }

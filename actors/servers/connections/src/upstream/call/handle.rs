@@ -34,7 +34,7 @@ use troupe_outbound::sources::{SecretSource, ServerSource};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
 mod error_message;
-mod guarded;
+pub(crate) mod guarded;
 mod instructions;
 pub(crate) mod logins;
 mod notices;
@@ -287,7 +287,9 @@ impl UpstreamsHandle {
         if connection_key.is_shared() || self.eras().is_for_one_era(&upstream) {
             return Ok(upstream);
         }
-        if upstream.connection_key().is_shared() && self.connection_pool.is_personal(upstream.name()) {
+        if upstream.connection_key().is_shared()
+            && self.connection_pool.personal().is_personal(upstream.name())
+        {
             let server = upstream.name().clone();
             upstream = self.accounts().get_as(&server, on_behalf_of, deadline).await?;
             connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
@@ -311,7 +313,9 @@ impl UpstreamsHandle {
     /// Whether the server is a process that all callers share.
     pub fn is_shared_process(&self, name: &ServerName) -> bool {
         let pool = &self.connection_pool;
-        pool.is_placed(name) && !pool.is_personal(name) && pool.servers.sharing(name) == Sharing::Shared
+        pool.is_placed(name)
+            && !pool.personal().is_personal(name)
+            && pool.servers.sharing(name) == Sharing::Shared
     }
 
     /// Whether these clients have a connection of their own on this node, or a session on any node.
@@ -319,7 +323,8 @@ impl UpstreamsHandle {
         let pool = &self.connection_pool;
         let key = self.key_for(upstream, on_behalf_of, upstream.era());
         !key.is_shared()
-            && (pool.find(upstream.name(), &key).is_some() || pool.has_stored_session(upstream.name(), &key))
+            && (pool.find(upstream.name(), &key).is_some()
+                || pool.sessions().has_stored_session(upstream.name(), &key))
     }
 
     /// The key of these clients' connection in this era. `upstream` is their handle so far.
@@ -338,7 +343,7 @@ impl UpstreamsHandle {
         }
         // A server that issues session IDs may keep state for each.
         if sharing == Sharing::Shared
-            && pool.has_legacy_sessions(name)
+            && pool.sessions().has_legacy_sessions(name)
             && pool.servers.has_default_sharing(name)
         {
             sharing = Sharing::PerPrincipal;
@@ -357,13 +362,13 @@ impl UpstreamsHandle {
         ConnectionKey {
             profile,
             identity,
-            is_legacy: is_beside_modern || !profile.is_none() || pool.has_session_of_all(name),
+            is_legacy: is_beside_modern || !profile.is_none() || pool.sessions().has_session_of_all(name),
         }
     }
 
     /// Whether all callers share one session at the server, beside the one in which each node reads the common lists.
     pub fn has_session_of_all(&self, name: &ServerName) -> bool {
-        self.connection_pool.has_session_of_all(name)
+        self.connection_pool.sessions().has_session_of_all(name)
     }
 
     /// Whether the server has issued a session ID on one of this node's connections.
@@ -408,7 +413,8 @@ impl UpstreamsHandle {
 
     /// Which of these members runs a server for all callers; `None` if several nodes connect to the server.
     pub fn node_of(&self, name: &ServerName, membership: &Membership) -> Option<NodeId> {
-        let is_one = self.connection_pool.is_placed(name) && !self.connection_pool.is_personal(name);
+        let is_one =
+            self.connection_pool.is_placed(name) && !self.connection_pool.personal().is_personal(name);
         is_one.then(|| placed::address_of(name, &ConnectionIdentity::Everybody).owner(membership))?
     }
 

@@ -93,7 +93,11 @@ impl EraConnections<'_> {
     ) -> Result<bool, UpstreamError> {
         let pool = &self.upstreams.connection_pool;
         let older = pool
-            .server_for(&shared.name, &pool.legacy_probe_key(&shared.name), deadline)
+            .server_for(
+                &shared.name,
+                &pool.sessions().legacy_probe_key(&shared.name),
+                deadline,
+            )
             .await?;
         let connection = older.ready(deadline).await?;
         let has_older_era = connection.info.era == Era::Legacy;

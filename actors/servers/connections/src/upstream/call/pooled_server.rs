@@ -146,7 +146,7 @@ impl PooledServer {
     ) -> Self {
         let settings = Arc::clone(&connection_pool.settings);
         let identity = &connection_key.identity;
-        let is_personal = connection_pool.is_personal(&name);
+        let is_personal = connection_pool.personal().is_personal(&name);
         let processes = connection_pool.processes.of(&name);
         let single_process = Arc::<SingleProcess>::default();
         let log = connection_pool.logs.of_connection(&name, identity);

@@ -23,7 +23,7 @@ use super::runner::dispatch;
 use super::{LongCallRequest, READ_TIMEOUT, RunnerEnd, TIMEOUT, denied, questions};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::{CallTarget, UpstreamHandle, UpstreamsHandle};
+use crate::upstream::call::handle::{UpstreamHandle, UpstreamsHandle};
 use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::{Envelope, Params};
@@ -31,40 +31,48 @@ use crate::upstream::params::{Envelope, Params};
 /// Pause before a call that still has no runner is given to one again.
 const DISPATCH_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-impl UpstreamHandle {
+/// Makes long calls at a server, and notes the changes that outdate their results.
+#[derive(Clone, Copy)]
+pub(crate) struct LongRequests<'a> {
+    pub(crate) upstream: &'a UpstreamHandle,
+}
+
+impl LongRequests<'_> {
     /// The time after which this request is answered early; `None` if it is not a long call.
     pub(in crate::upstream) fn answer_within(
-        &self,
+        self,
         requested: &str,
         envelope: Envelope<'_>,
     ) -> Option<Duration> {
         if requested != method::TOOLS_CALL {
             return None;
         }
-        let (pool, _) = self.connection()?;
+        let (pool, _) = self.upstream.connection()?;
         let tool = || envelope.name().map(String::from);
-        pool.servers.answer_within(self.name(), &tool)
+        pool.servers.answer_within(self.upstream.name(), &tool)
     }
 
-    /// As [`Self::request`], for a tool with `answer_within`.
+    /// As [`UpstreamHandle::request`], for a tool with `answer_within`.
     pub(in crate::upstream) async fn request_long(
-        &self,
+        self,
         params: Option<Params>,
         options: CallOptions,
         answer_within: Duration,
     ) -> Result<RawReply, UpstreamError> {
         let (Some((pool, connection_key)), Some(results), Some(principal), Some(given)) = (
-            self.connection(),
-            self.gate().stored_results(),
+            self.upstream.connection(),
+            self.upstream.gate().stored_results(),
             options.principal.as_deref(),
             params.as_deref(),
         ) else {
             return self
+                .upstream
+                .guarded()
                 .request_guarded(method::TOOLS_CALL, params, options, None)
                 .await;
         };
         let caller = LongCallClient {
-            upstream: self,
+            upstream: self.upstream,
             pool,
             connection_key,
             results,
@@ -73,7 +81,7 @@ impl UpstreamHandle {
                 ..CallContext::with_envelope(
                     &options.source,
                     principal,
-                    self.name(),
+                    self.upstream.name(),
                     method::TOOLS_CALL,
                     Envelope::of(params.as_ref()),
                 )
@@ -84,21 +92,6 @@ impl UpstreamHandle {
             answer_within,
         };
         caller.call().await
-    }
-
-    /// `None` for a built-in server.
-    pub(in crate::upstream) fn connection(
-        &self,
-    ) -> Option<(&OpaqueArc<UpstreamConnectionPool>, &ConnectionKey)> {
-        match &self.target {
-            CallTarget::Live {
-                connection_pool,
-                pooled_server,
-                ..
-            } => Some((connection_pool, &pooled_server.connection_key)),
-            CallTarget::Placed(placed) => Some((placed.connection_pool(), placed.connection_key())),
-            CallTarget::Builtin(_) => None,
-        }
     }
 }
 
@@ -195,7 +188,7 @@ impl LongCallClient<'_> {
         id: Option<LongCallId>,
     ) -> Result<Waiter, UpstreamError> {
         let waiter = self.results.begin(&self.request, registered_at, id).await?;
-        if waiter.outdated().is_none() || !self.upstream.is_read_only(&self.request.subject()).await {
+        if waiter.outdated().is_none() || !self.upstream.long().is_read_only(&self.request.subject()).await {
             return Ok(waiter);
         }
         drop(waiter);

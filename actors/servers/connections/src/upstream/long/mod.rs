@@ -9,7 +9,7 @@
 //! - `caller`: the request that waits; `order`: what a runner needs to know; `runner`: the call itself, and the actor with its task
 //! - `changes`: calls that make a result out of date; `questions`: those that the server asks after the first caller has left
 
-mod caller;
+pub(crate) mod caller;
 mod changes;
 mod order;
 mod questions;

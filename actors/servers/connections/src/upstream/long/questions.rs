@@ -58,10 +58,10 @@ pub(super) async fn put_to_client(
     };
     let mut asked = Vec::new();
     loop {
-        for question in results.next_questions(id, client.profile(), &asked).await {
+        for question in results.questions().next(id, client.profile(), &asked).await {
             asked.push(question.number);
             if let Some(reply) = ask(client, &question).await {
-                results.answer(id, &question, &reply).await;
+                results.questions().answer(id, &question, &reply).await;
             }
         }
     }

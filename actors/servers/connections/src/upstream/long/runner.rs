@@ -262,7 +262,9 @@ impl LongCallRunner {
     fn is_server_renamed(&self, pool: &Pool) -> bool {
         let results = pool.gate.stored_results();
         results.is_some_and(|results| {
-            results.is_renamed(&self.job.order.server, self.claimed.server_registered_at)
+            results
+                .renames()
+                .is_renamed(&self.job.order.server, self.claimed.server_registered_at)
         })
     }
 
@@ -346,8 +348,12 @@ impl LongCallRunner {
             frame::with_progress_token(Some(params), next_call_id())
         };
         let params = params.unwrap_or_else(|| self.job.params.clone());
-        let mut request =
-            pin!(upstream.request_guarded(method::TOOLS_CALL, Some(params.into()), options, Some(self)));
+        let mut request = pin!(upstream.guarded().request_guarded(
+            method::TOOLS_CALL,
+            Some(params.into()),
+            options,
+            Some(self)
+        ));
         let mut reply = loop {
             tokio::select! {
                 biased;
@@ -392,7 +398,7 @@ impl LongCallRunner {
             return false;
         }
         if let (Some(UpstreamError::Withdrawn { .. }), Some(results)) = (error, pool.gate.stored_results()) {
-            results.refresh_renames().await;
+            results.renames().refresh().await;
         }
         self.is_server_renamed(pool)
     }

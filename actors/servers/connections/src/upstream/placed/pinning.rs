@@ -87,7 +87,11 @@ pub(in crate::upstream) async fn keep_processes(connection_pool: &UpstreamConnec
         // The cluster may keep less than it is asked to.
         let wish = Some((membership.epoch, keys.clone()));
         if keys != pinned && wish != written {
-            match cluster.keep(keys, Deadline::within(WRITE_TIMEOUT)).await {
+            match cluster
+                .operations()
+                .keep(keys, Deadline::within(WRITE_TIMEOUT))
+                .await
+            {
                 Ok(()) => written = wish,
                 Err(error) => tracing::debug!(%error, "cannot store which servers stay on this node"),
             }
@@ -97,7 +101,7 @@ pub(in crate::upstream) async fn keep_processes(connection_pool: &UpstreamConnec
 
 /// The addresses of the processes on this node, and whether each is idle. A process may keep state for an open session.
 fn running(connection_pool: &UpstreamConnectionPool) -> Vec<(Address, bool)> {
-    let open_sessions = connection_pool.open_sessions();
+    let open_sessions = connection_pool.sessions().open_sessions();
     let membership = connection_pool.cluster.membership();
     let mut running = BTreeMap::new();
     for server in connection_pool.all() {

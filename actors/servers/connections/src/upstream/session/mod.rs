@@ -12,7 +12,7 @@
 //! - `store`: the replicated records
 
 mod last_use;
-mod route;
+pub(crate) mod route;
 mod store;
 mod usage;
 

@@ -25,10 +25,16 @@ pub(in crate::upstream) fn is_of_all_callers(key: &ConnectionKey) -> bool {
     key.identity.is_shared() && !key.is_shared()
 }
 
-impl UpstreamConnectionPool {
+/// Decides where the legacy sessions of a server run.
+#[derive(Clone, Copy)]
+pub(crate) struct SessionRouter<'a> {
+    pub(crate) pool: &'a UpstreamConnectionPool,
+}
+
+impl SessionRouter<'_> {
     /// Whether the server issues session IDs in the legacy generation, as far as this node knows.
-    pub(in crate::upstream) fn has_legacy_sessions(&self, name: &ServerName) -> bool {
-        let shared = self.shared.load();
+    pub(in crate::upstream) fn has_legacy_sessions(self, name: &ServerName) -> bool {
+        let shared = self.pool.shared.load();
         let Some(shared) = shared.get(name) else {
             return false;
         };
@@ -44,23 +50,23 @@ impl UpstreamConnectionPool {
     }
 
     /// Whether this node can reach a majority, and all nodes agree where a session is.
-    pub(in crate::upstream) fn places_sessions(&self) -> bool {
-        self.cluster.holds_lease() && self.cluster.membership().format() >= ClusterFormat::V5
+    pub(in crate::upstream) fn places_sessions(self) -> bool {
+        self.pool.cluster.holds_lease() && self.pool.cluster.membership().format() >= ClusterFormat::V5
     }
 
     /// Whether all callers share a placed session at this server.
-    pub(in crate::upstream) fn has_session_of_all(&self, name: &ServerName) -> bool {
+    pub(in crate::upstream) fn has_session_of_all(self, name: &ServerName) -> bool {
         self.has_legacy_sessions(name) && self.is_shared_by_all(name)
     }
 
-    fn is_shared_by_all(&self, name: &ServerName) -> bool {
-        let sessions = self.settings.stored_sessions.as_ref();
+    fn is_shared_by_all(self, name: &ServerName) -> bool {
+        let sessions = self.pool.settings.stored_sessions.as_ref();
         sessions.is_some_and(|sessions| sessions.is_shared_by_all(name))
     }
 
     /// The key of the connection with which this node learns whether a modern server has the legacy generation. It must not resume
     /// a session that is on another node.
-    pub(in crate::upstream) fn legacy_probe_key(&self, name: &ServerName) -> ConnectionKey {
+    pub(in crate::upstream) fn legacy_probe_key(self, name: &ServerName) -> ConnectionKey {
         let mut key = ConnectionKey::SHARED_LEGACY;
         if self.is_shared_by_all(name) {
             key.identity = ConnectionIdentity::Principal(FOR_LISTS.to_owned());
@@ -71,21 +77,21 @@ impl UpstreamConnectionPool {
     /// Where the connection with this key belongs, if it has a placed session; `None` if this node connects by itself. A client's
     /// own session is on one node already.
     pub(in crate::upstream) fn locate_session(
-        &self,
+        self,
         name: &ServerName,
         key: &ConnectionKey,
     ) -> Option<ActorLocation> {
         let is_placed = (is_of_person(key) || (is_of_all_callers(key) && self.is_shared_by_all(name)))
             && self.has_legacy_sessions(name)
-            && (key.is_legacy || !self.is_modern(name))
-            && !self.is_personal(name)
+            && (key.is_legacy || !self.pool.is_modern(name))
+            && !self.pool.personal().is_personal(name)
             && self.places_sessions();
-        is_placed.then(|| self.cluster.locate(&placed::address_of(name, &key.identity)))
+        is_placed.then(|| self.pool.cluster.locate(&placed::address_of(name, &key.identity)))
     }
 
     /// Whether these clients have called tools in a session that can be resumed.
-    pub(in crate::upstream) fn has_stored_session(&self, name: &ServerName, key: &ConnectionKey) -> bool {
-        let sessions = self.settings.stored_sessions.as_ref();
+    pub(in crate::upstream) fn has_stored_session(self, name: &ServerName, key: &ConnectionKey) -> bool {
+        let sessions = self.pool.settings.stored_sessions.as_ref();
         !key.is_shared() && sessions.is_some_and(|sessions| sessions.contains(name, key))
     }
 }
@@ -98,7 +104,9 @@ impl CallTarget {
         key: ConnectionKey,
         deadline: Deadline,
     ) -> Result<Self, UpstreamError> {
-        if let Some(ActorLocation::At(..) | ActorLocation::Nowhere(_)) = pool.locate_session(name, &key) {
+        if let Some(ActorLocation::At(..) | ActorLocation::Nowhere(_)) =
+            pool.sessions().locate_session(name, &key)
+        {
             let opened = boxed(|| PlacedServer::open_for(pool, name, key.clone(), deadline)).await;
             // The majority may have been lost meanwhile.
             if opened.is_ok() || pool.cluster.holds_lease() {

@@ -35,7 +35,7 @@ async fn before_a_planned_stop_running_calls_finish_and_new_ones_wait_for_the_ne
     let running = call(&nodes, 1, &server, "wait");
     nodes.beds[0].logged(r#""name":"wait""#).await;
     let node = nodes.net.node(0);
-    let finishing = tokio::spawn(async move { node.finish_work(soon()).await });
+    let finishing = tokio::spawn(async move { node.operations().finish_work(soon()).await });
     let pooled_server = nodes.beds[0].upstreams.pooled_server(&name(&server)).unwrap();
     let is_leaving = || pooled_server.is_leaving();
     testkit::eventually(testkit::PATIENCE, is_leaving).await.unwrap();

@@ -13,6 +13,7 @@ use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::ConnectionIdentity;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::StarterMessage;
+use crate::upstream::session::route::SessionRouter;
 
 /// Timeout for informing another node. Connections that it does not end then are closed when they have been idle.
 const HEARD_TIMEOUT: Duration = Duration::from_secs(5);
@@ -56,7 +57,7 @@ impl SessionConnections<'_> {
     async fn announce_session_change(self, session: &str, news: SessionNews) {
         let connection_pool = self.connection_pool;
         let identity = ConnectionIdentity::of_session(session);
-        connection_pool.session_changed(&identity, news);
+        connection_pool.sessions().session_changed(&identity, news);
         let remotes = connection_pool.remotes.load_full();
         let may_have_some = remotes
             .values()
@@ -69,18 +70,18 @@ impl SessionConnections<'_> {
     }
 }
 
-impl UpstreamConnectionPool {
+impl SessionRouter<'_> {
     /// The open MCP sessions of the cluster.
-    pub(in crate::upstream) fn open_sessions(&self) -> HashSet<CallerId> {
-        let open_sessions = self.open_sessions.get();
+    pub(in crate::upstream) fn open_sessions(self) -> HashSet<CallerId> {
+        let open_sessions = self.pool.open_sessions.get();
         open_sessions
             .map(|open_sessions| open_sessions())
             .unwrap_or_default()
     }
 
     /// Applies a change of the session with this identity on all nodes.
-    pub(in crate::upstream) fn session_changed(&self, identity: &ConnectionIdentity, news: SessionNews) {
-        let dedicated = self.dedicated.load();
+    pub(in crate::upstream) fn session_changed(self, identity: &ConnectionIdentity, news: SessionNews) {
+        let dedicated = self.pool.dedicated.load();
         let mut own = dedicated
             .values()
             .filter(|pooled_server| pooled_server.connection_key.identity == *identity);
@@ -91,7 +92,10 @@ impl UpstreamConnectionPool {
             SessionNews::Ended if own.next().is_some() => {
                 // A rejected message is recorded as a dead letter. The connections are closed when they have been
                 // idle.
-                let _ = self.starter.tell(StarterMessage::SessionEnded(identity.clone()));
+                let _ = self
+                    .pool
+                    .starter
+                    .tell(StarterMessage::SessionEnded(identity.clone()));
             }
             SessionNews::Ended => {}
         }

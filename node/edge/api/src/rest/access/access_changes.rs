@@ -109,7 +109,7 @@ async fn show_access_matrix(
         .transpose()?;
     let policy = state.access.policy().load_full();
     let known = known(&state, &caller.principal, &policy, Vec::new());
-    let matrix = blocking(move || policy.matrix(known, only)).await;
+    let matrix = blocking(move || policy.analysis().matrix(known, only)).await;
     Ok(Json(matrix.map_err(|error| {
         ApiError::new(Code::Internal, error.to_string())
     })?))
@@ -135,14 +135,14 @@ fn known(state: &ApiState, reader: &Principal, policy: &Policy, mut named: Vec<S
             }
         }
         return ImpactScope {
-            principals: policy.principals(),
+            principals: policy.analysis().principals(),
             virtual_servers: own_parts,
             servers: own.owns.into_iter().collect(),
             ..ImpactScope::default()
         };
     }
     ImpactScope {
-        principals: policy.principals(),
+        principals: policy.analysis().principals(),
         servers: enabled.chain(named).chain([BUILTIN_SERVER.to_owned()]).collect(),
         virtual_servers: virtual_servers
             .map(|server| (Arc::clone(server), registry.entry(server.name.as_str()).is_some()))
@@ -269,7 +269,7 @@ fn default_after(state: &ApiState, policy: &Policy, new: NewAccessDefault) -> Ac
         current if current.closed => current.clone(),
         _ => AccessDefault {
             closed: true,
-            open_servers: open.filter(|name| !policy.is_closed(name)).collect(),
+            open_servers: open.filter(|name| !policy.analysis().is_closed(name)).collect(),
         },
     }
 }

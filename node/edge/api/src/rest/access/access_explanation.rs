@@ -115,12 +115,13 @@ async fn explained(
         None => Action::Read,
     };
     let policy = state.access.policy().load();
+    let explainer = policy.explainer();
     let caller = policy.caller(principal);
     let decision = policy.decide(&caller, server.as_str(), &action);
     let mut rule = decision.rule;
     let mut reason = decision.reason.to_string();
     let conditional = if decision.allowed {
-        policy.rule_on_arguments(&caller, server.as_str(), &action)
+        explainer.rule_on_arguments(&caller, server.as_str(), &action)
     } else {
         None
     };
@@ -129,7 +130,7 @@ async fn explained(
         reason = format!("depends on the arguments: {}", on_condition(effect));
     }
     if question.tool.is_none()
-        && let Some(rules) = policy.rules_for_tools(&caller, server.as_str())
+        && let Some(rules) = explainer.rules_for_tools(&caller, server.as_str())
     {
         let is_unrestricted = decision.allowed && rule.is_none();
         reason = match caller.via() {
@@ -154,12 +155,10 @@ async fn explained(
             }
         }
         DecisionReason::NotAllowed => {
-            closed_by = policy.closing_rules(caller.via(), server.as_str());
+            closed_by = explainer.closing_rules(caller.via(), server.as_str());
             let ids: Vec<String> = closed_by.iter().map(|rule| rule.id.to_string()).collect();
-            reason = format!(
-                "{reason}. These allow rules close the server to all other calls: {}",
-                ids.join(", ")
-            );
+            let ids = ids.join(", ");
+            reason = format!("{reason}. These allow rules close the server to all other calls: {ids}");
         }
         DecisionReason::ClosedByDefault => {
             let name = principal.virtual_server().unwrap_or(server);
@@ -179,11 +178,10 @@ async fn explained(
                 .map(after_read),
         );
     }
-
     if let Some(refusal) = &refusal {
         reason = format!("{reason}. But {refusal}");
     }
-    let conditions = policy.conditions_on(&caller, server.as_str(), &action);
+    let conditions = explainer.conditions_on(&caller, server.as_str(), &action);
     let missing = missing_arguments(&conditions, &listed.input_schema);
     for warning in listed.warning.iter().chain(&missing) {
         reason = format!("{reason}. {warning}");

@@ -178,7 +178,7 @@ async fn install_entry(
     let mut audited = state.auditing(&caller, "server.install", &entry);
     let installed = Box::pin(
         state
-            .catalogs
+            .installer
             .install(&entry, &query, &request, &caller.principal),
     )
     .await;
@@ -191,7 +191,7 @@ async fn install_entry(
     let mut detail = servers::detail_of(&state, &name, &caller).await?;
     let entered = EnteredValues::new(&request.values, &request.env, &request.args);
     detail.proposed_permissions = state
-        .catalogs
+        .installer
         .proposal(entered, detail.operation.sandbox.as_ref())
         .await;
     Ok((StatusCode::CREATED, Json(detail)))
@@ -215,7 +215,8 @@ async fn request_entry(
     let requester = user.unwrap_or_else(|| caller.principal.name.clone());
     let requested = state
         .catalogs
-        .request(&entry, new.reason, &caller.principal, requester)
+        .requests
+        .add(&entry, new.reason, &caller.principal, requester)
         .await;
     audited.ended(&requested);
     Ok((StatusCode::CREATED, Json(requested?)))
@@ -249,7 +250,7 @@ async fn list_install_requests(
     caller: Caller,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<InstallRequest>> {
-    let mut requests = state.catalogs.requests_for(&caller.principal);
+    let mut requests = state.catalogs.requests.list(&caller.principal);
     requests.retain(|request| {
         query
             .search
@@ -309,7 +310,7 @@ async fn upgrade_server(
         "server.upgrade"
     };
     let audited = state.auditing(&caller, action, name.as_str());
-    let upgraded = Box::pin(state.catalogs.upgrade(&name, &request)).await;
+    let upgraded = Box::pin(state.installer.upgrade(&name, &request)).await;
     audited.ended(&upgraded);
     Ok(Json(upgraded?).into_response())
 }

@@ -118,7 +118,7 @@ async fn register_server(
     let location = HeaderValue::from_str(&location).unwrap_or(HeaderValue::from_static("/"));
     let mut detail = detail_of(&state, &name, &caller).await?;
     detail.proposed_permissions = state
-        .catalogs
+        .installer
         .proposal(entered, detail.operation.sandbox.as_ref())
         .await;
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
@@ -149,7 +149,7 @@ async fn import_servers(
 ) -> ApiResult<Json<ImportReport>> {
     let mut context = import_context(&state, &headers);
     if source.sandbox {
-        context.sandbox_limits = state.catalogs.sandbox_limits().await;
+        context.sandbox_limits = state.installer.sandbox_limits().await;
     }
     if source.dry_run {
         let report = state.registry.import(source, context, &caller.principal).await;
@@ -408,7 +408,7 @@ async fn test_server(
         ..ConnectOptions::default()
     };
     let proposal = state
-        .catalogs
+        .installer
         .proposal(entered_in(&new), options.sandbox.as_ref())
         .await;
     let transport = transport_to_test(new)?;

@@ -84,10 +84,16 @@ impl UpstreamsHandle {
     }
 }
 
-impl UpstreamHandle {
-    /// As [`Self::request`], for nodes with guards or with rules that require an approval, and for the runner of a long call.
+/// Takes the requests for a server through guards and approvals.
+#[derive(Clone, Copy)]
+pub(crate) struct GuardedRequests<'a> {
+    pub(crate) upstream: &'a UpstreamHandle,
+}
+
+impl GuardedRequests<'_> {
+    /// As [`UpstreamHandle::request`], for nodes with guards or with rules that require an approval, and for the runner of a long call.
     pub(in crate::upstream) async fn request_guarded(
-        &self,
+        self,
         method: &str,
         mut params: Option<Params>,
         mut options: CallOptions,
@@ -95,10 +101,11 @@ impl UpstreamHandle {
     ) -> Result<RawReply, UpstreamError> {
         let Some(principal) = options.principal.clone() else {
             return self
+                .upstream
                 .request_directly(method, Envelope::of(params.as_ref()), options)
                 .await;
         };
-        let gate = self.gate();
+        let gate = self.upstream.gate();
         let deadline = options.deadline;
         // Moved, not cloned: only the gate and the guards read them.
         let source = std::mem::take(&mut options.source);
@@ -106,7 +113,7 @@ impl UpstreamHandle {
         let base = CallContext {
             task_tool: task_tool.as_deref(),
             began: options.began,
-            ..CallContext::new(&source, &principal, self.name(), method, None)
+            ..CallContext::new(&source, &principal, self.upstream.name(), method, None)
         };
         let mut answer = None;
         if base.is_tool_call() && Envelope::of(params.as_ref()).request_state().is_some() {
@@ -151,7 +158,7 @@ impl UpstreamHandle {
         let client = ApprovalClient {
             questions: options.questions.as_ref(),
             // Clients of earlier revisions receive forms only on a stream.
-            profile: (self.era() == Era::Modern && has_stream).then(|| Profile::of(&options.client)),
+            profile: (self.upstream.era() == Era::Modern && has_stream).then(|| Profile::of(&options.client)),
             answer,
         };
         let judged = CallContext {
@@ -174,7 +181,7 @@ impl UpstreamHandle {
         if is_guarded && let Some(guards) = gate.guards() {
             reply = match reply {
                 Ok(reply) => {
-                    let era = self.era();
+                    let era = self.upstream.era();
                     let (reply, notes, decider) = guards.check_reply(&request, era, reply, deadline).await;
                     permit.decided_by(decider);
                     permit.note(notes);
@@ -183,7 +190,7 @@ impl UpstreamHandle {
                 Err(error) => Err(error),
             };
         }
-        self.finish(permit, &reply, &request).await;
+        self.upstream.finish(permit, &reply, &request).await;
         match notice {
             Some(notice) => reply.map(|reply| notice.add_to(reply)),
             None => reply,
@@ -192,36 +199,36 @@ impl UpstreamHandle {
 
     /// The principal with what it has read, if the decision depends on that.
     async fn with_marks(
-        &self,
+        self,
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<Option<Box<Principal>>, UpstreamError> {
-        let gate = self.gate();
+        let gate = self.upstream.gate();
         if !gate.uses_marks(request) {
             return Ok(None);
         }
         let mut request = *request;
         if gate.needs_annotations(&request) {
-            request = self.with_annotations(&request, deadline).await;
+            request = self.upstream.with_annotations(&request, deadline).await;
         }
         Ok(gate.with_marks(&request).await?.map(Box::new))
     }
 
     /// Sends a request that has entered, and ends it when its caller loses the right to it.
     async fn send(
-        &self,
+        self,
         request: &CallContext<'_>,
         mut options: CallOptions,
         permit: &mut CallPermit,
         runner: Option<&LongCallRunner>,
     ) -> Result<RawReply, UpstreamError> {
-        self.gate().mark_request(request).await?;
+        self.upstream.gate().mark_request(request).await?;
         if let Some(runner) = runner {
             let noted = Box::pin(runner.before_sending(permit)).await;
             noted.map_err(|error| held(request, error.code(), error.to_string()))?;
         }
         let guards = if !request.is_forwarding() {
-            self.gate().guards()
+            self.upstream.gate().guards()
         } else {
             None
         };
@@ -239,24 +246,24 @@ impl UpstreamHandle {
         let reply = tokio::select! {
             biased;
             reply = sending => reply,
-            withdrawn = self.withdrawn(request, permit, deadline) => Err(withdrawn),
+            withdrawn = self.upstream.withdrawn(request, permit, deadline) => Err(withdrawn),
         }?;
         // The result of a long call marks those who fetch it.
         if runner.is_none() {
-            self.gate().mark_result(request).await?;
+            self.upstream.gate().mark_result(request).await?;
         }
         Ok(reply)
     }
 
     /// Rejects a request before the guards if access rules deny it or it exceeds a limit.
     async fn check_before_guards(
-        &self,
+        self,
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<(), CallRefused> {
-        let gate = self.gate();
+        let gate = self.upstream.gate();
         if gate.needs_annotations(request) {
-            let request = self.with_annotations(request, deadline).await;
+            let request = self.upstream.with_annotations(request, deadline).await;
             gate.check_before_guards(&request).await
         } else {
             gate.check_before_guards(request).await
@@ -265,11 +272,11 @@ impl UpstreamHandle {
 
     /// Makes guards check a request.
     async fn checked(
-        &self,
+        self,
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<CheckOutcome, UpstreamError> {
-        let Some(guards) = self.gate().guards() else {
+        let Some(guards) = self.upstream.gate().guards() else {
             return Ok(CheckOutcome::default());
         };
         let refused = |code, reason, notes, decider| {
@@ -278,7 +285,9 @@ impl UpstreamHandle {
             if request.method == method::RESOURCES_READ {
                 recorded.envelope = Envelope::default();
             }
-            self.gate().record_refusal(&recorded, None, code, notes, decider);
+            self.upstream
+                .gate()
+                .record_refusal(&recorded, None, code, notes, decider);
             held(request, code, reason)
         };
         // With repeated members, the server could read another name or other arguments than the guards.
@@ -286,8 +295,8 @@ impl UpstreamHandle {
             return Err(refused(Code::ArgumentsInvalid, reason, Vec::new(), None));
         }
         if request.is_tool_call() && guards.holds_tools_of(request.server) {
-            let tools = self.list_as_given(ListKind::Tools, deadline).await;
-            let tools = tools.inspect_err(|error| self.gate().end_early(request, error.code()))?;
+            let tools = self.upstream.list_as_given(ListKind::Tools, deadline).await;
+            let tools = tools.inspect_err(|error| self.upstream.gate().end_early(request, error.code()))?;
             let tool = request.name().unwrap_or_default();
             if guards.is_held(request.server, &tools, &tool).await {
                 let reason = "the definition of the tool has changed or is new; an administrator must accept the new definition \
@@ -302,11 +311,11 @@ impl UpstreamHandle {
 
     /// The response to a request for a result that a guard has stored; `None` for all other requests. It requires the
     /// right to call the tool, not the right to read the server's resources.
-    async fn read_stored_result(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
+    async fn read_stored_result(self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
         if request.method != method::RESOURCES_READ {
             return None;
         }
-        let guards = self.gate().guards()?;
+        let guards = self.upstream.gate().guards()?;
         let (uri, stored) = guards.result_at(request)?;
         let missing = || Some(RawReply::Error(no_stored_result(&uri)));
         let Some(stored) = stored else {
@@ -318,10 +327,10 @@ impl UpstreamHandle {
             envelope: Envelope::default(),
             ..*request
         };
-        if self.decide_again(&of_tool, deadline).await.is_err() {
+        if self.upstream.decide_again(&of_tool, deadline).await.is_err() {
             return missing();
         }
-        let era = self.era();
+        let era = self.upstream.era();
         match guards.read_stored_result(&uri, &stored, era, deadline).await {
             Some(contents) => Some(RawReply::Result(contents)),
             None => missing(),
@@ -330,7 +339,7 @@ impl UpstreamHandle {
 
     /// Checks rules and limits, and obtains the approvals that rules require.
     async fn enter_approved(
-        &self,
+        self,
         request: &CallContext<'_>,
         client: &ApprovalClient<'_>,
         runner: Option<&LongCallRunner>,
@@ -339,19 +348,19 @@ impl UpstreamHandle {
         // The end of the wait for approvers. A change of the access rules begins another round, but does not extend the wait.
         let mut wait_until = None;
         let (approvals, grant) = loop {
-            let needed = match self.try_enter(request, deadline).await {
+            let needed = match self.upstream.try_enter(request, deadline).await {
                 Ok(permit) => return Ok((permit, None)),
                 Err(CallRefused::NeedsApproval(needed)) => needed,
                 Err(refused) => return Err(refused.into_error(request.server, request.subject()).into()),
             };
             let refused_by = |decider, code, reason| {
-                let gate = self.gate();
+                let gate = self.upstream.gate();
                 gate.record_refusal(request, Some(needed.rule), code, Vec::new(), decider);
                 held(request, code, reason)
             };
             let refused = |code, reason| refused_by(None, code, reason);
             let failed = |error: ApprovalError| refused(error.code(), error.to_string());
-            let approvals = self.gate().asking();
+            let approvals = self.upstream.gate().asking();
             let approvals = approvals
                 .ok_or_else(|| refused(Code::ApprovalNeeded, "the call requires approval".to_owned()))?;
             // A chat has asked its user before the call, but not for rules that were added during the wait.
@@ -420,7 +429,7 @@ impl UpstreamHandle {
             approved: Some(&grant.approved),
             ..*request
         };
-        let entered = self.try_enter(&approved, deadline).await;
+        let entered = self.upstream.try_enter(&approved, deadline).await;
         match entered {
             Ok(permit) => Ok((permit, Some(grant))),
             Err(refused) => {
@@ -432,8 +441,8 @@ impl UpstreamHandle {
     }
 
     /// Waits for a person. A caller who gives up counts like one whose wait is over, so that the server is not blamed.
-    async fn for_approval<F: Future>(&self, request: &CallContext<'_>, wait: F) -> F::Output {
-        let waiting = self.gate().waiting(request, Code::ApprovalNeeded);
+    async fn for_approval<F: Future>(self, request: &CallContext<'_>, wait: F) -> F::Output {
+        let waiting = self.upstream.gate().waiting(request, Code::ApprovalNeeded);
         let output = wait.await;
         waiting.end();
         output
@@ -441,7 +450,7 @@ impl UpstreamHandle {
 
     /// Consumes the approval.
     async fn granted(
-        &self,
+        self,
         approvals: &ApprovalsHandle,
         approval: &Approval,
         refused: &(dyn Fn(Code, String) -> UpstreamError + Send + Sync),

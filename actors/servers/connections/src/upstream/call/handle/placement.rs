@@ -162,7 +162,7 @@ impl LocalServers<'_> {
         if connections.is_empty() {
             return true;
         }
-        let open_sessions = self.connection_pool.open_sessions();
+        let open_sessions = self.connection_pool.sessions().open_sessions();
         connections
             .iter()
             .all(|connection| connection.may_move(&open_sessions))

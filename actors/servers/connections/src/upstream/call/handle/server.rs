@@ -20,7 +20,9 @@ use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
 use super::notices::is_with_notice;
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::handle::guarded::GuardedRequests;
 use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::long::caller::LongRequests;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::{Envelope, Params};
 use crate::upstream::placed::PlacedServer;
@@ -164,12 +166,12 @@ impl UpstreamHandle {
         if is_for_client && method == method::TOOLS_CALL {
             tool = envelope.subject(method);
         }
-        let reply = if let Some(answer_within) = self.answer_within(method, envelope) {
-            boxed(|| self.request_long(params, options, answer_within)).await?
+        let reply = if let Some(answer_within) = self.long().answer_within(method, envelope) {
+            boxed(|| self.long().request_long(params, options, answer_within)).await?
         } else if self.gate().is_guarded() {
             options.long_call = None;
             // Boxed, so that requests on nodes without guards do not reserve memory for this future.
-            boxed(|| self.request_guarded(method, params, options, None)).await?
+            boxed(|| self.guarded().request_guarded(method, params, options, None)).await?
         } else {
             options.long_call = None;
             self.request_directly(method, envelope, options).await?
@@ -251,9 +253,9 @@ impl UpstreamHandle {
         envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
-        let open_long_calls = self.open_long_calls(method, &options);
+        let open_long_calls = self.long().open_long_calls(method, &options);
         if !open_long_calls.is_empty() {
-            boxed(|| self.note_change(envelope, open_long_calls)).await;
+            boxed(|| self.long().note_change(envelope, open_long_calls)).await;
         }
         match &self.target {
             CallTarget::Live { pooled_server, .. } if pooled_server.connection_key.is_shared() => {
@@ -476,6 +478,37 @@ impl UpstreamHandle {
     /// [`UpstreamError`].
     pub async fn prompts(&self, deadline: Deadline) -> Result<Arc<Vec<PromptDescriptor>>, UpstreamError> {
         self.list(ListKind::Prompts, deadline).await
+    }
+
+    /// Whether this is the connection of an account.
+    pub fn is_of_account(&self) -> bool {
+        match &self.target {
+            CallTarget::Placed(placed) => placed.is_of_account(),
+            CallTarget::Live { .. } | CallTarget::Builtin(_) => false,
+        }
+    }
+
+    /// `None` for a built-in server.
+    pub(in crate::upstream) fn connection(
+        &self,
+    ) -> Option<(&OpaqueArc<UpstreamConnectionPool>, &ConnectionKey)> {
+        match &self.target {
+            CallTarget::Live {
+                connection_pool,
+                pooled_server,
+                ..
+            } => Some((connection_pool, &pooled_server.connection_key)),
+            CallTarget::Placed(placed) => Some((placed.connection_pool(), placed.connection_key())),
+            CallTarget::Builtin(_) => None,
+        }
+    }
+
+    pub(crate) fn guarded(&self) -> GuardedRequests<'_> {
+        GuardedRequests { upstream: self }
+    }
+
+    pub(crate) fn long(&self) -> LongRequests<'_> {
+        LongRequests { upstream: self }
     }
 }
 

@@ -75,9 +75,9 @@ impl UpstreamLists<'_> {
             ..shared_key.clone()
         };
         let own_key = key_of(Some(&identity), Profile::NONE);
-        if pool.is_personal(server) {
+        if pool.personal().is_personal(server) {
             let is_usable = |account: &AccountKey| {
-                pool.has_account(account)
+                pool.personal().has_account(account)
                     && self
                         .upstreams
                         .accounts()

@@ -49,7 +49,7 @@ impl AccountConnections<'_> {
 
     /// Whether each person and program uses a separate account at this server.
     pub fn has_personal_accounts(self, server: &ServerName) -> bool {
-        self.upstreams.connection_pool.is_personal(server)
+        self.upstreams.connection_pool.personal().is_personal(server)
     }
 
     /// When the server rejected the credentials of an account in the last call through this node; `None` if it accepted them.
@@ -75,22 +75,27 @@ impl AccountConnections<'_> {
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
         let connection_pool = &self.upstreams.connection_pool;
-        if !connection_pool.is_personal(server) {
+        if !connection_pool.personal().is_personal(server) {
             return self.upstreams.get(server, deadline).await;
         }
         let identity = on_behalf_of.owner.identity();
-        let needs_account = || connection_pool.needs_account(server);
+        let needs_account = || connection_pool.personal().needs_account(server);
         let account = AccountKey::new(&identity, server).ok_or_else(needs_account)?;
         // Boxed: few servers have separate accounts, and this would make the future of every call larger.
-        boxed(|| connection_pool.exchange_for(&identity, &account, deadline)).await;
-        if !connection_pool.has_account(&account) {
+        boxed(|| {
+            connection_pool
+                .personal()
+                .exchange_for(&identity, &account, deadline)
+        })
+        .await;
+        if !connection_pool.personal().has_account(&account) {
             return Err(needs_account());
         }
         let connection_key = ConnectionKey::of_identity(ConnectionIdentity::Principal(identity));
         let opened = boxed(|| PlacedServer::open_for(connection_pool, server, connection_key, deadline));
         let placed = opened.await.map_err(|error| {
-            connection_pool.note_error_of(&account, &error);
-            connection_pool.for_account_owner(error)
+            connection_pool.personal().note_error_of(&account, &error);
+            connection_pool.personal().for_account_owner(error)
         })?;
         Ok(UpstreamHandle {
             target: CallTarget::Placed(placed),
@@ -108,7 +113,7 @@ impl AccountConnections<'_> {
         let registered = connection_pool.servers.find(server);
         let transport = registered.and_then(|registered| registered.transport);
         let transport = transport.ok_or_else(|| UpstreamError::NoTransport(server.clone()))?;
-        let (secrets, bearers) = connection_pool.credentials_of(Some(account));
+        let (secrets, bearers) = connection_pool.personal().credentials_of(Some(account));
         let trial = self.upstreams.tester().try_out_with(
             (&*secrets, &*bearers),
             server,
@@ -118,7 +123,7 @@ impl AccountConnections<'_> {
         );
         let trial = trial.await;
         if trial.is_unauthorized {
-            Err(connection_pool.needs_account(server))
+            Err(connection_pool.personal().needs_account(server))
         } else {
             trial.outcome.map(drop)
         }
@@ -139,7 +144,7 @@ impl AccountConnections<'_> {
         browser: &str,
     ) -> Result<ServerLoginStarted, LoginError> {
         let owner = LoginOwner::Account {
-            secrets: self.upstreams.connection_pool.secrets_of(account),
+            secrets: self.upstreams.connection_pool.personal().secrets_of(account),
             identity: identity.to_owned(),
             browser: browser.to_owned(),
         };
@@ -160,18 +165,8 @@ impl AccountConnections<'_> {
     /// # Errors
     /// [`LoginError`] when the vault cannot be read.
     pub async fn account_login_state(self, account: &AccountKey) -> Result<ServerLoginState, LoginError> {
-        let secrets = self.upstreams.connection_pool.secrets_of(account);
+        let secrets = self.upstreams.connection_pool.personal().secrets_of(account);
         Logins::state(&*secrets, &account.server).await
-    }
-}
-
-impl UpstreamHandle {
-    /// Whether this is the connection of an account.
-    pub fn is_of_account(&self) -> bool {
-        match &self.target {
-            CallTarget::Placed(placed) => placed.is_of_account(),
-            CallTarget::Live { .. } | CallTarget::Builtin(_) => false,
-        }
     }
 }
 
@@ -207,19 +202,25 @@ pub(in crate::upstream) fn as_login_to_connect(
     }
 }
 
-impl UpstreamConnectionPool {
+/// The credentials with which a connection acts for one person.
+#[derive(Clone, Copy)]
+pub struct PersonalCredentials<'a> {
+    pub(crate) pool: &'a UpstreamConnectionPool,
+}
+
+impl PersonalCredentials<'_> {
     /// Whether each person and program uses a separate account at this server.
-    pub fn is_personal(&self, server: &ServerName) -> bool {
-        self.servers.accounts(server) == Accounts::Personal
+    pub fn is_personal(self, server: &ServerName) -> bool {
+        self.pool.servers.accounts(server) == Accounts::Personal
     }
 
     /// Whether an account has all values that the server's entry refers to, or a login if it refers to none.
-    pub fn has_account(&self, account: &AccountKey) -> bool {
-        let registered = self.servers.find(&account.server);
+    pub fn has_account(self, account: &AccountKey) -> bool {
+        let registered = self.pool.servers.find(&account.server);
         let transport = registered.and_then(|server| server.transport);
         let values = transport.map(|transport| transport.account_values());
         let values = values.unwrap_or_default();
-        let has = |secret: Result<_, _>| secret.is_ok_and(|secret| self.secrets.contains(&secret));
+        let has = |secret: Result<_, _>| secret.is_ok_and(|secret| self.pool.secrets.contains(&secret));
         if values.is_empty() {
             has(account.login())
         } else {
@@ -228,8 +229,8 @@ impl UpstreamConnectionPool {
     }
 
     /// The error for a caller who has to connect an account.
-    pub fn needs_account(&self, server: &ServerName) -> UpstreamError {
-        let ui_url = self.ui_url.get().map_or("", String::as_str);
+    pub fn needs_account(self, server: &ServerName) -> UpstreamError {
+        let ui_url = self.pool.ui_url.get().map_or("", String::as_str);
         UpstreamError::NeedsAccount {
             server: server.clone(),
             url: format!("{ui_url}/#/accounts?connect={server}"),
@@ -237,11 +238,11 @@ impl UpstreamConnectionPool {
     }
 
     /// Remembers if an error means that the server rejected the credentials of the account.
-    pub fn note_error_of(&self, account: &AccountKey, error: &UpstreamError) {
+    pub fn note_error_of(self, account: &AccountKey, error: &UpstreamError) {
         if !matches!(error, UpstreamError::NeedsLogin(_)) {
             return;
         }
-        let mut rejected = self.rejected_accounts.lock();
+        let mut rejected = self.pool.rejected_accounts.lock();
         if rejected.len() >= REJECTED_ACCOUNTS_MAX {
             rejected.clear();
         }
@@ -250,7 +251,7 @@ impl UpstreamConnectionPool {
 
     /// The result of a request over the connection with this identity, as the owner of the account sees it.
     pub fn for_owner<T>(
-        &self,
+        self,
         server: &ServerName,
         identity: &ConnectionIdentity,
         result: Result<T, UpstreamError>,
@@ -258,7 +259,7 @@ impl UpstreamConnectionPool {
         let account = || AccountKey::of_connection(identity, server);
         match &result {
             Ok(_) => {
-                let mut rejected = self.rejected_accounts.lock();
+                let mut rejected = self.pool.rejected_accounts.lock();
                 // Nearly always empty: calls then need no key.
                 if !rejected.is_empty()
                     && let Some(account) = account()
@@ -276,7 +277,7 @@ impl UpstreamConnectionPool {
     }
 
     /// The error of an account's connection as its owner sees it, who can log in again.
-    pub fn for_account_owner(&self, error: UpstreamError) -> UpstreamError {
+    pub fn for_account_owner(self, error: UpstreamError) -> UpstreamError {
         match error {
             UpstreamError::NeedsLogin(server)
             | UpstreamError::NeedsScopes { server, .. }
@@ -290,29 +291,29 @@ impl UpstreamConnectionPool {
     }
 
     /// The vault as the connection of this account sees it.
-    pub fn secrets_of(&self, account: &AccountKey) -> Arc<dyn SecretSource> {
+    pub fn secrets_of(self, account: &AccountKey) -> Arc<dyn SecretSource> {
         Arc::new(AccountSecrets {
-            secrets: Arc::clone(&self.secrets),
+            secrets: Arc::clone(&self.pool.secrets),
             account: account.clone(),
         })
     }
 
     /// The secrets and tokens of a connection: those of its account, if it has one.
-    pub fn credentials_of(&self, account: Option<&AccountKey>) -> (Arc<dyn SecretSource>, Arc<BearerTokens>) {
+    pub fn credentials_of(self, account: Option<&AccountKey>) -> (Arc<dyn SecretSource>, Arc<BearerTokens>) {
         let Some(account) = account else {
-            return (Arc::clone(&self.secrets), Arc::clone(&self.bearers));
+            return (Arc::clone(&self.pool.secrets), Arc::clone(&self.pool.bearers));
         };
         let secrets = self.secrets_of(account);
-        let mut known = self.account_bearers.lock();
+        let mut known = self.pool.account_bearers.lock();
         known.retain(|_, bearers| bearers.strong_count() > 0);
         if let Some(bearers) = known.get(account).and_then(Weak::upgrade) {
             return (secrets, bearers);
         }
         let identity = account.identity();
         let bearers = Arc::new(BearerTokens::new(
-            Arc::clone(&self.servers),
+            Arc::clone(&self.pool.servers),
             Arc::clone(&secrets),
-            self.cluster.clone(),
+            self.pool.cluster.clone(),
             move |server| address_of(server, &identity),
         ));
         known.insert(account.clone(), Arc::downgrade(&bearers));

@@ -22,9 +22,9 @@ use troupe_runtime::{Deadline, boxed_future};
 use url::Url;
 
 use crate::upstream::call::connection_key::OnBehalfOf;
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::credentials::account::handle::AccountConnections;
+use crate::upstream::credentials::account::handle::PersonalCredentials;
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies};
 use crate::upstream::messages::UpstreamEvent;
@@ -54,7 +54,7 @@ impl AccountConnections<'_> {
         kind: ListKind,
         deadline: Deadline,
     ) -> Result<Option<Arc<Vec<Descriptor>>>, UpstreamError> {
-        if !self.upstreams.connection_pool.is_personal(server) {
+        if !self.upstreams.connection_pool.personal().is_personal(server) {
             return Ok(None);
         }
         let listed = async {
@@ -63,7 +63,7 @@ impl AccountConnections<'_> {
             upstream.list(kind, deadline).await
         };
         let listed = Box::pin(listed).await;
-        match listed.map_err(|error| self.upstreams.connection_pool.for_account_owner(error)) {
+        match listed.map_err(|error| self.upstreams.connection_pool.personal().for_account_owner(error)) {
             Err(UpstreamError::NeedsAccount { .. }) => Ok(None),
             listed => listed.map(Some),
         }
@@ -94,22 +94,22 @@ impl AccountConnections<'_> {
     }
 }
 
-impl UpstreamConnectionPool {
+impl PersonalCredentials<'_> {
     /// Makes the clients of this node list a server's tools again after an account was connected or disconnected. Renewed
     /// tokens change no list.
-    pub fn announce_tools_of_account(&self, change: &SecretChange) {
+    pub fn announce_tools_of_account(self, change: &SecretChange) {
         let SecretChange::One(secret) = change else { return };
         let Some(server) = super::server_of(secret).and_then(|server| server.parse().ok()) else {
             return;
         };
-        if !self.secrets.contains(secret) {
-            self.account_secrets.lock().remove(secret);
-        } else if !self.account_secrets.lock().insert(secret.clone()) {
+        if !self.pool.secrets.contains(secret) {
+            self.pool.account_secrets.lock().remove(secret);
+        } else if !self.pool.account_secrets.lock().insert(secret.clone()) {
             return;
         }
         let kind = ListKind::Tools;
         // Sending fails only without a subscriber.
-        let _ = self.events.send(UpstreamEvent::ListChanged { server, kind });
+        let _ = self.pool.events.send(UpstreamEvent::ListChanged { server, kind });
     }
 }
 
