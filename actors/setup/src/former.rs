@@ -104,7 +104,11 @@ impl Setups {
             followers.retain(|id| !files.has(id));
             if !followers.is_empty() {
                 let followers = listed(&Vec::from_iter(&followers));
-                notes.push(if order.is_command { format!("objects that get the new name: {followers}; also change any setup file that has them") } else { format!("objects outside the files that get the new names: {followers}; also change the files that have them") });
+                notes.push(if order.is_command {
+                    format!("objects that get the new name: {followers}; also change any setup file that has them")
+                } else {
+                    format!("objects outside the files that get the new names: {followers}; also change the files that have them")
+                });
             }
             before = draft.export();
         }

@@ -210,7 +210,9 @@ impl SetupPlanner<'_> {
         for (name, server) in &wanted.servers {
             let values = server.env.iter().chain(&server.headers);
             for (key, _) in values.filter(|(key, value)| names_credential(key) && !value.is_template()) {
-                report.notes.push(format!("servers.{name}: {key} seems to be a credential in clear text; write ${{secret:NAME}} instead"));
+                report.notes.push(format!(
+                    "servers.{name}: {key} seems to be a credential in clear text; write ${{secret:NAME}} instead"
+                ));
             }
         }
     }

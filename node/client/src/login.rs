@@ -89,10 +89,12 @@ fn login_error(url: &Url, error: CliError) -> CliError {
     let origin = url.origin().ascii_serialization();
     match error {
         CliError::NoNode(_) => error,
-        _ if error.has_code(Code::Unauthenticated) => error.with_detail(Code::Unauthenticated,
-format!("the node at {origin} does not accept this key; an administrator creates one with `troupe key add NAME`")),
+        _ if error.has_code(Code::Unauthenticated) => error.with_detail(
+            Code::Unauthenticated,
+            format!("the node at {origin} does not accept this key; an administrator creates one with `troupe key add NAME`"),
+        ),
         CliError::Problem(ref problem) if problem.status != 404 => error,
-_ if url.path() != "/" => CliError::Failed(format!(
+        _ if url.path() != "/" => CliError::Failed(format!(
             "cannot log in at {url}; use the node's address, such as {origin} ({error})"
         )),
         _ => error,

@@ -31,8 +31,11 @@ pub async fn run(target: &Target, output: Output) -> Result<ExitCode, CliError> 
         .map_err(|error| failed(&error))?;
     request_new_key(&store).await.map_err(|error| failed(&error))?;
     output.show(json!({ "file": file.to_string_lossy() }), |_: Value| {
-        format!("At its next start, the node writes a new administrator key to {}.\nThe lost key stays valid: find it with \
-             `troupe key list`, and revoke it.", file.display())
+        format!(
+            "At its next start, the node writes a new administrator key to {}.\nThe lost key stays valid: find it with \
+             `troupe key list`, and revoke it.",
+            file.display()
+        )
     })?;
     Ok(ExitCode::SUCCESS)
 }

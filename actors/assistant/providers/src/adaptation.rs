@@ -93,7 +93,9 @@ impl RequestAttempt {
             ));
         }
         if self.learnt_quirks.quirks.short_descriptions {
-            notes.push(format!("the provider accepts only the first {SHORT_DESCRIPTION_CHARS_MAX} characters of a tool's description"));
+            notes.push(format!(
+                "the provider accepts only the first {SHORT_DESCRIPTION_CHARS_MAX} characters of a tool's description"
+            ));
         }
         notes
     }

@@ -455,7 +455,9 @@ impl ChatClient {
             self.context
                 .lock()
                 .learn(ContextLimit::Guessed(tokens), Instant::now());
-            reply.notes.push(format!("the model server read only about {tokens} tokens of this conversation, because its context length is too small"));
+            reply.notes.push(format!(
+                "the model server read only about {tokens} tokens of this conversation, because its context length is too small"
+            ));
         }
         if reply.began_with_thoughts || (!reply.text.is_empty() && reply.ending == FinishReason::Complete) {
             self.began_with_thoughts

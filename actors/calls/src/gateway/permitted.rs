@@ -231,7 +231,7 @@ impl ServerDirectory {
         }
     }
 
-    /// As [`Self::resolve_tool`], as far as this node knows without asking a server.
+    /// As [`NameResolver::resolve_tool`], as far as this node knows without asking a server.
     pub(super) fn known_tool(&self, called: &str) -> Option<(ServerName, String)> {
         match self.exposed_lists.by_short_name(called) {
             Some((server, tool)) => Some((server, String::from(&*tool))),

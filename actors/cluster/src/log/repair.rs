@@ -7,7 +7,7 @@
 //! From then on the node takes no more entries and counts for no majority. It asks the leader for the whole state, which
 //! holds all that the leader had committed by then and all that this node had acknowledged to it. Only when that state is on
 //! the disk does it take the place of the former state and log, in one step that a crash cannot interrupt
-//! ([`Machine::finish_replacing`](super::machine::StateMachine::finish_replacing)). So no vote is ever based on a log that was
+//! ([`StateMachine::finish_replacing`](super::machine::StateMachine::finish_replacing)). So no vote is ever based on a log that was
 //! discarded and not yet replaced.
 
 use std::sync::atomic::{AtomicBool, Ordering};

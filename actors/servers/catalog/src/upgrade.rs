@@ -156,7 +156,9 @@ impl Upgrader<'_> {
                 .is_some_and(|last| self.has_snapshot(last.at))
             {
                 let name = &self.server.name;
-                note.push_str(&format!(". After the undo, `troupe catalog upgrade {name} --restore-files` brings back the earlier home folder"));
+                note.push_str(&format!(
+                    ". After the undo, `troupe catalog upgrade {name} --restore-files` brings back the earlier home folder"
+                ));
             }
             plan.report.notes.push(note);
         }
@@ -348,7 +350,9 @@ impl Upgrader<'_> {
                 Some(tools)
             }
             TestVerdict::MayChangePaths(reason) => {
-                report.notes.push(format!("not tested: a test cannot change the allowed paths, and the new version does not start without that: {reason}"));
+                report.notes.push(format!(
+                    "not tested: a test cannot change the allowed paths, and the new version does not start without that: {reason}"
+                ));
                 None
             }
             TestVerdict::NeedsLogin => None,

@@ -307,7 +307,9 @@ impl Logins {
         let (LoginGrant::ClientCredentials, Some(id), Some(secret)) =
             (request.grant, request.client_id, request.client_secret)
         else {
-            return Err(refused("a service with an OpenAPI document needs --client-credentials, --client-id and --client-secret".to_owned()));
+            return Err(refused(
+                "a service with an OpenAPI document needs --client-credentials, --client-id and --client-secret".to_owned(),
+            ));
         };
         let client = OAuthClientConfig::new(id, "")
             .with_scopes(request.scopes)

@@ -116,7 +116,9 @@ pub(crate) fn notes_on_settings(before: &Setup, after: &Setup) -> Vec<String> {
         let has_changed = server.args != former.args || server.env != former.env;
         let has_credentials = secrets_of(server).next().is_some() || has_own_credentials(server);
         if has_changed && has_credentials && receiver_of(server) == receiver_of(former) {
-            notes.push(format!("server {name} has credentials, and its options or variables change. Troupe takes them for settings; check that none of them names another host"));
+            notes.push(format!(
+                "server {name} has credentials, and its options or variables change. Troupe takes them for settings; check that none of them names another host"
+            ));
         }
     }
     notes

@@ -3,7 +3,7 @@
 //! Trees skip such a record and register it here; it stays on the disk as it is. The list checks each record again when it
 //! is read, so that it never names one that was repaired, replaced or removed meanwhile.
 //!
-//! Trees are read when they are needed. [`Store::inspect_in_background`] reads all of them once after the start, and
+//! Trees are read when they are needed. [`RecordInspector::inspect_in_background`] reads all of them once after the start, and
 //! whatever the log applies or a snapshot brings is checked as it comes.
 
 use std::ops::Bound;

@@ -27,13 +27,24 @@ impl DiskSpace {
 
     pub fn warning(self) -> Option<Warning> {
         let [free_mb, size_mb] = [self.free_bytes, self.size_bytes].map(|bytes| bytes / 1_000_000);
-        (self.free_bytes < LOW_BYTES_MAX.min(self.size_bytes / 10)).then(|| {
-let reason = format!(
-                "the disk of the data folder has only {free_mb} MB of {size_mb} MB free, and the node refuses changes \
-                 when the disk is full");
-let remedy = Remedy::manual("Free disk space", "remove other files from the disk, or enlarge it");
-Warning::new(Warning::DISK_ALMOST_FULL, WarningScope::Node, "The disk is almost full", reason).with_remedy(remedy)
-})
+        if self.free_bytes >= LOW_BYTES_MAX.min(self.size_bytes / 10) {
+            return None;
+        }
+        let reason = format!(
+            "the disk of the data folder has only {free_mb} MB of {size_mb} MB free, and the node refuses changes \
+             when the disk is full"
+        );
+        let remedy = Remedy::manual(
+            "Free disk space",
+            "remove other files from the disk, or enlarge it",
+        );
+        let warning = Warning::new(
+            Warning::DISK_ALMOST_FULL,
+            WarningScope::Node,
+            "The disk is almost full",
+            reason,
+        );
+        Some(warning.with_remedy(remedy))
     }
 }
 

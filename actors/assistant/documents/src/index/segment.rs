@@ -118,7 +118,7 @@ impl IndexSegment {
         self.with_vectors(PassageVectors::default())
     }
 
-    /// The same with a picture's features: [`Picture::look`](troupe_multimodal::vision::PictureAnalysis::look).
+    /// The same with a picture's features: [`PictureAnalysis::look`](troupe_multimodal::vision::PictureAnalysis::look).
     #[must_use]
     pub fn with_look(self, look: &[f32]) -> Self {
         let look = whole(look);

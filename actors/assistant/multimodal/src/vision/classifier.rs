@@ -39,7 +39,7 @@ pub struct Classifier {
 pub struct Classification {
     /// What the picture may show, the likeliest first; nothing where it is no photograph, or the model is not sure.
     pub labels: Vec<Label>,
-    /// What it looks like: [`Picture::look`](super::PictureAnalysis::look).
+    /// What it looks like: [`PictureAnalysis::look`](super::PictureAnalysis::look).
     pub look: Vec<f32>,
 }
 

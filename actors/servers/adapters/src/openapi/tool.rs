@@ -165,7 +165,10 @@ impl<'a> OperationReader<'a> {
             }
         }
         if left_out > 0 {
-            self.notes.insert(0, format!("only the first {TOOLS_MAX} operations are available as tools, and {left_out} are left out; choose by tag or path with --operations"));
+            self.notes.insert(
+                0,
+                format!("only the first {TOOLS_MAX} operations are available as tools, and {left_out} are left out; choose by tag or path with --operations"),
+            );
         }
     }
 

@@ -159,11 +159,11 @@ fn refusal_notice(
         return Some(pooled_server.log.clean(&lines.join("\n")));
     }
     has_withheld.then(|| {
-            format!(
-                "Troupe's sandbox refused a connection, possibly for another call. An administrator can see it with `troupe server show {}`.",
-                pooled_server.name
-            )
-        })
+        format!(
+            "Troupe's sandbox refused a connection, possibly for another call. An administrator can see it with `troupe server show {}`.",
+            pooled_server.name
+        )
+    })
 }
 
 pub(super) fn with_remedy(server: &ServerName, refusal: &Refusal) -> SandboxRefusal {

@@ -193,9 +193,11 @@ impl ImportPlanner<'_> {
         }
         if !item.enabled && item.shares_values && record.operation.enabled {
             let note = match &item.tool_rules {
-                Some(rules) => format!(
-                    "the file switches tools off, but the import adds no access rules; unless you have done so, run {rules}"
-                ),
+                Some(rules) => {
+                    format!(
+                        "the file switches tools off, but the import adds no access rules; unless you have done so, run {rules}"
+                    )
+                }
                 None => format!(
                     "the file disables the server, but the import does not; run `troupe server disable {name}`"
                 ),

@@ -356,7 +356,10 @@ mod tests {
         let call = |text: &str| arguments(&raw(text), &item).map(|params| params.unwrap().get().to_owned());
         assert_eq!(
             call(r#"{"name":"find","arguments":{"query":1e400},"_meta":{"progressToken":1}}"#).unwrap(),
-            r#"{"name":"search","arguments":{"query":1e400,"limit":3,"filter":{"a":[1]}},"_meta":{"progressToken":1}}"#.replace("\"limit\":3,\"filter\":{\"a\":[1]}", "\"filter\":{\"a\":[1]},\"limit\":3")
+            r#"{"name":"search","arguments":{"query":1e400,"limit":3,"filter":{"a":[1]}},"_meta":{"progressToken":1}}"#.replace(
+                "\"limit\":3,\"filter\":{\"a\":[1]}",
+                "\"filter\":{\"a\":[1]},\"limit\":3"
+            )
         );
         let bare = r#"{"name":"search","arguments":{"filter":{"a":[1]},"limit":3}}"#;
         assert_eq!(call(r#"{"name":"find"}"#).unwrap(), bare);

@@ -66,7 +66,9 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
             |mut list: CollectionList| {
                 list.collections
                     .retain(|known| name.as_ref().is_none_or(|name| known.name.as_str() == name));
-                if let Some(name) = &name && list.collections.is_empty() {
+                if let Some(name) = &name
+                    && list.collections.is_empty()
+                {
                     return format!("there is no collection named {name} that you may read; `troupe document collection` lists yours");
                 }
                 let mut text = describe_collections(&list);

@@ -42,7 +42,9 @@ pub fn resolve(
     };
     let Some(relative) = relative else { return };
     if !is_local {
-        return output.note(&format!("{relative} is a relative path, but the node is on another machine; set the folder there with --cwd"));
+        return output.note(&format!(
+            "{relative} is a relative path, but the node is on another machine; set the folder there with --cwd"
+        ));
     }
     let folder: PathBuf = here
         .join(cwd.as_deref().unwrap_or_default())

@@ -285,7 +285,9 @@ pub async fn run(
                 .any(|start| variable.to_uppercase().starts_with(start))
         };
         if !detail["package"].is_null() && patch.env.keys().any(is_of_tool) {
-            output.note(&format!("the installed versions stay; to resolve them with the new variables, run `troupe catalog upgrade {name} --libraries`"));
+            output.note(&format!(
+                "the installed versions stay; to resolve them with the new variables, run `troupe catalog upgrade {name} --libraries`"
+            ));
         }
     }
     ended

@@ -78,11 +78,23 @@ fn distance_warning(state: &ApiState, cluster: &ClusterStatus) -> Option<Warning
     let timing = state.config.cluster.timing();
     let round_trip_ms_max = timing.round_trip_ms_max();
     let advised = timing.for_round_trip(round_trip_ms);
-    (round_trip_ms > round_trip_ms_max).then(|| {let reason = format!(
+    (round_trip_ms > round_trip_ms_max).then(|| {
+        let reason = format!(
             "a round trip to node {name} takes {round_trip_ms} ms, but the timings of the cluster allow \
-             {round_trip_ms_max} ms, so elections and leases may fail");
-let advice = format!("stop all nodes, and set cluster.election_timeout_ms to {} and cluster.stall_tolerance_ms to {} on each", advised.election_timeout_ms, advised.stall_tolerance_ms);
-Warning::new(Warning::DISTANT_NODE, WarningScope::Node, format!("{name} is too far away"), reason).with_remedy(Remedy::manual("Change the timings", advice))})
+             {round_trip_ms_max} ms, so elections and leases may fail"
+        );
+        let advice = format!(
+            "stop all nodes, and set cluster.election_timeout_ms to {} and cluster.stall_tolerance_ms to {} on each",
+            advised.election_timeout_ms, advised.stall_tolerance_ms
+        );
+        Warning::new(
+            Warning::DISTANT_NODE,
+            WarningScope::Node,
+            format!("{name} is too far away"),
+            reason,
+        )
+        .with_remedy(Remedy::manual("Change the timings", advice))
+    })
 }
 
 /// Nodes with different timings refuse their link, which otherwise looks like a fault of the network.

@@ -325,7 +325,10 @@ get: {operationId: list, parameters: [{$ref: "../common.yaml#/parameters/Limit"}
 post: {operationId: add, requestBody: {content: {application/json: {schema: {$ref: "../openapi.yaml#/components/schemas/User"}}}}}
 "##,
         ),
-        ("/api/common.yaml", "parameters: {Limit: {name: limit, in: query, schema: {type: integer}}}"),
+        (
+            "/api/common.yaml",
+            "parameters: {Limit: {name: limit, in: query, schema: {type: integer}}}",
+        ),
         (
             "/api/schemas.yaml",
             r##"{User: {type: object, required: [name], properties: {name: {type: string}, friend: {$ref: "#/User"}}}}"##,

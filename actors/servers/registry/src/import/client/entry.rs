@@ -227,7 +227,10 @@ impl ServerEntry<'_> {
             ));
             cwd = Some(folder.display().to_string());
         } else if is_relative {
-            notes.push(format!("the entry has a relative path; set its folder on the node's machine with `troupe server set {} --cwd DIR`", self.server));
+            notes.push(format!(
+                "the entry has a relative path; set its folder on the node's machine with `troupe server set {} --cwd DIR`",
+                self.server
+            ));
         }
         let transport = DraftTransport::Stdio {
             command: line.remove(0),

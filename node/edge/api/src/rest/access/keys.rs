@@ -76,7 +76,9 @@ async fn create_key(
     };
     audited.ended(&made);
     let (info, key) = made?;
-    let caution = info.sponsor.map(|_| "this key stops when the person who made it leaves, until an administrator runs `troupe key take-over`".to_owned());
+    let caution = info
+        .sponsor
+        .map(|_| "this key stops when the person who made it leaves, until an administrator runs `troupe key take-over`".to_owned());
     Ok((
         StatusCode::CREATED,
         Extension(ChangeWarnings(Vec::from_iter(caution))),
