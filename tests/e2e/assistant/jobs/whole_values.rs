@@ -117,12 +117,11 @@ async fn a_reference_is_refused_outside_a_chat(node: &Node, files: &Path, refere
         called.stderr
     );
 
-    let code = format!(r#"return call("files__write_file", {{ path: "copy.csv", content: {reference} }})"#);
-    let result = node
-        .call_tool("troupe", "run_script", json!({ "code": code }))
-        .await;
-    assert_eq!(result["isError"], true);
-    assert!(result.to_string().contains("works only in a chat"), "{result}");
+    let code =
+        format!(r#"code=return call("files__write_file", {{ path: "copy.csv", content: {reference} }})"#);
+    let ran = node.cli(&["tool", "call", "troupe", "run_script", &code]).await;
+    assert_eq!(ran.code, Some(1));
+    assert!(ran.stdout.contains("works only in a chat"), "{ran:?}");
     assert!(!files.join("copy.csv").exists());
 }
 
