@@ -9,6 +9,7 @@ use clap::Args;
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use troupe_protocol::api::Me;
 use troupe_protocol::error::Code;
 
 use crate::client::{Client, data_folder, node_of};
@@ -64,6 +65,9 @@ pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<
         .get(&["me"], &[])
         .await
         .map_err(|error| login_error(&url, error))?;
+    // Other web services answer every address with JSON, too.
+    let me: Me = serde_json::from_value(me)
+        .map_err(|_| CliError::Failed(format!("{url} is not a Troupe node; the login was not saved")))?;
     TextFile::read(&path)?.replace(&json!(login).to_string(), FileAccess::Owner)?;
     for variable in ["TROUPE_DATA", "TROUPE_NODE"] {
         if env::var_os(variable).is_some() {
@@ -72,12 +76,12 @@ pub async fn log_in(target: &Target, args: LoginArgs, output: Output) -> Result<
             ));
         }
     }
-    let answer = json!({ "node": login.node, "name": me["name"], "role": me["role"] });
+    let answer = json!({ "node": login.node, "name": me.name, "role": me.role });
     output.show(answer, |_: Value| {
         format!(
-            "Commands now use {} with the key {}, which is saved in {}.",
+            "Commands now use {} with the key {:?}, which is saved in {}.",
             login.node,
-            me["name"],
+            me.name,
             path.display()
         )
     })?;

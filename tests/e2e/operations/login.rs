@@ -43,7 +43,14 @@ async fn a_failed_login_says_what_to_correct() {
     let node = Node::start().await;
     let home = tempfile::tempdir().unwrap();
     let url = format!("http://{}", node.listen);
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let other_service = listener.local_addr().unwrap();
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(async || "{}")).into_future());
     for (arguments, advice) in [
+        (
+            format!("http://{other_service} --key trp_any"),
+            "is not a Troupe node",
+        ),
         (format!("{url} --key trp_wrong"), "does not accept this key"),
         (
             format!("{url}/mcp --key {}", node.key),
