@@ -15,6 +15,7 @@ use troupe_protocol::{
     text::escaped,
 };
 
+use super::server::start;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -23,6 +24,9 @@ use crate::output::Output;
 const APPLY_TIMEOUT: Duration = Duration::from_secs(900);
 /// The exit code of `--exit-code`.
 const DIFFERS: u8 = 5;
+
+/// How long `server rename` waits for the server.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Args)]
 pub struct ExportArgs {
@@ -171,10 +175,18 @@ pub(super) async fn rename_server(
     output.show(answer, |report: SetupReport| {
         let mut lines = vec![format!("renamed {old} to {new}; its tools are now {new}__TOOL")];
         lines.push(format!(
-            "note: a client that is connected to {old} alone no longer reaches it; connect it to {new}"
+            "note: a client that is connected to {old} alone no longer reaches it; see `troupe client list`"
         ));
         lines.extend(report.notes.iter().map(|note| format!("note: {note}")));
         lines.join("\n")
     })?;
+    // The server starts anew, and the next command may need its tools.
+    if client
+        .get(&["servers", new], &[])
+        .await
+        .is_ok_and(|detail| detail["enabled"] == true)
+    {
+        start::note_not_online(client, [new.to_owned()].iter(), RESTART_TIMEOUT, output).await;
+    }
     Ok(ExitCode::SUCCESS)
 }

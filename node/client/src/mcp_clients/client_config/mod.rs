@@ -391,7 +391,7 @@ impl ConfigFile {
             format!("{} is not connected: {file} has no entry {name:?}", profile.title)
         } else {
             format!(
-                "{file} has no entry {name:?}; entries of Troupe: {}",
+                "{file} has no entry {name:?}; choose one of Troupe's entries with --name: {}",
                 names.join(", ")
             )
         })
