@@ -6,6 +6,7 @@
 
   globalThis.formatDate = (date, format, timeZone = "UTC") => {
     if (!(date instanceof Date) || Number.isNaN(date.getTime())) throw new TypeError("formatDate() needs a valid Date");
+    if (!String(format).includes("%")) throw new RangeError(`the format "${format}" has no field; ${FOR_DATES}`);
     return formatInZone(date.getTime(), format, timeZone);
   };
   globalThis.parseDate = (text, timeZone = "UTC") => new Date(parseInZone(text, timeZone));

@@ -36,8 +36,12 @@ fn parse_in_zone(text: &str, zone: &str) -> Result<Timestamp, jiff::Error> {
     if let Ok(time) = text.parse() {
         return Ok(time);
     }
-    // A change of the clocks skips an hour, or repeats it.
     TimeZone::get(zone)?
         .to_ambiguous_timestamp(text.parse::<DateTime>()?)
         .unambiguous()
+        .map_err(|error| {
+            jiff::Error::from_args(format_args!(
+                "the clocks change around {text}; write it with its offset, such as +01:00 ({error})"
+            ))
+        })
 }

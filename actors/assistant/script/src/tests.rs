@@ -228,6 +228,11 @@ fn no_locale_or_time_zone_is_ignored() {
             "formatDate",
         ),
         ("new Intl.DateTimeFormat()", "formatDate"),
+        ("formatDate(new Date(), 'YYYY-MM-DD')", "strftime"),
+        (
+            "parseDate('2026-10-25 02:30', 'Europe/Berlin')",
+            "with its offset",
+        ),
         ("(1234.5).toLocaleString('de-DE')", "toFixed"),
         ("10n.toLocaleString('de-DE')", "toFixed"),
         ("'i'.toLocaleUpperCase('tr')", "toUpperCase"),
