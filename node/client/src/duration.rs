@@ -40,9 +40,7 @@ pub fn seconds(text: &str) -> Result<u32, String> {
 fn in_units<T: TryFrom<u128>>(text: &str, unit: Duration) -> Result<T, String> {
     let count = match with_unit(text) {
         Some(duration) => duration.as_nanos().div_ceil(unit.as_nanos()),
-        None => text
-            .parse()
-            .map_err(|_| "must be a whole number, or a duration such as 30s or 5m")?,
+        None => text.parse().map_err(|_| "must be a duration such as 30s or 5m")?,
     };
     count.try_into().map_err(|_| "the number is too large".to_owned())
 }

@@ -113,19 +113,12 @@ fn outcome(text: &str) -> Result<CallRecordOutcome, String> {
 /// A time, or how long ago it was.
 pub(crate) fn moment(text: &str) -> Result<Timestamp, String> {
     let now: Timestamp = crate::system::now().into();
-    let ago = |unit: char, unit_ms: i64| {
-        let number: i64 = text.strip_suffix(unit)?.parse().ok()?;
-        Some(Timestamp::from_unix_ms(
-            now.unix_ms().saturating_sub(number.saturating_mul(unit_ms)),
-        ))
-    };
-    let ago = ago('w', 7 * 86_400_000)
-        .or_else(|| ago('d', 86_400_000))
-        .or_else(|| ago('h', 3_600_000))
-        .or_else(|| ago('m', 60_000))
-        .or_else(|| ago('s', 1_000));
-    match ago {
-        Some(moment) => Ok(moment),
+    let sign = if text.starts_with('-') { -1 } else { 1 };
+    let period = crate::duration::with_unit(text.strip_prefix('-').unwrap_or(text));
+    match period {
+        Some(period) => Ok(Timestamp::from_unix_ms(
+            now.unix_ms() - sign * period.as_millis() as i64,
+        )),
         None => text.parse().map_err(|_| {
             "expected a time such as 2026-12-01T00:00:00Z, or a period such as 2w, 30d, 12h, 5m or 20s"
                 .to_owned()
@@ -380,6 +373,8 @@ mod tests {
         assert!((20_000..80_000).contains(&age_ms), "{age_ms}");
         let week_ago = moment("1w").unwrap().unix_ms();
         assert!(week_ago < day_ago - 5 * 86_400_000);
+        assert!(moment("1h30m").unwrap() < moment("1h").unwrap());
+        assert!(moment("-1h").unwrap() > moment("0s").unwrap());
         assert!(moment("yesterday").is_err());
     }
 
