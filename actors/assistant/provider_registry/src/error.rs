@@ -60,6 +60,10 @@ pub enum LanguageModelError {
          --tool-call-parser; llama.cpp: --jinja)"
     )]
     NoToolCall { model: String, detail: String },
+    #[error(
+        "the model `{model}` called the wrong tool in the test, or with wrong arguments; choose a more capable model"
+    )]
+    WrongToolCall { model: String },
     #[error("the model `{model}` did not answer within {minutes} minutes; choose a smaller model")]
     TooSlow { model: String, minutes: u64 },
     #[error(
@@ -129,6 +133,7 @@ impl Coded for LanguageModelError {
             | Self::Endpoint(_)
             | Self::HttpClient(_)
             | Self::NoToolCall { .. }
+            | Self::WrongToolCall { .. }
             | Self::TooSlow { .. } => Code::PlannerUnavailable,
             Self::Invalid(_) | Self::NotConnected(_) => Code::InvalidField,
             Self::Replaced => Code::CallCancelled,

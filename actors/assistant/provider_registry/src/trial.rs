@@ -98,6 +98,10 @@ async fn call_tool(
     });
     if has_called {
         Ok((began.elapsed(), reply))
+    } else if !reply.calls.is_empty() {
+        Err(LanguageModelError::WrongToolCall {
+            model: client.model().to_owned(),
+        })
     } else {
         Err(LanguageModelError::NoToolCall {
             model: client.model().to_owned(),
