@@ -73,7 +73,10 @@ pub struct UpgradeArgs {
     /// The new version starts with the server's secrets, unless it names another package or host, or has no sandbox.
     #[arg(long)]
     dry_run: bool,
-    /// Take back the last upgrade: its libraries and, unless it was made with --libraries, the version, values, arguments and permissions.
+    /// Take back the last upgrade.
+    ///
+    /// The server gets its former version, libraries, values, arguments and permissions. After an upgrade with --libraries, it gets
+    /// only its former libraries.
     #[arg(long, conflicts_with = "version")]
     undo: bool,
     /// With or after --undo: bring back the home folders from before the upgrade. The newer files are kept for seven days.
