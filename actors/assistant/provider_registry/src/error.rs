@@ -60,9 +60,7 @@ pub enum LanguageModelError {
          --tool-call-parser; llama.cpp: --jinja)"
     )]
     NoToolCall { model: String, detail: String },
-    #[error(
-        "the model `{model}` called the wrong tool in the test, or with wrong arguments; choose a more capable model"
-    )]
+    #[error("the model `{model}` called a tool in the test, but not as asked; choose a more capable model")]
     WrongToolCall { model: String },
     #[error("the model `{model}` did not answer within {minutes} minutes; choose a smaller model")]
     TooSlow { model: String, minutes: u64 },

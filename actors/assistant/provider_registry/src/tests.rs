@@ -93,6 +93,8 @@ async fn complete(headers: HeaderMap, Json(request): Json<Value>) -> Response {
     match request["model"].as_str().unwrap() {
         "good" => say(json!({ "tool_calls": [{ "id": "1", "type": "function",
             "function": { "name": "get_weather", "arguments": "{\"city\":\"Paris\"}" } }] })),
+        "careless" => say(json!({ "tool_calls": [{ "id": "1", "type": "function",
+            "function": { "name": "get_weather", "arguments": "{\"city\":\"Rome\"}" } }] })),
         "chatty" => say(json!({ "content": "It is sunny." })),
         "plain" => refuse(400, "registry/plain does not support tools"),
         "broke" => refuse(402, "Insufficient credits"),
@@ -114,6 +116,7 @@ async fn each_failure_is_explained_with_the_next_step() {
             "no model \"god\"; choose one of its models (good)",
         ),
         ("chatty", Some(KEY), "Choose a model that supports tool calls"),
+        ("careless", Some(KEY), "not as asked"),
         ("plain", Some(KEY), "does not support tools). Choose a model"),
         ("broke", Some(KEY), "Check the credit"),
         ("slow", Some(KEY), "choose a smaller model"),

@@ -32,8 +32,6 @@ pub(super) mod wording;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use approval::UserDecision;
-use fold::running_script;
 use serde_json::Value;
 use troupe_protocol::conversation::{CallForm, CallProgress, ResultTable, ToolCall, ToolOffer, Turn};
 use troupe_protocol::document::Attachment;
@@ -55,8 +53,9 @@ use troupe_tool_calls::CallFailure;
 use troupe_tools::form::FormSubmission;
 use troupe_tools::results;
 
-use crate::state::approval::ChatApprovals;
-use crate::state::guarding::CallChecks;
+use self::approval::{ChatApprovals, UserDecision};
+use self::fold::running_script;
+use self::guarding::CallChecks;
 
 /// The error of a call that the operator denies.
 pub(crate) const FORBIDDEN: &str =
