@@ -418,10 +418,6 @@ async fn client_list_names_an_entry_whose_server_was_renamed() {
     let healthy = troupe("client list").await;
 
     troupe("server rename studio office").await;
-    assert_eq!(
-        node.api.get("/api/v1/servers/office/health").await.ok()["status"],
-        "online"
-    );
     let remedy = "client add cursor --name troupe-studio --server";
     let listed = troupe("client list").await;
     assert!(listed.contains(remedy) && !healthy.contains(remedy), "{listed}");

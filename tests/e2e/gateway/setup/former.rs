@@ -140,6 +140,11 @@ async fn a_command_renames_a_server_that_no_file_has() {
         &run("server rename desk help").await.ok(),
         &["renamed desk to help", "rules out"],
     );
+    let indexed = node.api.get("/api/v1/tools?server=help").await.ok();
+    assert!(
+        indexed["total"].as_u64() > Some(0),
+        "the next question finds the tools: {indexed}"
+    );
     node.wait_online("help").await;
     let exported = export(&node).await;
     assert_has(

@@ -448,6 +448,10 @@ async fn probe(state: &ApiState, name: &ServerName, caller: &Caller) -> ApiResul
     let settings = &state.config;
     let within = settings.health.probe_timeout_ms.millis() + settings.upstream.start_timeout_ms.millis();
     let report = state.health.probe(name, Deadline::within(within)).await?;
+    // Commands wait for this report, and the next command may be a question.
+    if report.status == HealthStatus::Online && report.tools_count.is_some_and(|count| count > 0) {
+        state.router.wait_for_tools_of(name).await;
+    }
     let view = state.registry.view();
     let audience = Audience::of(&caller.principal);
     Ok(view.report(name.as_str(), &report, audience))
