@@ -15,12 +15,13 @@ use tokio::process::Child;
 use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
+use troupe_protocol::cluster::{ClusterStatus, Role};
 use troupe_testbed::{
     address::lasting_address,
     node::{NodeCommand, wait_ready},
 };
 
-use super::{OUTPUT, STEP_TIMEOUT, failed, sandbox::Sandbox};
+use super::{OUTPUT, POLL_INTERVAL, STEP_TIMEOUT, failed, sandbox::Sandbox};
 
 /// The first node serves the console and the commands.
 pub const NAMES: [&str; 3] = ["alpha", "beta", "gamma"];
@@ -73,7 +74,20 @@ impl<'a> Nodes<'a> {
                 process,
             });
         }
+        let voting = tokio::time::timeout(STEP_TIMEOUT, cluster.wait_for_voters()).await;
+        voting.map_err(failed("the nodes of the demo did not become voters"))??;
         Ok(cluster)
+    }
+
+    /// A node is ready before it votes. Until all vote, the cluster warns, and may not survive the loss of a node.
+    async fn wait_for_voters(&self) -> Result<(), CliError> {
+        for node in 0..NAMES.len() {
+            let client = self.client(node, None)?;
+            while voters_count(&client).await? < NAMES.len() {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        }
+        Ok(())
     }
 
     /// The data folder with the administrator key.
@@ -150,6 +164,17 @@ impl Node {
             OUTPUT.note(&format!("Node {name} is starting again, as process {pid}."));
         }
     }
+}
+
+async fn voters_count(client: &Client) -> Result<usize, CliError> {
+    let status = client.get(&["cluster"], &[]).await?;
+    let status: ClusterStatus =
+        serde_json::from_value(status).map_err(|error| CliError::unknown_format(&error))?;
+    Ok(status
+        .members
+        .iter()
+        .filter(|known| known.member.role == Role::Voter)
+        .count())
 }
 
 fn command(folder: &Path, name: &str, listen: Option<SocketAddr>) -> io::Result<NodeCommand> {
