@@ -7,7 +7,7 @@
 //! A request that runs while rules, groups, users or keys change is decided [again](CallGate::check_again).
 //!
 //! # Layout
-//! - [`permit`]: the right to one request; [`holding`]: approvals and guards
+//! - [`permit`]: the right to one request; [`refusal`]: why there is none; [`holding`]: approvals and guards
 //! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets; [`early`]: requests that end before they enter
 //! - [`meter`]: counts of all calls; [`interruptions`]: calls during which a node failed
 //! - [`reads`]: marks for rules that depend on earlier reads
@@ -20,6 +20,7 @@ pub(crate) mod meter;
 pub(crate) mod permit;
 mod reads;
 pub(crate) mod recording;
+mod refusal;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -28,26 +29,25 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use troupe_outbound::UpstreamError;
-use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
-use troupe_protocol::call_record::{Decider, DeciderKind};
+use troupe_protocol::access::{Principal, ToolAnnotations};
+use troupe_protocol::error::Coded;
 use troupe_protocol::error::Problem;
-use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
-use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
 use crate::approvals::ApprovalsHandle;
+use crate::call::CallContext;
 use crate::call::recorder::CallRecorder;
-use crate::call::{ApprovalNeeded, CallContext};
 use crate::guards::GuardsHandle;
 use crate::read_marks::ReadMarks;
 use crate::rules::action::{Action, Arguments};
 use crate::rules::caller::Caller;
 use crate::rules::decision::{Decision, Policy};
 use crate::rules::handle::PolicyHandle;
-use limit_check::{LimitCheck, LimitPermit, RetryAfter};
+use limit_check::{LimitCheck, LimitPermit};
 use meter::CallMeter;
 use permit::{CallPermit, OpenRecord};
+pub use refusal::{CallRefused, Denial};
 
 /// Why a request is refused that a rule lets only a person permit.
 const NOT_APPROVABLE: &str = "an access rule requires an approval, but only tool calls can be approved; ask an \
@@ -55,89 +55,6 @@ const NOT_APPROVABLE: &str = "an access rule requires an approval, but only tool
 
 /// Decides where no policy is followed.
 static OPEN: LazyLock<Policy> = LazyLock::new(Policy::default);
-
-/// Why a request may not enter.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum CallRefused {
-    /// No right to do so.
-    #[error("access denied: {0}")]
-    Denied(String),
-    /// A limit is reached.
-    #[error("{}", .0.reason)]
-    Limited(RetryAfter),
-    /// A person has to approve the call first. Nothing was recorded.
-    #[error("an access rule requires that a person approves this call first")]
-    NeedsApproval(Box<ApprovalNeeded>),
-}
-
-/// Why the records deny a request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Denial {
-    /// The access rule that decides, if one does.
-    pub rule: Option<RuleId>,
-    /// Why, in words.
-    pub reason: String,
-    /// For the record of calls.
-    pub decider: Option<Box<Decider>>,
-}
-
-impl Coded for CallRefused {
-    fn code(&self) -> Code {
-        match self {
-            Self::Denied(_) => Code::AccessDenied,
-            Self::Limited(_) => Code::LimitReached,
-            Self::NeedsApproval(_) => Code::ApprovalNeeded,
-        }
-    }
-}
-
-impl CallRefused {
-    /// The refusal in the words of the server's callers.
-    pub fn into_error(self, server: &ServerName, what: String) -> UpstreamError {
-        let server = server.clone();
-        match self {
-            Self::Denied(reason) => UpstreamError::Denied { server, what, reason },
-            Self::NeedsApproval(_) => UpstreamError::Held {
-                code: Code::ApprovalNeeded,
-                reason: self.to_string(),
-                server,
-                what,
-                approval: None,
-            },
-            Self::Limited(RetryAfter { after, reason, .. }) => UpstreamError::LimitReached {
-                server,
-                reason,
-                retry_in_ms: u64::try_from(after.as_millis()).unwrap_or(u64::MAX),
-            },
-        }
-    }
-}
-
-impl Denial {
-    fn of(policy: &Policy, decision: Decision, decider: Option<Box<Decider>>) -> Self {
-        let reason = match decision.rule.and_then(|rule| policy.rule(rule)) {
-            Some(rule) if rule.definition.note.is_empty() => {
-                format!("{} (rule {})", decision.reason, rule.id)
-            }
-            Some(rule) => format!("{} ({})", decision.reason, rule.definition.note),
-            None => decision.reason.to_string(),
-        };
-        Self {
-            rule: decision.rule,
-            reason,
-            decider,
-        }
-    }
-
-    /// The node cannot check the request. The record gets `cause`, because the reason may quote the request.
-    fn unchecked(reason: String, cause: &str) -> Self {
-        Self {
-            rule: None,
-            reason,
-            decider: Some(Decider::boxed(DeciderKind::Node, "", cause)),
-        }
-    }
-}
 
 /// See the module. Everything is permitted until a policy is followed.
 #[derive(Default)]

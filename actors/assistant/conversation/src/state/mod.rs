@@ -15,7 +15,7 @@
 //! - `reading`: calls that have read what an answer says
 //! - `resumption`: turns whose node has stopped
 //! - `wording`: what the loop itself says
-//! - `fold`: the turns, step by step
+//! - `fold`: the turns, step by step; `running`: the progress of the last one
 //! - here: the way from the question to the calls and their outcomes
 
 mod approval;
@@ -26,6 +26,7 @@ mod guarding;
 mod reading;
 mod response;
 mod resumption;
+mod running;
 mod sight;
 pub(super) mod wording;
 
@@ -33,7 +34,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde_json::Value;
-use troupe_protocol::conversation::{CallForm, CallProgress, ResultTable, ToolCall, ToolOffer, Turn};
+use troupe_protocol::conversation::{CallForm, CallProgress, ResultTable, ToolOffer, Turn};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
@@ -46,7 +47,7 @@ use effect::CallOutcome;
 pub use effect::TurnEffect;
 pub(super) use fold::standing;
 pub use response::ModelReply;
-use sight::ScreenState;
+use running::{RunningCall, RunningTurn};
 pub use sight::{ScreenRequest, ScreenResult};
 use troupe_router::responder::PlannedCall;
 use troupe_tool_calls::CallFailure;
@@ -98,126 +99,6 @@ pub struct CallResult {
     pub result: Value,
     pub files: Vec<Attachment>,
     pub table: Option<ResultTable>,
-}
-
-#[derive(Debug, Clone, Default)]
-struct RunningTurn {
-    /// How many steps are written.
-    steps: usize,
-    /// How many steps and calls precede the last pause. The limits of a turn count from there.
-    steps_before: usize,
-    calls_before: usize,
-    /// How often the turn has asked for an approval.
-    approvals: u32,
-    /// As many as the turn has.
-    calls: Vec<RunningCall>,
-    /// What the model has written of the answer.
-    said: String,
-    /// How much of that stands with calls.
-    remarked_bytes: usize,
-    replies: u32,
-    tokens: u64,
-    /// Whether the model cannot be asked any more.
-    is_without_model: bool,
-    notes: Vec<String>,
-    /// The note that calls were not approved, until the message turns out to be a decision on them.
-    undecided: Option<String>,
-    sight: ScreenState,
-    /// The tools that the person has allowed for this answer, as `SERVER/TOOL`.
-    allowed_tools: Vec<String>,
-    /// Whether the person has spoken. The turn then ends with its running change.
-    is_interrupted: bool,
-}
-
-#[derive(Debug, Clone)]
-struct RunningCall {
-    safe_to_repeat: bool,
-    /// Whether it waits for those before it.
-    in_turn: bool,
-    is_begun: bool,
-    attempts: u32,
-    outcome: Option<CallOutcome>,
-    /// Whether a language model asked for something that cannot be called.
-    is_mistake: bool,
-    in_script: bool,
-}
-
-impl RunningCall {
-    fn new(safe_to_repeat: bool) -> Self {
-        Self {
-            safe_to_repeat,
-            in_turn: false,
-            is_begun: false,
-            attempts: 0,
-            outcome: None,
-            is_mistake: false,
-            in_script: false,
-        }
-    }
-
-    /// Ends it without a result, and has that written down.
-    fn fail(
-        &mut self,
-        number: u32,
-        call: &ToolCall,
-        problem: Problem,
-        may_have_had_effects: bool,
-    ) -> TurnEffect {
-        let outcome = CallOutcome::of_failure(call, problem.clone(), may_have_had_effects);
-        self.outcome.get_or_insert(outcome);
-        TurnEffect::Write(FlowStep::McpCallFailed {
-            call: number,
-            problem,
-            may_have_had_effects,
-        })
-    }
-}
-
-impl RunningTurn {
-    /// What came of a call; what is known already stays.
-    fn end(&mut self, number: u32, outcome: CallOutcome) {
-        if let Some(call) = self.calls.get_mut(number as usize) {
-            call.outcome.get_or_insert(outcome);
-        }
-    }
-
-    /// Adds a note to the answer, once.
-    fn note(&mut self, note: String) {
-        if !self.notes.contains(&note) {
-            self.notes.push(note);
-        }
-    }
-
-    /// What the model has written since its last call.
-    fn take_remark(&mut self) -> Option<String> {
-        let start = std::mem::replace(&mut self.remarked_bytes, self.said.len());
-        let remark = self.said.get(start..)?.trim();
-        (!remark.is_empty()).then(|| remark.to_owned())
-    }
-
-    /// Whether a call has failed or was refused. A model's mistakes are no calls.
-    fn has_failures(&self) -> bool {
-        let mut outcomes = self
-            .calls
-            .iter()
-            .filter(|call| !call.is_mistake)
-            .flat_map(|call| &call.outcome);
-        outcomes.any(|outcome| !outcome.is_result)
-    }
-
-    fn is_calling(&self) -> bool {
-        self.calls.iter().any(|call| call.outcome.is_none())
-    }
-
-    /// Whether the calls that this one comes after went well; nothing while one of them has not ended.
-    fn went_well_before(&self, number: u32) -> Option<bool> {
-        let until_it = self.calls.get(..=number as usize)?;
-        let mut went_well = true;
-        for pair in until_it.windows(2).rev().take_while(|pair| pair[1].in_turn) {
-            went_well &= !pair[0].outcome.as_ref()?.has_failed;
-        }
-        Some(went_well)
-    }
 }
 
 /// The turns and where the last one stands.

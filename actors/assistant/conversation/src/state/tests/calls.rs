@@ -1,5 +1,7 @@
 //! Turns with several calls, and calls that need a yes.
 
+use troupe_protocol::conversation::ToolCall;
+
 use super::*;
 
 #[test]
