@@ -246,6 +246,8 @@ async fn a_reference_is_a_read(node: &Node, script: &Script, of_another_user: &V
     let api = node.api.with_key(key["key"].as_str());
     run(&api, script, vec![mails_file(of_another_user)]).await;
     assert_read(script, "cannot insert");
+    run(&api, script, vec![mails_file(&json!("absent.txt"))]).await;
+    assert_eq!(last_result(script).matches("T5002").count(), 1);
 
     let id = upload(
         &api,

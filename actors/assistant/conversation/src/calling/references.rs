@@ -275,8 +275,11 @@ async fn read(id: &str, tools: &TurnTools) -> Result<ReferencedContent, Referenc
     let result = called
         .await
         .map_err(|failure| unreadable(failure.problem.detail))?;
-    ReferencedContent::deserialize(&result["structuredContent"])
-        .map_err(|_| unreadable(results::of_result(&result)))
+    ReferencedContent::deserialize(&result["structuredContent"]).map_err(|_| {
+        // The tool's text ends with a code, and this error adds its own.
+        let own_code = format!(" ({})", Code::ArgumentsInvalid);
+        unreadable(results::of_result(&result).trim_end_matches(&own_code).to_owned())
+    })
 }
 
 /// The strings that become documents if the arguments are too large for a step.
