@@ -318,6 +318,29 @@ async fn a_user_requests_and_an_administrator_decides() {
 }
 
 #[tokio::test]
+async fn a_user_learns_when_a_request_is_needed() {
+    let Some((node, _registries)) = node_with(&[greeter("1.0.0")]).await else {
+        return;
+    };
+    let created = run(&node, "key add sales --role user --json").await.json();
+    let key = created["key"].as_str().unwrap();
+    let refusal = run(&node, &format!("catalog install greeter --key {key}")).await;
+    assert_has(&refusal.failed(), &["T4002", "`troupe catalog request "]);
+
+    let request = format!("catalog request greeter --key {key}");
+    assert!(
+        !super::printed(&node, &request)
+            .await
+            .contains("already installed")
+    );
+    run(&node, "catalog install greeter").await.ok();
+    assert_has(
+        &super::printed(&node, &request).await,
+        &["already installed as greeter"],
+    );
+}
+
+#[tokio::test]
 async fn every_node_of_a_cluster_installs_upgrades_and_calls() {
     let Some(registries) = Registries::start().await else {
         return;

@@ -6,6 +6,7 @@ use clap::Args;
 use http::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use troupe_protocol::error::Code;
 use troupe_protocol::server::Restriction;
 use troupe_protocol::server::SandboxChange;
 use troupe_protocol::{
@@ -155,7 +156,8 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     query.retain(|(name, _)| *name != "catalog");
     query.push(("catalog", entry.catalog.to_string()));
     let installing = client.send_within(Method::POST, &path, &query, &request, SLOW_TIMEOUT);
-    let server = wait_for_test(&entry.name, installing, output).await?;
+    let server = wait_for_test(&entry.name, installing, output).await;
+    let server = server.map_err(|error| suggest_request(error, &entry.name))?;
     let name = server["name"].as_str().unwrap_or_default().to_owned();
     let proposal = server["proposed_permissions"].clone();
     let ended = show_server(client, &name, "installed", server, args.wait, output).await;
@@ -164,6 +166,18 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     installed::note_proposal(&name, &proposal, output);
     access::note_closed(client, vec![name], output).await;
     ended
+}
+
+/// A caller who may not install an entry can still request it.
+fn suggest_request(error: CliError, entry: &str) -> CliError {
+    let CliError::Problem(problem) = &error else {
+        return error;
+    };
+    let detail = format!(
+        "{}. To request the server, run `troupe catalog request {entry}`",
+        problem.detail
+    );
+    error.with_detail(Code::Forbidden, detail)
 }
 
 /// On a node without a sandbox, asks whether the command may run unrestricted, and returns that choice.

@@ -8,10 +8,13 @@ use std::{io::Read, path::Path, process::ExitCode, time::Duration};
 use clap::{Args, Subcommand};
 use http::Method;
 use serde_json::{Value, json};
-use troupe_protocol::server::catalog::{Catalog, InstallRequest, NewCatalog, OFFICIAL_REGISTRY};
+use troupe_protocol::server::catalog::{
+    Catalog, CatalogEntryDetail, InstallRequest, NewCatalog, OFFICIAL_REGISTRY,
+};
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 
 use super::server::{decoded, read_input};
+use crate::access;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::header_option::header_value;
@@ -164,6 +167,34 @@ async fn outdated(client: &Client, output: Output) -> Result<(), CliError> {
     output.show(servers, |servers| words::outdated(servers, without_rows))
 }
 
+async fn request(
+    client: &Client,
+    entry: &EntryArgs,
+    reason: Option<String>,
+    output: Output,
+) -> Result<(), CliError> {
+    let detail = client.get(&[ENTRIES, &entry.entry], &entry.query()).await?;
+    let detail: CatalogEntryDetail =
+        serde_json::from_value(detail).map_err(|error| CliError::unknown_format(&error))?;
+    let body = json!({ "reason": reason.unwrap_or_default() });
+    let requested = client
+        .post_with(&[ENTRIES, &entry.entry, "requests"], &entry.query(), &body)
+        .await?;
+    if !detail.entry.installed_as.is_empty() {
+        output.note(&format!(
+            "{} is already installed as {}; this asks for another server",
+            detail.entry.name,
+            access::listed(&detail.entry.installed_as)
+        ));
+    }
+    output.show(requested, |request: InstallRequest| {
+        format!(
+            "requested {}; `troupe catalog requests` shows the decision",
+            request.entry
+        )
+    })
+}
+
 async fn list(client: &Client) -> Result<Vec<Catalog>, CliError> {
     Ok(serde_json::from_value(client.get(&["catalogs"], &[]).await?).unwrap_or_default())
 }
@@ -218,18 +249,7 @@ async fn execute(client: &Client, command: CatalogCommand, output: Output) -> Re
         CatalogCommand::Install(args) => return install::install(client, args, output).await,
         CatalogCommand::Outdated => outdated(client, output).await?,
         CatalogCommand::Upgrade(args) => install::upgrade(client, args, output).await?,
-        CatalogCommand::Request { entry, reason } => {
-            let body = json!({ "reason": reason.unwrap_or_default() });
-            let requested = client
-                .post_with(&[ENTRIES, &entry.entry, "requests"], &entry.query(), &body)
-                .await?;
-            output.show(requested, |request: InstallRequest| {
-                format!(
-                    "requested {}; `troupe catalog requests` shows the decision",
-                    request.entry
-                )
-            })?;
-        }
+        CatalogCommand::Request { entry, reason } => request(client, &entry, reason, output).await?,
         CatalogCommand::Requests => {
             output.show(
                 client
