@@ -99,6 +99,15 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
                     "not all {total} tools are shown; raise --limit, or use --server"
                 ));
             }
+            if let Some(server) = &server
+                && total == 0
+            {
+                let names = unknown_names::ReferencedNames {
+                    servers: vec![server.clone()],
+                    tools: Vec::new(),
+                };
+                unknown_names::warn(client, &[names], output).await;
+            }
             held_tools::note(client, server.as_deref(), output).await;
         }
         ToolCommand::Find { query, limit } => {

@@ -138,8 +138,10 @@ async fn a_command_renames_a_server_that_no_file_has() {
     }
     assert_has(
         &run("server rename desk help").await.ok(),
-        &["renamed desk to help", "rules out"],
+        &["renamed desk to help", "rules out", "call list --server desk"],
     );
+    let under_old_name = run("tool list --server desk").await;
+    assert_has(&under_old_name.stderr, &["warning", "desk"]);
     let indexed = node.api.get("/api/v1/tools?server=help").await.ok();
     assert!(
         indexed["total"].as_u64() > Some(0),
