@@ -112,6 +112,11 @@ fn hides_local_node(target: &Target, login: &SavedLogin) -> bool {
 }
 
 pub fn log_out(output: Output) -> Result<ExitCode, CliError> {
+    let outcome = if path().is_some_and(|path| path.exists()) {
+        "Logged out. The key stays valid until you revoke it."
+    } else {
+        "You were not logged in."
+    };
     if let Some(path) = path()
         && let Err(error) = fs::remove_file(&path)
         && error.kind() != ErrorKind::NotFound
@@ -122,7 +127,7 @@ pub fn log_out(output: Output) -> Result<ExitCode, CliError> {
         )));
     }
     output.show(json!({ "node": null }), |_: Value| {
-        "Commands use the node on this machine. A saved key stays valid until you revoke it.".to_owned()
+        format!("{outcome} Commands use the node on this machine.")
     })?;
     Ok(ExitCode::SUCCESS)
 }

@@ -41,6 +41,8 @@ const TOOLS: [(&str, &str); 4] = [
     ("docker", "servers in containers"),
     ("git", "the git server"),
 ];
+/// The check of the embedding model. Scripts know this name, which does not say what the model is for.
+const MODEL_FILES: &str = "model files";
 /// Maximum number of damaged records that are listed.
 const DAMAGED_SHOWN_MAX: usize = 20;
 const TOOL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -117,7 +119,10 @@ fn describe(checks: &[Check]) -> String {
             CheckVerdict::Warning => "warning",
             CheckVerdict::Error => "ERROR",
         };
-        let detail = for_people(&check.detail);
+        let mut detail = for_people(&check.detail);
+        if check.check == MODEL_FILES {
+            detail += " (this model finds tools by meaning)";
+        }
         table.whole_row([check.check.clone(), verdict.to_owned(), detail]);
     }
     table.to_string()
@@ -160,7 +165,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
         config.router.model_dir = shelf.folder;
     }
     let file = config::settings_file(&flags).map_or_else(
-        || "no file; every setting has its default".to_owned(),
+        || "no file; defaults apply unless a flag or variable of the node overrides them".to_owned(),
         |file| format!("{}: valid", file.display()),
     );
     let mut checks = vec![check, Check::new("settings", CheckVerdict::Ok, file)];
@@ -353,15 +358,15 @@ fn model_files(config: &Config, data: &Path) -> Check {
             "not needed: the configured endpoint creates embeddings with {}",
             config.embedding.model
         );
-        return Check::new("model files", CheckVerdict::Ok, detail);
+        return Check::new(MODEL_FILES, CheckVerdict::Ok, detail);
     }
     let model = match config.embedding.own_model() {
         Ok(model) => model,
-        Err(reason) => return Check::new("model files", CheckVerdict::Error, reason),
+        Err(reason) => return Check::new(MODEL_FILES, CheckVerdict::Error, reason),
     };
     match model.wanted().find(&model_folders(config, data)) {
         Ok(found) => Check::new(
-            "model files",
+            MODEL_FILES,
             CheckVerdict::Ok,
             format!("{}, {}", found.folder.display(), found.runtime.display()),
         ),
@@ -369,9 +374,9 @@ fn model_files(config: &Config, data: &Path) -> Check {
             let detail = format!("{missing}. Until the model is installed, only keyword search finds tools");
             // A model that the settings name is not optional.
             if config.embedding.model.is_empty() {
-                Check::note("model files", detail)
+                Check::note(MODEL_FILES, detail)
             } else {
-                Check::new("model files", CheckVerdict::Warning, detail)
+                Check::new(MODEL_FILES, CheckVerdict::Warning, detail)
             }
         }
     }
@@ -399,7 +404,7 @@ fn language_model(config: &Config, data: &Path) -> Check {
         ),
         (None, false) => Check::note(
             name,
-            "the node has no language model; to connect a language model, run `troupe llm connect`",
+            "no language model is built in; the chat uses one if you connect it with `troupe llm connect`",
         ),
     }
 }

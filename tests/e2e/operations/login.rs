@@ -36,6 +36,8 @@ async fn commands_use_the_login_until_the_logout() {
     assert!(entry.contains(&url) && !entry.contains(&node.key), "{entry}");
     assert!(succeeds("logout").await);
     assert!(!file.exists());
+    let repeated = run(home.path(), "logout").await;
+    assert!(repeated.stdout.starts_with(b"You were not logged in."));
 }
 
 #[tokio::test]

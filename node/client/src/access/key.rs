@@ -350,8 +350,11 @@ pub(super) fn describe_list(keys: Vec<KeyInfo>) -> String {
 
 fn describe_tools(tools: ToolsShown, fit: &ClientFit) -> String {
     let mut parts = vec![tools.to_string()];
-    parts.extend(fit.usable_tools_only.then(|| "usable only".to_owned()));
-    parts.extend(fit.name_length_max.map(|max| format!("names up to {max}")));
+    parts.extend(
+        fit.usable_tools_only
+            .then(|| "hides unusable built-in tools".to_owned()),
+    );
+    parts.extend(fit.name_length_max.map(|max| format!("tool names up to {max}")));
     parts.extend(fit.dropped_arguments.iter().map(|name| format!("drops {name}")));
     parts.join(", ")
 }

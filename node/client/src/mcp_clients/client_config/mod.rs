@@ -51,7 +51,7 @@ pub enum ClientCommand {
     ///
     /// The key has the role user and the name of the client, and shares your documents and personal accounts. It is stored in
     /// the data folder; the entry contains only its ID. After you revoke or rotate the key, run this command again. With --key,
-    /// the file contains the key itself.
+    /// the file contains the key itself. After `troupe login`, --key is required.
     ///
     /// If the key cannot be created, for example because the node is not running, the entry uses the administrator key. An
     /// existing entry keeps its key; to give it its own, remove the entry and add it again.

@@ -116,7 +116,7 @@ pub(super) async fn warning(state: &ApiState) -> Option<Warning> {
     );
     let remedy = Remedy::manual(
         "Align the settings",
-        "set the same values in cluster.toml of each node, and restart it; Settings in the web UI shows the values",
+        "set the same values in cluster.toml or the environment of each node, and restart it; Settings in the web UI shows the values",
     );
     Some(
         Warning::new(
