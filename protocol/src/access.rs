@@ -129,6 +129,7 @@ ulid_id!(
 );
 
 /// An account at the authorization server (OAuth), as described by an access token.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 pub struct Account {
     /// Stable ID of the account, the same in all of its tokens.
@@ -145,15 +146,14 @@ pub struct Account {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub claims: BTreeMap<String, String>,
     /// Time at which the authorization server stated these facts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stated_at: Option<Timestamp>,
     /// Value of the claim that `oauth.subject_claim` names.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
 }
 
 /// The identity behind a request. `actors::access` derives it from a key, a browser session or a token. The node
 /// creates a principal for callers without credentials.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 pub struct Principal {
     /// Name of the principal: the name of the key, `oauth:` and the name of the account, `anonymous`, or `node`.
@@ -161,13 +161,10 @@ pub struct Principal {
     /// Role of the principal.
     pub role: Role,
     /// API key with which the principal authenticated, if any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_id: Option<KeyId>,
     /// Account with which the principal authenticated, if any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<Account>,
     /// User behind the key or account, if known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<UserId>,
     /// Users that were linked to this user. Their conversations and documents belong to the principal, too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -179,7 +176,6 @@ pub struct Principal {
     #[serde(default, skip_serializing_if = "ClientFit::is_default")]
     pub client: ClientFit,
     /// For a key without a user: the key whose conversations, documents and personal accounts it shares.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acts_for: Option<KeyId>,
     /// Whether the key has restrictions. It then reaches only the conversations and documents that it has created.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -200,7 +196,6 @@ pub struct Principal {
     pub client_headers: BTreeMap<String, Vec<u8>>,
     /// What the caller has read, for rules with `after`. A conversation sets it; for other calls, the gate looks it up.
     #[schema(ignore)]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_reads: Option<Vec<EarlierRead>>,
 }
 
@@ -380,6 +375,7 @@ pub struct RevokedKey {
 }
 
 /// An API key in lists, without the key itself.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct KeyInfo {
     /// ID of the key.
@@ -397,32 +393,26 @@ pub struct KeyInfo {
     /// First characters of the key, by which people recognise it: `trp_Ab3d…`.
     pub hint: String,
     /// The user that the key belongs to.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Whether the key is refused because the user on whom it depends is deactivated.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_user_deactivated: bool,
     /// For a key without a user: the user with an account on whose role the key depends.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sponsor: Option<UserId>,
     /// Restrictions of the key.
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
     pub scope: KeyScope,
     /// Expiry of the key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// Expiry of the old secret after a rotation. May have passed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_secret_expires_at: Option<Timestamp>,
     /// For a key that an MCP client holds through OAuth: the client and its address.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grant: Option<Grant>,
     /// Creation time.
     pub created_at: Timestamp,
     /// Principal that created the key.
     pub created_by: String,
     /// Last use of the key, to within a minute.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
 }
 
@@ -440,6 +430,7 @@ pub struct ChangeByOther {
 }
 
 /// Request for a new API key.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewKey {
@@ -458,13 +449,11 @@ pub struct NewKey {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub for_caller: bool,
     /// The user that the key belongs to.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Restrictions of the key. Default: none, so that only the access rules apply.
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
     pub scope: KeyScope,
     /// Expiry of the key. Default: never.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
 }
 

@@ -148,6 +148,7 @@ pub struct AccountSignIn {
 }
 
 /// The caller's identity and the node.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Me {
     /// Name of the caller's key.
@@ -158,7 +159,6 @@ pub struct Me {
     #[serde(flatten)]
     pub delegation: crate::access::Delegation,
     /// Name of the user behind the key or account, if known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// ID of the node.
     pub node_id: NodeId,
@@ -167,7 +167,6 @@ pub struct Me {
     /// Version of the node.
     pub version: String,
     /// Address of the cluster for people and clients, without a final slash; absent if the settings contain none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub public_url: Option<String>,
     /// Whether Troupe itself signs MCP clients in with OAuth.
     #[serde(default)]
@@ -328,16 +327,15 @@ pub struct CallToolResponse {
 }
 
 /// A long call with its outcome.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LongCallDetail {
     /// The call.
     pub call: LongCall,
     /// MCP result, if the call has ended with one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub result: Option<Box<serde_json::value::RawValue>>,
     /// The error, if the call has ended without a result.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<Problem>,
 }
 

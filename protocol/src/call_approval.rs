@@ -49,6 +49,7 @@ pub enum CallApprovalState {
 }
 
 /// Approval of one call with this caller, tool and arguments. The approval is valid for a single use.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CallApproval {
     /// ID of the approval.
@@ -58,7 +59,6 @@ pub struct CallApproval {
     /// Name of the principal that requested the call.
     pub caller: String,
     /// User behind the principal, if known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The server.
     pub server: ServerName,
@@ -68,7 +68,6 @@ pub struct CallApproval {
     #[schema(value_type = Object)]
     pub arguments: Value,
     /// Earlier read of the caller because of which a rule asks. The arguments may contain its data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<EarlierRead>,
     /// Access rule that requires the approval; one of `requirements` if there are several.
     pub rule: RuleId,
@@ -80,10 +79,8 @@ pub struct CallApproval {
     /// Expiry of the approval.
     pub expires_at: Timestamp,
     /// User that decided, or the key or webhook if no user did. Commas separate several approvers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decided_by: Option<String>,
     /// Reason that the approver gave.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// In lists: whether the user who requests the list may approve or reject the call.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -52,6 +52,7 @@ pub enum CallRecordOutcome {
 }
 
 /// One call of a tool, prompt or resource.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CallRecord {
     /// ID of the record, ordered by time.
@@ -65,54 +66,41 @@ pub struct CallRecord {
     /// Name of the principal: an API key, an account, or `anonymous`.
     pub principal: String,
     /// User behind the principal, if known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Interface through which the call came: `mcp`, `server` (`/mcp/servers/…`), `virtual/NAME`, `rest`, `chat` (also
     /// questions over the OpenAI-compatible API), or `troupe`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub via: Option<String>,
     /// The server.
     pub server: String,
     /// MCP method, such as `tools/call`.
     pub method: String,
     /// Name of the tool, prompt or resource at the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Outcome of the call.
     pub outcome: CallRecordOutcome,
     /// Error code, if Troupe refused the call or the call was lost.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
     /// ID of the access rule that allowed or denied the call, if any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
     /// ID of the call's trace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correlation_id: Option<CorrelationId>,
     /// Arguments with secrets masked. Only with `call_records.arguments = "full"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arguments: Option<Value>,
     /// Keyed hash of the arguments: equal arguments have equal hashes in one cluster. Only with `call_records.arguments
     /// = "hashed"`, or if the arguments are too long to be recorded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arguments_hash: Option<String>,
     /// User, key or webhook that approved the call, if an access rule required approval.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approved_by: Option<String>,
     /// Findings and actions of guards, such as `GUARD: masked 2 email`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guards: Vec<String>,
     /// Start of the server's error message or of the reason for a lost call, with sensitive data and the call's arguments masked.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// The node that failed during the call. Unless the outcome is `lost`, the call was repeated.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interrupted_by: Option<NodeId>,
     /// What refused the call, or ended it while it ran.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decided_by: Option<Decider>,
     /// HTTP status with which the server rejected the call.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http_status: Option<u16>,
 }
 

@@ -63,6 +63,7 @@ impl Scope {
 }
 
 /// A conversation in a list.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ConversationSummary {
     /// ID of the conversation.
@@ -78,10 +79,8 @@ pub struct ConversationSummary {
     /// Number of turns.
     pub turns: u32,
     /// Virtual server whose tools the conversation uses; absent for all tools.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub virtual_server: Option<ServerName>,
     /// Name of the language model that the conversation uses; absent for the default model.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
     /// Tools that the user has allowed for this conversation, as `SERVER/TOOL`. Their calls need no approval.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -203,6 +202,7 @@ impl TurnStatus {
 }
 
 /// A call of a turn.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ToolCall {
     /// The server.
@@ -212,40 +212,34 @@ pub struct ToolCall {
     /// Arguments of the call.
     pub arguments: Value,
     /// Result of the call (a `CallToolResult`); absent until the call ends.
+    #[serialize_always]
     pub result: Option<Value>,
     /// Whether the call failed, or the tool reported an error.
     pub failed: bool,
     /// Start time of the call; absent if the call was not made, or if an earlier release made it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at: Option<Timestamp>,
     /// Last progress that the server reported while the call was running.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<CallProgress>,
     /// Duration of the call in milliseconds; absent until the call ends.
+    #[serialize_always]
     pub duration_ms: Option<u64>,
     /// Part of the question that the call answers. Default: the whole question.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<String>,
     /// Reason why the call has no result.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<Problem>,
     /// Whether the call was started and may have changed something.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_change: bool,
     /// Position in `calls` of the script that made this call. Calls of a script that only read are not listed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub script: Option<u32>,
     /// Images and files of the result, as documents of the conversation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<Attachment>,
     /// The result as a table, if it has rows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub table: Option<ResultTable>,
     /// Form with which the server asks for input, until the user has replied.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub form: Option<CallForm>,
     /// What the language model wrote just before this call. The answer of the turn begins with these remarks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remark: Option<String>,
 }
 
@@ -270,6 +264,7 @@ pub struct ResultRows {
 }
 
 /// A server's request for input during a call (an MCP elicitation).
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CallForm {
     /// ID of the form. Send it with the reply.
@@ -279,10 +274,8 @@ pub struct CallForm {
     /// What the server asks for.
     pub message: String,
     /// JSON Schema of the fields; absent if the server asks the user to open `url`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema: Option<Value>,
     /// Page that the server asks the user to open.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
 }
 
@@ -294,6 +287,7 @@ impl ToolCall {
 }
 
 /// A proposed call.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ProposedCall {
     /// The server.
@@ -303,7 +297,6 @@ pub struct ProposedCall {
     /// Arguments of the call.
     pub arguments: Value,
     /// Part of the question that the call answers. Default: the whole question.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<String>,
     /// Whether the tool declares that repeating a call has no further effect.
     pub safe_to_repeat: bool,
@@ -313,7 +306,6 @@ pub struct ProposedCall {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_change: bool,
     /// The text that the call replaces.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<ReplacedText>,
     /// Whether a script makes the call.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -325,7 +317,6 @@ pub struct ProposedCall {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_asked_each_time: bool,
     /// Earlier read of the conversation because of which a rule asks. The arguments may contain its data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<EarlierRead>,
     /// Whether the call requires approval because its arguments have a URL that the user did not type.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -106,6 +106,7 @@ impl DocumentStatus {
 }
 
 /// An uploaded document.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Document {
     /// ID of the document.
@@ -116,13 +117,11 @@ pub struct Document {
     #[serde(default)]
     pub address: String,
     /// Path in the collection, such as `2024/report.pdf`; absent if the upload gave none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// Number of the version, from 1. An upload to the same path is the next version, and has its own ID.
     #[serde(default = "first_version")]
     pub version: u32,
     /// ID of the present version; absent if this is the present version.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_by: Option<DocumentId>,
     /// SHA-256 hash of the file, in hexadecimal.
     #[serde(default)]
@@ -136,7 +135,6 @@ pub struct Document {
     /// Name of the key or account that uploaded the document.
     pub owner: String,
     /// Name of the user who uploaded the document; absent if the key belongs to no user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Time of the upload.
     pub created_at: Timestamp,
@@ -145,18 +143,15 @@ pub struct Document {
     /// Progress of the processing, from 0 to 1.
     pub progress: f32,
     /// Number of pages, slides or sheets; absent for documents without any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pages: Option<u32>,
     /// Number of passages; 0 until the document is indexed.
     pub passages: u32,
     /// Encoding in which a text file was read, such as `windows-1252`. Troupe guesses it, unless the upload names it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encoding: Option<String>,
     /// Sentences about the parts of the file that were not read, and about faults in the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     /// Reason why the document cannot be read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<Problem>,
 }
 
@@ -165,6 +160,7 @@ fn first_version() -> u32 {
 }
 
 /// A passage of a document.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Passage {
     /// ID of the document.
@@ -172,10 +168,8 @@ pub struct Passage {
     /// Number of the passage in the document, from 0.
     pub number: u32,
     /// Number of the page, slide or sheet that contains the passage, from 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub page: Option<u32>,
     /// Headings above the passage, outermost first, such as `Terms › Notice`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub heading: Option<String>,
     /// Start of the passage in the document's text, in bytes.
     pub start: u32,
@@ -275,6 +269,7 @@ pub struct SimilarPictures {
 }
 
 /// A collection that the caller can search.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Collection {
     /// Name of the collection.
@@ -282,7 +277,6 @@ pub struct Collection {
     /// Name of the key or account that created the collection.
     pub owner: String,
     /// Name of the user who owns the collection; absent if the key belongs to no user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Whether all users can search the collection: `everyone` is among its readers or writers.
     pub shared: bool,
@@ -306,7 +300,6 @@ pub struct Collection {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_orphaned: bool,
     /// State of the sync, if the collection mirrors a folder.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sync: Option<SyncState>,
 }
 

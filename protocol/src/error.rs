@@ -642,6 +642,7 @@ pub trait Coded: Error {
 }
 
 /// An error response of the API (`application/problem+json`, RFC 9457).
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema, thiserror::Error)]
 #[error("{code}: {detail}")]
 pub struct Problem {
@@ -657,16 +658,12 @@ pub struct Problem {
     /// Stable error code, such as `T1001`.
     pub code: String,
     /// Path of the request.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// ID of the request's trace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correlation_id: Option<CorrelationId>,
     /// What the sandbox refused before a server failed its test.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox_refusal: Option<Box<SandboxRefusal>>,
     /// What a person must do before the request can succeed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requires: Option<Box<Prerequisite>>,
 }
 

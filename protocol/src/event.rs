@@ -33,6 +33,7 @@ pub struct FlowEvent {
 }
 
 /// Steps of a turn.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema, strum::IntoStaticStr)]
 #[serde(tag = "event")]
 pub enum FlowStep {
@@ -41,10 +42,8 @@ pub enum FlowStep {
         /// The question.
         text: String,
         /// Turn that the question replaces, together with all later turns.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         replaces: Option<TurnId>,
         /// The client that sent the question.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         client: Option<ChatClientInfo>,
     },
     /// Documents are attached to the question.
@@ -79,7 +78,6 @@ pub enum FlowStep {
         /// Number of tokens of the request to the model and its reply.
         tokens: u64,
         /// The model, its tokens by kind, and their cost.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         usage: Option<Box<ModelUsage>>,
         /// Limits that applied to the request. The answer ends with these notes.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -116,13 +114,11 @@ pub enum FlowStep {
         /// Whether the tool declares that repeating a call has no further effect.
         safe_to_repeat: bool,
         /// Part of the question that the call answers. Default: the whole question.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         question: Option<String>,
         /// Whether the call starts only after all earlier calls have succeeded.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         in_turn: bool,
         /// Whether the call may change something. Default: the opposite of `safe_to_repeat`.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         may_change: Option<bool>,
         /// Whether a script makes the call.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -141,7 +137,6 @@ pub enum FlowStep {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         files: Vec<Attachment>,
         /// The result as a table, if it has rows.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         table: Option<ResultTable>,
     },
     /// The call failed.
@@ -163,6 +158,7 @@ pub enum FlowStep {
         /// Names of the arguments for which the answer asks.
         missing: Vec<String>,
         /// Error, if the turn failed.
+    #[serialize_always]
         problem: Option<Problem>,
         /// Forms for the tools that match best.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -14,6 +14,7 @@ use crate::time::Timestamp;
 /// The definition of a guard: the body of a `PUT`. Exactly one of `find`, `webhook`, `keep_results_over_bytes` and
 /// `hold_changed_tools` says what the guard does.
 /// Unknown fields are rejected.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GuardDefinition {
     /// Names of servers; `*` stands for any characters. Default: all servers.
@@ -32,10 +33,8 @@ pub struct GuardDefinition {
     #[serde(default, skip_serializing_if = "GuardAction::is_mask")]
     pub action: GuardAction,
     /// Webhook that receives calls, and can change or refuse them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<GuardWebhook>,
     /// Replace results of tools above this size with their beginning and a link.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keep_results_over_bytes: Option<u64>,
     /// Hide and refuse tools whose definition has changed, until an administrator accepts the new definition.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -134,15 +133,14 @@ impl GuardAction {
 }
 
 /// A webhook that receives calls.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GuardWebhook {
     /// URL to which calls are sent (`POST`).
     pub url: String,
     /// Name of the secret with which requests are signed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<SecretName>,
     /// Timeout of the webhook in milliseconds: 100 to 60,000. Default: 5,000.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u32>,
     /// Handling of calls when the webhook does not respond. Default: refuse.
     #[serde(default, skip_serializing_if = "WhenUnavailable::is_refuse")]

@@ -10,47 +10,42 @@ use crate::error::Problem;
 use crate::known_fields::stated;
 
 /// The connected language models, and services that offer others.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct LanguageModelStatus {
     /// Default model; absent if the phrasebook answers questions.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connected: Option<LanguageModel>,
     /// Reason why the default model cannot be used at the moment.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
     /// Advice for better or faster answers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<String>,
     /// All connected models, the default first.
     #[serde(default)]
     pub models: Vec<LanguageModel>,
     /// Name of the model that answers when another model fails.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<String>,
     /// The administrator's instructions for all conversations.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
     /// Model that is being tested, or the last model that could not be connected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trial: Option<LanguageModelTrial>,
     /// Services with a known URL.
     pub providers: Vec<LanguageModelProvider>,
 }
 
 /// A test of a language model before it is connected. Large models take minutes to load.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LanguageModelTrial {
     /// Base URL of the endpoint.
     pub url: String,
     /// Name of the model, once it is known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
     /// Reason why the model was not connected; absent during the test.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<Problem>,
 }
 
 /// A connected language model.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct LanguageModel {
     /// Name by which people choose the model.
@@ -63,7 +58,6 @@ pub struct LanguageModel {
     /// Whether an API key is stored for the endpoint.
     pub has_key: bool,
     /// Name of the secret from which the API key is read, if the model refers to one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api_key_secret: Option<SecretName>,
     /// Names of the further headers of each request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -72,26 +66,19 @@ pub struct LanguageModel {
     /// that node.
     pub is_from_file: bool,
     /// Context length in tokens, if it is known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_tokens: Option<u32>,
     /// Context length that an administrator has set in place of the reported one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_override: Option<u32>,
     /// API that an administrator has chosen.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api: Option<ModelApi>,
     /// Members that are added to each request.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub extra: Option<serde_json::Map<String, serde_json::Value>>,
     /// Prices of the model's tokens.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prices: Option<ModelPrices>,
     /// Reason why the model cannot be used at the moment, or why its last request failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
     /// Advice for better or faster answers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<String>,
 }
 
@@ -117,18 +104,17 @@ pub struct ModelChoice {
 }
 
 /// Changes to the settings of all language models. Absent fields keep their values.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LanguageModelPatch {
     /// Name of the model that answers unless another model is chosen.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<String>,
     /// Name of the model that answers when another model fails; `null` for none.
-    #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "stated")]
     #[schema(value_type = Option<String>)]
     pub fallback: Option<Option<String>>,
     /// Instructions for all conversations, at most 32,768 bytes. An empty text removes the instructions.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
 }
 
@@ -206,39 +192,31 @@ pub struct LanguageModelProvider {
 }
 
 /// Request to connect a language model.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConnectLanguageModel {
     /// Base URL of an OpenAI-compatible endpoint, or the short name of a provider.
     pub url: String,
     /// Name of the model. It may be left out if the endpoint offers a single model.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
     /// Name by which people choose the model. Default: `model`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// API key. If it is left out, the key stored for the same URL is used.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api_key: Option<String>,
     /// In place of `api_key`: name of a secret that is read for each request, such as `vertex:token`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api_key_secret: Option<SecretName>,
     /// Further headers of each request. Each value refers to a secret, such as `Bearer ${secret:NAME}`. If the field is
     /// left out, the headers stored for the same URL are used.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub headers: Option<BTreeMap<String, ClearText>>,
     /// API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api: Option<ModelApi>,
     /// Members that are added to each request, such as `{"reasoning_effort": "low"}`. `null` removes a member.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub extra: Option<serde_json::Map<String, serde_json::Value>>,
     /// Prices of the model's tokens. Default: the model is free.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prices: Option<ModelPrices>,
     /// Context length in tokens. Default: the length that the endpoint reports.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_override: Option<u32>,
 }
 

@@ -12,47 +12,36 @@ use crate::time::Timestamp;
 /// The definition of a limit: the body of a `PUT`. Exactly one of `calls`, `calls_at_once`, `cost`, `tokens` and
 /// `model_cost` says what is limited. Every condition (`user`, `group`, `key`, `server`, `tool`, `model`) must match for a
 /// call to count. Unknown fields are rejected.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct LimitDefinition {
     /// Maximum number of calls within any period of the length `per`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls: Option<u64>,
     /// Maximum number of calls that run at the same time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_at_once: Option<u32>,
     /// Budget: maximum sum of the `prices` of all calls within any period of the length `per`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cost: Option<f64>,
     /// Maximum number of input and output tokens of language models within any period of the length `per`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<u64>,
     /// Budget for language models: maximum cost at the models' prices within any period of the length `per`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model_cost: Option<f64>,
     /// Length of the period; required except for `calls_at_once`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per: Option<LimitPeriod>,
     /// Prices of one call by tool, for `cost`. Write tools as `SERVER__TOOL`; `*` stands for any characters. An exact
     /// name takes precedence over patterns, and a longer pattern over a shorter one. Other tools are free.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub prices: BTreeMap<String, f64>,
     /// Count only calls of this user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Count only calls of members of this group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
     /// Count only calls with the API key of this name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// Count only calls to this server, or through this virtual server; `*` stands for any characters.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server: Option<String>,
     /// Count only calls of this tool, by its name at the server or virtual server; `*` stands for any characters: `delete_*`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tool: Option<String>,
     /// For `tokens` and `model_cost`: count only requests to the language model of this name; `*` stands for any characters.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
     /// Whether all matching calls count together, or the calls of each user or API key count separately.
     #[serde(default, skip_serializing_if = "LimitShare::is_together")]
@@ -204,6 +193,7 @@ pub struct ListedLimit {
 }
 
 /// A limit that applies to a caller, with the part that is used and left.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CallerLimit {
     /// Name of the limit.
@@ -211,19 +201,15 @@ pub struct CallerLimit {
     /// Definition of the limit, without the prices of servers that the reader may not use.
     pub definition: LimitDefinition,
     /// API key whose calls count, if the limit depends on the key. Each key of the caller has an entry of its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// Whether other callers draw on the same amount. `used` is then the total of all.
     pub shared: bool,
     /// Calls, tokens or cost that count at the moment; absent if unknown, as for limits per second.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used: Option<f64>,
     /// Calls, tokens or cost that are possible at the moment; absent if unknown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left: Option<f64>,
     /// Time at which `left` grows next, because earlier calls stop counting; absent if nothing is used, and for
     /// `calls_at_once`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renews_at: Option<Timestamp>,
 }
 

@@ -45,15 +45,14 @@ impl LongCallState {
 }
 
 /// Progress of a running call, as reported by its server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CallProgress {
     /// Completed amount, in a unit of the server.
     pub progress: f64,
     /// Total amount, if the server knows it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total: Option<f64>,
     /// Current activity of the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
 
@@ -71,6 +70,7 @@ impl fmt::Display for CallProgress {
 }
 
 /// A tool call that continues without its caller.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct LongCall {
     /// ID of the call.
@@ -88,16 +88,12 @@ pub struct LongCall {
     /// Time at which the call began.
     pub began_at: Timestamp,
     /// Time at which the call ended.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_at: Option<Timestamp>,
     /// Time at which the result of an ended call is deleted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// The approval for which the call waits.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<ApprovalId>,
     /// The latest progress of a running call.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<CallProgress>,
     /// Whether the caller has received the outcome.
     pub is_delivered: bool,

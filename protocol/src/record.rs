@@ -31,16 +31,15 @@ pub struct UnreadableRecord {
 }
 
 /// An unreadable record with its content.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ExportedRecord {
     /// The record.
     #[serde(flatten)]
     pub record: UnreadableRecord,
     /// Schema version of the record; absent if the header is damaged.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema_version: Option<u16>,
     /// Content of the record; absent if it is damaged.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object)]
     pub value: Option<Value>,
     /// All bytes of the record in Base64, including the header.

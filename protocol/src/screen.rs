@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use crate::time::Timestamp;
 
 /// A capture of a screen.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ScreenContext {
     /// Source of the capture: `cdp`, `screen-share`, or the name of a registered server.
@@ -17,12 +18,10 @@ pub struct ScreenContext {
     /// Duration of the capture in milliseconds.
     pub latency_measured_ms: u64,
     /// URL of the page, for captures of web pages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Title of the page or window.
     pub title: String,
     /// Screenshot, if one was requested.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub frame: Option<ScreenFrame>,
     /// Elements of the screen in reading order.
     #[serde(default)]
@@ -31,10 +30,8 @@ pub struct ScreenContext {
     #[serde(default)]
     pub text: String,
     /// Text in the screenshot, at most 8,000 characters.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ocr: Option<String>,
     /// Reason why the text in the screenshot could not be read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread: Option<String>,
     /// Summary: content, usable elements and their positions.
     pub summary_text: String,
@@ -55,6 +52,7 @@ pub struct ScreenFrame {
 }
 
 /// An element on a screen.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ScreenElement {
     /// Number of the element in the capture.
@@ -64,10 +62,8 @@ pub struct ScreenElement {
     /// Text or name of the element.
     pub name: String,
     /// Value of an input field, unless the value is secret.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
     /// Position of the element.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rect: Option<ScreenRect>,
     /// Whether a user can click, follow or fill in the element.
     pub actionable: bool,

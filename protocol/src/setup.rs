@@ -19,14 +19,13 @@ use crate::text::{escaped, quoted};
 use crate::virtual_server::VirtualDefinition;
 
 /// The setup of a cluster. Each table has objects by their names.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 pub struct Setup {
     /// Access to servers without allow rules. Default: unchanged.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub access: Option<AccessDefault>,
     /// Settings of all language models. Default: unchanged.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub assistant: Option<AssistantSetup>,
     /// Catalogues of servers.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -142,17 +141,15 @@ impl Setup {
 }
 
 /// Settings of all language models.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 pub struct AssistantSetup {
     /// Name of the model that answers unless another model is chosen.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub default_model: Option<String>,
     /// Name of the model that answers when another model fails.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub fallback_model: Option<String>,
     /// Instructions for all conversations.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
 }
 
@@ -199,55 +196,47 @@ pub struct GroupSetup {
 }
 
 /// A person or program.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 pub struct UserSetup {
     /// Type of the user. Default: person.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub kind: Option<UserKind>,
     /// Highest role of the user's keys. Never raises a user above the role that the authorization server last stated. Default: user.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// Groups that list the user as a member.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
     /// Whether the user's keys, accounts and sessions are refused. Default: unchanged, so that a user who has left stays out.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub is_deactivated: Option<bool>,
     /// For a user who signs in with an authorization server: the ID that Troupe derives from the account.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub account_id: Option<UserId>,
     /// Instead of `account_id`: the account with which the user signs in. Rules then apply from the first sign-in.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub account: Option<AccountSubject>,
 }
 
 /// A language model.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ModelSetup {
     /// Base URL of the endpoint, or the short name of a provider.
     pub url: String,
     /// Name of the model at the endpoint. Default: the name of this table.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
     /// Name of the secret with the API key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api_key_secret: Option<SecretName>,
     /// Further headers of each request. Each value refers to a secret, such as `Bearer ${secret:NAME}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, ClearText>,
     /// API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api: Option<ModelApi>,
     /// Members that are added to each request.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     #[schema(value_type = Object)]
     pub extra: Map<String, Value>,
     /// Prices of the model's tokens.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prices: Option<ModelPrices>,
     /// Context length in tokens. Default: the length that the endpoint reports.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_override: Option<u32>,
 }
 

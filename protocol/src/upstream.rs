@@ -211,6 +211,7 @@ pub enum LoginGrant {
 }
 
 /// Request for an OAuth login at a server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServerLogin {
@@ -223,11 +224,9 @@ pub struct ServerLogin {
     pub origin: String,
     /// Client ID at the authorization server, or the URL of a client ID metadata document. Default: Troupe registers
     /// itself.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
     /// Secret of the OAuth client. For client credentials, this can also be a private key: a PKCS #8 key in PEM format
     /// (P-256, P-384 or RSA). Stored encrypted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_secret: Option<ClearText>,
     /// Leave out the parameter `resource` (RFC 8707), which some authorization servers reject.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -258,16 +257,15 @@ pub struct ServerLoginStarted {
 }
 
 /// State of the OAuth login at a server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct ServerLoginState {
     /// Time at which the stored token was received, in seconds since 1970; absent without a login.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub received_at_s: Option<u64>,
     /// Whether the login cannot be renewed, because the authorization server issued no refresh token.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cannot_renew: bool,
     /// Time at which a login that cannot be renewed ends; absent if the authorization server named none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_at: Option<Timestamp>,
 }
 

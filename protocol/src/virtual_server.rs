@@ -18,20 +18,17 @@ pub const WHOLE: &str = "*";
 
 /// The definition of a virtual server: the body of a `PUT` and the content of a file for `troupe virtual add`.
 /// Unknown fields are rejected.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct VirtualDefinition {
     /// Name of the virtual server. If the path or the command line contains the name, it must be the same or absent
     /// here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<ServerName>,
     /// Title of the virtual server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// Description of the virtual server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// Instructions for models. Default: the description, and the instructions of the servers behind it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
     /// Items that the virtual server offers, in this order.
     #[serde(deserialize_with = "with_kinds")]
@@ -48,10 +45,10 @@ fn with_kinds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<VirtualI
 }
 
 /// A tool, resource or prompt that a virtual server offers.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct VirtualItem {
     /// Type of the item. Default: tool, or all types for the name `*`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub kind: Option<VirtualKind>,
     /// Name of the registered server that has the item.
@@ -60,13 +57,11 @@ pub struct VirtualItem {
     /// `*` stands for everything that the server has.
     pub name: String,
     /// Name of the item for clients. Default: the same name. Templates keep their own URI.
-    #[serde(rename = "as", default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "as")]
     pub exposed_as: Option<String>,
     /// Title of the item for clients. Default: the server's title.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// Description of the item for models. Default: the server's description.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// Arguments with fixed values. Clients neither see nor set them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -75,7 +70,6 @@ pub struct VirtualItem {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub hidden: BTreeSet<String>,
     /// Timeout of a call in milliseconds. The timeout of the server's entry applies as well.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
 }
 
@@ -187,15 +181,14 @@ impl VirtualKind {
 }
 
 /// A virtual server in lists, as every user sees it.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct VirtualSummary {
     /// Name of the virtual server.
     pub name: ServerName,
     /// Title of the virtual server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// Description of the virtual server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// Path at which MCP clients connect.
     pub path: String,

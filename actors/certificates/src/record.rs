@@ -24,13 +24,12 @@ pub(super) fn tree(store: &Store) -> ReplicatedTree<AcmeRecord> {
 }
 
 /// Certificate, order and failures.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct AcmeRecord {
     /// The certificate in use.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<IssuedCertificate>,
     /// The order in progress.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order: Option<PendingOrder>,
     /// Failed attempts since the last certificate.
     #[serde(default)]
@@ -39,10 +38,8 @@ pub struct AcmeRecord {
     #[serde(default)]
     pub attempted: Vec<String>,
     /// No new order for these hosts before this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_at: Option<Timestamp>,
     /// Why the last attempt failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 

@@ -41,17 +41,15 @@ const INVITATIONS_MAX: usize = 1_000;
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
 
 /// What the cluster keeps of an invitation.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Invitation {
     expires_at: Timestamp,
     /// For whom it works, once it was used.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     taken_by: Option<NodeId>,
     /// And with which key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     taken_with: Option<KeyFingerprint>,
     /// The node that requested it with a join secret. Its next request replaces the invitation.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     requested_by: Option<NodeId>,
 }
 

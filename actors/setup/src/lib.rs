@@ -107,6 +107,7 @@ const OTHER_TREES: [&str; 8] = [
     "virtual_servers",
 ];
 
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceRecord {
     source: String,
@@ -114,9 +115,7 @@ pub struct SourceRecord {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     waits_for_secrets: bool,
     /// `enabled` of a server as its file has it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     enabled: Option<bool>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     former: Option<former::FormerName>,
 }
 

@@ -46,6 +46,7 @@ pub enum AuditOutcome {
 }
 
 /// One audited action: principal, action, subject, time and outcome. Contains no keys, secrets or tool arguments.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuditEvent {
     /// ID of the event, ordered by time.
@@ -53,15 +54,12 @@ pub struct AuditEvent {
     /// Time of the action.
     pub at: Timestamp,
     /// The node on which the action took place. Set when events of several nodes are combined.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeId>,
     /// The name of the principal.
     pub principal: String,
     /// Name of the user behind the key or account, if known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// ID of that user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_id: Option<UserId>,
     /// Role of the principal at that time.
     pub role: Role,
@@ -72,19 +70,15 @@ pub struct AuditEvent {
     /// Outcome of the action.
     pub outcome: AuditOutcome,
     /// ID of the trace of the action.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correlation_id: Option<CorrelationId>,
     /// Details, such as the error.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
     /// The user whose rights, keys or accounts the action affects.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub person: Option<AuditPerson>,
     /// The changed fields with their former and new values, without credentials.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<FieldChange>,
     /// Digest of the record of the chain that contains the event. Absent for an event in the local log of a node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
 }
 

@@ -26,13 +26,12 @@ const TOOLS_WITHOUT_DATA: [&str; 10] = [
 ];
 
 /// Data that a caller has received.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 pub struct EarlierRead {
     /// Server that gave the data; `troupe` for documents and screens. If it is unknown, the data counts for every server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server: Option<ServerName>,
     /// Tool that was called; absent for resources, prompts and attachments.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tool: Option<String>,
     /// Time of the read.
     pub at: Timestamp,

@@ -52,6 +52,7 @@ pub struct ConsentAnswer {
 }
 
 /// What a client asks a person to approve.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Consent {
     /// Name that the client gives itself. It is not verified.
@@ -68,9 +69,7 @@ pub struct Consent {
     #[serde(default)]
     pub servers: Vec<String>,
     /// Why this person cannot approve the request.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
     /// With a refusal: the URL that reports it to the client.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub return_url: Option<String>,
 }

@@ -268,10 +268,10 @@ pub struct AccessRule {
 ///
 /// A deny rule overrides every allow rule. If a server has an allow rule, calls to the server that match no allow rule
 /// are denied.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NewAccessRule {
     /// Unique name of the rule. A new rule replaces the rule that has this name or ID.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Effect: allow, deny, or require approval.
     pub effect: RuleEffect,
@@ -288,7 +288,6 @@ pub struct NewAccessRule {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub annotations: Vec<ToolAnnotation>,
     /// Apply the rule only if this CEL expression is true, such as `arguments.amount <= 100`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub condition: Option<String>,
     /// Only for the effects `ask` and `deny`: apply the rule only to a key, client or conversation that has received a result of
     /// one of these servers. `troupe` stands for documents, screens and stored results, and `*` for any characters.
@@ -306,7 +305,6 @@ pub struct NewAccessRule {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub in_person: bool,
     /// End of the rule. An allow rule that has ended allows nothing, and still closes its servers. Default: no end.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
 }
 
@@ -415,6 +413,7 @@ impl NewAccessRule {
 }
 
 /// Question whether a caller may call a tool.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AccessQuestion {
@@ -423,10 +422,8 @@ pub struct AccessQuestion {
     /// Name of the server or virtual server; `virtual/NAME` for a virtual server that has the name of a server.
     pub server: String,
     /// Name of the tool. Without a tool, the answer is about the server's resources and prompts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tool: Option<String>,
     /// Arguments of the call. Without arguments, the answer is whether any call is allowed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arguments: Option<serde_json::Value>,
 }
 

@@ -64,6 +64,7 @@ pub enum SecretSourceKind {
 }
 
 /// A secret source in lists, with its availability.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SecretSourceInfo {
     /// Name of the source: `corp` for `[secrets.corp]` in `cluster.toml`.
@@ -71,14 +72,12 @@ pub struct SecretSourceInfo {
     /// Type of the source.
     pub kind: SecretSourceKind,
     /// URL, folder or program of the source; absent for environment variables.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,
     /// Paths that references may use.
     pub paths: Vec<String>,
     /// Whether the source responds to the node that received the request.
     pub available: bool,
     /// Reason why the source is not available.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// Servers that use secrets of the source, such as `server/github`; at most 100.
     #[serde(default)]

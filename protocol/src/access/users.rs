@@ -191,17 +191,15 @@ fn lowest_role() -> Role {
 }
 
 /// Changes to a user. Absent fields keep their values.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UserPatch {
     /// Highest role of the user's keys.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// `true` deactivates the user at all nodes; `false` activates the user again.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub is_deactivated: Option<bool>,
     /// All groups that list the user as a member by name.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<String>>,
 }
 
@@ -215,6 +213,7 @@ pub struct UserInvitation {
 }
 
 /// Request for a new group, or for a change of its claims.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewGroup {
@@ -222,16 +221,12 @@ pub struct NewGroup {
     pub name: String,
     /// Accounts of the authorization server are members if their groups claim has one of these values. Default:
     /// the current values of an existing group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub claims: Option<Vec<String>>,
     /// Servers that the members manage. Default: the current servers of an existing group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owns: Option<Vec<String>>,
     /// Whether the members are auditors. Default: the current value of an existing group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audits: Option<bool>,
     /// Whether the members are planners. Default: the current value of an existing group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plans: Option<bool>,
 }
 

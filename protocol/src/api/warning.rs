@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// A warning for operators.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Warning {
     /// Type of the warning, such as `mailbox_growing`.
@@ -26,10 +27,8 @@ pub struct Warning {
     #[serde(default)]
     pub reason: String,
     /// What most likely removes the cause.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remedy: Option<Remedy>,
     /// What must happen after the remedy for the warning to end, such as `the next health check`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<String>,
 }
 

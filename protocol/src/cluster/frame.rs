@@ -23,6 +23,7 @@ pub const WIRE_VERSION_MAX: u16 = 1;
 pub const HELLO_BYTES_MAX: usize = 4 * 1024;
 
 /// The hello message, with which a node opens a connection to another node.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
     /// Oldest protocol version that the node supports.
@@ -41,10 +42,8 @@ pub struct Hello {
     /// detected.
     pub key: u64,
     /// Lease settings of the node; absent if an earlier release does not send them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timing: Option<ClusterTiming>,
     /// Version of the node's program. Releases before 0.5 send none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
 }
 

@@ -9,6 +9,7 @@ use crate::id::NodeId;
 use crate::time::Timestamp;
 
 /// Something that happened in the cluster.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterEvent {
     /// ID of the event, ordered by time.
@@ -25,10 +26,8 @@ pub struct ClusterEvent {
     pub text: String,
     /// What a change added or changed, such as `server/shop`, `virtual/desk`, `limit/few` or `guard/cards`. An access rule
     /// is `access/` and its name, if it has one. Only administrators and auditors get limits, guards and rules.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub object: Option<String>,
     /// The report of a failover.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failover: Option<Failover>,
 }
 
@@ -48,12 +47,12 @@ pub enum ClusterEventKind {
 }
 
 /// What became of the work of a failed node.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Failover {
     /// ID of the node.
     pub node: NodeId,
     /// Number of the node's start that ended in the failure.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<Generation>,
     /// Whether an operator ended the node.
     pub is_drill: bool,
@@ -65,6 +64,7 @@ pub struct Failover {
     /// Names of the nodes that run these servers now.
     pub moved_to: Vec<String>,
     /// Time from the failure until the last of these servers had started or failed to start, in milliseconds.
+    #[serialize_always]
     pub moved_ms: Option<u32>,
     /// Number of these servers that did not start.
     pub servers_not_started: u32,
@@ -74,13 +74,10 @@ pub struct Failover {
     pub calls_lost: u32,
     /// Number of calls that the failed node had received, and whose outcome is unknown. Calls that began in its last
     /// second may be missing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_unknown: Option<u32>,
     /// Number of long calls that came through the failed node and continued on another. No other figure includes them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub long_calls_continued: Option<u32>,
     /// Number of long calls whose outcome is unknown. No other figure includes them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub long_calls_unknown: Option<u32>,
     /// Whether earlier calls may be missing too, because call records are off or another node did not respond.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -224,6 +224,7 @@ pub struct AssistantMessage {
 }
 
 /// A part of a streamed answer.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Chunk {
     /// `chatcmpl-…`, the same in all chunks.
@@ -237,10 +238,8 @@ pub struct Chunk {
     /// New content; empty in the chunk with the token usage.
     pub choices: Vec<ChunkChoice>,
     /// Token usage in the last chunk, and `null` in all others. Absent unless the client requested it.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub usage: Option<Option<Usage>>,
     /// Current action of Troupe.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub troupe: Option<Activity>,
 }
 
@@ -258,16 +257,14 @@ pub struct ChunkChoice {
 }
 
 /// New content of an answer.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct Delta {
     /// `assistant`, in the first chunk.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<&'static str>,
     /// Next part of the answer.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<String>,
     /// Description of the current action for people.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub reasoning_content: Option<String>,
 }
 

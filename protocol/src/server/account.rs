@@ -12,6 +12,7 @@ use crate::time::Timestamp;
 use crate::upstream::LoginGrant;
 
 /// The account of a person or program at a server. The response never contains a token.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerAccount {
     /// The server.
@@ -26,20 +27,16 @@ pub struct ServerAccount {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_automatic: bool,
     /// Time at which the account was connected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connected_at: Option<Timestamp>,
     /// Time at which the credentials were last set or renewed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renewed_at: Option<Timestamp>,
     /// Whether the login cannot be renewed, because the authorization server issued no refresh token.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cannot_renew: bool,
     /// Time at which a login that cannot be renewed ends; absent if the authorization server named none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_at: Option<Timestamp>,
     /// Reason why calls cannot use the account: the server rejected new values, or rejected the credentials in the last
     /// call through this node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
 }
 
@@ -61,6 +58,7 @@ pub struct AccountValues {
 }
 
 /// Request for an OAuth login with the caller's own account.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AccountLogin {
@@ -70,10 +68,8 @@ pub struct AccountLogin {
     pub grant: LoginGrant,
     /// ID of the OAuth client. Default: the client with which an administrator has logged in to the server; without
     /// one, Troupe registers a new client.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
     /// Secret of the OAuth client.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub client_secret: Option<ClearText>,
     /// Scopes to request. Default: the scopes that the server names.
     #[serde(skip_serializing_if = "Vec::is_empty")]

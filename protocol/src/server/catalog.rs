@@ -19,16 +19,15 @@ use crate::time::Timestamp;
 pub const OFFICIAL_REGISTRY: &str = "https://registry.modelcontextprotocol.io";
 
 /// Request to add or replace a catalogue. Set `url`, `content` or `builtin`.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct NewCatalog {
     /// URL of a registry with the API of the official MCP registry, or of a `.json` or `.jsonl` file.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// HTTP headers for `url`. Each value must refer to a secret, as in `Bearer ${secret:NAME}`.
     pub headers: BTreeMap<String, ClearText>,
     /// Text of a file with entries.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<String>,
     /// Add the catalogue that is built into Troupe.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -275,6 +274,7 @@ pub struct Origin {
 }
 
 /// A version of an entry, as it was installed.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct InstalledVersion {
     /// Version of the entry.
@@ -288,10 +288,8 @@ pub struct InstalledVersion {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub proposed: BTreeMap<String, String>,
     /// For the previous version: the arguments that followed those of the entry.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub added_args: Option<Vec<String>>,
     /// For the previous version: its sandbox.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<Sandbox>,
 }
 

@@ -9,15 +9,14 @@ use utoipa::ToSchema;
 
 /// A gRPC service. Each unary and server-streaming method becomes a tool. Troupe uses server reflection to find the
 /// methods, unless the request contains descriptors or `.proto` files.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GrpcSource {
     /// The URL of the service: `https` for TLS, `http` for a connection without TLS.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Descriptor set (`FileDescriptorSet` with all imports) in Base64, at most 32 MiB. In a change, an empty text
     /// switches back to server reflection.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub descriptors: Option<String>,
     /// Text of `.proto` files, by the paths under which the files import each other.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

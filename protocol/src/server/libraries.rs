@@ -6,14 +6,13 @@ use utoipa::ToSchema;
 use crate::time::Timestamp;
 
 /// How the libraries of a sandboxed package are resolved. Each value has a lock of its own.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 pub struct Libraries {
     /// Time after which releases are left out. Default: the installation chooses it.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub as_of: Option<Timestamp>,
     /// Revision of the server at which an upgrade resolved them anew.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
 }
 

@@ -78,6 +78,7 @@ pub struct ServerSummary {
 }
 
 /// All details of a server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ServerDetail {
     /// The server as in the list.
@@ -95,25 +96,19 @@ pub struct ServerDetail {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refusals: Vec<SandboxRefusal>,
     /// The package of a sandboxed server, once the server has answered. Only administrators see it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub package: Option<super::InstalledPackage>,
     /// Whether the command names a package without a version, and no sandbox locks it. A failover can then change its version.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unpinned: bool,
     /// In the response to a registration or installation: permissions for its paths and URLs that the sandbox lacks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proposed_permissions: Option<super::Sandbox>,
     /// Nodes of a server that is a process; absent until it has one. Only operators and administrators see them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placement: Option<ServerPlacement>,
     /// What callers share, and the option that changes it; absent once someone has set `sharing`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sharing_note: Option<String>,
     /// The same without the option.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sharing_effect: Option<String>,
     /// In the response to a change: the number of personal accounts that were given for the former origin or program.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts_disconnected: Option<u32>,
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,

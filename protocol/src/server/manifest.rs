@@ -26,26 +26,24 @@ pub const META_IMPORTED: &str = "troupe.registry/imported";
 pub const META_IMPORTED_VALUES: &str = "troupe.registry/imported-values";
 
 /// Describes an MCP server, and how to install, start or reach it.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServerJson {
     /// URL of the JSON schema that the manifest follows.
-    #[serde(rename = "$schema", default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "$schema")]
     pub schema: Option<String>,
     /// Name in reverse-DNS form with one slash (`io.github.user/weather`); 3 to 200 characters.
     pub name: String,
     /// Title, at most 100 characters.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// Description, 1 to 100 characters.
     pub description: String,
     /// Version, at most 255 characters. Ranges are not allowed.
     pub version: String,
     /// Website of the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub website_url: Option<String>,
     /// Source code repository.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repository: Option<Repository>,
     /// Icons for user interfaces.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -105,20 +103,20 @@ impl ServerJson {
 }
 
 /// A tool in a catalogue. Troupe has not connected to the server to verify it.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AdvertisedTool {
     /// Name of the tool.
     pub name: String,
     /// Description of the tool.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// JSON Schema of the arguments.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub input_schema: Option<RawJson>,
 }
 
 /// The source code repository of a server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Repository {
     /// URL for browsers and git.
@@ -126,10 +124,8 @@ pub struct Repository {
     /// Hosting service, such as `github`.
     pub source: String,
     /// ID of the repository at the hosting service.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Folder of the server in the repository.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subfolder: Option<String>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
@@ -138,19 +134,18 @@ pub struct Repository {
 }
 
 /// An icon of a server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Icon {
     /// URL of the image: https, at most 255 characters.
     pub src: String,
     /// Media type of the image.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mime_type: Option<String>,
     /// Sizes of the image, such as `48x48` or `any`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sizes: Vec<String>,
     /// Theme for which the icon is made: `light` or `dark`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub theme: Option<String>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
@@ -159,24 +154,22 @@ pub struct Icon {
 }
 
 /// A package from which a server can be installed and started.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Package {
     /// Type of the package registry: `npm`, `pypi`, `oci`, `nuget`, `mcpb`, or another.
     pub registry_type: String,
     /// URL of the package registry, if it is not the default one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registry_base_url: Option<String>,
     /// Name of the package, image reference, or download URL.
     pub identifier: String,
     /// Version of the package. Ranges and `latest` are not allowed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// SHA-256 of the file, 64 lower-case hexadecimal digits; required for `mcpb`.
-    #[serde(rename = "fileSha256", default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "fileSha256")]
     pub file_sha256: Option<String>,
     /// Program that starts the package: `npx`, `uvx`, `docker` or `dnx`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runtime_hint: Option<String>,
     /// Transport of the started server.
     pub transport: PackageTransport,
@@ -251,18 +244,16 @@ pub struct Remote {
 }
 
 /// A value in a manifest: given by the author, or entered by the user.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 #[schema(no_recursion)]
 pub struct Input {
     /// Description of the value.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// Whether a value is required. Default: false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_required: Option<bool>,
     /// Type of the value: `string` (default), `number`, `boolean` or `filepath`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<String>,
     /// Fixed value that the user cannot change; `{name}` stands for one of `variables`.
     #[serde(
@@ -272,7 +263,6 @@ pub struct Input {
     )]
     pub value: Option<String>,
     /// Whether the value is a secret. Default: false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_secret: Option<bool>,
     /// Default value.
     #[serde(
@@ -282,7 +272,6 @@ pub struct Input {
     )]
     pub default: Option<String>,
     /// Example for the user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placeholder: Option<String>,
     /// Allowed values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -318,6 +307,7 @@ pub enum ArgumentKind {
 }
 
 /// A command-line argument.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Argument {
@@ -325,13 +315,10 @@ pub struct Argument {
     #[serde(rename = "type")]
     pub kind: ArgumentKind,
     /// Flag with its dashes; required for named arguments.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Label for the value. Positional arguments need this label or `value`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_hint: Option<String>,
     /// Whether the argument may occur several times. Default: false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_repeated: Option<bool>,
     /// Value of the argument.
     #[serde(flatten)]

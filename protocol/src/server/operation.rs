@@ -18,13 +18,13 @@ use crate::access::{SecretName, SecretTemplate};
 use crate::time::Timestamp;
 
 /// The settings of a server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Operation {
     /// Whether the server is enabled. Troupe connects only to enabled servers, checks their health and offers their
     /// tools.
     pub enabled: bool,
     /// Transport; absent for an entry without a command or URL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<Transport>,
     /// Labels that group servers.
     #[serde(default)]
@@ -33,17 +33,14 @@ pub struct Operation {
     #[serde(default)]
     pub owner: String,
     /// Call timeout in milliseconds. Default: the node's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds. Default: the node's, with additional time to install packages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_timeout_ms: Option<u64>,
     /// Callers that share one connection or process.
     #[serde(default, skip_serializing_if = "Sharing::is_shared")]
     pub sharing: Sharing,
     /// Whether someone has set `sharing`. If false, each user has a separate session at a URL that issues session IDs.
     /// Absent for servers that were registered with release 0.3 or an earlier one, or beside such nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sharing_chosen: Option<bool>,
     /// Names of the client's HTTP headers that the server gets, in lower case.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -53,69 +50,55 @@ pub struct Operation {
     pub accounts: Accounts,
     /// Audience of tokens for the server. Troupe then exchanges the access token of a caller for a token with this
     /// audience (RFC 8693), and uses it as the value `token` of the caller's account.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_audience: Option<String>,
     /// Call timeouts of single tools in milliseconds, by name. Other tools have the call timeout of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     /// Time in milliseconds after which an MCP client gets the answer that its tool call is still running. The call
     /// then continues without its caller. Default: a call ends when its caller leaves.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer_within_ms: Option<u32>,
     /// `answer_within_ms` of single tools, by name. Other tools have that of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tool_answer_within_ms: BTreeMap<String, u32>,
     /// Maximum number of concurrent calls per connection. Default: the node's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
     /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub process_per_capabilities: bool,
     /// Generation of MCP in which the server is called. Absent for a URL without a choice, and for commands that release 0.4 or an earlier one stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
     /// Permissions of a process in its sandbox; absent without a sandbox.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<Sandbox>,
     /// How the libraries of a sandboxed package are resolved.
     #[serde(default, skip_serializing_if = "Libraries::is_default")]
     pub libraries: Libraries,
     /// The last upgrade of a process, which can be undone.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_upgrade: Option<LastUpgrade>,
     /// Time without calls after which a process stops, in milliseconds. Default: the process keeps running.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_stop_ms: Option<u64>,
     /// Name or label of the nodes that may run a process. Default: all nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<String>,
     /// Whether a process keeps nothing that later calls need. It may then move at any time, and run on several nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stateless: bool,
     /// Number of processes of a stateless server, each on another node. Default: 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<u32>,
     /// Whether files that Troupe cannot carry bind a process to its node. False for servers that release 0.3 or an earlier one stored.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_with_files: bool,
     /// The data file or folder that the arguments or variables of a command name. Absent if they name none, and for commands that
     /// release 0.4 or an earlier one stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_path: Option<DataPath>,
     /// Name of the server's folder in `servers/` on each node. A rename keeps it. Default: the server's name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
     /// Names that the server had before, the latest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_names: Vec<String>,
     /// Entry of a catalogue from which the server was installed. Only administrators see it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<Origin>>,
     /// Time of the last request to restart the server. Every node then replaces its connections to the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restarted_at: Option<Timestamp>,
 }
 
@@ -248,6 +231,7 @@ impl Accounts {
 }
 
 /// Transport of a server.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Transport {
@@ -259,7 +243,6 @@ pub enum Transport {
         #[serde(default)]
         args: Vec<String>,
         /// Working directory. Default: the node's.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         cwd: Option<String>,
         /// Additional environment variables.
         #[serde(default)]
@@ -303,7 +286,6 @@ pub enum Transport {
         #[serde(default)]
         headers: BTreeMap<String, SecretTemplate>,
         /// Descriptors of the service. Default: server reflection.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
         descriptors: Option<GrpcDescriptors>,
     },
 }

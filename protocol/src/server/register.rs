@@ -19,30 +19,24 @@ use crate::time::Timestamp;
 
 /// Request to register a server. Set `url`, `command`, `openapi`, `grpc` or `manifest`. With only a manifest, Troupe
 /// uses its remotes and packages.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewServer {
     /// Name of the server on this cluster. Default: derived from the manifest.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Title of the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// Description of the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// URL, for a server with an HTTP transport.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Transport for `url`: `streamable-http` or `sse`. Default: `streamable-http`, then `sse` if the server rejects
     /// it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<TransportKind>,
     /// OpenAPI document of an HTTP service whose operations become tools.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub openapi: Option<OpenApiSource>,
     /// gRPC service whose methods become tools.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grpc: Option<GrpcSource>,
     /// HTTP headers to send.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -51,91 +45,71 @@ pub struct NewServer {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pass_headers: Vec<String>,
     /// Program, for a server that runs as a process. `mcpb` starts an MCP bundle, whose URL is the first argument.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,
     /// Arguments of the program.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub args: Vec<String>,
     /// Working directory of the program.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cwd: Option<String>,
     /// Additional environment variables.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, ClearText>,
     /// Official manifest (`server.json`).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub manifest: Option<Box<ServerJson>>,
     /// Whether to enable the server. Default: enabled, unless the transport or a required value is missing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// Labels that group servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<String>,
     /// Call timeout in milliseconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds: from the start of the process or the first request to the first response. Default:
     /// the node's, and additional time while `npx`, `uvx`, `docker` or another package tool installs the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_timeout_ms: Option<u64>,
     /// Callers that share one connection or process. Default: all, but each user has a separate session at a URL that
     /// issues session IDs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sharing: Option<Sharing>,
     /// Accounts at the server that calls use. Default: `personal` if a value refers to `${secret:mine/NAME}`, otherwise
     /// `shared`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Accounts>,
     /// Audience of tokens for the server, to exchange the access tokens of callers (RFC 8693).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_audience: Option<String>,
     /// Call timeouts of single tools in milliseconds, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     /// Time in milliseconds after which an MCP client gets the answer that its tool call is still running. The call
     /// then continues without its caller. Default: a call ends when its caller leaves.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer_within_ms: Option<u32>,
     /// `answer_within_ms` of single tools, by name. Other tools have that of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tool_answer_within_ms: BTreeMap<String, u32>,
     /// Maximum number of concurrent calls per connection.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
     /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process_per_capabilities: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both. Default: `auto`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
     /// Sandbox for a command, with its permissions. Default: no sandbox.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<SandboxChange>,
     /// Time as of which the libraries of a sandboxed package are resolved, such as `"2026-12-01T00:00:00Z"`. Default: the
     /// installation chooses it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub libraries_as_of: Option<Timestamp>,
     /// Time without calls after which a command stops, in milliseconds. Default: the process keeps running.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_stop_ms: Option<u64>,
     /// Name or label of the nodes that may run a command. Default: all nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<String>,
     /// Whether a command keeps nothing that later calls need. It may then move at any time, and run on several nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stateless: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64. Default: 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<u32>,
     /// Entry of a catalogue from which the server was installed, as in an export. Requires that version's `manifest`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<Origin>>,
 }
 
 /// An OpenAPI document (Swagger 2.0, OpenAPI 3.0 to 3.2), with the URL and credentials of the service that it describes.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OpenApiSource {
@@ -148,13 +122,10 @@ pub struct OpenApiSource {
     #[schema(value_type = Option<Object>)]
     pub document: Option<String>,
     /// URL from which the document is fetched once.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// The base URL of the service. Default: the URL in the document.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base_url: Option<String>,
     /// Tags, beginnings of paths and IDs of the operations that become tools; empty for all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<Vec<String>>,
     /// Credentials for the security schemes of the document, by the names of the schemes: a key, a token, or
     /// `USER:PASSWORD`. `null` removes a credential.
@@ -179,73 +150,55 @@ impl fmt::Debug for OpenApiSource {
 }
 
 /// Changes to a server. Absent fields keep their values.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServerPatch {
     /// Title. Publishes a new version of a `local/` manifest; other manifests cannot be changed this way.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// Description, with the same rule as for `title`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// New version of the manifest, with the same name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub manifest: Option<Box<ServerJson>>,
     /// Whether the server is enabled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// URL of the server. A server that ran as a process is then reached at this URL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Transport for the URL: `streamable-http` or `sse`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<TransportKind>,
     /// New OpenAPI document, base URL or credentials.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub openapi: Option<OpenApiSource>,
     /// New URL or descriptors of a gRPC service.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grpc: Option<GrpcSource>,
     /// HTTP headers to set; `null` removes a header.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, Option<String>>)]
     pub headers: BTreeMap<String, Option<ClearText>>,
     /// Names of the client's HTTP headers to pass on to an MCP server with a URL. Replaces all names.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pass_headers: Option<Vec<String>>,
     /// Program. A server that had a URL then runs as a process.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,
     /// Arguments of the program. Replaces all arguments.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub args: Option<Vec<String>>,
     /// Working directory of the program; empty for the node's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cwd: Option<String>,
     /// Environment variables to set; `null` removes a variable.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, Option<String>>)]
     pub env: BTreeMap<String, Option<ClearText>>,
     /// Labels of the server. Replaces all labels.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub labels: Option<Vec<String>>,
     /// Owner of the server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
     /// Call timeout in milliseconds; 0 for the node's default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds; 0 for the node's default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_timeout_ms: Option<u64>,
     /// Callers that share one connection or process.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sharing: Option<Sharing>,
     /// Accounts at the server that calls use.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Accounts>,
     /// Audience of tokens for the server, to exchange the access tokens of callers (RFC 8693); empty for no exchange.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_audience: Option<String>,
     /// Call timeouts of single tools in milliseconds, by name; 0 for the timeout of the server. Other tools keep their
     /// timeouts.
@@ -253,37 +206,27 @@ pub struct ServerPatch {
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     /// Time in milliseconds after which an MCP client gets the answer that its tool call is still running; 0 turns this
     /// off.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer_within_ms: Option<u32>,
     /// `answer_within_ms` of single tools, by name; 0 for that of the server. Other tools keep their times.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tool_answer_within_ms: BTreeMap<String, u32>,
     /// Maximum number of concurrent calls per connection; 0 for the node's default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
     /// Whether a command runs once more for each set of client capabilities.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process_per_capabilities: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own; empty for none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
     /// Changes of the sandbox of a command.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<SandboxChange>,
     /// Time without calls after which a command stops, in milliseconds; 0 keeps the process running.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_stop_ms: Option<u64>,
     /// Name or label of the nodes that may run a command; empty for all nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<String>,
     /// Whether a command keeps nothing that later calls need. It may then move at any time, and run on several nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stateless: Option<bool>,
     /// Number of processes of a stateless command, each on another node: 1 to 64.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<u32>,
 }
 
@@ -303,11 +246,11 @@ pub enum ImportFormat {
 }
 
 /// Request to import servers.
+#[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ImportSource {
     /// Format of the content. Default: detected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<ImportFormat>,
     /// Text of the file. A JSON document may also be included as an object.
     #[serde(deserialize_with = "text_or_json")]
@@ -321,7 +264,6 @@ pub struct ImportSource {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replace: Vec<ServerName>,
     /// Absolute path of the project's folder on the node's machine, to which relative paths in the file refer.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
     /// Run the commands in the sandbox, where they can read the paths and reach the URLs in their entries.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

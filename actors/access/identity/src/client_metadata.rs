@@ -100,6 +100,7 @@ impl SentMetadata {
 }
 
 /// The checked metadata of a client. The fields have the names of RFC 7591, so the response to a registration can contain them.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientMetadata {
     client_name: String,
@@ -108,9 +109,7 @@ pub struct ClientMetadata {
     /// Empty unless the client has several methods.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     token_endpoint_auth_methods_supported: Vec<AuthMethod>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) jwks: Option<JwkSet>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) jwks_uri: Option<Url>,
 }
 

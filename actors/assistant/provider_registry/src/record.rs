@@ -72,18 +72,17 @@ pub(super) fn is_stored_key(secret: &str) -> bool {
 }
 
 /// What holds for all models.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelSettings {
     /// The name of the default model. Nothing: the first model.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
 }
 
 /// A model that all nodes can use.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct LanguageModelRecord {
     /// Base URL of the endpoint.
@@ -100,24 +99,18 @@ pub struct LanguageModelRecord {
     #[serde(default, skip_serializing_if = "is_unknown")]
     pub reply_ms: u64,
     /// The context length in tokens, as the endpoint reported it when the model was connected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_tokens: Option<u32>,
     /// Nothing: the API that the provider at `url` recommends.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api: Option<ModelApi>,
     /// Members that are added to each request.
     #[serde(default, skip_serializing_if = "serde_json::Map::is_empty")]
     pub extra: serde_json::Map<String, serde_json::Value>,
     /// The name by which people choose the model, if it differs from `model`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prices: Option<ModelPrices>,
     /// The context length in tokens that holds whatever the endpoint reports.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_override: Option<u32>,
     /// The secret with the API key, if an administrator names one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_secret: Option<String>,
     /// Further headers of each request.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

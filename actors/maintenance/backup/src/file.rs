@@ -26,16 +26,15 @@ const DATA: u8 = b'd';
 const DATA_BYTES: usize = 192 * 1024;
 
 /// The header of a backup.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileHeader {
     /// Where its records come from.
     #[serde(flatten)]
     pub origin: BackupHeader,
     /// What was to be in it when it was begun. Backups of release 0.1 do not say.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contents: Option<ContentCounts>,
     /// The vault's key, if a passphrase was given for the backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vault_key: Option<WrappedKey>,
 }
 

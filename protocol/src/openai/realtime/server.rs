@@ -221,16 +221,15 @@ impl Item {
 }
 
 /// A part of a message. Responses do not repeat audio.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct Part {
     /// `input_text`, `input_audio`, `output_text` or `output_audio`
     #[serde(rename = "type")]
     pub kind: &'static str,
     /// Text of the part.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
     /// Transcript of the audio, once it is available.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub transcript: Option<String>,
 }
 
@@ -300,16 +299,15 @@ pub struct Response {
 }
 
 /// Reason why a response ended with its status.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct StatusDetails {
     /// Status of the response.
     #[serde(rename = "type")]
     pub kind: Status,
     /// `client_cancelled` or `turn_detected`
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<&'static str>,
     /// Error, if the response failed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<ErrorObject>,
 }
 

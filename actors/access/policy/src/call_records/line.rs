@@ -15,6 +15,7 @@ use super::secrets;
 use crate::FinishedCall;
 
 /// The fields of [`CallRecord`], in its order.
+#[serde_with::skip_serializing_none]
 #[derive(Serialize)]
 struct RecordLine<'a> {
     id: CallRecordId,
@@ -22,35 +23,23 @@ struct RecordLine<'a> {
     duration_us: u64,
     node: NodeId,
     principal: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<&'a str>,
     via: &'a str,
     server: &'a str,
     method: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<&'a str>,
     outcome: CallRecordOutcome,
-    #[serde(skip_serializing_if = "Option::is_none")]
     code: Option<Code>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     rule: Option<RuleId>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     correlation_id: Option<CorrelationId>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     arguments: Option<&'a RawValue>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     arguments_hash: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     approved_by: Option<&'a str>,
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
     guards: &'a [String],
-    #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     interrupted_by: Option<NodeId>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     decided_by: Option<&'a Decider>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     http_status: Option<u16>,
 }
 

@@ -62,17 +62,15 @@ pub struct CheckOutcome {
 }
 
 /// A call as webhooks see it.
+#[serde_with::skip_serializing_none]
 #[derive(Serialize)]
 struct CallSeen<'a> {
     server: &'a str,
     method: &'a str,
     /// The tool, prompt or resource.
-    #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<&'a str>,
     caller: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
     arguments: Option<&'a RawValue>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     result: Option<&'a RawValue>,
 }
 

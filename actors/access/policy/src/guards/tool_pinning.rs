@@ -40,16 +40,15 @@ pub(super) struct ToolDefinition {
 }
 
 /// The record of a tool.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct ToolRecord {
     pub server: ServerName,
     pub tool: String,
     pub accepted: ToolDefinition,
     /// Digest of the definition that was accepted before. Some nodes may still list it, and a server may return to it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former: Option<String>,
     /// The latest other definition, and when it was seen.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed: Option<(ToolDefinition, Timestamp)>,
 }
 

@@ -18,50 +18,45 @@ pub(super) const READABLE_FOR: Duration = Duration::from_secs(50 * 60);
 pub(super) const CURRENT_FOR: Duration = Duration::from_secs(3 * 60);
 
 /// The record of a stored result.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct StoredResult {
     /// A node that has the content: the one that made the call, until it leaves.
     pub node: NodeId,
     /// The node that copies the content.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copy: Option<NodeId>,
     /// The file with the content; empty if there is none.
     pub blob: String,
     /// Size of the content.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<u64>,
     /// The identity of the caller.
     pub identity: String,
     pub server: ServerName,
     /// Only for the result of a guard; a call has its own. Written from format 5 on.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server_registered_at: Option<Timestamp>,
     pub tool: String,
     pub expires_at: Timestamp,
     /// Absent for the result of a guard.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<LongCallRecord>,
 }
 
 /// A long call.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LongCallRecord {
     pub id: LongCallId,
     pub server: ServerName,
     /// Tells the server from a later one with the same name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server_registered_at: Option<Timestamp>,
     pub tool: String,
     /// The same for equal calls.
     pub digest: String,
     /// Name of the user, or of a principal without a user.
     pub caller: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confined_key: Option<KeyId>,
     /// The node through which the call came.
     pub entry: NodeId,
     /// The node that has claimed the call.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runner: Option<NodeId>,
     pub began_at: Timestamp,
     /// Has no effect while a runner works on the call.

@@ -163,6 +163,7 @@ impl ThreadKey {
 }
 
 /// A turn that has not ended, and the principal for whom it runs.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct UnfinishedTurn {
     pub turn_id: TurnId,
@@ -172,10 +173,8 @@ pub struct UnfinishedTurn {
     #[serde(default, skip_serializing_if = "Scope::is_all")]
     pub scope: Scope,
     /// Instructions for a language model.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
     /// The language model that the person chose.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
 }
 

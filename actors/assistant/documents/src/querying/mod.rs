@@ -48,22 +48,18 @@ const ROWS_SHOWN: usize = 3;
 const CELL_CHARS_MAX: usize = 60;
 
 /// Where the rows of a table come from.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TableSource {
     pub table: String,
     /// Nothing for the result of a tool.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub document_id: Option<DocumentId>,
     /// The name of the document or the result.
     pub name: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub page: Option<u32>,
     /// Only for a table that continues over pages.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub last_page: Option<u32>,
     /// How the table differs from the document.
     #[serde(skip_serializing_if = "Vec::is_empty")]

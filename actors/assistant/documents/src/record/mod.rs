@@ -91,6 +91,7 @@ pub enum ProcessingStage {
 }
 
 /// The text and index of a file. Documents with the same file share them.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DerivedFiles {
     pub text: BlobId,
@@ -99,7 +100,6 @@ pub struct DerivedFiles {
     /// How many there are.
     pub passages: u32,
     /// Pages, slides or sheets.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pages: Option<u32>,
     /// Whether the passages have vectors. They have none if the node that read the file had no embedding model.
     pub has_vectors: bool,
@@ -110,7 +110,6 @@ pub struct DerivedFiles {
     #[serde(default, skip_serializing_if = "has_no_version")]
     pub text_version: u32,
     /// The encoding in which a text file was read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encoding: Option<String>,
     /// What was not read, and what is wrong with the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -143,6 +142,7 @@ impl DerivedFiles {
     }
 }
 
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DocumentRecord {
     pub id: DocumentId,
@@ -155,14 +155,12 @@ pub struct DocumentRecord {
     pub file: BlobId,
     pub stage: ProcessingStage,
     /// When the document expires, if it is the attachment of a single question. Until then, only requests that name it find it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passing_until: Option<Timestamp>,
     /// The conversation in which a tool produced the file, and its branches. Such a document is unlisted like the attachment of a
     /// question, but stays until the last of them is deleted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conversations: Vec<ConversationId>,
     /// Present if the document has a path.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<PathVersion>,
     /// Whether the giver has only the collection's rights to the document, because the collection is another's. Documents that
     /// release 0.3 could have added stay open to their givers.

@@ -12,6 +12,7 @@ use crate::access::rotation::OldSecret;
 use crate::access::token::TokenHash;
 
 /// A stored key.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::access) struct KeyRecord {
     pub id: KeyId,
@@ -22,32 +23,25 @@ pub(in crate::access) struct KeyRecord {
     #[serde(default, skip_serializing_if = "ClientFit::is_default")]
     pub client: ClientFit,
     /// For a key without an owner: the key whose data it shares.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acts_for: Option<KeyId>,
     pub hash: TokenHash,
     pub hint: String,
     pub created_at: Timestamp,
     pub created_by: String,
     /// The owner, if the key has one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<UserId>,
     /// For a key without an owner: the user with an account on whose role the key depends.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sponsor: Option<UserId>,
     /// Whether its user created the key, and not an administrator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_self_made: bool,
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
     pub scope: KeyScope,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// After a rotation.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_secret: Option<OldSecret>,
     /// For a key that an MCP client holds through OAuth tokens. Its own secret was never shown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grant: Option<Grant>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consent: Option<ConsentFacts>,
     /// See [`KeyFacts::sees_claims`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -101,21 +101,19 @@ pub fn is_same_list(one: &[Descriptor], other: &[Descriptor]) -> bool {
     one.eq(other.iter().map(|item| item.raw.get()))
 }
 
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct ListRecord {
     pub server: ServerName,
     /// The identity by which an erasure finds the record.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
     /// The digest of the registration, the transport and the credentials with which the list was read.
     pub origin: String,
     pub read_at_ms: i64,
     pub is_private: bool,
     /// The digest of the items as JSON; `None` if the list was discarded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
     /// The items as JSON, in gzip and Base64; `None` if the list was discarded or is too large.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub packed: Option<String>,
 }
 
