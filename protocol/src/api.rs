@@ -6,6 +6,7 @@
 mod conversation;
 mod settings;
 mod warning;
+mod warning_code;
 mod withdrawals;
 
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,7 @@ pub use conversation::{
 };
 pub use settings::{SharedSetting, SharedSettings, UpgradeStep};
 pub use warning::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+pub use warning_code::{UnknownWarningCode, WarningCode};
 pub use withdrawals::KeptWithdrawals;
 
 /// Default number of items per page.

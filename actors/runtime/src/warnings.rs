@@ -1,6 +1,6 @@
 //! What a person should look at, worked out from the actors' reports. Pure.
 
-use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::observe::{ActorReport, ActorStatus};
 use troupe_protocol::routing::{ModelState, ModelStatus};
 use troupe_protocol::server::ServerName;
@@ -30,7 +30,7 @@ pub fn warnings(reports: &[ActorReport], model: &ModelStatus) -> Vec<Warning> {
 
 fn of_actor(report: &ActorReport) -> Vec<Warning> {
     let mut found = Vec::new();
-    let mut warn = |code: &str, severity, state: &str, reason: String| {
+    let mut warn = |code: WarningCode, severity, state: &str, reason: String| {
         let path = report.path.as_str();
         let remedy = if report.status == ActorStatus::Suspended {
             Remedy::new(
@@ -56,7 +56,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
     let bound = report.mailbox_messages_max;
     if bound > 0 && report.mailbox_depth >= bound.div_ceil(MAILBOX_SHARE).max(8) {
         warn(
-            "mailbox_growing",
+            WarningCode::MailboxGrowing,
             Severity::Error,
             "cannot keep up",
             format!(
@@ -71,7 +71,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
         && report.status != ActorStatus::Suspended
     {
         warn(
-            "message_waiting",
+            WarningCode::MessageWaiting,
             Severity::Warning,
             "is behind",
             format!(
@@ -84,7 +84,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
         && current.since_ms >= HANDLING_MS
     {
         warn(
-            "slow_handler",
+            WarningCode::SlowHandler,
             Severity::Warning,
             "is blocked",
             format!(
@@ -97,7 +97,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
     if report.status == ActorStatus::Restarting || report.restarts >= RESTARTS {
         let last = report.last_error.as_ref().map_or("", |last| last.error.as_str());
         warn(
-            "restarting",
+            WarningCode::Restarting,
             Severity::Warning,
             "keeps restarting",
             format!("restarts of this actor: {}; last error: {last}", report.restarts),
@@ -105,7 +105,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
     }
     if report.status == ActorStatus::Suspended {
         warn(
-            "suspended",
+            WarningCode::Suspended,
             Severity::Info,
             "is suspended",
             "an operator suspended this actor".to_owned(),
@@ -113,7 +113,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
     }
     if report.overloaded > 0 {
         warn(
-            "overloaded",
+            WarningCode::Overloaded,
             Severity::Warning,
             "was overloaded",
             format!(
@@ -138,7 +138,7 @@ pub fn of_offline_servers(offline: &[ServerName]) -> Option<Warning> {
         count => format!("{count} servers are"),
     };
     let warning = Warning::new(
-        Warning::SERVERS_OFFLINE,
+        WarningCode::ServersOffline,
         WarningScope::Server,
         format!("{subject} offline"),
         names,
@@ -159,7 +159,7 @@ fn of_model(model: &ModelStatus) -> Option<Warning> {
         ModelState::Loading | ModelState::Ready => return None,
     };
     let warning = Warning::new(
-        "model_absent",
+        WarningCode::ModelAbsent,
         WarningScope::Setup,
         "No semantic search",
         &model.detail,

@@ -5,12 +5,15 @@ use std::cmp::Reverse;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::WarningCode;
+
 /// A warning for operators.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Warning {
     /// Type of the warning, such as `mailbox_growing`.
-    pub code: String,
+    #[schema(value_type = String)]
+    pub code: WarningCode,
     /// Severity of the warning.
     pub severity: Severity,
     /// The whole warning in one sentence, for logs.
@@ -33,30 +36,16 @@ pub struct Warning {
 }
 
 impl Warning {
-    /// The code for a server or tool whose calls fail.
-    pub const CALLS_FAILING: &'static str = "calls_failing";
-    /// The code for a tool that takes unusually long.
-    pub const CALLS_SLOW: &'static str = "calls_slow";
-    /// The code for clients whose requests are refused for one cause.
-    pub const CALLERS_REFUSED: &'static str = "callers_refused";
-    /// The code for clients whose requests Troupe itself fails to serve, for one cause.
-    pub const CALLS_DROPPED: &'static str = "calls_dropped";
-    /// The code for a data folder with little free space.
-    pub const DISK_ALMOST_FULL: &'static str = "disk_almost_full";
-    /// The code for a node that is too far away for the timings of the cluster.
-    pub const DISTANT_NODE: &'static str = "distant_node";
-    /// The code for a node whose timings differ, so that it cannot be linked.
-    pub const TIMINGS_DIFFER: &'static str = "timings_differ";
-    /// The code for a limit of `[capacity]` that is almost reached.
-    pub const CAPACITY_ALMOST_USED: &'static str = "capacity_almost_used";
-    /// The code for servers that fail their health checks.
-    pub const SERVERS_OFFLINE: &'static str = "servers_offline";
-
     /// A warning of the severity [`Severity::Warning`], without subject and remedy.
-    pub fn new(code: &str, scope: WarningScope, title: impl Into<String>, reason: impl Into<String>) -> Self {
+    pub fn new(
+        code: WarningCode,
+        scope: WarningScope,
+        title: impl Into<String>,
+        reason: impl Into<String>,
+    ) -> Self {
         let reason = reason.into();
         Self {
-            code: code.to_owned(),
+            code,
             severity: Severity::Warning,
             text: reason.clone(),
             subject: String::new(),
@@ -231,8 +220,9 @@ mod tests {
             (WarningScope::Setup, Severity::Warning),
             (WarningScope::Cluster, Severity::Info),
         ];
-        let warnings =
-            expected.map(|(scope, severity)| Warning::new("x", scope, "", "").with_severity(severity));
+        let warnings = expected.map(|(scope, severity)| {
+            Warning::new(WarningCode::CallsSlow, scope, "", "").with_severity(severity)
+        });
         assert!(warnings.is_sorted_by_key(Warning::harm_order));
     }
 
@@ -245,5 +235,25 @@ mod tests {
             Warning::deserialize(&warning).unwrap().remedy,
             Some(Remedy::manual("Repair", "repair it"))
         );
+    }
+
+    #[test]
+    fn a_warning_with_an_unknown_code_passes_through() {
+        let sent = json!({
+            "code": "fan_stopped", "severity": "error", "text": "the fan has stopped", "subject": "",
+            "scope": "node", "title": "No cooling", "reason": "the fan has stopped",
+        });
+        let warning = Warning::deserialize(&sent).unwrap();
+        assert!(matches!(warning.code, WarningCode::Unknown(_)));
+        assert_eq!(warning.code.to_string(), "fan_stopped");
+        assert_eq!(json!(warning), sent);
+    }
+
+    #[test]
+    fn the_schema_allows_any_code() {
+        let schema = json!(<Warning as utoipa::PartialSchema>::schema());
+        let code = &schema["properties"]["code"];
+        assert_eq!(code["type"], "string");
+        assert_eq!(code.get("enum"), None);
     }
 }

@@ -1,5 +1,5 @@
 //! Everything that people and programs rely on stays: commands, flags, exit codes, routes and their fields, settings,
-//! metrics with their labels, built-in tools and error codes.
+//! metrics with their labels, built-in tools, error codes and warning codes.
 //!
 //! `tests/surface/` has a file for each release, which never changes, and `current.json`, which shows in a diff what a
 //! change adds. `INSTA_UPDATE=always` writes `current.json`. A release copies it and `cluster.toml` under
@@ -13,6 +13,7 @@ mod kubernetes;
 mod monitoring;
 mod routes;
 mod tools;
+mod warnings;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -78,6 +79,7 @@ async fn gather(node: &Node) -> Surface {
     insert("metrics", metrics(&exposed));
     insert("metric labels", metric_labels(&exposed));
     insert("error codes", error_codes(&node.api.get("/errors").await.text));
+    insert("warning codes", warnings::gather());
     surface
 }
 

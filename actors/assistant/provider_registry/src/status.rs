@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use troupe_multimodal::endpoint::usage::{EndpointTotals, Prices};
-use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::language_model::{LanguageModel, LanguageModelStatus, ModelPrices};
 use troupe_providers::ChatClient;
 
@@ -80,7 +80,7 @@ impl LanguageModelHandle {
                 (None, None) => return None,
             };
             Some(
-                Warning::new("language_model", WarningScope::Server, title, reason)
+                Warning::new(WarningCode::LanguageModel, WarningScope::Server, title, reason)
                     .with_title_in_text()
                     .with_severity(severity)
                     .with_remedy(Remedy::new(

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 use troupe_protocol::time::Timestamp;
 
 /// The pause after a failure is one in this many parts of the stated time: an hour of a day.
@@ -50,9 +50,12 @@ impl CompactionSchedule {
         let is_overdue = between(self.compacted_at, now) > self.erase_within
             && between(self.started_at, now) > self.retry_after();
         let (code, text) = match &self.failure {
-            Some((_, reason)) => ("compaction_failed", format!("the compaction failed ({reason})")),
+            Some((_, reason)) => (
+                WarningCode::CompactionFailed,
+                format!("the compaction failed ({reason})"),
+            ),
             None if is_overdue => (
-                "compaction_overdue",
+                WarningCode::CompactionOverdue,
                 "the compaction is overdue (store.erase_within_ms)".to_owned(),
             ),
             None => return None,
@@ -79,7 +82,9 @@ mod tests {
     }
 
     fn warning(schedule: &CompactionSchedule, hours: i64) -> Option<String> {
-        schedule.warning(hour(hours)).map(|warning| warning.code)
+        schedule
+            .warning(hour(hours))
+            .map(|warning| warning.code.to_string())
     }
 
     #[test]

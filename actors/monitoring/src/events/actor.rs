@@ -298,8 +298,9 @@ impl EventsActor {
         let warnings = (self.sources.own_warnings)()
             .into_iter()
             .filter(|warning| warning.severity > Severity::Info);
-        let warnings: BTreeMap<String, Warning> =
-            warnings.map(|warning| (warning.code.clone(), warning)).collect();
+        let warnings: BTreeMap<String, Warning> = warnings
+            .map(|warning| (warning.code.to_string(), warning))
+            .collect();
         let describe = |code: &str, _: Option<&str>, _: Option<&str>| {
             let Warning {
                 severity,

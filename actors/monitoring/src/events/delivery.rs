@@ -3,7 +3,7 @@
 use parking_lot::Mutex;
 use serde_json::json;
 use troupe_protocol::access::{AuditEvent, AuditId};
-use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_secrets::vault::VaultHandle;
@@ -74,7 +74,7 @@ impl AuditSender<'_> {
                     format!("the audit entries of the last {minutes} min are not delivered yet ({failure})");
                 warnings.push(
                     Warning::new(
-                        "audit_delivery_behind",
+                        WarningCode::AuditDeliveryBehind,
                         WarningScope::Server,
                         "Audit delivery is behind",
                         reason,

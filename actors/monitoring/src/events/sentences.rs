@@ -1,7 +1,7 @@
 //! The texts of events. Pure.
 
 use troupe_protocol::access::{AuditEvent, AuditOutcome};
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Severity, WarningCode};
 use troupe_protocol::cluster::{Member, MemberState, Membership};
 use troupe_protocol::console::{Attention, ClusterEvent, ClusterEventKind, Failover};
 use troupe_protocol::text::counted;
@@ -153,21 +153,21 @@ fn place_of(found: &Attention) -> String {
 
 /// What a warning about calls is about, for the event of its end.
 pub fn topic_of(found: &Attention) -> String {
-    match found.warning.code.as_str() {
-        Warning::CALLS_FAILING => format!("failed calls to {}", place_of(found)),
-        Warning::CALLS_SLOW => format!("the duration of {}", place_of(found)),
+    match &found.warning.code {
+        WarningCode::CallsFailing => format!("failed calls to {}", place_of(found)),
+        WarningCode::CallsSlow => format!("the duration of {}", place_of(found)),
         _ => format!("requests that end with {}", found.warning.subject),
     }
 }
 
 /// The beginning of a warning about calls. It leaves out the server's message, because events leave the cluster.
 pub fn of_calls(found: &Attention) -> Announcement {
-    let text = match (found.warning.code.as_str(), &found.client) {
-        (Warning::CALLS_FAILING, Some(client)) => format!(
+    let text = match (&found.warning.code, &found.client) {
+        (WarningCode::CallsFailing, Some(client)) => format!(
             "Calls to {} began to fail, mostly those of {client}.",
             place_of(found)
         ),
-        (Warning::CALLS_FAILING, None) => format!("Calls to {} began to fail.", place_of(found)),
+        (WarningCode::CallsFailing, None) => format!("Calls to {} began to fail.", place_of(found)),
         _ => format!("{}: {}.", found.warning.title, found.warning.reason),
     };
     (found.warning.severity, text)

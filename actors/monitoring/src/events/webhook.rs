@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use troupe_outbound::http_client::describe;
 use troupe_policy::guards::webhook_request;
 use troupe_protocol::access::SecretName;
-use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 use troupe_protocol::console::ClusterEvent;
 use troupe_protocol::retry::{Backoff, retry_after};
 use troupe_runtime::Deadline;
@@ -48,7 +48,7 @@ impl EventsHandle {
         );
         Some(
             Warning::new(
-                "event_webhook_failed",
+                WarningCode::EventWebhookFailed,
                 WarningScope::Server,
                 "Events are not delivered",
                 reason,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use troupe_protocol::access::Role;
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Severity, WarningCode};
 use troupe_protocol::console::{Attention, CallHistoryQuery};
 use troupe_protocol::error::Coded;
 use troupe_runtime::Deadline;
@@ -74,7 +74,7 @@ impl HistoryHandle {
         let warnings = self.warnings().await.unwrap_or_default().into_iter();
         warnings
             .filter(|found| {
-                found.warning.code == Warning::CALLS_FAILING && found.warning.severity > Severity::Info
+                found.warning.code == WarningCode::CallsFailing && found.warning.severity > Severity::Info
             })
             .map(|found| found.warning.subject)
             .collect()

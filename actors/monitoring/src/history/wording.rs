@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use troupe_outbound::http_error::HttpError;
 use troupe_policy::OTHER;
-use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::call_fault::{Fault, UNKNOWN_CLIENT};
 use troupe_protocol::console::Attention;
 use troupe_protocol::error::Code;
@@ -100,9 +100,9 @@ pub fn outage_warning(
         _ => messages.of(error),
     };
     let (warning_code, title) = match report.status {
-        HealthStatus::Offline => (Warning::SERVERS_OFFLINE, format!("{server} is offline")),
+        HealthStatus::Offline => (WarningCode::ServersOffline, format!("{server} is offline")),
         _ => (
-            "health_checks_rejected",
+            WarningCode::HealthChecksRejected,
             format!("{server} rejects its health checks"),
         ),
     };
@@ -149,7 +149,7 @@ fn of_failing(
     let mut warning = if is_changed && offer.checked_us >= offer.changed_us {
         let title = format!("{server} passed its health check after a change");
         Warning::new(
-            Warning::CALLS_FAILING,
+            WarningCode::CallsFailing,
             WarningScope::Server,
             title,
             format!("before the change, {reason}"),
@@ -165,7 +165,7 @@ fn of_failing(
         let status = cause
             .http_status()
             .filter(|status| scope == WarningScope::Server || *status == 429);
-        Warning::new(Warning::CALLS_FAILING, scope, title, reason)
+        Warning::new(WarningCode::CallsFailing, scope, title, reason)
             .with_severity(Severity::Error)
             .with_remedy(remedy::for_server(server, offer, cause.code(), status))
     };
@@ -267,7 +267,7 @@ fn of_slow(tool: &AlertSubject, slow: &LatencyAlert) -> GroupWarning {
     }
     let advice = "if this duration is normal, mark it as expected in the console";
     let mut warning = Warning::new(
-        Warning::CALLS_SLOW,
+        WarningCode::CallsSlow,
         WarningScope::Tool,
         format!("{name} is slow"),
         reason,
@@ -311,7 +311,7 @@ fn of_refused(group: &AlertGroup<'_, RefusalAlert>) -> GroupWarning {
     );
     let mut warning = if first_refusals.last.series.fault() == Some(Fault::Troupe) {
         Warning::new(
-            Warning::CALLS_DROPPED,
+            WarningCode::CallsDropped,
             WarningScope::Client,
             format!("Troupe could not serve {names}"),
             reason,
@@ -319,7 +319,7 @@ fn of_refused(group: &AlertGroup<'_, RefusalAlert>) -> GroupWarning {
         .with_remedy(remedy::check_nodes())
     } else {
         Warning::new(
-            Warning::CALLERS_REFUSED,
+            WarningCode::CallersRefused,
             WarningScope::Client,
             format!("Troupe refuses {names}"),
             reason,

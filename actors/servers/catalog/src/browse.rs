@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use troupe_protocol::api::{Page, PageQuery, Remedy, RemedyAction, Severity, Warning, WarningScope};
+use troupe_protocol::api::{
+    Page, PageQuery, Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope,
+};
 use troupe_protocol::server::catalog::InstallRequestState;
 use troupe_protocol::server::catalog::{CatalogEntry, CatalogEntryDetail, CatalogEntryQuery, OutdatedServer};
 use troupe_protocol::server::official::LATEST;
@@ -254,7 +256,7 @@ impl Catalogs {
 
     /// Withdrawn versions that are in use, catalogues that are out of date, and requests that wait.
     pub fn warnings(&self) -> Vec<Warning> {
-        let warning = |code: &str, title: &str, reason: String, label: &str, advice: &str| {
+        let warning = |code: WarningCode, title: &str, reason: String, label: &str, advice: &str| {
             let remedy = Remedy::new(RemedyAction::OpenCatalog, label, advice);
             Warning::new(code, WarningScope::Setup, title, reason).with_remedy(remedy)
         };
@@ -269,9 +271,9 @@ impl Catalogs {
         {
             let (code, what) = match status {
                 OfficialStatus::Active => continue,
-                OfficialStatus::Deprecated => ("entry_deprecated", "marks it as deprecated"),
+                OfficialStatus::Deprecated => (WarningCode::EntryDeprecated, "marks it as deprecated"),
                 OfficialStatus::Deleted => (
-                    "entry_deleted",
+                    WarningCode::EntryDeleted,
                     "has deleted it, which often means spam or malware",
                 ),
             };
@@ -295,7 +297,7 @@ impl Catalogs {
             let advice = "see `troupe catalog list`, and add it with `troupe catalog add`";
             warnings.push(
                 warning(
-                    "catalog_missing",
+                    WarningCode::CatalogMissing,
                     "Missing catalogue",
                     reason,
                     "Add catalogue",
@@ -310,7 +312,7 @@ impl Catalogs {
             {
                 let text = format!("catalogue {name} could not be refreshed for more than a day");
                 warnings.push(warning(
-                    "catalog_stale",
+                    WarningCode::CatalogStale,
                     "Outdated catalogue",
                     text,
                     "Check catalogue",
@@ -325,7 +327,7 @@ impl Catalogs {
         };
         let reason = format!("{text} for an administrator");
         let requests = warning(
-            "install_requests",
+            WarningCode::InstallRequests,
             "Requested servers",
             reason,
             "Review requests",

@@ -1,6 +1,6 @@
 //! What people see of placements.
 
-use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningCode, WarningScope};
 use troupe_protocol::cluster::{ClusterFormat, Membership, Placement};
 use troupe_protocol::server::{ServerName, ServerPlacement};
 
@@ -95,7 +95,7 @@ impl PlacementReporter<'_> {
             ));
             return Some(
                 Warning::new(
-                    "server_misplaced",
+                    WarningCode::ServerMisplaced,
                     WarningScope::Server,
                     format!("{name} has no node"),
                     reason,
@@ -130,7 +130,7 @@ impl PlacementReporter<'_> {
             let title = format!("{name} stays with its files");
             return Some(
                 Warning::new(
-                    "server_stays",
+                    WarningCode::ServerStays,
                     WarningScope::Server,
                     title,
                     format!("{place}: {files}"),
@@ -147,7 +147,7 @@ impl PlacementReporter<'_> {
             let reason = format!("the server runs on {node}, which does not match {on}");
             let title = format!("{name} is on the wrong node");
             return Some(
-                Warning::new("server_misplaced", WarningScope::Setup, title, reason)
+                Warning::new(WarningCode::ServerMisplaced, WarningScope::Setup, title, reason)
                     .with_remedy(move_server("")),
             );
         }
@@ -164,7 +164,7 @@ impl PlacementReporter<'_> {
         ));
         Some(
             Warning::new(
-                "replicas_missing",
+                WarningCode::ReplicasMissing,
                 WarningScope::Server,
                 format!("{name} lacks replicas"),
                 reason,
@@ -191,7 +191,7 @@ impl PlacementReporter<'_> {
                 let remedy = Remedy::manual("Remove files", "make the server's home folder smaller");
                 return Some(
                     Warning::new(
-                        "server_bound",
+                        WarningCode::ServerBound,
                         WarningScope::Setup,
                         format!("{name} cannot fail over"),
                         text,
@@ -208,7 +208,7 @@ impl PlacementReporter<'_> {
                 );
                 return Some(
                     Warning::new(
-                        "server_copy_outdated",
+                        WarningCode::ServerCopyOutdated,
                         WarningScope::Server,
                         format!("{name} could lose changes"),
                         text,
@@ -235,7 +235,7 @@ impl PlacementReporter<'_> {
             ));
             return Some(
                 Warning::new(
-                    "server_bound",
+                    WarningCode::ServerBound,
                     WarningScope::Setup,
                     format!("{name} cannot fail over"),
                     reason,
@@ -260,7 +260,7 @@ impl PlacementReporter<'_> {
         ));
         Some(
             Warning::new(
-                "server_files_local",
+                WarningCode::ServerFilesLocal,
                 WarningScope::Setup,
                 format!("{name} has local files"),
                 reason,

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt::Write, process::ExitCode};
 
 use serde_json::json;
 use troupe_protocol::{
-    api::{CertificateStatus, NodeStatus, Severity, WarningScope},
+    api::{CertificateStatus, NodeStatus, Severity, WarningCode, WarningScope},
     cluster::ClusterStatus,
     console::Attention,
     routing::{IndexProgress, ModelState, ModelStatus},
@@ -44,7 +44,7 @@ fn describe(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
     let (mut notes, urgent): (Vec<&Attention>, Vec<&Attention>) = warnings
         .iter()
         .partition(|found| found.warning.severity == Severity::Info);
-    notes.retain(|found| !(is_model_missing && found.warning.code == "model_absent"));
+    notes.retain(|found| !(is_model_missing && found.warning.code == WarningCode::ModelAbsent));
     // These belong to `troupe user show`.
     notes.retain(|found| found.warning.scope != WarningScope::Client);
     let mut text = describe_attention(&status, cluster, &urgent);

@@ -1,6 +1,6 @@
 //! How much of each limit is used.
 
-use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 
 use crate::state::ApiState;
 
@@ -100,7 +100,7 @@ impl CapacityUsage {
             ),
         };
         let warning = Warning::new(
-            Warning::CAPACITY_ALMOST_USED,
+            WarningCode::CapacityAlmostUsed,
             WarningScope::Node,
             "Capacity is almost used",
             reason,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 
 /// More free space is never a reason for a warning. The alert `TroupeDiskAlmostFull` has the same limits.
 const LOW_BYTES_MAX: u64 = 2_000_000_000;
@@ -39,7 +39,7 @@ impl DiskSpace {
             "remove other files from the disk, or enlarge it",
         );
         let warning = Warning::new(
-            Warning::DISK_ALMOST_FULL,
+            WarningCode::DiskAlmostFull,
             WarningScope::Node,
             "The disk is almost full",
             reason,

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 use troupe_protocol::text::shortened;
 
 const SHOWN_FOR: Duration = Duration::from_secs(24 * 3600);
@@ -44,7 +44,12 @@ impl ScimReports {
         }
         let title = "Changes of the identity provider were not applied";
         let advice = "correct them at the provider, and provision again. This warning ends after a day";
-        let warning = Warning::new("scim_not_applied", WarningScope::Setup, title, named.join(". "));
+        let warning = Warning::new(
+            WarningCode::ScimNotApplied,
+            WarningScope::Setup,
+            title,
+            named.join(". "),
+        );
         Some(warning.with_remedy(Remedy::manual("Check the provider", advice)))
     }
 }

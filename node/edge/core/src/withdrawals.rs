@@ -11,7 +11,7 @@ use axum::{
 use http::{HeaderValue, Method};
 use troupe_cluster::with_unconfirmed_nodes;
 use troupe_protocol::{
-    api::{Remedy, Severity, UNCONFIRMED_NODES_HEADER, Warning, WarningScope},
+    api::{Remedy, Severity, UNCONFIRMED_NODES_HEADER, Warning, WarningCode, WarningScope},
     error::Code,
 };
 use troupe_runtime::Ticker;
@@ -54,7 +54,7 @@ pub fn warning(state: &EdgeState) -> Option<Warning> {
         let advice =
             "start the missing nodes or, if they are lost, stop this node and run `troupe node recover`";
         Warning::new(
-            "out_of_date",
+            WarningCode::OutOfDate,
             WarningScope::Cluster,
             "All callers are refused",
             reason,

@@ -13,6 +13,7 @@ mod sentences;
 mod settings;
 mod setup_file;
 mod tools;
+mod warnings;
 mod web_types;
 
 use std::path::{Path, PathBuf};

@@ -5,7 +5,7 @@ use tempfile::TempDir;
 use troupe_cluster::testkit::alone;
 use troupe_policy::{CallEnd, CallOutcome, CallRecorder};
 use troupe_protocol::access::Role;
-use troupe_protocol::api::Warning;
+use troupe_protocol::api::WarningCode;
 use troupe_protocol::call_fault::{Fault, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::{Attention, CallHistoryQuery};
@@ -78,9 +78,9 @@ async fn every_code_is_counted_and_raises_the_warning_of_its_fault() {
         };
         assert_eq!(own.len(), 1, "{name}: {own:?}");
         let (expected, is_named) = match fault {
-            Fault::Server => (Warning::CALLS_FAILING, own[0].tool.as_deref() == Some("order")),
-            Fault::Caller => (Warning::CALLERS_REFUSED, own[0].clients.contains(&name)),
-            Fault::Troupe => (Warning::CALLS_DROPPED, own[0].clients.contains(&name)),
+            Fault::Server => (WarningCode::CallsFailing, own[0].tool.as_deref() == Some("order")),
+            Fault::Caller => (WarningCode::CallersRefused, own[0].clients.contains(&name)),
+            Fault::Troupe => (WarningCode::CallsDropped, own[0].clients.contains(&name)),
         };
         assert!(own[0].warning.code == expected && is_named, "{own:?}");
     }

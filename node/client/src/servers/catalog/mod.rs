@@ -8,6 +8,7 @@ use std::{io::Read, path::Path, process::ExitCode, time::Duration};
 use clap::{Args, Subcommand};
 use http::Method;
 use serde_json::{Value, json};
+use troupe_protocol::api::WarningCode;
 use troupe_protocol::server::catalog::{
     Catalog, CatalogEntryDetail, InstallRequest, NewCatalog, OFFICIAL_REGISTRY,
 };
@@ -159,7 +160,7 @@ async fn outdated(client: &Client, output: Output) -> Result<(), CliError> {
     let status = client.get(&["status"], &[]).await?;
     let mut without_rows = "all installed servers are up to date";
     for warning in status["warnings"].as_array().into_iter().flatten() {
-        if warning["code"] == "catalog_missing" {
+        if warning["code"] == WarningCode::CatalogMissing.as_str() {
             output.note(warning["text"].as_str().unwrap_or_default());
             without_rows = "no newer version is known";
         }

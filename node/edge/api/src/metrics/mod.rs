@@ -25,7 +25,7 @@ use troupe_edge::certificates::CertificateStore;
 use troupe_multimodal::endpoint::usage::EndpointTotals;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_protocol::{
-    api::{NodeStatus, Severity, Warning},
+    api::{NodeStatus, Severity, Warning, WarningCode},
     health::HealthStatus,
     metric::{MetricFamily, MetricKind, MetricLabels, MetricValue},
     server::name::BUILTIN_SERVER,
@@ -229,12 +229,12 @@ async fn warnings(figures: &mut MetricsBuilder, state: &ApiState, others: &[Warn
         by_server.add(label("server", server), failing.contains(server));
     }
     let always = [
-        Warning::CALLS_FAILING,
-        Warning::CALLS_SLOW,
-        Warning::CALLERS_REFUSED,
-        Warning::CALLS_DROPPED,
+        WarningCode::CallsFailing,
+        WarningCode::CallsSlow,
+        WarningCode::CallersRefused,
+        WarningCode::CallsDropped,
     ];
-    let mut counts = BTreeMap::from(always.map(|code| (code, 0_u64)));
+    let mut counts = BTreeMap::from(always.each_ref().map(|code| (code.as_str(), 0_u64)));
     let all = of_calls.iter().map(|found| &found.warning).chain(others);
     for warning in all.filter(|warning| warning.severity > Severity::Info) {
         *counts.entry(warning.code.as_str()).or_default() += 1;

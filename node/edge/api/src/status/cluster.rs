@@ -1,11 +1,9 @@
 //! The cluster's part of the status.
 
-use troupe_protocol::api::{ClusterCounts, Remedy, Severity, Warning, WarningScope};
+use troupe_protocol::api::{ClusterCounts, Remedy, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::cluster::{ClusterStatus, ClusterWarning, MemberState, Role};
 
 use super::withdrawal::WithdrawnNodes;
-
-pub(crate) const MEMBER_DOWN: &str = "member_down";
 
 /// Numbers of members.
 pub fn counts_of(status: &ClusterStatus) -> ClusterCounts {
@@ -48,12 +46,14 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
                 "Reduce the load",
                 "if this warning persists, give the node more processor time",
             );
-            error("no_quorum", Cluster, "The cluster has no quorum", reason).with_remedy(remedy)
+            let title = "The cluster has no quorum";
+            error(WarningCode::NoQuorum, Cluster, title, reason).with_remedy(remedy)
         }
         ClusterWarning::NoQuorum => {
             let reason = "this node cannot reach a majority of the voters, so changes, conversations and MCP server \
                           processes are stopped";
-            error("no_quorum", Cluster, "The cluster has no quorum", reason).with_remedy(start_nodes)
+            let title = "The cluster has no quorum";
+            error(WarningCode::NoQuorum, Cluster, title, reason).with_remedy(start_nodes)
         }
         ClusterWarning::Isolated => {
             let remedy = Remedy::manual(
@@ -61,7 +61,7 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
                 "start the other nodes, or check the network connection of this one",
             );
             error(
-                "isolated",
+                WarningCode::Isolated,
                 Cluster,
                 "This node is isolated",
                 "it cannot reach the majority of the voters",
@@ -71,7 +71,8 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
         }
         ClusterWarning::LogStopped { reason } => {
             let reason = format!("the replicated log of this node has stopped ({reason})");
-            error("log_stopped", Node, "This node takes no changes", &reason).with_remedy(Remedy::manual(
+            let title = "This node takes no changes";
+            error(WarningCode::LogStopped, Node, title, &reason).with_remedy(Remedy::manual(
                 "Restart the node",
                 "stop the node, and start it again",
             ))
@@ -80,7 +81,8 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
             let reason = format!(
                 "the data of this node differs from the leader's at log entry {entry} and is being replaced"
             );
-            let mut warning = error("state_differs", Node, "This node repairs its data", &reason);
+            let title = "This node repairs its data";
+            let mut warning = error(WarningCode::StateDiffers, Node, title, &reason);
             warning.waits_for = Some("the leader's data".to_owned());
             warning
         }
@@ -89,24 +91,26 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
                 "the data of this node was replaced by the leader's, because it differed at log entry {entry}. Changes \
                  that only this node had are lost"
             );
-            Warning::new("state_replaced", Node, "This node has repaired its data", reason).with_remedy(
-                Remedy::manual("Check recent changes", "repeat those that are missing"),
-            )
+            let title = "This node has repaired its data";
+            Warning::new(WarningCode::StateReplaced, Node, title, reason).with_remedy(Remedy::manual(
+                "Check recent changes",
+                "repeat those that are missing",
+            ))
         }
         ClusterWarning::UnderReplicated {
             voters_up,
             voters_wanted,
         } => {
             let reason = format!("only {voters_up} of {voters_wanted} voters are up");
-            Warning::new("under_replicated", Cluster, "The cluster lacks voters", reason)
-                .with_remedy(start_nodes)
+            let title = "The cluster lacks voters";
+            Warning::new(WarningCode::UnderReplicated, Cluster, title, reason).with_remedy(start_nodes)
         }
         ClusterWarning::ClockSkew { node, skew_ms } => {
             let reason = format!(
                 "the clock of node {} differs from this node's clock by {skew_ms} ms",
                 name_of(*node)
             );
-            Warning::new("clock_skew", Node, "Clocks differ", reason)
+            Warning::new(WarningCode::ClockSkew, Node, "Clocks differ", reason)
                 .with_remedy(Remedy::manual("Set the clocks", "check the time synchronisation"))
         }
         ClusterWarning::VersionSkew { versions } => version_skew_warning(versions, status),
@@ -117,15 +121,20 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
 fn member_down_warning(name: &str, withdrawal: Option<&Warning>) -> Warning {
     if let Some(withdrawal) = withdrawal {
         return Warning {
-            code: MEMBER_DOWN.to_owned(),
+            code: WarningCode::MemberDown,
             ..withdrawal.clone()
         };
     }
     let reason = format!("node {name} is unreachable");
     let advice = "start it again; if it runs, check its network connection";
-    Warning::new(MEMBER_DOWN, WarningScope::Node, format!("{name} is down"), reason)
-        .with_severity(Severity::Error)
-        .with_remedy(Remedy::manual("Start the node", advice))
+    Warning::new(
+        WarningCode::MemberDown,
+        WarningScope::Node,
+        format!("{name} is down"),
+        reason,
+    )
+    .with_severity(Severity::Error)
+    .with_remedy(Remedy::manual("Start the node", advice))
 }
 
 /// Whether the responding node is the only voter. Then no missing node can be the cause of a warning.
@@ -137,7 +146,7 @@ fn is_sole_voter(status: &ClusterStatus) -> bool {
 fn version_skew_warning(versions: &[String], status: &ClusterStatus) -> Warning {
     let reason = format!("nodes run different versions ({})", versions.join(", "));
     let warning = Warning::new(
-        "version_skew",
+        WarningCode::VersionSkew,
         WarningScope::Setup,
         "An upgrade is not finished",
         reason,

@@ -13,7 +13,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use troupe_edge::Caller;
 use troupe_protocol::{
     access::{Principal, Role},
-    api::{Remedy, WARNING_HEADER, WARNING_NAMES_HEADER, Warning, WarningScope},
+    api::{Remedy, WARNING_HEADER, WARNING_NAMES_HEADER, Warning, WarningCode, WarningScope},
     text::shortened,
 };
 use troupe_setup::{Finding, Findings};
@@ -60,7 +60,7 @@ pub(crate) async fn warnings(state: &ApiState, principal: &Principal) -> Vec<War
     let warning = |severity, text: String| {
         let remedy = Remedy::manual("Correct the setup", "change or remove the named object");
         let mut warning = Warning::new(
-            "setup_finding",
+            WarningCode::SetupFinding,
             WarningScope::Setup,
             "The setup may not work as meant",
             text,

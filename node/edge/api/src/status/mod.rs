@@ -19,7 +19,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
-    api::{ActorCounts, NodeStatus, Remedy, Warning, WarningScope},
+    api::{ActorCounts, NodeStatus, Remedy, Warning, WarningCode, WarningScope},
     cluster::ClusterStatus,
     console::Attention,
     observe::{ActorReport, ActorStatus},
@@ -109,7 +109,7 @@ pub(super) async fn call_warnings(state: &ApiState) -> Vec<Attention> {
         Ok(warnings) => warnings,
         Err(error) => {
             let warning = Warning::new(
-                "history_unavailable",
+                WarningCode::HistoryUnavailable,
                 WarningScope::Node,
                 "Failed calls raise no warning",
                 error.to_string(),

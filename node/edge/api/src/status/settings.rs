@@ -10,7 +10,7 @@ use serde_json::Value;
 use troupe_cluster::Rpc;
 use troupe_config::without_secret;
 use troupe_edge::Caller;
-use troupe_protocol::api::{Remedy, SharedSetting, SharedSettings, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, SharedSetting, SharedSettings, Warning, WarningCode, WarningScope};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire::AsJson;
 use troupe_runtime::Deadline;
@@ -120,7 +120,7 @@ pub(super) async fn warning(state: &ApiState) -> Option<Warning> {
     );
     Some(
         Warning::new(
-            "settings_differ",
+            WarningCode::SettingsDiffer,
             WarningScope::Setup,
             "The nodes have different settings",
             reason,

@@ -3,7 +3,7 @@
 use troupe_config::AutoSwitch;
 use troupe_conversation::defaults;
 use troupe_protocol::access::User;
-use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 
 use crate::state::ApiState;
 
@@ -22,7 +22,7 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
     if let Some(reason) = error {
         let remedy = Remedy::manual("Correct the files", "correct the files in node.setup_folder");
         warnings.push(warning(
-            "setup_folder",
+            WarningCode::SetupFolder,
             "The setup folder is not applied",
             reason,
             remedy,
@@ -49,7 +49,7 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
         );
         warnings.push(
             warning(
-                "server_waits_for_secret",
+                WarningCode::ServerWaitsForSecret,
                 "A server waits for its setup",
                 reason,
                 remedy,
@@ -76,7 +76,7 @@ fn unconfirmed_urls_advice(state: &ApiState) -> Option<Warning> {
     let reason = "a text in a result or document can make a language model send private data in a URL";
     let advice = "set conversation.confirm_urls to \"on\" on all nodes, or to \"off\" to keep this behaviour";
     let found = warning(
-        "chat_urls_unconfirmed",
+        WarningCode::ChatUrlsUnconfirmed,
         "The chat opens URLs without asking",
         reason.to_owned(),
         Remedy::manual("Change the setting", advice),
@@ -95,7 +95,7 @@ pub(crate) fn override_warning(state: &ApiState, user: &User) -> Option<Warning>
     let advice = format!("activate the user there, or run `troupe user deactivate \"{name}\"`");
     let remedy = Remedy::new(RemedyAction::OpenUsers, "Deactivate user", advice);
     Some(warning(
-        "user_inactive_at_provider",
+        WarningCode::UserInactiveAtProvider,
         "A former user has access",
         reason,
         remedy,
@@ -111,7 +111,7 @@ pub(super) fn other_files_warning(state: &ApiState) -> Option<Warning> {
             state.node_name
         );
         let remedy = Remedy::manual("Copy the files", "give all nodes the same files");
-        warning("setup_folder", "The setup folders differ", text, remedy)
+        warning(WarningCode::SetupFolder, "The setup folders differ", text, remedy)
     })
 }
 
@@ -142,7 +142,7 @@ fn second_users(state: &ApiState, unprovisioned: &[User]) -> Vec<Warning> {
         let advice =
             format!("if both are one person, run `troupe user link \"{name}\" --account \"{account}\"`");
         Some(warning(
-            "account_not_linked",
+            WarningCode::AccountNotLinked,
             "An account is not linked",
             reason,
             Remedy::manual("Link the account", advice),
@@ -185,7 +185,7 @@ fn unprovisioned_warning(state: &ApiState, users: &[User]) -> Option<Warning> {
     }
     let advice = "assign them to Troupe at the provider, and check that it sends the subject (oauth.subject_claim) as `externalId`";
     let mut found = warning(
-        "account_not_provisioned",
+        WarningCode::AccountNotProvisioned,
         "Users are not provisioned",
         text,
         Remedy::manual("Provision the users", advice),
@@ -208,6 +208,6 @@ fn listed(names: &[String]) -> String {
     )
 }
 
-fn warning(code: &str, title: &str, reason: String, remedy: Remedy) -> Warning {
+fn warning(code: WarningCode, title: &str, reason: String, remedy: Remedy) -> Warning {
     Warning::new(code, WarningScope::Setup, title, reason).with_remedy(remedy)
 }

@@ -1,7 +1,7 @@
 //! What the callers of a server share, until someone chooses its sharing.
 
 use troupe_outbound::EraPolicy;
-use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::server::{Audience, Operation, ServerName};
 use troupe_protocol::upstream::UpstreamState;
 
@@ -100,7 +100,7 @@ fn missing_generation(state: &ApiState, name: &ServerName, operation: &Operation
 pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
     let mut advice = Vec::new();
     for entry in state.registry.view().enabled() {
-        let warning = |code: &str, effect: &str, advice: &str| {
+        let warning = |code: WarningCode, effect: &str, advice: &str| {
             let name = entry.name.as_str();
             Warning::new(code, WarningScope::Setup, name, effect)
                 .with_title_in_text()
@@ -109,11 +109,11 @@ pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
                 .with_remedy(Remedy::new(RemedyAction::EditServer, "Edit server", advice))
         };
         if let Some(note @ (NO_ROOTS | ONE_SESSION)) = note(state, &entry.name, &entry.operation) {
-            advice.push(warning("sharing_not_chosen", note.effect, note.advice));
+            advice.push(warning(WarningCode::SharingNotChosen, note.effect, note.advice));
         }
         if needs_modern(state, &entry.name, &entry.operation) {
             advice.push(warning(
-                "generation_not_chosen",
+                WarningCode::GenerationNotChosen,
                 NEEDS_MODERN.effect,
                 NEEDS_MODERN.advice,
             ));
@@ -123,7 +123,7 @@ pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
                 "--generation {chosen} has no effect, because the server lacks that generation of MCP"
             );
             advice.push(warning(
-                "generation_not_offered",
+                WarningCode::GenerationNotOffered,
                 &effect,
                 "update the server, or set --generation auto",
             ));

@@ -1,7 +1,7 @@
 //! Keys for programs that have stopped, because the person who made them has left.
 
 use troupe_protocol::access::{KeyInfo, UserId};
-use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Warning, WarningCode, WarningScope};
 use troupe_runtime::clock;
 
 use crate::state::ApiState;
@@ -35,7 +35,7 @@ fn warning(key: &KeyInfo) -> Warning {
     );
     let advice = format!("run `troupe key take-over {}`, or revoke the key", key.id);
     Warning::new(
-        "key_without_sponsor",
+        WarningCode::KeyWithoutSponsor,
         WarningScope::Setup,
         "A program's key has stopped",
         reason,

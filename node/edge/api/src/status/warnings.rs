@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use troupe_backup::LastBackup;
 use troupe_monitoring::history::review_tool_changes;
 use troupe_protocol::{
-    api::{Remedy, RemedyAction, Severity, Warning, WarningScope},
+    api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope},
     cluster::{ClusterStatus, LinkState},
     error::Code,
     observe::ActorReport,
@@ -88,7 +88,7 @@ fn distance_warning(state: &ApiState, cluster: &ClusterStatus) -> Option<Warning
             advised.election_timeout_ms, advised.stall_tolerance_ms
         );
         Warning::new(
-            Warning::DISTANT_NODE,
+            WarningCode::DistantNode,
             WarningScope::Node,
             format!("{name} is too far away"),
             reason,
@@ -108,7 +108,7 @@ fn timings_warning(cluster: &ClusterStatus) -> Option<Warning> {
             known.member.name
         );
         let warning = Warning::new(
-            Warning::TIMINGS_DIFFER,
+            WarningCode::TimingsDiffer,
             WarningScope::Cluster,
             "Nodes refuse their link",
             reason,
@@ -128,7 +128,7 @@ fn unreadable_warning(records: &[UnreadableRecord]) -> Option<Warning> {
         count => format!("{count} stored records were"),
     };
     let warning = Warning::new(
-        "unreadable_records",
+        WarningCode::UnreadableRecords,
         WarningScope::Node,
         "Unreadable records",
         format!("{subject} skipped as unreadable"),
@@ -158,7 +158,7 @@ fn held_tools_warning(held: &BTreeMap<ServerName, u32>) -> Option<Warning> {
     );
     Some(
         Warning::new(
-            "tools_held",
+            WarningCode::ToolsHeld,
             WarningScope::Tool,
             "Changed tools wait for review",
             reason,
@@ -172,7 +172,7 @@ pub fn unencrypted_warning() -> Warning {
     let reason = "clients send keys and receive answers without encryption";
     let advice =
         "set edge.tls.certificate_file, or use a proxy with TLS and add its host to edge.hosts_allowed";
-    Warning::new("unencrypted", WarningScope::Setup, "No TLS", reason)
+    Warning::new(WarningCode::Unencrypted, WarningScope::Setup, "No TLS", reason)
         .with_remedy(Remedy::manual("Turn on TLS", advice))
 }
 
@@ -183,7 +183,15 @@ fn backup_warning(last: &LastBackup) -> Option<Warning> {
         "Repair the backup",
         "check the settings in [backup], and the space in their folder",
     );
-    Some(Warning::new("backup_failed", WarningScope::Node, "No current backup", reason).with_remedy(remedy))
+    Some(
+        Warning::new(
+            WarningCode::BackupFailed,
+            WarningScope::Node,
+            "No current backup",
+            reason,
+        )
+        .with_remedy(remedy),
+    )
 }
 
 fn absent_key_warning() -> Warning {
@@ -191,7 +199,7 @@ fn absent_key_warning() -> Warning {
                   restore a later backup with its passphrase";
     let remedy = Remedy::manual("Provide the key", advice);
     Warning::new(
-        "secrets_key_absent",
+        WarningCode::SecretsKeyAbsent,
         WarningScope::Node,
         "Secrets cannot be read",
         "this node has not received the current key of the secrets",
@@ -207,7 +215,7 @@ fn secret_source_warning((name, outage): (&str, Option<String>)) -> Option<Warni
     );
     Some(
         Warning::new(
-            "secret_source_unavailable",
+            WarningCode::SecretSourceUnavailable,
             WarningScope::Node,
             "Secrets cannot be read",
             reason,

@@ -3,8 +3,8 @@
 use crate::state::ApiState;
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::Remedy;
-use troupe_protocol::api::Warning;
 use troupe_protocol::api::WarningScope;
+use troupe_protocol::api::{Warning, WarningCode};
 use troupe_protocol::text::counted;
 
 const SHOWN_MAX: usize = 10;
@@ -38,7 +38,7 @@ pub(crate) fn warnings(state: &ApiState, principal: &Principal) -> Vec<Warning> 
         let reason = format!("{collection} no longer follows its folder: {cause}");
         warnings.push(
             Warning::new(
-                "sync_stuck",
+                WarningCode::SyncStuck,
                 WarningScope::Setup,
                 "A watched folder is stuck",
                 reason,

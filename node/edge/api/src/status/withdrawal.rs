@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use troupe_cluster::Rpc;
 use troupe_cluster::ServiceError;
-use troupe_protocol::api::{Remedy, Severity, Warning, WarningScope};
+use troupe_protocol::api::{Remedy, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::cluster::{ClusterStatus, MemberState};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire::AsJson;
@@ -21,9 +21,6 @@ use crate::state::ApiState;
 const RPC: Rpc<NodeId, AsJson<Option<Warning>>> = Rpc::new("withdrawal");
 /// The status waits meanwhile.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
-
-pub(crate) const LINK_DOWN: &str = "link_down";
-pub(crate) const DISK_FAILED: &str = "disk_failed";
 
 /// The warnings of the members that are down, but run.
 pub(crate) type WithdrawnNodes = BTreeMap<NodeId, Warning>;
@@ -39,7 +36,7 @@ pub(crate) fn own_warning(state: &ApiState) -> Option<Warning> {
                 "free at least 16 MiB; the node then restarts by itself",
             );
             Warning::new(
-                DISK_FAILED,
+                WarningCode::DiskFailed,
                 WarningScope::Node,
                 format!("The disk of {name} is full"),
                 reason,
@@ -54,7 +51,7 @@ pub(crate) fn own_warning(state: &ApiState) -> Option<Warning> {
                 "the node's log has the error; it restarts when it can write again",
             );
             Warning::new(
-                DISK_FAILED,
+                WarningCode::DiskFailed,
                 WarningScope::Node,
                 format!("The disk of {name} fails"),
                 reason,
@@ -71,7 +68,7 @@ pub(crate) fn own_warning(state: &ApiState) -> Option<Warning> {
                 "check the routes and firewalls between the two",
             );
             Warning::new(
-                LINK_DOWN,
+                WarningCode::LinkDown,
                 WarningScope::Node,
                 format!("A link of {name} is cut"),
                 reason,

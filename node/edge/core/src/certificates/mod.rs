@@ -17,7 +17,7 @@ use rustls::{
 };
 use secrecy::{ExposeSecret, SecretString};
 use troupe_certificates::{CertificateTarget, Challenges};
-use troupe_protocol::api::{CertificateStatus, Remedy, Severity, Warning, WarningScope};
+use troupe_protocol::api::{CertificateStatus, Remedy, Severity, Warning, WarningCode, WarningScope};
 use troupe_runtime::clock;
 
 use certificate::challenge_key;
@@ -140,7 +140,7 @@ impl CertificateStore {
     /// Problems that need attention.
     pub fn warnings(&self, now: Timestamp) -> Vec<Warning> {
         let state = self.0.read();
-        let warning = |code: &str, severity, text: String| {
+        let warning = |code: WarningCode, severity, text: String| {
             let remedy = Remedy::manual(
                 "Replace certificate",
                 "replace the certificate, or correct [edge.tls]",
@@ -151,14 +151,14 @@ impl CertificateStore {
         };
         let refused = state.failure.as_ref().map(|failure| {
             let text = format!("the TLS certificate was not renewed ({failure})");
-            warning("certificate_failed", Severity::Warning, text)
+            warning(WarningCode::CertificateFailed, Severity::Warning, text)
         });
         let expiry = state.current.as_ref().and_then(|current| {
             let left = current.expires_at.duration_since(now);
             let lifetime = current.expires_at.duration_since(current.valid_from);
             if left <= SignedDuration::ZERO {
                 let text = "the TLS certificate has expired".to_owned();
-                return Some(warning("certificate_expired", Severity::Error, text));
+                return Some(warning(WarningCode::CertificateExpired, Severity::Error, text));
             }
             let is_soon = left < EXPIRY_WARNING_MAX.min(lifetime / EXPIRY_WARNING_PART);
             let text = format!(
@@ -166,7 +166,7 @@ impl CertificateStore {
                 left.as_hours() / 24,
                 left.as_hours() % 24
             );
-            is_soon.then(|| warning("certificate_expires", Severity::Warning, text))
+            is_soon.then(|| warning(WarningCode::CertificateExpires, Severity::Warning, text))
         });
         refused.into_iter().chain(expiry).collect()
     }
@@ -270,14 +270,14 @@ mod tests {
             let codes: String = store
                 .warnings(now)
                 .into_iter()
-                .map(|warning| warning.code)
+                .map(|warning| warning.code.to_string())
                 .collect();
             assert_eq!(codes, code, "{left} of {lifetime} days");
         }
         let later = now + days(2);
-        assert_eq!(store.warnings(later)[0].code, "certificate_expired");
+        assert_eq!(store.warnings(later)[0].code.as_str(), "certificate_expired");
         store.report("the private key does not belong to the certificate".to_owned());
-        assert_eq!(store.warnings(now)[0].code, "certificate_failed");
+        assert_eq!(store.warnings(now)[0].code.as_str(), "certificate_failed");
         store.install(certificate(), now).unwrap();
         assert!(store.warnings(now).is_empty());
     }

@@ -5,7 +5,7 @@ use troupe_identity::issuer::TokenError;
 use troupe_policy::audit::AuditedAction;
 use troupe_protocol::{
     access::{Principal, Role, UserId},
-    api::{Remedy, Severity, Warning, WarningScope},
+    api::{Remedy, Severity, Warning, WarningCode, WarningScope},
 };
 
 use crate::{ApiError, ApiResult, EdgeState};
@@ -81,7 +81,7 @@ impl EdgeState {
         let reason = "API keys keep working after the authorization server deletes their owner";
         let advice = "set oauth.sign_in_age_ms_max, such as 1209600000 (14 days), to end these keys";
         let warning = Warning::new(
-            "keys_outlive_accounts",
+            WarningCode::KeysOutliveAccounts,
             WarningScope::Setup,
             "Keys outlive accounts",
             reason,

@@ -1,12 +1,9 @@
 //! One cause gives one warning: the overview leaves out what another warning explains. Pure.
 
-use troupe_protocol::api::Warning;
+use troupe_protocol::api::WarningCode;
 use troupe_protocol::console::Attention;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
-
-use crate::status::cluster::MEMBER_DOWN;
-use crate::status::withdrawal::{DISK_FAILED, LINK_DOWN};
 
 /// `own` is the responding node, whose view the warnings about the cluster are.
 pub(super) fn without_effects(all: &[Attention], own: NodeId) -> Vec<Attention> {
@@ -17,30 +14,42 @@ pub(super) fn without_effects(all: &[Attention], own: NodeId) -> Vec<Attention> 
 fn explains(cause: &Attention, effect: &Attention, own: NodeId) -> bool {
     let error_of = |found: &Attention| found.cause.as_ref()?.parse::<Code>().ok();
     let is_same_node = cause.node == effect.node.or(Some(own));
-    match (cause.warning.code.as_str(), effect.warning.code.as_str()) {
-        (MEMBER_DOWN, "under_replicated") => true,
+    match (&cause.warning.code, &effect.warning.code) {
+        (WarningCode::MemberDown, WarningCode::UnderReplicated) => true,
         // The node has told its peers.
-        (DISK_FAILED | LINK_DOWN, MEMBER_DOWN) => cause.warning.title == effect.warning.title,
-        (DISK_FAILED | LINK_DOWN, "no_quorum")
+        (WarningCode::DiskFailed | WarningCode::LinkDown, WarningCode::MemberDown) => {
+            cause.warning.title == effect.warning.title
+        }
+        (WarningCode::DiskFailed | WarningCode::LinkDown, WarningCode::NoQuorum)
         | (
-            DISK_FAILED,
-            "log_stopped" | "history_unavailable" | "compaction_failed" | Warning::DISK_ALMOST_FULL,
+            WarningCode::DiskFailed,
+            WarningCode::LogStopped
+            | WarningCode::HistoryUnavailable
+            | WarningCode::CompactionFailed
+            | WarningCode::DiskAlmostFull,
         ) => is_same_node,
-        ("out_of_date", "no_quorum" | "isolated") => is_same_node,
-        (MEMBER_DOWN | DISK_FAILED | LINK_DOWN | "no_quorum" | "isolated", _) => matches!(
+        (WarningCode::OutOfDate, WarningCode::NoQuorum | WarningCode::Isolated) => is_same_node,
+        (
+            WarningCode::MemberDown
+            | WarningCode::DiskFailed
+            | WarningCode::LinkDown
+            | WarningCode::NoQuorum
+            | WarningCode::Isolated,
+            _,
+        ) => matches!(
             error_of(effect),
             Some(Code::NoQuorum | Code::NodeUnreachable | Code::CallOutcomeUnknown | Code::StoreUnavailable)
         ),
-        ("secret_source_unavailable", _) => error_of(effect) == Some(Code::SecretSourceUnavailable),
+        (WarningCode::SecretSourceUnavailable, _) => error_of(effect) == Some(Code::SecretSourceUnavailable),
         // Both lead to the list of all changes.
-        (Warning::CALLS_FAILING, "tools_held") => error_of(cause) == Some(Code::ToolHeld),
+        (WarningCode::CallsFailing, WarningCode::ToolsHeld) => error_of(cause) == Some(Code::ToolHeld),
         _ => false,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use troupe_protocol::api::WarningScope;
+    use troupe_protocol::api::{Warning, WarningScope};
 
     use super::*;
 
@@ -48,20 +57,20 @@ mod tests {
     fn a_full_disk_hides_its_own_effects_only() {
         let own: NodeId = "01KB3Z5V9G8M4N2P6Q7R8S9T0W".parse().unwrap();
         let other: NodeId = "01KB3Z5V9G8M4N2P6Q7R8S9T0X".parse().unwrap();
-        let found = |code, node, error: Option<Code>| Attention {
+        let found = |code: WarningCode, node, error: Option<Code>| Attention {
             node,
             cause: error.map(|error| error.to_string()),
-            ..Warning::new(code, WarningScope::Node, code, "").into()
+            ..Warning::new(code.clone(), WarningScope::Node, code.as_str(), "").into()
         };
         let causes = [
-            found(DISK_FAILED, Some(own), None),
-            found(Warning::DISK_ALMOST_FULL, Some(other), None),
-            found(Warning::SERVERS_OFFLINE, None, Some(Code::CommandNotFound)),
+            found(WarningCode::DiskFailed, Some(own), None),
+            found(WarningCode::DiskAlmostFull, Some(other), None),
+            found(WarningCode::ServersOffline, None, Some(Code::CommandNotFound)),
         ];
         let effects = [
-            found("log_stopped", None, None),
-            found(Warning::DISK_ALMOST_FULL, Some(own), None),
-            found(Warning::SERVERS_OFFLINE, None, Some(Code::NoQuorum)),
+            found(WarningCode::LogStopped, None, None),
+            found(WarningCode::DiskAlmostFull, Some(own), None),
+            found(WarningCode::ServersOffline, None, Some(Code::NoQuorum)),
         ];
         assert_eq!(without_effects(&[effects, causes.clone()].concat(), own), causes);
     }
