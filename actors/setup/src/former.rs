@@ -94,6 +94,7 @@ impl Setups {
             for rename in &renames {
                 let fault = |error| refused(rename, error);
                 doubts.extend(rename.check(&before, wanted).map_err(fault)?);
+                notes.extend(rename.notes_on_old_name());
                 notes.extend(rename.note_on_long_calls(&before));
                 followers.extend(rename.follow(draft, &mut before, &order.by).map_err(fault)?);
             }
@@ -103,7 +104,7 @@ impl Setups {
             }
             followers.retain(|id| !files.has(id));
             if !followers.is_empty() {
-                let followers = listed(&Vec::from_iter(&followers));
+                let followers = list_followers(followers, draft);
                 notes.push(if order.is_command {
                     format!("objects that get the new name: {followers}; also change any setup file that has them")
                 } else {
@@ -121,6 +122,20 @@ impl Setups {
         };
         Ok((before, renamed))
     }
+}
+
+/// A rule without a name appears with its ID, as in `troupe access list`. Its derived name may change with
+/// the rename.
+fn list_followers(followers: BTreeSet<ObjectId>, draft: &SetupDraft) -> String {
+    let mut followers = Vec::from_iter(followers);
+    for (table, name) in &mut followers {
+        if table.as_str() == "rules"
+            && let Some(id) = draft.directory.unnamed_rule_id(name)
+        {
+            *name = id.to_string();
+        }
+    }
+    listed(&Vec::from_iter(&followers))
 }
 
 /// The lines of `[former]` that have an effect, and the renames that a reverted file undoes.
@@ -207,6 +222,24 @@ impl Rename {
 
     fn new_id(&self) -> ObjectId {
         (self.table.clone(), self.new.clone())
+    }
+
+    /// What does not follow a server to its new name.
+    fn notes_on_old_name(&self) -> Vec<String> {
+        let Self { table, old, new } = self;
+        if table != "servers" {
+            return Vec::new();
+        }
+        vec![
+            format!(
+                "servers.{new}: a client that is connected to {old} alone no longer reaches it; see \
+                 `troupe client list`"
+            ),
+            format!(
+                "servers.{new}: its log starts empty, and warnings about its calls end until they fail \
+                 again; `troupe call list --server {old}` shows the earlier calls"
+            ),
+        ]
     }
 
     /// It names no calls, because a plan must stay the same between its review and its application.

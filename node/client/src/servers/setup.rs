@@ -174,12 +174,6 @@ pub(super) async fn rename_server(
         .await?;
     output.show(answer, |report: SetupReport| {
         let mut lines = vec![format!("renamed {old} to {new}; its tools are now {new}__TOOL")];
-        lines.push(format!(
-            "note: a client that is connected to {old} alone no longer reaches it; see `troupe client list`"
-        ));
-        lines.push(format!(
-            "note: its log starts empty, and warnings about its calls end until they fail again; `troupe call list --server {old}` shows the earlier calls"
-        ));
         lines.extend(report.notes.iter().map(|note| format!("note: {note}")));
         lines.join("\n")
     })?;

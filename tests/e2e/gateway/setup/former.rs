@@ -160,3 +160,35 @@ async fn a_command_renames_a_server_that_no_file_has() {
     assert!(!exported.contains("desk"), "{exported}");
     assert!(!node.api.get("/api/v1/setup/sources").await.text.contains("help"));
 }
+
+#[tokio::test]
+async fn the_command_and_apply_say_what_a_rename_leaves_and_changes() {
+    let node = Node::start().await;
+    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/serial.py");
+    node.cli(&["server", "add", "desk", "--", "python3", program])
+        .await
+        .ok();
+    let added = node.cli(&["access", "deny", "user:ada", "desk"]).await.ok();
+    let (_, rest) = added.split_once("added access rule ").unwrap();
+    let rule_id = rest.lines().next().unwrap();
+
+    let by_command = node.cli(&["server", "rename", "desk", "help"]).await.ok();
+    let file = format!(
+        "[servers.support]\ncommand = 'python3'\nargs = ['{program}']\n[former.servers]\nsupport = 'help'\n"
+    );
+    let by_dry_run = apply(&node, &file, &["--dry-run"]).await.ok();
+    let by_apply = apply(&node, &file, &[]).await.ok();
+    for (printed, old) in [(by_command, "desk"), (by_dry_run, "help"), (by_apply, "help")] {
+        for note in [
+            format!("connected to {old} alone"),
+            "warnings about its calls end until they fail again".to_owned(),
+            format!("call list --server {old}"),
+            format!(": rules {rule_id};"),
+        ] {
+            assert_eq!(printed.matches(&note).count(), 1, "{note}: {printed}");
+        }
+    }
+    assert_has(&node.cli(&["access", "list"]).await.ok(), &[rule_id, "support"]);
+    let repeated = apply(&node, &file, &[]).await.ok();
+    assert!(!repeated.contains("call list --server"), "{repeated}");
+}

@@ -108,6 +108,12 @@ impl DirectoryDraft {
         setup.rules = self.rule_ids.iter().filter_map(rule_of).collect();
     }
 
+    /// The ID of the rule that a setup calls `name`, if that name is only derived.
+    pub fn unnamed_rule_id(&self, name: &str) -> Option<RuleId> {
+        let rule = self.state.directory().rules.get(self.rule_ids.get(name)?)?;
+        rule.definition.name.is_none().then_some(rule.id)
+    }
+
     pub fn access_default(&self) -> &AccessDefault {
         &self.state.directory().default
     }
