@@ -9,14 +9,11 @@ use troupe_protocol::difference::FieldChange;
 use troupe_protocol::setup::SetupReport;
 use troupe_protocol::text::quoted;
 use troupe_registry::{RegistryDraft, SoftDeleted};
-use troupe_store::WriteError;
+use troupe_store::retry_on_conflict;
 
 use crate::difference::{FINDINGS_SHOWN_MAX, SetupObjects, add_field};
 use crate::draft::SetupDraft;
 use crate::{ApplyOptions, ObjectId, SetupError, Setups};
-
-/// The most attempts while accounts change at the same time.
-const WRITES_MAX: u32 = 4;
 
 /// Sets aside what depends on a removed object, and restores it.
 #[derive(Clone, Copy)]
@@ -31,8 +28,7 @@ impl DependentObjects<'_> {
     /// When the write fails.
     pub async fn set_user_aside(self, user: &User) -> Result<(), SetupError> {
         let parts = &self.setups.parts;
-        let mut writes = 1;
-        loop {
+        retry_on_conflict!({
             let sealer = parts.sealer.clone();
             let format = parts.registry.cluster_format();
             let node = parts.registry.node();
@@ -41,11 +37,8 @@ impl DependentObjects<'_> {
             if draft.batch.is_empty() {
                 return Ok(());
             }
-            match parts.store.write_whole(draft.batch).await {
-                Err(WriteError::Conflict(_)) if writes < WRITES_MAX => writes += 1,
-                written => break written?,
-            }
-        }
+            parts.store.write_whole(draft.batch).await
+        })?;
         parts.store.show_everywhere().await;
         Ok(())
     }

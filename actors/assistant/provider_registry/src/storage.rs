@@ -5,14 +5,11 @@ use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_providers::sign_in::SECRET_USER;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_TIMEOUT;
-use troupe_store::{RecordBatch, StoreError, WriteError};
+use troupe_store::{RecordBatch, StoreError, retry_on_conflict};
 
 use crate::list::ModelList;
 use crate::record::{LanguageModelRecord, SETTINGS_KEY, secret_of, settings_tree, tree};
 use crate::{LanguageModelError, LanguageModelHandle};
-
-/// How often a change is decided while other nodes change the list.
-const ATTEMPTS_MAX: usize = 4;
 
 /// The API key of the model under a key.
 pub(super) type NewKey = (String, SecretString);
@@ -46,8 +43,7 @@ impl LanguageModelHandle {
         change: impl Fn(&mut ModelList) -> Result<Option<NewKey>, LanguageModelError> + Send + Sync,
     ) -> Result<(), LanguageModelError> {
         let store = &self.parts.store;
-        let mut attempts = 1;
-        loop {
+        retry_on_conflict!({
             let (before, mut batch) = self.guarded_list()?;
             let mut after = before.clone();
             let new_key = change(&mut after)?;
@@ -59,12 +55,9 @@ impl LanguageModelHandle {
                 let name = SecretName::new(secret_of(&key))?;
                 batch.append(self.parts.vault.seal(name, api_key).await?);
             }
-            match store.write_records(batch, Deadline::within(WRITE_TIMEOUT)).await {
-                Ok(_) => return Ok(()),
-                Err(WriteError::Conflict(_)) if attempts < ATTEMPTS_MAX => attempts += 1,
-                Err(error) => return Err(error.into()),
-            }
-        }
+            store.write_records(batch, Deadline::within(WRITE_TIMEOUT)).await
+        })?;
+        Ok(())
     }
 
     pub(super) fn changes_into(

@@ -22,7 +22,7 @@ use troupe_secrets::vault::backup::{SecretsRestore, remove_secrets};
 use troupe_secrets::vault::{self, BackupKey};
 use troupe_store::life_cycle::Restore;
 use troupe_store::replicated::{RecordChange, RecordGuard};
-use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
+use troupe_store::{BlobId, BlobWriter, Blobs, Store, files, retry_on_conflict};
 
 use crate::Backups;
 use crate::contents::{VerifiedBackup, examine_with};
@@ -35,8 +35,6 @@ use crate::rewriting::RecordSource;
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(120);
 /// Files that are copied to other nodes at the same time.
 const FILES_AT_ONCE: usize = 4;
-/// How often a restore begins its writes, when keys or users change meanwhile.
-const ATTEMPTS_MAX: usize = 10;
 
 /// What is to be restored.
 pub struct RestoreRequest {
@@ -227,17 +225,18 @@ impl Backups {
         undoes_withdrawals: bool,
         deadline: Deadline,
     ) -> Result<(RestoreCounts, RestoreFilter), BackupError> {
-        let mut attempts = 1;
-        loop {
-            match self.log.restore(attempt.image, attempt.spared, deadline).await {
-                Err(LogError::Conflict(_)) if attempts < ATTEMPTS_MAX => attempts += 1,
-                Err(LogError::Conflict(_)) => return Err(BackupError::KeepsChanging),
+        let written = retry_on_conflict!({
+            let conflict = match self.log.restore(attempt.image, attempt.spared, deadline).await {
+                Err(LogError::Conflict(conflict)) => conflict,
                 restored => return Ok((restored?, attempt.filter)),
-            }
+            };
             attempt = self
                 .prepare_attempt(attempt.source, by, undoes_withdrawals)
                 .await?;
-        }
+            Err(conflict.into())
+        });
+        // Unlike other writes with a conflict, a restore has changed records, and its error must say so.
+        written.map_err(|_| BackupError::KeepsChanging)
     }
 
     async fn audited_records(&self) -> Result<AuditedRecords, BackupError> {

@@ -21,7 +21,9 @@ use troupe_registry::package_locks::{StoredLock, tree};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
+use troupe_store::{
+    RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError, retry_on_conflict,
+};
 
 use troupe_outbound::sources::ServerSource;
 
@@ -32,7 +34,6 @@ pub const LOCK_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// How long a lock is kept that belongs to no registered server.
 const UNCLAIMED_RETENTION_MS: i64 = 3_600_000;
 const REMOVE_OUTDATED_INTERVAL: Duration = Duration::from_secs(600);
-const WRITES_MAX: usize = 3;
 
 /// The versions of an installation.
 #[derive(Clone)]
@@ -60,8 +61,6 @@ pub enum LockError {
     Unreadable(#[from] io::Error),
     #[error("a package is named by a URL or a path, which may be private")]
     Private,
-    #[error("other nodes keep changing the list of versions")]
-    Contended,
 }
 
 /// The locks of all servers.
@@ -115,7 +114,7 @@ impl PackageLocks {
         own: &PackageLock,
     ) -> Result<bool, LockError> {
         let key = format!("{server}/{digest}");
-        for _ in 0..WRITES_MAX {
+        retry_on_conflict!({
             let registration = self.registration(server.as_str());
             let found = self.tree.get_versioned(&key)?;
             let version = found.as_ref().map(|found| found.version);
@@ -136,12 +135,9 @@ impl PackageLocks {
                 packed: pack(&own.text).await?,
                 package: own.package.clone(),
             };
-            match self.replace(&key, version, Some(&lock)).await {
-                Err(WriteError::Conflict(_)) => {}
-                written => return Ok(written.map(|()| true)?),
-            }
-        }
-        Err(LockError::Contended)
+            self.replace(&key, version, Some(&lock)).await
+        })?;
+        Ok(true)
     }
 
     /// The oldest locks are removed, so one to which a server returns must become its latest.

@@ -18,8 +18,8 @@ use troupe_protocol::server::{ServerEntry, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
-use troupe_store::replicated::WRITE_TIMEOUT;
-use troupe_store::{RecordBatch, ReplicatedTree, Store};
+use troupe_store::replicated::{Conflict, WRITE_TIMEOUT};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, retry_on_conflict};
 
 use crate::copies::state::CopyState;
 use crate::error::PlacementError;
@@ -30,8 +30,6 @@ use crate::record::{FilesRecord, open_trees};
 const INSTALLATIONS_MAX: usize = 4;
 /// How many homes it copies at the same time.
 const COPIES_MAX: usize = 16;
-/// How often a change of a placement is decided again, because another came first.
-const CHANGE_ATTEMPTS_MAX: usize = 5;
 
 /// What the placement of servers works with.
 pub struct PlacementDependencies {
@@ -205,7 +203,7 @@ impl PlacementContext {
         name: &ServerName,
         change: impl Fn(&mut Placement) -> Result<(), PlacementError>,
     ) -> Result<(), PlacementError> {
-        for _ in 0..CHANGE_ATTEMPTS_MAX {
+        retry_on_conflict!({
             let (_, before) = self.placed(name)?;
             let mut placement = Placement::clone(&before);
             change(&mut placement)?;
@@ -219,10 +217,12 @@ impl PlacementContext {
                 .place(vec![change.clone()], Deadline::within(WRITE_TIMEOUT))
                 .await?;
             if self.took_effect(&change) {
-                return Ok(());
+                Ok(())
+            } else {
+                Err(Conflict::at("placements", name.as_str()).into())
             }
-        }
-        Err(PlacementError::Undecided)
+        })?;
+        Ok(())
     }
 
     /// Whether a change that was just written is in force. The next step of a move may have followed already.

@@ -1,7 +1,6 @@
 //! The registry's actor: performs what [`super::state`] decides.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use secrecy::SecretString;
 use serde_json::json;
@@ -18,7 +17,7 @@ use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
-use troupe_store::{RecordBatch, Store, StoreError, WriteError};
+use troupe_store::{RecordBatch, Store, StoreError, WriteError, retry_on_conflict};
 
 use crate::data_path::DataPaths;
 use crate::dependents::DependentRecords;
@@ -35,11 +34,6 @@ use crate::state::{Registration, RegistryChange, RegistryState};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
 use crate::{Installation, install, package_locks};
-
-/// Attempts at a change that conflicts with changes of other nodes.
-const DECISIONS_MAX: u32 = 8;
-/// How long at most before it is.
-const CONFLICT_PAUSE_MAX: Duration = Duration::from_millis(30);
 
 /// The registry at `node/registry`: how to start it, and its handle.
 ///
@@ -286,7 +280,7 @@ impl RegistryActor {
     ) -> Result<(), RegistryError> {
         // A refusal must hold for all acknowledged changes, and not only for those that this node has applied.
         let mut is_up_to_date = false;
-        for _ in 0..DECISIONS_MAX {
+        let written = retry_on_conflict!({
             self.refresh().await?;
             let PlannedChange { mut change, secrets } = match decide(&self.state) {
                 Err(refusal) if refusal.is_of_the_state() && !is_up_to_date => {
@@ -309,12 +303,9 @@ impl RegistryActor {
             let parts = self.sealed_parts(&change, secrets, guards).await?;
             let outcome = self.write(parts).await;
             self.refresh().await?;
-            match outcome {
-                Err(WriteError::Conflict(_)) => pause().await,
-                outcome => return outcome.map_err(|error| RegistryError::store(&error)),
-            }
-        }
-        Err(contended())
+            outcome
+        });
+        written.map_err(|error| RegistryError::store(&error))
     }
 
     async fn import(
@@ -330,7 +321,7 @@ impl RegistryActor {
             RegistryError::import("an internal error occurred while the file was read; report this error")
         })??;
         let mut earlier = Vec::new();
-        for _ in 0..DECISIONS_MAX {
+        let written = retry_on_conflict!({
             self.refresh().await?;
             let mut plan = import::plan(&self.state, read.clone(), owner, clock::now(), &*self.sealer);
             if is_dry_run {
@@ -339,32 +330,29 @@ impl RegistryActor {
             self.record_data_paths(&mut plan.change, &plan.secrets);
             let parts = self.sealed_parts(&plan.change, plan.secrets, None).await?;
             let outcome = self.write(parts).await;
-            let told = self
+            let mut told = self
                 .catch_up()
                 .await
                 .map_err(|error| RegistryError::store(&error))?;
-            let is_conflict = matches!(outcome, Err(WriteError::Conflict(_)));
-            if is_conflict {
+            if matches!(outcome, Err(WriteError::Conflict(_))) {
                 // Servers that were already written are skipped by the next attempt, but count as imported.
                 let is_written =
                     |record: &&Arc<ServerRecord>| self.state.servers().get(&record.name) == Some(*record);
                 let written = plan.change.puts.iter().filter(is_written);
                 earlier.extend(written.map(|record| record.name.clone()));
-                self.tell(told);
-                pause().await;
-                continue;
+                self.tell(std::mem::take(&mut told));
             }
-            outcome.map_err(|error| RegistryError::store(&error))?;
-            let report = with_earlier(plan.report, earlier);
-            let count = report.imported;
-            self.tell(if count > 0 {
-                vec![RegistryEvent::Imported { count }]
-            } else {
-                told
-            });
-            return Ok(report);
-        }
-        Err(contended())
+            outcome.map(|()| (plan.report, told))
+        });
+        let (report, told) = written.map_err(|error| RegistryError::store(&error))?;
+        let report = with_earlier(report, earlier);
+        let count = report.imported;
+        self.tell(if count > 0 {
+            vec![RegistryEvent::Imported { count }]
+        } else {
+            told
+        });
+        Ok(report)
     }
 
     fn record_data_paths(&self, change: &mut RegistryChange, new_secrets: &[(SecretName, ClearText)]) {
@@ -480,21 +468,6 @@ fn with_earlier(report: ImportReport, mut earlier: Vec<ServerName>) -> ImportRep
         names: earlier.into_iter().chain(report.names).collect(),
         ..report
     }
-}
-
-fn contended() -> RegistryError {
-    RegistryError::Store {
-        code: Code::WriteConflict,
-        detail: format!(
-            "concurrent changes to the same servers prevented this change {DECISIONS_MAX} times; retry"
-        ),
-    }
-}
-
-/// A moment, so that two nodes do not run into each other again.
-async fn pause() {
-    let most_ms = CONFLICT_PAUSE_MAX.as_millis() as u64;
-    tokio::time::sleep(Duration::from_millis(fastrand::u64(..=most_ms))).await;
 }
 
 type Secrets = Vec<(SecretName, ClearText)>;

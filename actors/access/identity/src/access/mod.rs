@@ -26,7 +26,7 @@ use troupe_runtime::clock;
 use troupe_policy::{Policy, PolicyHandle};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 use troupe_store::replicated::nudge;
-use troupe_store::{RecordBatch, Store, StoreError, TreeFeed, WriteError};
+use troupe_store::{RecordBatch, Store, StoreError, TreeFeed, WriteError, retry_on_conflict};
 
 pub mod directory;
 mod error;
@@ -77,8 +77,6 @@ const MAILBOX_MESSAGES_MAX: u32 = 1024;
 /// Interval at which times of last use are stored and expired records are removed.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 const FIRST_CLEANUP_AFTER: Duration = Duration::from_secs(10);
-/// The most attempts at a change that conflicts with changes of other nodes.
-const DECISIONS_MAX: u32 = 8;
 
 /// The handle, and how to start the actor. Call [`prepare`] before.
 ///
@@ -360,9 +358,8 @@ impl AccessActor {
         &mut self,
         mut decide: impl FnMut(&Self, &mut RecordBatch) -> Result<T, AccessError>,
     ) -> Result<T, AccessError> {
-        let mut last_conflict = None;
         let mut is_up_to_date = false;
-        for _ in 0..DECISIONS_MAX {
+        let answer = retry_on_conflict!({
             self.catch_up().await?;
             let mut batch = RecordBatch::default();
             let answer = match decide(self, &mut batch) {
@@ -376,16 +373,10 @@ impl AccessActor {
                 }
                 decided => decided?,
             };
-            match self.trees.write(batch).await {
-                Ok(()) => {
-                    self.catch_up().await?;
-                    return Ok(answer);
-                }
-                Err(error @ WriteError::Conflict(_)) => last_conflict = Some(error),
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Err(last_conflict.map_or(AccessError::LoginCode, AccessError::Write))
+            self.trees.write(batch).await.map(|()| answer)
+        })?;
+        self.catch_up().await?;
+        Ok(answer)
     }
 
     /// Applies the changes of all nodes.

@@ -32,7 +32,9 @@ use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_TIMEOUT;
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Versioned, WriteError};
+use troupe_store::{
+    RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Versioned, WriteError, retry_on_conflict,
+};
 
 pub use error::ApprovalError;
 pub use record::Approver;
@@ -45,8 +47,6 @@ use record::{ApprovalRecord, Voter};
 
 const TREE: &str = "approvals";
 const SCHEMA_VERSION: u16 = 1;
-/// The most attempts at a decision while the record changes.
-const ATTEMPTS_MAX: usize = 5;
 
 /// An approval that was used must not come back.
 const LIFE_CYCLE: LifeCycle =
@@ -207,7 +207,7 @@ impl ApprovalsHandle {
         voter: Voter<'_>,
         by: &str,
     ) -> Result<CallApproval, ApprovalError> {
-        for _ in 0..ATTEMPTS_MAX {
+        let written = retry_on_conflict!({
             let policy = self.context.policy.load_full();
             let known = self.current(key, &policy)?;
             let known = known.filter(|known| known.value.approval.id == id);
@@ -216,12 +216,9 @@ impl ApprovalsHandle {
             let mut batch = RecordBatch::default();
             self.context.records.guard_into(&mut batch, key, Some(version));
             self.context.records.put_into(&mut batch, key, &decided)?;
-            match self.write(batch).await {
-                Err(WriteError::Conflict(_)) => {}
-                written => return written.map(|()| decided.shown(&policy)).map_err(Into::into),
-            }
-        }
-        Err(ApprovalError::NotFound(id))
+            self.write(batch).await.map(|()| decided.shown(&policy))
+        });
+        Ok(written?)
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {

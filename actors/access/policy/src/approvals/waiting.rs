@@ -11,11 +11,12 @@ use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
-use troupe_store::{RecordBatch, Versioned, WriteError};
+use troupe_store::replicated::Conflict;
+use troupe_store::{RecordBatch, Versioned, WriteError, retry_on_conflict};
 
 use super::form::FormAnswer;
 use super::record::{ApprovalRecord, AskedCall, Voter};
-use super::{ATTEMPTS_MAX, ApprovalError, ApprovalsHandle, action, describe};
+use super::{ApprovalError, ApprovalsHandle, action, describe};
 use crate::audit::NewAuditEvent;
 use crate::{ApprovalNeeded, ApprovalProof, CallContext, CallSource, Policy};
 
@@ -152,13 +153,14 @@ impl ApprovalsHandle {
         context: &CallContext<'_>,
     ) -> Result<Option<PendingApproval>, ApprovalError> {
         let call = AskedCall::new(&needed.identity, context)?;
-        let records = &self.context.records;
         let policy = self.context.policy.load_full();
         if needed.rules.iter().any(|rule| policy.rule(*rule).is_none()) {
             return Ok(None);
         }
         let is_shared = |record: &ApprovalRecord| record.rules.iter().any(|rule| needed.rules.contains(rule));
-        for attempt in 0..ATTEMPTS_MAX {
+        let records = &self.context.records;
+        let mut removed_max = REMOVED_AT_ONCE_MAX;
+        let (key, known) = retry_on_conflict!({
             let now = clock::now();
             let (key, version, record, mut batch) = match self.record_of(&call, &policy, is_shared)? {
                 Some((key, known)) => match known.value.extended(&needed.rules, &policy, now) {
@@ -174,31 +176,37 @@ impl ApprovalsHandle {
                 },
                 None => {
                     let key = call.key(needed.rule);
+                    // Only a record that is over is replaced. One that another node has just written fails the guard.
                     let former = records.get_versioned(&key)?;
-                    let is_live = |former: &Versioned<ApprovalRecord>| {
-                        former.value.clone().current(&policy, now).is_some()
-                    };
-                    if former.as_ref().is_some_and(is_live) {
-                        continue; // another node has just requested the approval
-                    }
-                    // Calls that ask at the same time would remove the same records, and conflict again and again.
-                    let removed_max = if attempt == 0 { REMOVED_AT_ONCE_MAX } else { 0 };
+                    let former = former.filter(|former| former.value.clone().current(&policy, now).is_none());
                     let batch = self.room(&key, &needed.identity, now, removed_max)?;
                     let version = former.map(|former| former.version);
                     let is_personal = (self.context.has_personal_accounts)(context.server);
                     (key, version, call.question(needed, is_personal, now), batch)
                 }
             };
+            // Calls that ask at the same time would remove the same records, and conflict again and again.
+            removed_max = 0;
             records.guard_into(&mut batch, &key, version);
             records.put_into(&mut batch, &key, &record)?;
             match self.write(batch).await {
-                Ok(()) => self.audit_request(&record, &policy, context.principal),
-                // Another node has requested the approval.
-                Err(WriteError::Conflict(_)) => {}
-                Err(error) => return Err(error.into()),
+                Ok(()) => {
+                    self.audit_request(&record, &policy, context.principal);
+                    // An equal call may have used or replaced the approval already.
+                    let stored = self.record_of(&call, &policy, is_shared)?;
+                    stored
+                        .filter(|(_, known)| known.value.extended(&needed.rules, &policy, now).is_none())
+                        .ok_or_else(|| Conflict::at(records.name(), &key).into())
+                }
+                Err(error) => Err(error),
             }
-        }
-        Err(ApprovalError::Full(APPROVALS_MAX))
+        })?;
+        Ok(Some(PendingApproval {
+            key,
+            known,
+            policy,
+            is_used: false,
+        }))
     }
 
     /// A current record of this call. Its key depends on the rules at the time of the request, so all records are searched.
@@ -466,22 +474,21 @@ impl ApprovalsHandle {
     /// When the record cannot be read or removed.
     pub async fn withdraw(&self, id: ApprovalId) -> Result<(), ApprovalError> {
         let records = &self.context.records;
-        for _ in 0..ATTEMPTS_MAX {
-            let Some((key, _)) = self.find(id)? else { break };
+        retry_on_conflict!({
+            let Some((key, _)) = self.find(id)? else {
+                return Ok(());
+            };
             let Some(known) = records.get_versioned(&key)? else {
-                break;
+                return Ok(());
             };
             if known.value.approval.id != id || known.value.approval.state == CallApprovalState::Rejected {
-                break;
+                return Ok(());
             }
             let mut batch = RecordBatch::default();
             records.guard_into(&mut batch, &key, Some(known.version));
             records.remove_into(&mut batch, &key);
-            match self.write(batch).await {
-                Err(WriteError::Conflict(_)) => {}
-                written => return Ok(written?),
-            }
-        }
+            self.write(batch).await
+        })?;
         Ok(())
     }
 

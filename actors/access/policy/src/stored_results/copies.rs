@@ -14,7 +14,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
-use troupe_store::{BlobId, RecordBatch, ReplicatedTree, TreeChange, WriteError};
+use troupe_store::{BlobId, RecordBatch, ReplicatedTree, TreeChange, WriteError, retry_on_conflict};
 
 use super::record::StoredResult;
 use super::{ResultsContext, ResultsError};
@@ -141,26 +141,25 @@ impl ResultCopies<'_> {
     /// Makes this node one of the two that have a result, if it is needed. Returns `false` if the content cannot be fetched.
     async fn take_over(self, id: &str, staying: &BTreeSet<NodeId>) -> Result<bool, WriteError> {
         let tree = &self.context.records;
-        while let Some(known) = tree.get_versioned(id)? {
+        // The other node of the result may be leaving, too.
+        retry_on_conflict!({
+            let Some(known) = tree.get_versioned(id)? else {
+                return Ok(true);
+            };
             let Some(stored) = held_by(&known.value, self.context.cluster.node_id(), staying) else {
-                break;
+                return Ok(true);
             };
             if !self.copy(&known.value).await {
                 return Ok(false);
             }
             if stored == known.value {
-                break;
+                return Ok(true);
             }
             let mut batch = RecordBatch::default();
             tree.guard_into(&mut batch, id, Some(known.version));
             tree.put_into(&mut batch, id, &stored)?;
-            match self.context.write(batch).await {
-                // The other node of the result is leaving, too.
-                Err(WriteError::Conflict(_)) => {}
-                written => return written.map(|()| true),
-            }
-        }
-        Ok(true)
+            self.context.write(batch).await.map(|()| true)
+        })
     }
 
     /// Copies the content of these results to this node. Failed copies are repeated until the results expire.

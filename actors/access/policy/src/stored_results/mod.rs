@@ -50,7 +50,9 @@ use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{Index, WRITE_TIMEOUT};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
+use troupe_store::{
+    RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError, retry_on_conflict,
+};
 
 pub use callers::Waiter;
 pub use error::ResultsError;
@@ -429,7 +431,7 @@ impl ResultsContext {
     ) -> Result<Option<LongCallRecord>, WriteError> {
         let key = id.to_string();
         let mut is_linearized = false;
-        loop {
+        retry_on_conflict!({
             if let Some(Versioned { mut value, version }) = self.records.get_versioned(&key)?
                 && let Some(call) = &mut value.call
                 && transition(call)
@@ -443,17 +445,16 @@ impl ResultsContext {
                 }
                 let mut batch = RecordBatch::default();
                 self.records.guard_into(&mut batch, &key, Some(version));
-                match self.put(batch, &key, &value).await {
-                    Err(WriteError::Conflict(_)) => continue,
-                    written => return written.map(|()| value.call),
-                }
+                let written = self.put(batch, &key, &value).await;
+                written.map(|()| value.call)
+            } else if is_linearized {
+                Ok(None)
+            } else {
+                self.linearize().await?;
+                is_linearized = true;
+                continue;
             }
-            if is_linearized {
-                return Ok(None);
-            }
-            self.linearize().await?;
-            is_linearized = true;
-        }
+        })
     }
 
     /// Writes a record under the guards in `batch`.

@@ -106,9 +106,6 @@ pub enum VaultError {
          from the same backup"
     )]
     ClusterKeyWrong,
-    /// Others changed the vault's key again and again while this node was opening it.
-    #[error("several nodes created the vault at the same time; restart this node")]
-    KeyContended,
     /// The key was rotated without this node.
     #[error(
         "this node has not received the current key of the secrets; start a node that has the key, copy \
@@ -162,7 +159,7 @@ impl Coded for VaultError {
             | Self::Tampered { .. } => Code::VaultSealed,
             Self::PassphraseShort => Code::InvalidSetting,
             Self::Crypto { .. } | Self::NoPeers => Code::Internal,
-            Self::KeyContended | Self::Changed { .. } => Code::WriteConflict,
+            Self::Changed { .. } => Code::WriteConflict,
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),
             Self::Ask(error) => error.code(),

@@ -11,7 +11,7 @@ use secrecy::{ExposeSecret, SecretString};
 use troupe_runtime::Deadline;
 use troupe_runtime::blocking;
 use troupe_store::replicated::{RecordVersion, WRITE_TIMEOUT};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, files, retry_on_conflict};
 use zeroize::Zeroizing;
 
 use super::cipher::{self, KeyDerivation, MasterKey, SealedBytes};
@@ -30,8 +30,6 @@ pub(super) const CHECK_NAME: &str = "vault check";
 const CHECK_TEXT: &str = "the key fits";
 pub(super) const WRAPPED_NAME: &str = "vault key";
 const CLUSTER: &str = "cluster key";
-/// How often the key's record may be another than it was a moment ago.
-pub(super) const ATTEMPTS_MAX: u32 = 8;
 
 /// The key that only the nodes of a cluster have. Wiped when dropped, and never shown.
 #[derive(Clone)]
@@ -114,7 +112,8 @@ impl FirstKey {
     /// Reads, makes or derives the key and checks that it is the one of this store.
     pub(super) async fn open(store: &Store, source: KeySource) -> Result<Self, VaultError> {
         let path = store.folder().join(KEY_FILE);
-        for _ in 0..ATTEMPTS_MAX {
+        // If another node was first, the next attempt opens what that node wrote.
+        let written = retry_on_conflict!({
             let meta = MetaRecord::read(store)?;
             let opened = match &source {
                 KeySource::File => Self::open_with_file(meta, &path).await,
@@ -124,12 +123,11 @@ impl FirstKey {
                 }
             };
             match opened {
-                // Another node was first: what it wrote counts.
-                Err(VaultError::Write(WriteError::Conflict(_))) => {}
+                Err(VaultError::Write(error)) => Err(error),
                 opened => return opened,
             }
-        }
-        Err(VaultError::KeyContended)
+        });
+        Ok(written?)
     }
 
     async fn open_with_file(meta: MetaRecord, path: &Path) -> Result<Self, VaultError> {

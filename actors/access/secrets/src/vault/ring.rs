@@ -20,11 +20,12 @@ use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::blocking;
-use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
+use troupe_store::replicated::Conflict;
+use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files, retry_on_conflict};
 use zeroize::Zeroizing;
 
 use super::cipher::{self, MasterKey, SealedBytes};
-use super::key::{ATTEMPTS_MAX, CHECK_NAME, FirstKey, KEY_FILE_PREFIX, KeySource};
+use super::key::{CHECK_NAME, FirstKey, KEY_FILE_PREFIX, KeySource};
 use super::state::{META_KEY, SealedSecret, VaultMeta, VaultRecord, append};
 use super::{VAULT_SCHEMA, VAULT_TREE, VaultError};
 
@@ -298,14 +299,17 @@ impl VaultKey {
     where
         F: Future<Output = Result<T, VaultError>>,
     {
-        for _ in 1..ATTEMPTS_MAX {
-            match attempt().await {
-                Err(VaultError::KeyAbsent | VaultError::Write(WriteError::Conflict(_))) => {}
+        let written = retry_on_conflict!({
+            let conflict = match attempt().await {
+                Err(VaultError::Write(WriteError::Conflict(conflict))) => conflict,
+                // A rotation has replaced the key that this node has.
+                Err(VaultError::KeyAbsent) => Conflict::at(VAULT_TREE, META_KEY),
                 outcome => return outcome,
-            }
+            };
             self.fetch().await?;
-        }
-        attempt().await
+            Err(conflict.into())
+        });
+        Ok(written?)
     }
 }
 

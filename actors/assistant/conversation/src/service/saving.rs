@@ -11,7 +11,7 @@ use troupe_protocol::id::ConversationId;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::clock;
 use troupe_store::replicated::Versioned;
-use troupe_store::{StoreError, WriteError};
+use troupe_store::{StoreError, retry_on_conflict};
 use ulid::Ulid;
 
 use super::ephemeral::expiry;
@@ -23,8 +23,6 @@ use crate::storage::record::{
     ConversationKind, ConversationOwner, ConversationRecord, EphemeralConversation,
 };
 
-/// Attempts to save a conversation while other nodes save conversations of the same owner.
-const SAVE_TRIES: u32 = 16;
 /// Ids that are drawn to find one which is placed on this node; enough for some dozen nodes.
 const ID_DRAWS_MAX: usize = 256;
 
@@ -137,8 +135,7 @@ impl ConversationOpener<'_> {
         let _saving = self.conversations.shared.saving[hasher.finish() as usize % SAVING_LOCKS]
             .lock()
             .await;
-        let mut tries = SAVE_TRIES;
-        loop {
+        retry_on_conflict!({
             let last = self.conversations.shared.trees.last_saved(owner)?;
             let Some((record, before)) = record()? else {
                 return Ok(());
@@ -158,11 +155,9 @@ impl ConversationOpener<'_> {
                 });
             }
             let last = last.map(|last| last.version);
-            match self.conversations.shared.trees.save(&record, before, last).await {
-                Err(WriteError::Conflict(_)) if tries > 1 => tries -= 1,
-                saved => return Ok(saved?),
-            }
-        }
+            self.conversations.shared.trees.save(&record, before, last).await
+        })?;
+        Ok(())
     }
 
     /// The oldest conversations of this kind that leave no room for another.

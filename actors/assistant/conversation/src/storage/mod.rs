@@ -19,7 +19,7 @@ use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_TIMEOUT};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError, retry_on_conflict};
 
 use contents::{ContentStore, PreparedContent};
 use index::ConversationIndex;
@@ -33,8 +33,6 @@ const INSTRUCTIONS_TREE: &str = "conversation.instructions";
 const SCHEMA_VERSION: u16 = 1;
 /// The trees of this family.
 pub const TREES: &[&str] = &[CONVERSATIONS_TREE, STEPS_TREE, UNFINISHED_TREE];
-/// How often a change is tried when other writers change the same record.
-const CHANGE_TRIES: u32 = 3;
 /// How long a majority may take to confirm what was acknowledged.
 const LINEARIZE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Records of steps removed with one write, and as many contents.
@@ -148,8 +146,7 @@ impl ConversationTrees {
         others: RecordBatch,
     ) -> Result<Option<ConversationRecord>, WriteError> {
         let key = id.to_string();
-        let mut tries = CHANGE_TRIES;
-        loop {
+        retry_on_conflict!({
             let mut batch = others.clone();
             let mut known = self.known(id)?;
             if let Some((record, version)) = &mut known {
@@ -162,13 +159,13 @@ impl ConversationTrees {
             let written = self.write(batch).await;
             self.unstored.lock().remove(&id);
             match written {
-                // Another writer changed the record, such as its title.
-                Err(WriteError::Conflict(conflict)) if conflict.tree == CONVERSATIONS_TREE && tries > 1 => {
-                    tries -= 1
+                // The other records are not decided here, so their conflict is the caller's answer.
+                Err(WriteError::Conflict(conflict)) if conflict.tree != CONVERSATIONS_TREE => {
+                    return Err(conflict.into());
                 }
-                written => return written.map(|()| known.map(|(record, _)| record)),
+                written => written.map(|()| known.map(|(record, _)| record)),
             }
-        }
+        })
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {

@@ -7,7 +7,9 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RecordKey, WRITE_TIMEOUT};
-use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
+use troupe_store::{
+    BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError, retry_on_conflict,
+};
 
 use super::SyncRecord;
 use super::{CollectionRecord, DocumentRecord, PathVersion, ProcessingStage};
@@ -18,8 +20,6 @@ const COLLECTIONS_TREE: &str = "document_collections";
 const PATHS_TREE: &str = "document_paths";
 const SYNCS_TREE: &str = "document_syncs";
 const SCHEMA_VERSION: u16 = 1;
-/// Attempts of a change when another writer changes the record at the same time.
-const CHANGE_TRIES: u32 = 16;
 /// Versions of a document, with the present one. A further version removes the oldest.
 const VERSIONS_MAX: usize = 100;
 
@@ -509,16 +509,12 @@ impl DocumentTrees {
         &self,
         decide: impl Fn(&mut RecordBatch) -> Result<T, E>,
     ) -> Result<T, E> {
-        let mut tries = CHANGE_TRIES;
-        loop {
+        let written = retry_on_conflict!({
             let mut batch = RecordBatch::default();
             let decided = decide(&mut batch)?;
-            match self.write(batch).await {
-                Ok(()) => return Ok(decided),
-                Err(WriteError::Conflict(_)) if tries > 1 => tries -= 1,
-                Err(error) => return Err(error.into()),
-            }
-        }
+            self.write(batch).await.map(|()| decided)
+        });
+        Ok(written?)
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {

@@ -11,7 +11,7 @@ use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
 };
 use troupe_store::replicated::WRITE_TIMEOUT;
-use troupe_store::{RecordBatch, WriteError};
+use troupe_store::{RecordBatch, WriteError, retry_on_conflict};
 
 use crate::Removals;
 
@@ -135,11 +135,10 @@ fn local_erasure(removals: &Removals, mut erasure: Erasure, removed_at: Timestam
 /// Notes that this node is done, and removes the record once all members are.
 async fn acknowledge(removals: &Removals, key: &str, followed: &Erasure) -> Result<(), WriteError> {
     let erasures = erasure::open_trees(&removals.store);
-    // Each conflict means that another node has got through.
-    for _ in 0..=removals.cluster.membership().members.len() {
+    retry_on_conflict!({
         let stored = erasures.get_versioned(key)?;
         let Some(mut stored) = stored.filter(|stored| stored.value.removed_at == followed.removed_at) else {
-            break;
+            return Ok(());
         };
         let is_new = stored.value.done.insert(removals.cluster.node_id());
         let membership = removals.cluster.membership();
@@ -154,12 +153,8 @@ async fn acknowledge(removals: &Removals, key: &str, followed: &Erasure) -> Resu
         } else if is_new {
             erasures.put_into(&mut batch, key, &stored.value)?;
         } else {
-            break;
+            return Ok(());
         }
-        match removals.store.write_whole(batch).await {
-            Err(WriteError::Conflict(_)) => erasures.linearize(Deadline::within(WRITE_TIMEOUT)).await?,
-            written => return written,
-        }
-    }
-    Ok(())
+        removals.store.write_whole(batch).await
+    })
 }

@@ -192,6 +192,16 @@ pub struct Conflict {
     pub key: String,
 }
 
+impl Conflict {
+    /// A conflict that a writer has noticed without a guard.
+    pub fn at(tree: &str, key: &str) -> Self {
+        Self {
+            tree: tree.to_owned(),
+            key: key.to_owned(),
+        }
+    }
+}
+
 /// Why a write to replicated trees did not happen, or may not have.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum WriteError {

@@ -12,7 +12,7 @@
 //! - `batch`: what is written, what stands in its way
 //! - `tree`: the typed view; `index`: its records by other keys; `feed`: which records have changed
 //! - `core`: the raw tree; `state`, `snapshot`: the log's view of it; `redo`: changes that are larger than a batch of the engine
-//! - `hook`: what is added to batches
+//! - `hook`: what is added to batches; `retry`: repeating a write after a conflict
 //! - `value`: records outside a store
 //! - `former`: records from before there were replicated trees
 //!
@@ -26,6 +26,7 @@ mod hook;
 mod index;
 mod raw_record;
 mod redo;
+mod retry;
 mod snapshot;
 mod staged;
 mod state;
@@ -41,6 +42,7 @@ pub use feed::{AppliedChanges, RecordKey, TreeChange, TreeFeed, nudge};
 pub use hook::{HookAddition, Replacement, WriteHook};
 pub use index::{Index, IndexKeys};
 pub use raw_record::RawRecord;
+pub use retry::WriteAttempts;
 pub use snapshot::{Installation, ReplicatedSnapshot, SNAPSHOT_CHUNK_BYTES_MAX, records_of_chunk};
 pub use staged::staged_tree;
 pub use state::{Entries, ReplicatedState};

@@ -15,6 +15,8 @@ use troupe_protocol::{
     error::Code,
 };
 use troupe_setup::references::ReferenceTarget;
+use troupe_store::replicated::Conflict;
+use troupe_store::retry_on_conflict;
 
 use super::filter::{Condition, Unsupported};
 use super::patch;
@@ -22,9 +24,6 @@ use super::response::{PAGE_RESOURCES_MAX, complete, respond, respond_list, selec
 use super::schema::{Object, RESOURCES, Resource, field, invalid_value};
 use crate::rest::access::limits_with;
 use crate::state::ApiState;
-
-/// Of the requests that change a resource at once, one succeeds in each round.
-const ATTEMPTS_MAX: usize = 64;
 
 /// A request for one kind of resource. An extractor.
 pub struct ResourceRequest {
@@ -200,19 +199,21 @@ impl ResourceRequest {
         let action = self.action("user.change", "group.put");
         let audited = self.state.auditing(&self.caller, action, &self.name_of(&stored));
         let attempts = async {
-            for _ in 0..ATTEMPTS_MAX {
+            let mut is_outdated = false;
+            let written = retry_on_conflict!({
+                if is_outdated {
+                    stored = self.stored().await?;
+                }
                 let attributes = edit(&stored)?;
                 let change = self.provision(Some(&stored), attributes).await?;
                 match self.write(change).await {
-                    Err(AccessError::Outdated) => {}
+                    Err(AccessError::Outdated) => is_outdated = true,
                     written => return written.map_err(ApiError::from),
                 }
-                stored = self.stored().await?;
-            }
-            Err(ApiError::new(
-                Code::TooManyRequests,
-                "other requests keep changing the resource; retry",
-            ))
+                Err(Conflict::at(self.resource.endpoint, &self.id).into())
+            });
+            // In SCIM, status 409 reports a duplicate. Status 429 asks the identity provider to retry.
+            written.map_err(|error| ApiError::new(Code::TooManyRequests, error.to_string()))
         };
         let updated: ApiResult<ProvisionedResource> = attempts.await;
         audited.ended(&updated.as_ref().map_err(|error| error.problem()));

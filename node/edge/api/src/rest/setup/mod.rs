@@ -16,7 +16,7 @@ use troupe_protocol::{
 };
 use troupe_secrets::sensitive::without_credentials;
 use troupe_setup::{ApplyPlan, SetupError};
-use troupe_store::WriteError;
+use troupe_store::retry_on_conflict;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub use folder::folder_child;
@@ -29,8 +29,6 @@ use troupe_edge::{ApiError, ApiResult, Caller};
 
 /// This route has no timeout: a setup is not interrupted between its write and its audit entries.
 pub const PATH: &str = "/api/v1/setup";
-/// The most plans while other changes interfere.
-const PLANS_MAX: u32 = 4;
 /// Fewer than the mailbox of the audit log holds.
 const AUDITED_AT_ONCE_MAX: usize = 1_000;
 
@@ -218,13 +216,13 @@ fn check(report: &SetupReport) -> Result<(), SetupError> {
 }
 
 async fn apply(state: &ApiState, request: &ApplySetup, by: &Principal) -> Result<SetupReport, SetupError> {
-    let mut plans = 1;
-    loop {
+    let written = retry_on_conflict!({
         match apply_once(state, request, by).await {
-            Err(SetupError::Write(WriteError::Conflict(_))) if plans < PLANS_MAX => plans += 1,
+            Err(SetupError::Write(error)) => Err(error),
             ended => return ended,
         }
-    }
+    });
+    Ok(written?)
 }
 
 async fn apply_once(
