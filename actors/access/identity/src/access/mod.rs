@@ -16,22 +16,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use secrecy::SecretString;
 use serde_json::json;
-use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::capacity::Capacity;
-use troupe_protocol::cluster::NodeName;
-use troupe_runtime::clock;
 
 use troupe_policy::{Policy, PolicyHandle};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 use troupe_store::replicated::nudge;
-use troupe_store::{RecordBatch, Store, StoreError, TreeFeed, WriteError, retry_on_conflict};
+use troupe_store::{RecordBatch, Store, StoreError, TreeFeed, retry_on_conflict};
 
+mod cleanup;
 pub mod directory;
 mod error;
 mod first_start;
 mod grants;
+mod keys;
 mod messages;
 mod own_keys;
 mod parts;
@@ -40,6 +38,7 @@ mod restored;
 mod revoked;
 mod rotation;
 mod session;
+mod sign_in;
 mod state;
 mod storage;
 pub(crate) mod token;
@@ -61,11 +60,8 @@ pub use state::{LOGIN_CODE_TTL, LOGIN_CODES_MAX};
 pub use storage::TREES;
 pub use view::{AccessCounts, AccessView};
 
-use own_keys::KeyKind;
-use session::SessionOwner;
-use state::{AccessState, ExpiredCredentials, KeyRecord};
+use state::AccessState;
 use storage::AccessTrees;
-use token::{Token, TokenHash, TokenKind};
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
@@ -189,170 +185,6 @@ impl Actor for AccessActor {
 }
 
 impl AccessActor {
-    async fn create_key(
-        &mut self,
-        new: NewKey,
-        by: Principal,
-    ) -> Result<(KeyInfo, SecretString), AccessError> {
-        let token = Token::generate(TokenKind::Key)?;
-        let info = self
-            .change(|access, batch| {
-                let key = access.key_made_by(&new, KeyKind::Plain, &by, &token)?;
-                access.put_new_key(batch, &key)
-            })
-            .await?;
-        Ok((info, token.into_secret()))
-    }
-
-    /// The record of a new key, if the principal may create it.
-    fn key_made_by(
-        &self,
-        new: &NewKey,
-        kind: KeyKind,
-        by: &Principal,
-        token: &Token,
-    ) -> Result<KeyRecord, AccessError> {
-        let mut new = if by.may(Role::Admin) {
-            new.clone()
-        } else {
-            self.state.own_key(new, kind, by, &self.policy.load())?
-        };
-        if new.for_caller && new.user.is_none() {
-            let user = by.user.and_then(|id| self.state.directory().user(id));
-            new.user = user.map(|user| user.name.clone());
-        }
-        let mut key = self.state.new_key(&new, &by.name, token, clock::now())?;
-        if new.for_caller && key.user.is_none() {
-            key.acts_for = Some(by.acts_for.unwrap_or(self.state.key_of(by)?));
-        }
-        key.is_self_made = !by.may(Role::Admin);
-        let creator = by.key_id.and_then(|id| self.state.key(id));
-        key.sees_claims =
-            key.user.is_some() && (!key.is_self_made || creator.is_none_or(|creator| creator.sees_claims));
-        key.sponsor = self.state.sponsor_of(&key, by);
-        Ok(key)
-    }
-
-    fn put_new_key(&self, batch: &mut RecordBatch, key: &KeyRecord) -> Result<KeyInfo, AccessError> {
-        if let Some(user) = key.user {
-            self.trees.directory.require_user(batch, user)?;
-        }
-        self.trees.put_key(batch, key)?;
-        let owner = key.user.and_then(|id| self.state.directory().user(id));
-        Ok(key.info(owner.map(|user| user.name.clone())))
-    }
-
-    /// Removes the key with its sessions, login codes and grants in one write.
-    async fn revoke_key(&mut self, id: KeyId) -> Result<KeyInfo, AccessError> {
-        self.change(|access, batch| {
-            let revocation = access.state.revocation(id)?;
-            if let Some(remaining) = revocation.remaining_admin {
-                access.trees.keep_key(batch, remaining)?;
-            }
-            access.trees.remove_key(batch, &revocation.key);
-            for key in access.state.keys() {
-                if key.grant.is_some() && key.acts_for == Some(id) {
-                    access.trees.remove_key(batch, key);
-                }
-            }
-            for hash in revocation.sessions {
-                access.trees.remove_session(batch, hash);
-            }
-            for hash in revocation.codes {
-                access.trees.remove_code(batch, hash);
-            }
-            Ok(revocation.key.info(None))
-        })
-        .await
-    }
-
-    async fn revoke_keys_of_node(&mut self, node: &NodeName) -> Result<Vec<KeyInfo>, AccessError> {
-        // The node may have created a key a moment ago. If it was the leader, it is handing over right now.
-        self.trees.linearize_for_write().await?;
-        self.catch_up().await?;
-        let mut revoked = Vec::new();
-        for id in self.state.keys_of_node(node) {
-            match self.revoke_key(id).await {
-                Ok(key) => revoked.push(key),
-                Err(AccessError::NotFound { .. }) => {} // revoked meanwhile
-                Err(error @ AccessError::LastAdmin { .. }) => {
-                    tracing::warn!(%node, %error, "cannot delete the key of a removed node");
-                }
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(revoked)
-    }
-
-    async fn mint_login_code(&mut self, principal: &Principal) -> Result<SecretString, AccessError> {
-        let token = Token::generate(TokenKind::LoginCode)?;
-        self.change(|access, batch| {
-            let (code, evicted) = access.state.new_login_code(principal, &token, clock::now())?;
-            access.trees.keep_key(batch, code.key_id)?;
-            access.trees.put_code(batch, &code)?;
-            for hash in evicted {
-                access.trees.remove_code(batch, hash);
-            }
-            Ok(())
-        })
-        .await?;
-        Ok(token.into_secret())
-    }
-
-    /// Removes the code in the write that opens the session: a code opens one session in the whole cluster.
-    async fn redeem(&mut self, code: TokenHash) -> Result<(Principal, SecretString), AccessError> {
-        let token = Token::generate(TokenKind::Session)?;
-        let principal = self
-            .change(|access, batch| {
-                let principal = access.state.redeem(code, clock::now())?;
-                let is_used_up = access.trees.use_up_code(batch, code)?
-                    || access.trees.directory.use_up_invitation(batch, code)?;
-                if !is_used_up {
-                    return Err(AccessError::LoginCode);
-                }
-                access.open_session_into(batch, &principal, &token)?;
-                Ok(principal)
-            })
-            .await?;
-        Ok((principal, token.into_secret()))
-    }
-
-    async fn open_session(&mut self, principal: &Principal) -> Result<SecretString, AccessError> {
-        let token = Token::generate(TokenKind::Session)?;
-        self.change(|access, batch| access.open_session_into(batch, principal, &token))
-            .await?;
-        Ok(token.into_secret())
-    }
-
-    fn open_session_into(
-        &self,
-        batch: &mut RecordBatch,
-        principal: &Principal,
-        token: &Token,
-    ) -> Result<(), AccessError> {
-        let (session, outdated) = self.state.new_session(principal, token, clock::now())?;
-        if let SessionOwner::Key { key_id } = session.owner {
-            self.trees.keep_key(batch, key_id)?;
-        }
-        self.trees.put_session(batch, &session)?;
-        for hash in outdated {
-            self.trees.remove_session(batch, hash);
-        }
-        Ok(())
-    }
-
-    /// Publishes the end of the session first, so that the session ends at this node even if the write fails.
-    async fn close_session(&mut self, token: TokenHash) -> Result<bool, AccessError> {
-        let is_known = self.state.close_session(token);
-        if is_known {
-            self.publish();
-            let mut batch = RecordBatch::default();
-            self.trees.remove_session(&mut batch, token);
-            self.trees.write(batch).await?;
-        }
-        Ok(is_known)
-    }
-
     /// Decides on the current records and writes the change. Repeats both if another node has changed the same records.
     async fn change<T>(
         &mut self,
@@ -402,108 +234,11 @@ impl AccessActor {
         Ok(())
     }
 
-    /// Only logs a failure: keys keep working while the disk is full or the majority is unreachable.
-    async fn clean_up_if_possible(&mut self) {
-        if let Err(error) = self.clean_up().await {
-            tracing::warn!(%error, "cannot store when API keys were last used");
-        }
-        if let Err(error) = self.clean_up_grants().await {
-            tracing::warn!(%error, "cannot remove the expired grants of OAuth clients");
-        }
-    }
-
-    /// Stores times of last use, and removes expired sessions and login codes.
-    async fn clean_up(&mut self) -> Result<(), AccessError> {
-        self.catch_up().await?;
-        let used = self.state.take_fresh_usage(&self.view.load());
-        self.trees.write_usage(used.keys).await?;
-        revoked::prune_former_secrets(&self.trees).await?;
-        let ExpiredCredentials { sessions, codes } = self.state.expired(&self.view.load(), clock::now());
-        let mut batch = RecordBatch::default();
-        for hash in codes {
-            self.trees.remove_code(&mut batch, hash);
-        }
-        for hash in &sessions {
-            // Another node may have seen it used, or removed it.
-            if self.trees.require_session(&mut batch, *hash)?.is_some() {
-                self.trees.remove_session(&mut batch, *hash);
-            }
-        }
-        let alive = used
-            .sessions
-            .iter()
-            .filter(|session| !sessions.contains(&session.hash));
-        for session in alive {
-            let known = self.trees.require_session(&mut batch, session.hash)?;
-            if known.is_some_and(|known| known.last_seen_at < session.last_seen_at) {
-                self.trees.put_session(&mut batch, session)?;
-            }
-        }
-        match self.trees.write(batch).await {
-            Ok(()) => Ok(self.catch_up().await?),
-            Err(WriteError::Conflict(_)) => Ok(()), // the next time
-            Err(error) => Err(error.into()),
-        }
-    }
-
     fn publish(&mut self) {
         // Before the view, so that the policy knows every key that the view accepts.
         if let Some(records) = self.state.take_policy() {
             self.policy.publish(Policy::new(records));
         }
         self.view.store(Arc::new(self.state.view(&self.view.load())));
-    }
-
-    async fn rotate_key(
-        &mut self,
-        id: KeyId,
-        overlap: Duration,
-    ) -> Result<(KeyInfo, SecretString), AccessError> {
-        let token = Token::generate(TokenKind::Key)?;
-        let info = self
-            .change(|access, batch| {
-                let key = access.trees.read_key(batch, id)?;
-                let key = key.ok_or(AccessError::NotFound { id })?;
-                if key.grant.is_some() {
-                    return Err(AccessError::OfClient { name: key.name });
-                }
-                if key.has_expired(clock::now()) {
-                    return Err(AccessError::Expired { name: key.name });
-                }
-                let rotated = key.rotated(&token, overlap, clock::now());
-                access.trees.replace_key(batch, &rotated)?;
-                if overlap.is_zero() {
-                    let (sessions, codes) = access.state.sign_ins_of(id);
-                    for hash in sessions {
-                        access.trees.remove_session(batch, hash);
-                    }
-                    for hash in codes {
-                        access.trees.remove_code(batch, hash);
-                    }
-                }
-                let owner = rotated.user.and_then(|user| access.state.directory().user(user));
-                Ok(rotated.info(owner.map(|user| user.name.clone())))
-            })
-            .await?;
-        Ok((info, token.into_secret()))
-    }
-
-    async fn take_over_key(&mut self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
-        self.change(|access, batch| {
-            let mut key = access
-                .trees
-                .read_key(batch, id)?
-                .ok_or(AccessError::NotFound { id })?;
-            if key.sponsor.is_none() {
-                return Err(AccessError::Rule(format!(
-                    "the key `{}` does not depend on its creator, so it cannot be taken over",
-                    key.name
-                )));
-            }
-            key.sponsor = access.state.sponsor_of(&key, by);
-            access.trees.replace_key(batch, &key)?;
-            Ok(key.info(None))
-        })
-        .await
     }
 }

@@ -8,15 +8,18 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use secrecy::ExposeSecret;
+use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{
-    AccessRule, NewAccessRule, Role, RuleCaller, RuleEffect, RuleId, User, UserId, UserKind,
+    AccessRule, KeyId, KeyInfo, NewAccessRule, NewKey, Principal, Role, RuleCaller, RuleEffect, RuleId, User,
+    UserId, UserKind,
 };
+use troupe_protocol::cluster::NodeName;
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::clock;
 use troupe_runtime::{Root, SystemConfig, testkit};
 use troupe_store::life_cycle::LifeCycle;
 
+use super::token::{Token, TokenKind};
 use super::*;
 
 async fn started(folder: &Path) -> (AccessHandle, Option<FirstStart>, Root, System) {

@@ -1,0 +1,168 @@
+//! Creating, rotating, taking over and revoking API keys.
+
+use std::time::Duration;
+
+use secrecy::SecretString;
+use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
+use troupe_protocol::cluster::NodeName;
+use troupe_runtime::clock;
+use troupe_store::RecordBatch;
+
+use super::own_keys::KeyKind;
+use super::state::KeyRecord;
+use super::token::{Token, TokenKind};
+use super::{AccessActor, AccessError};
+
+impl AccessActor {
+    pub(super) async fn create_key(
+        &mut self,
+        new: NewKey,
+        by: Principal,
+    ) -> Result<(KeyInfo, SecretString), AccessError> {
+        let token = Token::generate(TokenKind::Key)?;
+        let info = self
+            .change(|access, batch| {
+                let key = access.key_made_by(&new, KeyKind::Plain, &by, &token)?;
+                access.put_new_key(batch, &key)
+            })
+            .await?;
+        Ok((info, token.into_secret()))
+    }
+
+    /// The record of a new key, if the principal may create it.
+    pub(super) fn key_made_by(
+        &self,
+        new: &NewKey,
+        kind: KeyKind,
+        by: &Principal,
+        token: &Token,
+    ) -> Result<KeyRecord, AccessError> {
+        let mut new = if by.may(Role::Admin) {
+            new.clone()
+        } else {
+            self.state.own_key(new, kind, by, &self.policy.load())?
+        };
+        if new.for_caller && new.user.is_none() {
+            let user = by.user.and_then(|id| self.state.directory().user(id));
+            new.user = user.map(|user| user.name.clone());
+        }
+        let mut key = self.state.new_key(&new, &by.name, token, clock::now())?;
+        if new.for_caller && key.user.is_none() {
+            key.acts_for = Some(by.acts_for.unwrap_or(self.state.key_of(by)?));
+        }
+        key.is_self_made = !by.may(Role::Admin);
+        let creator = by.key_id.and_then(|id| self.state.key(id));
+        key.sees_claims =
+            key.user.is_some() && (!key.is_self_made || creator.is_none_or(|creator| creator.sees_claims));
+        key.sponsor = self.state.sponsor_of(&key, by);
+        Ok(key)
+    }
+
+    pub(super) fn put_new_key(
+        &self,
+        batch: &mut RecordBatch,
+        key: &KeyRecord,
+    ) -> Result<KeyInfo, AccessError> {
+        if let Some(user) = key.user {
+            self.trees.directory.require_user(batch, user)?;
+        }
+        self.trees.put_key(batch, key)?;
+        let owner = key.user.and_then(|id| self.state.directory().user(id));
+        Ok(key.info(owner.map(|user| user.name.clone())))
+    }
+
+    pub(super) async fn rotate_key(
+        &mut self,
+        id: KeyId,
+        overlap: Duration,
+    ) -> Result<(KeyInfo, SecretString), AccessError> {
+        let token = Token::generate(TokenKind::Key)?;
+        let info = self
+            .change(|access, batch| {
+                let key = access.trees.read_key(batch, id)?;
+                let key = key.ok_or(AccessError::NotFound { id })?;
+                if key.grant.is_some() {
+                    return Err(AccessError::OfClient { name: key.name });
+                }
+                if key.has_expired(clock::now()) {
+                    return Err(AccessError::Expired { name: key.name });
+                }
+                let rotated = key.rotated(&token, overlap, clock::now());
+                access.trees.replace_key(batch, &rotated)?;
+                if overlap.is_zero() {
+                    let (sessions, codes) = access.state.sign_ins_of(id);
+                    for hash in sessions {
+                        access.trees.remove_session(batch, hash);
+                    }
+                    for hash in codes {
+                        access.trees.remove_code(batch, hash);
+                    }
+                }
+                let owner = rotated.user.and_then(|user| access.state.directory().user(user));
+                Ok(rotated.info(owner.map(|user| user.name.clone())))
+            })
+            .await?;
+        Ok((info, token.into_secret()))
+    }
+
+    pub(super) async fn take_over_key(&mut self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
+        self.change(|access, batch| {
+            let mut key = access
+                .trees
+                .read_key(batch, id)?
+                .ok_or(AccessError::NotFound { id })?;
+            if key.sponsor.is_none() {
+                return Err(AccessError::Rule(format!(
+                    "the key `{}` does not depend on its creator, so it cannot be taken over",
+                    key.name
+                )));
+            }
+            key.sponsor = access.state.sponsor_of(&key, by);
+            access.trees.replace_key(batch, &key)?;
+            Ok(key.info(None))
+        })
+        .await
+    }
+
+    /// Removes the key with its sessions, login codes and grants in one write.
+    pub(super) async fn revoke_key(&mut self, id: KeyId) -> Result<KeyInfo, AccessError> {
+        self.change(|access, batch| {
+            let revocation = access.state.revocation(id)?;
+            if let Some(remaining) = revocation.remaining_admin {
+                access.trees.keep_key(batch, remaining)?;
+            }
+            access.trees.remove_key(batch, &revocation.key);
+            for key in access.state.keys() {
+                if key.grant.is_some() && key.acts_for == Some(id) {
+                    access.trees.remove_key(batch, key);
+                }
+            }
+            for hash in revocation.sessions {
+                access.trees.remove_session(batch, hash);
+            }
+            for hash in revocation.codes {
+                access.trees.remove_code(batch, hash);
+            }
+            Ok(revocation.key.info(None))
+        })
+        .await
+    }
+
+    pub(super) async fn revoke_keys_of_node(&mut self, node: &NodeName) -> Result<Vec<KeyInfo>, AccessError> {
+        // The node may have created a key a moment ago. If it was the leader, it is handing over right now.
+        self.trees.linearize_for_write().await?;
+        self.catch_up().await?;
+        let mut revoked = Vec::new();
+        for id in self.state.keys_of_node(node) {
+            match self.revoke_key(id).await {
+                Ok(key) => revoked.push(key),
+                Err(AccessError::NotFound { .. }) => {} // revoked meanwhile
+                Err(error @ AccessError::LastAdmin { .. }) => {
+                    tracing::warn!(%node, %error, "cannot delete the key of a removed node");
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(revoked)
+    }
+}
