@@ -5,7 +5,8 @@
 //! result; the reader of this module checks that the caller may still call the tool.
 //!
 //! # Layout
-//! - here: [`ResultsHandle`], which reads, lists and cancels; `record`: the record and its states, pure
+//! - here: [`ResultsHandle`] and its parts; `record`: the record and its states, pure
+//! - `reading`: the records that a caller sees; `requests`: what callers do with a call; `writing`: guarded writes
 //! - `callers`: beginning and joining a call; `run`: the changes of its runner; `outcome`: the file with its result
 //! - `changes`: later changes of the caller, which make a result out of date; `questions`: those of the server, for a later caller
 //! - `presence`: the callers and runners on each node; `copies`: the second copy of each file
@@ -23,15 +24,17 @@ mod error;
 mod outcome;
 mod presence;
 mod questions;
+mod reading;
 mod record;
 mod renames;
+mod requests;
 mod run;
 #[cfg(test)]
 mod tests;
+mod writing;
 
-use std::collections::HashMap;
 use std::fmt;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -40,19 +43,11 @@ use renames::ServerRenames;
 use tokio::sync::Notify;
 use troupe_blobs::{BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
-use troupe_outbound::UpstreamError;
-use troupe_protocol::access::Principal;
-use troupe_protocol::error::Coded;
-use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
-use troupe_protocol::time::Timestamp;
-use troupe_runtime::clock;
-use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
+use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
-use troupe_store::replicated::{Index, WRITE_TIMEOUT};
-use troupe_store::{
-    RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError, retry_on_conflict,
-};
+use troupe_store::replicated::Index;
+use troupe_store::{ReplicatedTree, Store, StoreError};
 
 pub use callers::Waiter;
 pub use error::ResultsError;
@@ -62,7 +57,6 @@ pub use record::{LongCallRecord, LongCallStage, OutdatedReason, StoredResult};
 pub use run::CallClaim;
 
 use crate::PolicyHandle;
-use crate::call::CallContext;
 use crate::stored_results::callers::CallAdmission;
 use crate::stored_results::changes::CallerChanges;
 use crate::stored_results::copies::ResultCopies;
@@ -201,189 +195,6 @@ impl ResultsHandle {
         let _ = self.context.on_orphan.set(on_orphan);
     }
 
-    /// Whether this node has the record of a call.
-    pub fn contains(&self, id: LongCallId) -> bool {
-        self.context.records.contains(&id.to_string()).unwrap_or(false)
-    }
-
-    /// The number of results that guards keep.
-    pub(crate) fn large_results(&self) -> usize {
-        self.context.large_results.load(Relaxed)
-    }
-
-    /// A record as this node has it, unless it has expired or belongs to another caller. `None` stands for an operator.
-    pub(crate) fn read(&self, key: &str, of: Option<&Principal>) -> Result<Option<StoredResult>, StoreError> {
-        let record = self.context.records.get(key)?;
-        let record = record.filter(|record| self.context.is_visible(record, of));
-        Ok(record.map(|record| self.context.renames.with_present_name(record)))
-    }
-
-    /// A long call of this principal, or with `None` of any caller.
-    ///
-    /// # Errors
-    /// [`ResultsError::NotFound`], also for the call of another caller.
-    #[boxed_future]
-    pub async fn get(&self, id: LongCallId, of: Option<&Principal>) -> Result<LongCallRecord, ResultsError> {
-        let key = id.to_string();
-        if !self.context.records.contains(&key)? {
-            self.context.linearize().await?;
-        }
-        let call = self.read(&key, of)?.and_then(|record| record.call);
-        call.ok_or(ResultsError::NotFound(id))
-    }
-
-    /// Waits until a call meets a condition, such as [`LongCallRecord::has_ended`]. The caller sets the deadline. Cancel safe.
-    ///
-    /// # Errors
-    /// [`ResultsError::NotFound`] when the record is removed.
-    pub async fn wait(
-        &self,
-        id: LongCallId,
-        until: impl Fn(&LongCallRecord) -> bool,
-    ) -> Result<LongCallRecord, ResultsError> {
-        let mut changes = self.context.records.follow();
-        loop {
-            let call = self.get(id, None).await?;
-            if until(&call) {
-                return Ok(call);
-            }
-            changes.next().await.ok_or(ResultsError::NotFound(id))?;
-            changes.drain();
-        }
-    }
-
-    /// The calls that are unfinished or whose outcome is not delivered, oldest first. `None` stands for an operator.
-    ///
-    /// # Errors
-    /// When the store cannot read them.
-    pub fn list(&self, of: Option<&Principal>) -> Result<Vec<LongCallRecord>, ResultsError> {
-        let mut calls = self.context.calls_at("undelivered/", of)?;
-        calls.sort_by_key(|call| call.began_at);
-        Ok(calls)
-    }
-
-    /// The last progress that the runners of these calls have. The reader of this module checks who may see it.
-    pub async fn progress(&self, calls: &[LongCallRecord]) -> HashMap<LongCallId, CallProgress> {
-        let mut claimed = Vec::new();
-        for call in calls {
-            claimed.extend(call.is_claimed().then_some(call.id));
-        }
-        let mut all = HashMap::new();
-        for (id, presence) in self.context.presences(&claimed).await {
-            if let Some((progress, total, message)) = presence.progress {
-                all.insert(
-                    id,
-                    CallProgress {
-                        progress,
-                        total,
-                        message,
-                    },
-                );
-            }
-        }
-        all
-    }
-
-    /// Cancels a call, unless it has ended. After the caller's own cancellation, an equal call is a new one; after an operator's
-    /// (`None`), the caller first receives the cancellation.
-    ///
-    /// # Errors
-    /// When there is no such call, or the write is not taken.
-    pub async fn cancel(
-        &self,
-        id: LongCallId,
-        of: Option<&Principal>,
-    ) -> Result<LongCallRecord, ResultsError> {
-        self.get(id, of).await?;
-        let cancel = |call: &mut LongCallRecord| {
-            if call.has_ended() {
-                return false;
-            }
-            call.end(
-                LongCallState::Cancelled,
-                clock::now(),
-                self.context.settings.retention,
-            );
-            if of.is_some() {
-                call.deliver(clock::now());
-            }
-            true
-        };
-        self.context.change(id, None, cancel).await?;
-        self.context.store.show_everywhere().await;
-        self.get(id, of).await
-    }
-
-    /// Joins an equal call, or writes a pending one. With `id`, joins or writes exactly that call. The caller starts a call that
-    /// [needs a runner](LongCallRecord::needs_runner), also one that it has joined, and checks the principal's rights. A tool counts as
-    /// read-only if the annotations of the request say so.
-    ///
-    /// # Errors
-    /// At a limit or without a majority. This request has sent nothing, but without a majority an equal one may have.
-    pub async fn begin(
-        &self,
-        request: &CallContext<'_>,
-        server_registered_at: Option<Timestamp>,
-        id: Option<LongCallId>,
-    ) -> Result<Waiter, UpstreamError> {
-        let begun = self
-            .context
-            .admission()
-            .begin(request, server_registered_at, id)
-            .await;
-        begun.map_err(|error| {
-            let server = request.server.clone();
-            let what = request.subject();
-            let code = error.code();
-            let reason = match &error {
-                ResultsError::Write(WriteError::OutcomeUnknown) => {
-                    "the cluster did not store the call in time; retry later".to_owned()
-                }
-                other => other.to_string(),
-            };
-            if !matches!(error, ResultsError::Write(_) | ResultsError::Store(_)) {
-                return UpstreamError::Held { server, what, reason, code, approval: None };
-            }
-            let reason = format!(
-                "this request for {what} was not sent to server {server}: {reason}. An earlier call with the same \
-                 arguments may still be running, or may have taken effect"
-            );
-            UpstreamError::LongCall { reason, code }
-        })
-    }
-
-    /// Cancels a call that its caller could not give to a runner, so that an equal call is a new one. Returns `false`, and changes
-    /// nothing, if the call has got a runner meanwhile.
-    ///
-    /// # Errors
-    /// When the write is not taken.
-    pub async fn withdraw(&self, id: LongCallId) -> Result<bool, ResultsError> {
-        let withdraw = |call: &mut LongCallRecord| {
-            let applies = call.needs_runner() && call.approval().is_none();
-            if applies {
-                call.end(
-                    LongCallState::Cancelled,
-                    clock::now(),
-                    self.context.settings.retention,
-                );
-                call.deliver(clock::now());
-            }
-            applies
-        };
-        Ok(self.context.change(id, None, withdraw).await?.is_some())
-    }
-
-    /// Notes that a caller receives the outcome of an ended call, so that an equal call is a new one. Call it with no `await` before
-    /// the outcome is returned, and before the [`Waiter`] is dropped.
-    pub fn deliver(&self, id: LongCallId) {
-        self.context.admission().deliver(id);
-    }
-
-    /// Lets an ended call expire now, because no caller will read it again.
-    pub async fn discard(&self, id: LongCallId) {
-        self.context.expire(id).await;
-    }
-
     pub fn renames(&self) -> &ServerRenames {
         &self.context.renames
     }
@@ -402,84 +213,6 @@ impl ResultsHandle {
 }
 
 impl ResultsContext {
-    fn is_visible(&self, record: &StoredResult, of: Option<&Principal>) -> bool {
-        let is_own = |principal: &Principal| {
-            let identity = self.policy.load().caller(principal).identity();
-            record.belongs_to(&identity, principal.confined_key())
-        };
-        !record.is_expired(clock::now()) && of.is_none_or(is_own)
-    }
-
-    /// The visible calls whose keys in the index begin with `prefix`.
-    fn calls_at(&self, prefix: &str, of: Option<&Principal>) -> Result<Vec<LongCallRecord>, StoreError> {
-        let mut calls = Vec::new();
-        for record in self.index.scan(prefix) {
-            let record = record?;
-            if self.is_visible(&record, of) {
-                calls.extend(self.renames.with_present_name(record).call);
-            }
-        }
-        Ok(calls)
-    }
-
-    /// Applies a transition to the latest record of a call. Returns the changed call, or `None` if the transition does not apply.
-    async fn change(
-        &self,
-        id: LongCallId,
-        file: Option<&outcome::OutcomeFile>,
-        transition: impl Fn(&mut LongCallRecord) -> bool,
-    ) -> Result<Option<LongCallRecord>, WriteError> {
-        let key = id.to_string();
-        let mut is_linearized = false;
-        retry_on_conflict!({
-            if let Some(Versioned { mut value, version }) = self.records.get_versioned(&key)?
-                && let Some(call) = &mut value.call
-                && transition(call)
-            {
-                value.expires_at = call.expires_at;
-                if let Some(file) = file {
-                    value.node = file.node;
-                    value.copy = file.copy;
-                    value.blob = file.blob.to_string();
-                    value.bytes = Some(file.bytes);
-                }
-                let mut batch = RecordBatch::default();
-                self.records.guard_into(&mut batch, &key, Some(version));
-                let written = self.put(batch, &key, &value).await;
-                written.map(|()| value.call)
-            } else if is_linearized {
-                Ok(None)
-            } else {
-                self.linearize().await?;
-                is_linearized = true;
-                continue;
-            }
-        })
-    }
-
-    /// Writes a record under the guards in `batch`.
-    async fn put(&self, mut batch: RecordBatch, key: &str, record: &StoredResult) -> Result<(), WriteError> {
-        self.records.put_into(&mut batch, key, record)?;
-        let written = self.write(batch).await;
-        // A write is often applied although its leader failed before it answered.
-        if matches!(written, Err(WriteError::OutcomeUnknown))
-            && self.linearize().await.is_ok()
-            && self.records.get(key)?.as_ref() == Some(record)
-        {
-            return Ok(());
-        }
-        written
-    }
-
-    async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
-        let deadline = Deadline::within(WRITE_TIMEOUT);
-        self.store.write_records(batch, deadline).await
-    }
-
-    async fn linearize(&self) -> Result<(), WriteError> {
-        self.store.linearize(Deadline::within(WRITE_TIMEOUT)).await
-    }
-
     pub(crate) fn admission(&self) -> CallAdmission<'_> {
         CallAdmission { context: self }
     }
