@@ -36,7 +36,7 @@ pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};
 pub use gate::meter::{CallDurations, CallFigures, CallMeter, ClientCalls, OTHER, ToolCalls};
 pub use gate::permit::{CallPermit, is_server_error, is_tool_error};
 pub use gate::recording::CALLS;
-pub use gate::{CallGate, CallRefused, Denial, early};
+pub use gate::{AccessDenied, CallGate, CallRefused, early};
 pub use rules::action::{Action, Arguments};
 pub use rules::asking::check_approvers;
 pub use rules::caller::{Caller, ConsentFacts, GroupRemoval, KeyFacts, PersonFacts};

@@ -47,7 +47,7 @@ use crate::rules::handle::PolicyHandle;
 use limit_check::{LimitCheck, LimitPermit};
 use meter::CallMeter;
 use permit::{CallPermit, OpenRecord};
-pub use refusal::{CallRefused, Denial};
+pub use refusal::{AccessDenied, CallRefused};
 
 /// Why a request is refused that a rule lets only a person permit.
 const NOT_APPROVABLE: &str = "an access rule requires an approval, but only tool calls can be approved; ask an \
@@ -279,14 +279,17 @@ impl CallGate {
     /// Decides again on a request that has entered, because the records have changed.
     ///
     /// # Errors
-    /// [`Denial`] when the request may not go on.
-    pub fn check_again(&self, context: &CallContext<'_>) -> Result<(), Denial> {
+    /// [`AccessDenied`] when the request may not go on.
+    pub fn check_again(&self, context: &CallContext<'_>) -> Result<(), AccessDenied> {
         let Some(policy) = self.policy.get() else {
             return Ok(());
         };
         if policy.is_out_of_date() {
             let reason = "the node has been cut off from the majority of its cluster for too long".to_owned();
-            return Err(Denial::unchecked(reason, "the node was cut off from its cluster"));
+            return Err(AccessDenied::unchecked(
+                reason,
+                "the node was cut off from its cluster",
+            ));
         }
         let policy = policy.load();
         let name = context.name();
@@ -306,12 +309,12 @@ impl CallGate {
         caller: &Caller<'_>,
         context: &CallContext<'_>,
         tool: Option<&str>,
-    ) -> Result<Decision, Denial> {
+    ) -> Result<Decision, AccessDenied> {
         let limits = self.limits.get();
         let is_selective = policy.is_selective(caller) || limits.is_some_and(|limits| limits.is_selective());
         let action = context.action(tool, is_selective);
-        let action =
-            action.map_err(|reason| Denial::unchecked(reason, "its name or arguments were ambiguous"))?;
+        let action = action
+            .map_err(|reason| AccessDenied::unchecked(reason, "its name or arguments were ambiguous"))?;
         let decision = policy.decide(caller, context.server.as_str(), &action);
         if decision.allowed {
             return Ok(decision);
@@ -319,7 +322,7 @@ impl CallGate {
         let decider = policy
             .explainer()
             .decider(decision, caller, context.server.as_str(), &action);
-        let mut denial = Denial::of(policy, decision, decider);
+        let mut denial = AccessDenied::of(policy, decision, decider);
         if let Some(read) = decision
             .rule
             .and_then(|rule| caller.read_for(&policy.rule(rule)?.definition))

@@ -24,9 +24,9 @@ pub enum CallRefused {
     NeedsApproval(Box<ApprovalNeeded>),
 }
 
-/// Why the records deny a request.
+/// The error of an access check: why the request is denied, and what has decided so.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Denial {
+pub struct AccessDenied {
     /// The access rule that decides, if one does.
     pub rule: Option<RuleId>,
     /// Why, in words.
@@ -67,7 +67,7 @@ impl CallRefused {
     }
 }
 
-impl Denial {
+impl AccessDenied {
     pub(super) fn of(policy: &Policy, decision: Decision, decider: Option<Box<Decider>>) -> Self {
         let reason = match decision.rule.and_then(|rule| policy.rule(rule)) {
             Some(rule) if rule.definition.note.is_empty() => {
