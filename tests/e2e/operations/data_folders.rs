@@ -11,7 +11,8 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_tests::machine::Machines;
-use troupe_tests::{Api, Node, NodeOptions, eventually};
+use troupe_tests::mcp::{self, Era, Person};
+use troupe_tests::{Api, Node, NodeOptions, eventually, parts};
 
 const SOON: Duration = Duration::from_secs(60);
 
@@ -64,6 +65,7 @@ releases! {
     a_node_opens_the_folder_of_0_2: "0.2.0",
     a_node_opens_the_folder_of_0_3: "0.3.0",
     a_node_opens_the_folder_of_0_4: "0.4.0",
+    a_node_opens_the_folder_of_0_5: "0.5.0",
 }
 
 #[test]
@@ -85,11 +87,7 @@ async fn a_server_of_0_3_with_a_writable_path_gets_a_warning_when_a_node_joins()
         .data(folder.path().join("data"))
         .start()
         .await;
-    let invitation = first.cli(&["node", "invite", "--json"]).await.json();
-    let mut second = NodeOptions::default().arguments(&["--name", "second"]).create();
-    second.use_key(&first.key);
-    second.join_at_start(invitation["join"].as_str().expect("a join string"));
-    second.start_again().await;
+    let second = join_second_node(&first).await;
     let enabled = json!({ "enabled": true });
     first.api.patch("/api/v1/servers/boxed", &enabled).await.ok();
 
@@ -103,6 +101,54 @@ async fn a_server_of_0_3_with_a_writable_path_gets_a_warning_when_a_node_joins()
     assert!(warning.contains("troupe server set boxed --on"), "{warning}");
     let status = second.cli(&["status"]).await.stdout;
     assert!(status.contains("conversation.confirm_urls"), "{status}");
+}
+
+#[tokio::test]
+async fn commands_of_0_4_keep_their_choice_of_a_generation() {
+    let Some(desk) = parts::desk(None) else { return };
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    unpack("0.4.0", folder.path());
+    let mut first = NodeOptions::default()
+        .environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "86400000")
+        .data(folder.path().join("data"))
+        .start()
+        .await;
+    // This guard would hold the tools of the new command.
+    first.api.delete("/api/v1/guards/definitions").await.ok();
+    for server in ["twins", "payroll"] {
+        let mut arguments = vec!["server", "set", server, "--"];
+        arguments.extend(desk.iter().map(String::as_str));
+        first.cli(&arguments).await.ok();
+    }
+    first.kill().await;
+    first.start_again().await;
+    let call = async |node: &Node, server: &str, tool: &str| {
+        node.wait_online(server).await;
+        let url = node.url("/mcp");
+        let client = mcp::connect_as(Person::default(), &url, Some(&node.key), Era::Modern).await;
+        let result = mcp::call(
+            &client.expect("a client"),
+            &format!("{server}__{tool}"),
+            json!({}),
+        )
+        .await;
+        mcp::text(&result.expect("a result"))
+    };
+
+    // Although it is stateless, it has the legacy generation, which alone can ask during a call.
+    assert_eq!(call(&first, "twins", "sign").await, "ada");
+    // The first call restarts a process in the newer generation, also from a node that does not run it.
+    let second = join_second_node(&first).await;
+    assert_eq!(call(&second, "payroll", "confirm").await, "accept");
+}
+
+async fn join_second_node(first: &Node) -> Node {
+    let invitation = first.cli(&["node", "invite", "--json"]).await.json();
+    let mut second = NodeOptions::default().arguments(&["--name", "second"]).create();
+    second.use_key(&first.key);
+    second.join_at_start(invitation["join"].as_str().expect("a join string"));
+    second.start_again().await;
+    second
 }
 
 fn archives() -> PathBuf {
@@ -150,12 +196,14 @@ async fn opens(release: &str) {
     let mut node = options.clone().data(folder.path().join("data")).create();
     node.use_key(expected["admin_key"].as_str().expect("a key"));
     node.start_again().await;
-    is_as_expected(&node, &expected).await;
+    is_as_expected(&node, release, &expected).await;
     node.cli(&["node", "compact"]).await.ok();
-    is_as_expected(&node, &expected).await;
+    is_as_expected(&node, release, &expected).await;
     if expected.get("reads").is_some() {
         people::are_as_expected(&node, &expected, &model_got).await;
     }
+    // Releases up to 0.4 kept the copies of catalogues there; they are blobs now.
+    assert!(!node.data().join("catalogs").exists());
     takes_changes(&node, &expected).await;
     node.kill().await;
     node.start_again().await;
@@ -166,7 +214,7 @@ async fn opens(release: &str) {
     }
 }
 
-async fn is_as_expected(node: &Node, expected: &Value) {
+async fn is_as_expected(node: &Node, release: &str, expected: &Value) {
     let api = &node.api;
     let status = api.get("/api/v1/status").await.ok();
     assert_eq!(status["unreadable_records_total"], 0, "{status:#}");
@@ -213,11 +261,7 @@ async fn is_as_expected(node: &Node, expected: &Value) {
         .ok();
     conversations(api, expected).await;
     documents(api, expected).await;
-    let guard = json!({ "keep_results_over_bytes": 1_000_000 });
-    api.put("/api/v1/guards/concerned", &guard).await.ok();
-    let steps = api.get("/api/v1/cluster/upgrade-steps").await.text;
-    assert!(steps.contains("concerned"), "{steps}");
-    api.delete("/api/v1/guards/concerned").await.ok();
+    check_upgrade_steps(api, release).await;
     let audited = api.get("/api/v1/audit?limit=500").await.ok();
     assert!(items(&audited).len() as u64 >= expected["audit_count"].as_u64().expect("a count"));
     let actions = names(&audited, "action");
@@ -236,6 +280,18 @@ async fn is_as_expected(node: &Node, expected: &Value) {
     assert_eq!(small, expected["secret_value"]);
     let large = said(node.call_tool("proc", "large", json!({})).await);
     assert_eq!(large.chars().count(), expected["large_secret_chars"]);
+}
+
+async fn check_upgrade_steps(api: &Api, release: &str) {
+    let guard = json!({ "keep_results_over_bytes": 1_000_000 });
+    api.put("/api/v1/guards/concerned", &guard).await.ok();
+    let steps = api.get("/api/v1/cluster/upgrade-steps").await.text;
+    if release == "0.5.0" {
+        assert_eq!(steps, "[]");
+    } else {
+        assert!(steps.contains("concerned"), "{steps}");
+    }
+    api.delete("/api/v1/guards/concerned").await.ok();
 }
 
 async fn conversations(api: &Api, expected: &Value) {

@@ -50,7 +50,7 @@ async fn assert_round_trip(from: &Node, to: &Node) -> String {
 
 #[tokio::test]
 async fn the_data_folders_of_earlier_releases_survive() {
-    for release in ["0.1.0", "0.2.0", "0.3.0", "0.4.0"] {
+    for release in ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"] {
         let folder = tempfile::tempdir().unwrap();
         let archive = format!("{}/data_folders/{release}.tar.gz", env!("CARGO_MANIFEST_DIR"));
         let unpacked = std::process::Command::new("tar")
