@@ -24,11 +24,11 @@ use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Cluster, ClusterOptions, Node, ServerProcess, eventually, parts, wire};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-const RELEASED_VERSION: &str = "0.4.0";
+const RELEASED_VERSION: &str = "0.5.0";
 /// The format of the cluster while a member runs the released version.
-const RELEASED_FORMAT: u64 = 4;
+const RELEASED_FORMAT: u64 = 5;
 /// The format once all members are upgraded.
-const FORMAT: u64 = 5;
+const FORMAT: u64 = 6;
 /// A node hands over what it runs before it ends.
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 /// Longer than a question takes on a machine with other work.
@@ -100,6 +100,12 @@ async fn write_records(api: &Api, name: &str) -> String {
         .header("content-type", "text/plain")
         .body(format!("About {name}."));
     Answer::of(file).await.ok();
+    // Format 5 has introduced `after`.
+    let rule = json!({
+        "name": name, "effect": "deny", "callers": ["role:user"], "servers": ["outbox-*"],
+        "tools": [name], "after": ["inbox-*"],
+    });
+    api.post("/api/v1/access/rules", &rule).await.ok();
     let key = api
         .post("/api/v1/keys", &json!({ "name": name, "role": "user" }))
         .await
@@ -117,13 +123,14 @@ async fn wait_records(scene: &Scene, name: &str, key: &str) {
                 let virtual_server = api.get(&format!("/api/v1/virtual/{name}")).await;
                 let key = api.with_key(Some(key)).get("/api/v1/me").await;
                 let secrets = api.get("/api/v1/secrets").await.ok().to_string();
+                let rules = api.get("/api/v1/access/rules").await.ok().to_string();
                 let documents = api.get("/api/v1/documents").await.ok();
                 let documents = documents["documents"].as_array().expect("a list").iter();
                 let is_ready = documents
                     .filter(|document| document["name"] == format!("{name}.txt"))
                     .any(|document| document["status"] == "ready");
                 let is_read = virtual_server.status == 200 && key.status == 200 && secrets.contains(name);
-                (is_read && is_ready).then_some(())
+                (is_read && is_ready && rules.contains(name)).then_some(())
             },
         )
         .await;
@@ -443,7 +450,7 @@ async fn calls_have_records_during_an_upgrade_and_can_be_long_after_it() {
 
 #[tokio::test]
 #[ignore = "needs the released program: make test-upgrade"]
-async fn a_stored_command_keeps_its_generation_and_sessions_are_placed_after_the_upgrade() {
+async fn generations_and_sessions_at_servers_hold_during_an_upgrade() {
     let Some(desk) = parts::desk(None) else { return };
     let Some(mut basket) = parts::python_server("basket.py") else {
         return;
@@ -455,7 +462,9 @@ async fn a_stored_command_keeps_its_generation_and_sessions_are_placed_after_the
     cluster.nodes[0]
         .add_server_with("desk", &["--stateless"], &desk)
         .await;
-    cluster.nodes[0].add_server("forms", &desk).await;
+    cluster.nodes[0]
+        .add_server_with("forms", &["--generation", "modern"], &desk)
+        .await;
     let url = format!("http://{address}/mcp");
     cluster.nodes[0]
         .cli(&["server", "add", "shop", "--url", &url])
@@ -467,28 +476,27 @@ async fn a_stored_command_keeps_its_generation_and_sessions_are_placed_after_the
         mcp::text(&mcp::call(&client.unwrap(), tool, arguments).await.unwrap())
     };
 
+    let mut items = Vec::new();
     for upgraded in 0..3 {
         replace_program(&mut cluster, upgraded, None).await;
         for node in &cluster.nodes {
             node.wait_online("desk").await;
-            // Only the legacy generation can ask during a call.
-            assert_eq!(said(node, Era::Modern, "desk__sign", json!({})).await, "ada");
-            let added = said(node, Era::Legacy, "shop__add", json!({ "item": "pen" })).await;
-            assert!(added.contains("pen"), "{added}");
+            node.wait_online("forms").await;
+            // Only the legacy generation can sign, and only the modern one can confirm.
+            assert_eq!(said(node, Era::Legacy, "desk__sign", json!({})).await, "ada");
+            assert_eq!(
+                said(node, Era::Modern, "desk__confirm", json!({})).await,
+                "accept"
+            );
+            assert_eq!(
+                said(node, Era::Legacy, "forms__confirm", json!({})).await,
+                "accept"
+            );
+
+            let item = format!("item-{}", items.len());
+            let added = said(node, Era::Legacy, "shop__add", json!({ "item": item })).await;
+            items.push(item);
+            assert!(added.ends_with(&items.join(" ")), "{added}");
         }
     }
-    for node in 0..3 {
-        wait_released(&cluster, node, &[]).await;
-    }
-    // Its first call restarts the process in the newer generation, also from a node that does not run it.
-    let elsewhere = &cluster.nodes[(cluster.node_of("forms").await + 1) % 3];
-    assert_eq!(
-        said(elsewhere, Era::Modern, "forms__confirm", json!({})).await,
-        "accept"
-    );
-    let mut last = String::new();
-    for (node, item) in cluster.nodes.iter().zip(["a", "b", "c"]) {
-        last = said(node, Era::Legacy, "shop__add", json!({ "item": item })).await;
-    }
-    assert!(last.ends_with("a b c"), "{last}");
 }

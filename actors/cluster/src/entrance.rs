@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use serde_json::json;
 use tokio::sync::watch;
-use troupe_protocol::cluster::{Generation, Member, Membership};
+use troupe_protocol::cluster::{Member, Membership};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{ActorPath, NodeId};
 
 use super::context::ClusterContext;
-use super::link::{LinksHandle, Peer, PeerFilter, ServiceError, old_release};
+use super::link::{LinksHandle, Peer, PeerFilter, ServiceError};
 use super::log::{LogHandle, MemberCommand};
 use super::trust::TrustRenewer;
 use troupe_protocol::cluster::{ClusterFormat, NodeLabels};
@@ -58,8 +58,6 @@ pub(super) struct Entrance {
 /// Accepts connections of members only. A certificate is not enough: a removed node still has a valid one, and the key of the
 /// authority creates more.
 pub(super) struct MembersOnly {
-    /// This node as it is now.
-    pub own: Member,
     pub memberships: watch::Receiver<Arc<Membership>>,
     /// Not owned: it refers to the links, which own this.
     pub shared: Weak<ClusterContext>,
@@ -71,33 +69,6 @@ impl PeerFilter for MembersOnly {
         let knows_all = self.shared.upgrade().is_some_and(|shared| shared.lease.is_held());
         may_come_in(&membership, node, knows_all)
     }
-
-    fn check_release(&self, node: NodeId, generation: Generation) -> Result<(), ServiceError> {
-        let membership = Arc::clone(&self.memberships.borrow());
-        check_release(&membership, &self.own, node, generation)
-    }
-}
-
-/// The hellos of 0.3 and 0.4 are alike, so the membership tells them apart. Until it has this node's own start, it may be from
-/// before the peer's upgrade: then only what it says about the peer's present start counts.
-fn check_release(
-    membership: &Membership,
-    own: &Member,
-    node: NodeId,
-    generation: Generation,
-) -> Result<(), ServiceError> {
-    let Some(peer) = membership.members.get(&node) else {
-        return Ok(());
-    };
-    if peer.format() >= ClusterFormat::OLDEST_PEER {
-        return Ok(());
-    }
-    let own_record = membership.members.get(&own.id);
-    let has_own_start = own_record.is_some_and(|known| is_as_known(own, known));
-    if has_own_start || peer.generation == generation {
-        return Err(old_release(&peer.name, &peer.version));
-    }
-    Ok(())
 }
 
 /// Without a lease this node may lag behind: whom it does not know may have joined since, and be the one that tells it.
@@ -265,43 +236,10 @@ fn started(own: &Member) -> MemberCommand {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_protocol::cluster::{Epoch, MemberState, Role};
+    use troupe_protocol::cluster::{Epoch, Generation, MemberState, Role};
     use ulid::Ulid;
 
     use super::*;
-    use crate::testkit::lone_member;
-
-    #[test]
-    fn a_peer_is_refused_for_its_release_unless_the_membership_may_be_from_before_its_upgrade() {
-        let member = |number, version: &str, generation| Member {
-            version: version.to_owned(),
-            generation: Generation(generation),
-            ..lone_member(NodeId::from_ulid(Ulid(number)))
-        };
-        let own = member(1, "0.5.0", 8);
-        let former_start = member(1, "0.4.0", 7);
-        // The membership has the peer's third start.
-        let check = |own_record: &Member, version: &str, generation| {
-            let peer = member(2, version, 3);
-            let membership = Membership {
-                members: BTreeMap::from([(own.id, own_record.clone()), (peer.id, peer.clone())]),
-                ..Membership::default()
-            };
-            check_release(&membership, &own, peer.id, Generation(generation))
-        };
-        for generation in [3, 4] {
-            check(&own, "0.4.0", generation).unwrap();
-            check(&former_start, "0.4.0", generation).unwrap();
-            check(&own, "0.3.0", generation).unwrap_err();
-        }
-        check(&former_start, "0.3.0", 4).unwrap();
-        let refused = check(&former_start, "0.3.0", 3).unwrap_err();
-        assert_eq!(refused.code, Code::WireVersionUnsupported);
-        assert!(refused.detail.contains("has release 0.3.0"), "{refused}");
-        // A new node knows no member yet.
-        let peer = NodeId::from_ulid(Ulid(2));
-        check_release(&Membership::default(), &own, peer, Generation(3)).unwrap();
-    }
 
     #[test]
     fn unknown_nodes_are_accepted_only_by_a_node_that_may_lag_behind() {

@@ -264,7 +264,6 @@ fn connect(
     };
     let _ = shared.reach.set(reach); // it is set only here
     links.guard_with(Arc::new(MembersOnly {
-        own: own_member(parts),
         memberships: log.membership(),
         shared: Arc::downgrade(shared),
     }));

@@ -5,9 +5,12 @@
 //! [`Membership::format`](super::Membership::format). The format of a member follows from the version of its program, which
 //! every release has announced since the first; so all nodes derive the same number from the same membership.
 //!
-//! To add something that the previous release cannot read, call `format.require(ClusterFormat::V5, "the feature")?` before it is
+//! To add something that the previous release cannot read, call `format.require(ClusterFormat::V6, "the feature")?` before it is
 //! written or sent. Pass its [`FormatError`] on; a feature needs no error of its own. What [`ClusterFormat::OLDEST_PEER`] has
 //! needs no check, because no earlier node gets a link.
+//!
+//! A stopped member of an earlier release still holds the format back, and nodes of the previous release act
+//! on that. So a check of an earlier format stays where all nodes must decide alike, as on a session's node.
 
 use std::fmt;
 
@@ -32,11 +35,13 @@ impl ClusterFormat {
     pub const V4: Self = Self(4);
     /// The format of release 0.5.
     pub const V5: Self = Self(5);
+    /// The format of release 0.6.
+    pub const V6: Self = Self(6);
     /// The newest format that this program understands.
-    pub const CURRENT: Self = Self::V5;
+    pub const CURRENT: Self = Self::V6;
     /// The oldest format of a node that may run beside this program. A membership names earlier ones until the nodes of an old data
     /// folder have announced their new version.
-    pub const OLDEST_PEER: Self = Self::V4;
+    pub const OLDEST_PEER: Self = Self::V5;
 
     /// The newest format that a release understands, limited to [`CURRENT`](Self::CURRENT). A version that is not a number
     /// counts as the first release, so that nothing new is sent to an unknown program.
@@ -49,7 +54,8 @@ impl ClusterFormat {
             (Some(0), Some(2)) => Self::V2,
             (Some(0), Some(3)) => Self::V3,
             (Some(0), Some(4)) => Self::V4,
-            _ => Self::V5,
+            (Some(0), Some(5)) => Self::V5,
+            _ => Self::V6,
         }
     }
 
@@ -114,8 +120,9 @@ mod tests {
             ("0.3.0", ClusterFormat::V3),
             ("0.4.0", ClusterFormat::V4),
             ("0.5.0", ClusterFormat::V5),
-            ("0.10.3", ClusterFormat::V5),
-            ("1.0.0", ClusterFormat::V5),
+            ("0.6.0", ClusterFormat::V6),
+            ("0.10.3", ClusterFormat::V6),
+            ("1.0.0", ClusterFormat::V6),
             ("", ClusterFormat::V1),
             ("unknown", ClusterFormat::V1),
         ] {
@@ -132,13 +139,13 @@ mod tests {
 
     #[test]
     fn a_feature_is_refused_until_the_cluster_has_its_format() {
-        assert_eq!(ClusterFormat::V5.require(ClusterFormat::V5, "`option`"), Ok(()));
-        assert_eq!(ClusterFormat::V5.require(ClusterFormat::V4, "`option`"), Ok(()));
-        let refused = ClusterFormat::V4.require(ClusterFormat::V5, "`option`");
+        assert_eq!(ClusterFormat::V6.require(ClusterFormat::V6, "`option`"), Ok(()));
+        assert_eq!(ClusterFormat::V6.require(ClusterFormat::V5, "`option`"), Ok(()));
+        let refused = ClusterFormat::V5.require(ClusterFormat::V6, "`option`");
         assert_eq!(
             refused.map_err(|error| Problem::from(&error).to_string()),
             Err(
-                "T8012: `option` needs release 0.5 or later on every node; upgrade all nodes first"
+                "T8012: `option` needs release 0.6 or later on every node; upgrade all nodes first"
                     .to_owned()
             )
         );

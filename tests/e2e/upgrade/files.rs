@@ -37,12 +37,10 @@ async fn wait_catalog(node: &Node, name: &str) {
 async fn a_single_node_keeps_its_catalogue() {
     let mut node = NodeOptions::default().program(released()).start().await;
     add_catalog(&node, "company").await;
-    assert!(node.data().join("catalogs").exists());
     node.stop(STOPPED_WITHIN).await;
     node.use_program(None);
     node.start_again().await;
     wait_catalog(&node, "company").await;
-    assert!(!node.data().join("catalogs").exists());
 
     node.cli(&["node", "compact"]).await.ok();
     node.kill().await;

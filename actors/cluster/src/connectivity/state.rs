@@ -14,7 +14,7 @@ pub(super) fn gives_way_to(
     membership: &Membership,
     unlinked: &BTreeSet<NodeId>,
 ) -> Option<NodeId> {
-    // Both ends compute the same order, and the greater one steps aside. Releases before format 4 never do, and a node of 0.4
+    // Both ends compute the same order, and the greater one steps aside. Releases before format 4 never do, and a node of 0.5
     // ranks them so.
     let rank = |member: &Member| {
         (

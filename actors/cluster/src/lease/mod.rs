@@ -68,7 +68,7 @@ pub(crate) use witness::serve as serve_leaders;
 pub struct LeaseTiming {
     /// From when the leader sent what a majority confirmed to the end of the lease.
     pub lasts: Duration,
-    /// The same while the membership names a release before 0.3. A leader of 0.4 then waits only this long for the leases of others.
+    /// The same while the membership names a release before 0.3. A leader of 0.5 then waits only this long for the leases of others.
     pub lasts_before_v3: Duration,
     /// What a node may take to stop when its lease has ended, and clocks may differ in speed meanwhile.
     pub grace: Duration,

@@ -243,8 +243,8 @@ impl LinksActor {
             self.ended(connection, ctx);
         }
         // One that came in while this node knew less than now.
-        for (node, connection) in live.iter() {
-            if let Err(refusal) = self.shared.let_link(connection.agreement()) {
+        for node in live.keys() {
+            if let Err(refusal) = self.shared.let_in(*node) {
                 self.cut(*node, &handshake::HandshakeError::Refused(refusal).to_string());
             }
         }

@@ -45,8 +45,6 @@ pub(super) struct PeerStart {
 pub(super) struct LinkAgreement {
     pub peer: PeerStart,
     pub wire_version: u16,
-    /// Whether the peer's hello named its version.
-    pub has_named_version: bool,
     /// In the batches that come.
     pub own_key: u64,
     /// In the batches that go.

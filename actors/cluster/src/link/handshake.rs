@@ -240,21 +240,19 @@ fn agree(
         });
     }
     let wire_version = negotiate(shared.settings.wire_versions, theirs).map_err(HandshakeError::Refused)?;
-    let agreement = LinkAgreement {
+    shared.let_in(certified).map_err(HandshakeError::Refused)?;
+    check_version(theirs).map_err(HandshakeError::Refused)?;
+    compare_timing(shared.settings.timing, theirs).map_err(HandshakeError::Refused)?;
+    Ok(LinkAgreement {
         peer: PeerStart {
             node: theirs.node,
             generation: theirs.generation,
             instance: theirs.instance,
         },
         wire_version,
-        has_named_version: theirs.version.is_some(),
         own_key: own.key,
         peer_key: theirs.key,
-    };
-    shared.let_link(&agreement).map_err(HandshakeError::Refused)?;
-    check_version(theirs).map_err(HandshakeError::Refused)?;
-    compare_timing(shared.settings.timing, theirs).map_err(HandshakeError::Refused)?;
-    Ok(agreement)
+    })
 }
 
 /// Gives the stream to a session.

@@ -60,12 +60,6 @@ pub trait PeerFilter: Send + Sync + 'static {
     /// # Errors
     /// The reason for the refusal, which the other node receives.
     fn let_in(&self, node: NodeId) -> Result<(), ServiceError>;
-
-    /// Checks the release of a node whose hello names none, in this start of the node.
-    ///
-    /// # Errors
-    /// When that release cannot work beside this one.
-    fn check_release(&self, node: NodeId, generation: Generation) -> Result<(), ServiceError>;
 }
 
 /// This node's links to all others. Cheap to clone.
@@ -160,14 +154,6 @@ impl LinksHandle {
     pub async fn incompatible_peer(&self, deadline: Deadline) -> Option<String> {
         let code = Code::WireVersionUnsupported.to_string();
         loop {
-            // A link that was opened before the gate knew the peer's release ends only at the next tick.
-            for connection in self.shared.live.load_full().values() {
-                if let Err(refusal) = self.shared.let_link(connection.agreement())
-                    && refusal.code == Code::WireVersionUnsupported
-                {
-                    return Some(handshake::HandshakeError::Refused(refusal).to_string());
-                }
-            }
             let closed = self.status().into_iter().filter(|link| !self.is_up(link.node));
             let errors: Vec<Option<String>> = closed.map(|link| link.last_error).collect();
             let refusal = errors.iter().flatten().find(|error| error.contains(&code));

@@ -55,7 +55,6 @@ pub use messages::{HttpStream, LinkEvent, LinksHandle, NodeStream, Peer, PeerFil
 pub use port::NodePort;
 pub use service::{LinkContext, LinkService, Service};
 pub use settings::LinkSettings;
-pub(crate) use state::old_release;
 pub use stream::{LinkStream, PartSender, StreamItem};
 
 use actor::LinksActor;

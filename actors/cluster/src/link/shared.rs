@@ -12,7 +12,7 @@ use troupe_protocol::cluster::{LinkState, LinkStatus};
 use troupe_protocol::id::NodeId;
 
 use super::actor::LinksMessage;
-use super::connection::{LinkAgreement, PeerConnection, PeerStart};
+use super::connection::{PeerConnection, PeerStart};
 use super::error::ServiceError;
 use super::messages::{HttpStream, LinkEvent, Peer, PeerFilter};
 use super::service::{LinkService, SERVICES_MAX, Service};
@@ -142,16 +142,6 @@ impl LinkManagerState {
         match self.gate.read().as_ref() {
             Some(gate) => gate.let_in(node),
             None => Ok(()),
-        }
-    }
-
-    /// Whether a node may have a link, or keep it: the gate learns more while the link is open.
-    pub(super) fn let_link(&self, agreement: &LinkAgreement) -> Result<(), ServiceError> {
-        let peer = agreement.peer;
-        self.let_in(peer.node)?;
-        match self.gate.read().as_ref() {
-            Some(gate) if !agreement.has_named_version => gate.check_release(peer.node, peer.generation),
-            _ => Ok(()),
         }
     }
 

@@ -1,7 +1,6 @@
 //! Which links there should be, and which nodes may have one. Without I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 use std::time::Duration;
 
 use troupe_protocol::cluster::ClusterFormat;
@@ -241,41 +240,30 @@ pub(super) fn negotiate(ours: (u16, u16), hello: &Hello) -> Result<u16, ServiceE
     })
 }
 
-/// The refusal of a node from before [`ClusterFormat::OLDEST_PEER`]. It would ignore restrictions that this node stores.
-pub(crate) fn old_release(node: impl Display, release: &str) -> ServiceError {
+/// Refuses a node from before [`ClusterFormat::OLDEST_PEER`]. It would ignore restrictions that this node
+/// stores.
+pub(super) fn check_version(hello: &Hello) -> Result<(), ServiceError> {
+    let release = match hello.version.as_deref() {
+        Some(version) if ClusterFormat::of_release(version) >= ClusterFormat::OLDEST_PEER => return Ok(()),
+        Some(version) => version,
+        None => "0.4 or earlier",
+    };
     let detail = format!(
-        "node {node} has release {release}, which cannot work beside release {}. Upgrade all nodes to {} first, or stop \
+        "node {} has release {release}, which cannot work beside release {}. Upgrade all nodes to {} first, or stop \
          all nodes and upgrade them together",
+        hello.node,
         env!("CARGO_PKG_VERSION"),
         ClusterFormat::OLDEST_PEER.first_release()
     );
-    ServiceError::new(Code::WireVersionUnsupported, detail)
+    Err(ServiceError::new(Code::WireVersionUnsupported, detail))
 }
 
-/// Checks the version that a hello names.
-///
-/// # Errors
-/// When that release is too old.
-pub(super) fn check_version(hello: &Hello) -> Result<(), ServiceError> {
-    if let Some(version) = &hello.version
-        && ClusterFormat::of_release(version) < ClusterFormat::OLDEST_PEER
-    {
-        return Err(old_release(hello.node, version));
-    }
-    Ok(())
-}
-
-/// Refuses a peer whose times differ: neither could tell when a lease that the other gave is over. Also refuses a
-/// release before 0.3, whose hello has no stall tolerance.
+/// Refuses a peer whose times differ: neither could tell when a lease that the other gave is over.
 ///
 /// # Errors
 /// When they differ.
 pub(super) fn compare_timing(ours: Option<ClusterTiming>, hello: &Hello) -> Result<(), ServiceError> {
-    let tolerance = |timing: Option<ClusterTiming>| timing?.stall_tolerance_ms;
     match (ours, hello.timing) {
-        (ours, theirs) if tolerance(ours).is_some() && tolerance(theirs).is_none() => {
-            Err(old_release(hello.node, "0.2 or earlier"))
-        }
         (Some(ours), Some(theirs)) if ours != theirs => {
             let detail = format!(
                 "node {} has {theirs}, but its peer has {ours}. Stop all nodes, then set the same values \
@@ -345,10 +333,11 @@ mod tests {
             version: Some(version.to_owned()),
             ..hello(4, 1, 1)
         };
-        check_version(&hello(4, 1, 1)).unwrap();
-        check_version(&naming("0.4.0")).unwrap();
-        let refused = check_version(&naming("0.3.0")).unwrap_err();
-        assert_eq!(refused.code, Code::WireVersionUnsupported);
+        check_version(&naming("0.5.0")).unwrap();
+        for old in [naming("0.4.0"), hello(4, 1, 1)] {
+            let refused = check_version(&old).unwrap_err();
+            assert_eq!(refused.code, Code::WireVersionUnsupported);
+        }
     }
 
     fn state() -> LinksState {

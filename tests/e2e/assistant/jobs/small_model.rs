@@ -1,4 +1,4 @@
-//! How well a small real model finds its tool among 80. Release 0.4 sends all descriptions, so it is the baseline.
+//! How well a small real model finds its tool among 80, beside the last release.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::chat::Chat;
 use super::office;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30 * 60);
-/// With the model's true context, release 0.4 would send only the best matches.
+/// Large enough for the list of all tools.
 const LARGE_CONTEXT_TOKENS: u32 = 128_000;
 /// Too small for the list of all tools.
 const SMALL_CONTEXT_TOKENS: u32 = 4_096;
@@ -141,14 +141,18 @@ async fn with_descriptions_on_demand() {
 
 #[tokio::test]
 #[ignore = "needs a language model: make bench-model"]
-async fn with_all_descriptions() {
+async fn with_the_best_matches_of_the_last_release() {
     let released = std::env::var_os("TROUPE_RELEASED").expect("TROUPE_RELEASED names the released program");
     let right = right_answers(
         NodeOptions::default().program(released.into()),
-        LARGE_CONTEXT_TOKENS,
+        SMALL_CONTEXT_TOKENS,
     )
     .await;
-    report::figure("right answers of 10, with all descriptions", right, "none");
+    report::figure(
+        "right answers of 10, with the best matches, released",
+        right,
+        "none",
+    );
     assert!(right > 0, "the model answered from no tool");
 }
 

@@ -1,14 +1,12 @@
 //! Peers that stop, fall silent, restart or are misconfigured.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use troupe_protocol::cluster::Generation;
 use troupe_protocol::cluster::frame::ClusterTiming;
-use troupe_protocol::id::NodeId;
 
 use super::bed::{Bed, Wire, id, patient, unhurried, within_s};
 use crate::link::*;
@@ -181,18 +179,15 @@ async fn nodes_with_different_lease_times_refuse_the_link_with_a_reason() {
 }
 
 #[tokio::test]
-async fn releases_before_0_3_are_refused_whichever_node_dials() {
+async fn releases_before_0_5_are_refused_whichever_node_dials() {
     let bed = Bed::new();
-    let with = |stall_tolerance_ms| LinkSettings {
-        timing: Some(ClusterTiming {
-            stall_tolerance_ms,
-            ..ClusterTiming::default()
-        }),
+    let unnamed = || LinkSettings {
+        version: None,
         ..unhurried()
     };
-    let old = bed.start(1, 1, "127.0.0.1:0", with(None)).await;
-    let new = bed.start(2, 1, "127.0.0.1:0", with(Some(0))).await;
-    let other = bed.start(3, 1, "127.0.0.1:0", with(Some(0))).await;
+    let old = bed.start(1, 1, "127.0.0.1:0", unnamed()).await;
+    let new = bed.node(2).await;
+    let other = bed.node(3).await;
     let incompatible = || new.links.incompatible_peer(within_s(30));
     new.knows(&[(3, &other.address)]);
     new.is_linked_to(3).await;
@@ -201,61 +196,13 @@ async fn releases_before_0_3_are_refused_whichever_node_dials() {
     old.knows(&[(2, &new.address)]);
     old.complains(2, "upgrade them together (T8012)").await;
     // An old node accepts the hello of a new one.
-    let dialled = bed.node(4).await;
+    let dialled = bed.start(4, 1, "127.0.0.1:0", unnamed()).await;
     new.knows(&[(3, &other.address), (4, &dialled.address)]);
     new.complains(4, "upgrade them together (T8012)").await;
-    assert!(
-        incompatible()
-            .await
-            .is_some_and(|reason| reason.contains("0.2 or earlier"))
-    );
+    let reason = incompatible().await.unwrap();
+    assert!(reason.contains("has release 0.4 or earlier"), "{reason}");
+    assert!(reason.contains("Upgrade all nodes to 0.5 first"), "{reason}");
     assert!(!new.links.is_up(id(1)) && !new.links.is_up(id(4)));
-}
-
-/// Takes each node that names no version for one of release 0.3, once `has_learnt` is set.
-#[derive(Default)]
-struct LearningGate {
-    has_learnt: AtomicBool,
-}
-
-impl PeerFilter for LearningGate {
-    fn let_in(&self, _: NodeId) -> Result<(), ServiceError> {
-        Ok(())
-    }
-
-    fn check_release(&self, node: NodeId, _: Generation) -> Result<(), ServiceError> {
-        if self.has_learnt.load(Ordering::SeqCst) {
-            return Err(old_release(node, "0.3.0"));
-        }
-        Ok(())
-    }
-}
-
-#[tokio::test]
-async fn a_peer_that_names_no_version_loses_its_link_when_it_proves_to_be_too_old() {
-    let bed = Bed::new();
-    let unnamed = LinkSettings {
-        version: None,
-        ..unhurried()
-    };
-    let new = bed.node(1).await;
-    let old = bed.start(2, 1, "127.0.0.1:0", unnamed).await;
-    let other = bed.node(3).await;
-    let gate = Arc::new(LearningGate::default());
-    new.links.guard_with(gate.clone());
-    new.knows(&[(2, &old.address), (3, &other.address)]);
-    old.knows(&[(1, &new.address)]);
-    new.is_linked_to(2).await;
-    new.is_linked_to(3).await;
-    assert_eq!(new.links.incompatible_peer(within_s(30)).await, None);
-
-    gate.has_learnt.store(true, Ordering::SeqCst);
-    let reason = new.links.incompatible_peer(within_s(30)).await.unwrap();
-    assert!(reason.contains("Upgrade all nodes to 0.4 first"), "{reason}");
-    new.is_not_linked_to(2).await;
-    new.complains(2, "has release 0.3.0").await;
-    old.complains(1, "T8012").await;
-    new.is_linked_to(3).await;
 }
 
 #[tokio::test]
