@@ -7,7 +7,6 @@ use troupe_documents::DocumentTrees;
 use troupe_identity::access::DirectoryDraft;
 use troupe_policy::ImpactScope;
 use troupe_protocol::access::SecretName;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::pattern::matches;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{NewServer, ServerName};
@@ -162,10 +161,6 @@ impl SetupDraft {
             let mut opens = rule.servers.clone();
             opens.retain(|pattern| !servers.iter().any(|server| matches(pattern, server)));
             faults.note("rules", name, self.directory.put_rule(name, rule, &opens, by));
-            if let Some(feature) = rule.feature_of_format_5() {
-                let format = self.parts.registry.cluster_format();
-                faults.note("rules", name, format.require(ClusterFormat::V5, feature));
-            }
             faults.note("rules", name, same_name(name, rule.name.as_deref()));
         }
         for name in names_in(pruned, "users") {

@@ -314,18 +314,6 @@ impl NewAccessRule {
         self.effect == RuleEffect::Allow && crate::pattern::matches_any(&self.servers, server)
     }
 
-    /// The part of the rule that nodes before 0.5 cannot read, in words.
-    pub fn feature_of_format_5(&self) -> Option<&'static str> {
-        if !self.after.is_empty() {
-            return Some("a rule with `after`");
-        }
-        let names_client = self
-            .callers
-            .iter()
-            .any(|caller| matches!(caller, RuleCaller::Client(_)));
-        names_client.then_some("a rule that names a client")
-    }
-
     /// A rule for whole servers.
     pub fn new(effect: RuleEffect, callers: Vec<RuleCaller>, servers: Vec<String>) -> Self {
         Self {

@@ -72,7 +72,7 @@ pub struct SyncState {
 pub struct SyncTarget {
     /// Whether the collection does not exist yet.
     pub is_new: bool,
-    /// Whether the collection takes reports. The personal one does not, and neither does a cluster during the upgrade from 0.4.
+    /// Whether the collection takes reports. The personal one does not.
     pub takes_reports: bool,
     /// The last report.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -41,8 +41,6 @@ pub enum DocumentError {
     HasOwner(CollectionName),
     #[error("the report of a sync has {0} bytes; the limit is {SYNC_REPORT_BYTES_MAX}")]
     ReportTooLarge(usize),
-    #[error(transparent)]
-    Format(#[from] troupe_protocol::cluster::FormatError),
     /// Reading the file has failed.
     #[error("{name} cannot be read: {reason}")]
     Failed { name: String, reason: String },
@@ -223,7 +221,6 @@ impl Coded for DocumentError {
             Self::TooLarge { .. } => Code::BodyTooLarge,
             Self::Copies(_) => Code::NoQuorum,
             Self::NotReady(_) => Code::DeadlineExceeded,
-            Self::Format(error) => error.code(),
             Self::Write(error) => error.code(),
             Self::Store(error) => error.code(),
         }

@@ -180,7 +180,7 @@ impl SessionsHandle {
         if session.is_stored() {
             return;
         }
-        let record = SessionRecord::of(session, self.shared.cluster.membership().format());
+        let record = SessionRecord::of(session);
         session.will_be_stored();
         let written = timeout(
             KEEP_TIME_MAX,

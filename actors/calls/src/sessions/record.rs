@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::{ClientCapabilities, ProtocolVersion};
 use troupe_protocol::server::ServerName;
 
@@ -35,13 +34,13 @@ pub struct SessionRecord {
     client: String,
     /// The addresses of the resources to which the client is subscribed.
     subscriptions: Vec<String>,
-    /// Written from format 5 on: before, the session may move to a node whose lists lack the declaration.
+    /// Absent before format 5, whose lists were the first to declare the notice.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_notice_declared: bool,
 }
 
 impl SessionRecord {
-    pub(super) fn of(session: &Session, format: ClusterFormat) -> Self {
+    pub(super) fn of(session: &Session) -> Self {
         let settled = &session.settled;
         let mut bytes = 0;
         let mut subscriptions = session.subscriptions();
@@ -60,7 +59,7 @@ impl SessionRecord {
             client_capabilities: settled.client_capabilities.as_str().to_owned(),
             client: settled.client.to_string(),
             subscriptions,
-            is_notice_declared: session.is_notice_declared && format >= ClusterFormat::V5,
+            is_notice_declared: session.is_notice_declared,
         }
     }
 

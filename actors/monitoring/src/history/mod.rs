@@ -48,9 +48,8 @@ use troupe_cluster::{ClusterHandle, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_policy::data_owner::{self, DataOwner, ResidualData};
-use troupe_policy::{CallEnd, CallOutcome, CallRecorder, FinishedCall, RunningId};
+use troupe_policy::{CallEnd, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::console::{CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
@@ -252,22 +251,10 @@ impl HistoryHandle {
 
     /// Counts a call, without an error message that is not to be kept.
     fn count(&self, call: &mut FinishedCall) {
-        if call.cause.message.is_some() && !self.keeps_message_of(call) {
+        if self.0.error_messages == ErrorMessages::None {
             call.cause.message = None;
         }
         self.0.unwritten.lock().count(call);
-    }
-
-    fn keeps_message_of(&self, call: &FinishedCall) -> bool {
-        match self.0.error_messages {
-            ErrorMessages::Operator => true,
-            // Nodes of 0.4 would show the messages of lost calls to operators.
-            ErrorMessages::Admin => {
-                !matches!(call.outcome, CallOutcome::Failed(_))
-                    || self.0.cluster.membership().format() >= ClusterFormat::V5
-            }
-            ErrorMessages::None => false,
-        }
     }
 
     /// The call records, unless they are turned off.

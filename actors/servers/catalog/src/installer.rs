@@ -9,14 +9,13 @@ use tokio::task::JoinSet;
 use troupe_connections::upstream::PathUse;
 use troupe_outbound::{ConnectOptions, FilePersistence, TestFiles, UpstreamError};
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::catalog::{CatalogEntryDetail, CatalogEntryQuery, Install, InstallRequestState};
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
 use troupe_registry::proposal::{EnteredValues, SandboxLimits};
-use troupe_registry::{Installation, RegistryError, check_install_format};
+use troupe_registry::{Installation, RegistryError};
 use troupe_runtime::blocking;
 
 use crate::{CatalogError, Catalogs};
@@ -152,8 +151,6 @@ impl CatalogInstaller {
         }
         let entered = EnteredValues::new(&request.values, &request.env, &request.args);
         let entered = self.examined(entered).await;
-        let format = self.catalogs.parts.registry.cluster_format();
-        check_install_format(request.sandbox.as_ref(), false, format)?;
         let mut installation = Installation::new(
             (&found.entry.catalog, &found.manifest),
             query.via.as_deref(),
@@ -161,9 +158,7 @@ impl CatalogInstaller {
             (request, &entered),
             &by.name,
         )?;
-        if format >= ClusterFormat::V5 {
-            installation.operation.libraries.as_of = installation.tested_at();
-        }
+        installation.operation.libraries.as_of = installation.tested_at();
         let mut verdict = self.test(&installation, TestFiles::Empty).await?;
         if let TestVerdict::MayChangePaths(_) = verdict {
             verdict = self.test(&installation, TestFiles::FirstStart).await?;

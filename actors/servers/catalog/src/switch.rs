@@ -12,7 +12,6 @@ use tokio::task::JoinSet;
 use troupe_outbound::UpstreamError;
 use troupe_placement::{HomeSnapshots, PlacementError};
 use troupe_protocol::access::SecretTemplate;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Coded;
 use troupe_protocol::server::{LastUpgrade, ServerEntry};
 use troupe_protocol::time::Timestamp;
@@ -71,7 +70,7 @@ impl VersionSwitch {
         }
         let at = clock::now();
         let restores_only = self.restores.is_some() && !self.is_undo;
-        if parts.registry.cluster_format() >= ClusterFormat::V5 && !restores_only {
+        if !restores_only {
             installation.operation.last_upgrade = Some(self.last_upgrade(at));
         }
         let way_back = self.way_back(&installation).await?;

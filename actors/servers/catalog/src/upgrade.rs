@@ -8,7 +8,6 @@ use serde_json::Value;
 use troupe_connections::upstream::LockedVersions;
 use troupe_outbound::TestFiles;
 use troupe_placement::HomeSnapshots;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::catalog::{CatalogEntryQuery, Difference, Origin, Upgrade, UpgradeReport};
 use troupe_protocol::server::{
@@ -18,7 +17,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_registry::install::Replacement;
 use troupe_registry::package_locks::runner_of;
 use troupe_registry::proposal::EnteredValues;
-use troupe_registry::{Installation, RegistryError, check_install_format};
+use troupe_registry::{Installation, RegistryError};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
 
@@ -110,8 +109,6 @@ impl Upgrader<'_> {
     async fn plan(&self) -> Result<Option<Replacement>, CatalogError> {
         let request = self.request;
         let operation = &self.server.operation;
-        let format = self.catalogs.parts.registry.cluster_format();
-        check_install_format(request.sandbox.as_ref(), request.libraries, format)?;
         if request.libraries_as_of.is_some() && !request.libraries {
             return Err(CatalogError::Invalid(
                 "`libraries_as_of` requires `libraries`".to_owned(),
@@ -144,9 +141,7 @@ impl Upgrader<'_> {
             }
         };
         let Some(mut plan) = plan else { return Ok(None) };
-        if format >= ClusterFormat::V5 {
-            plan.installation.operation.libraries = self.libraries_after(&plan);
-        }
+        plan.installation.operation.libraries = self.libraries_after(&plan);
         if request.undo && !request.restore_files && operation.is_process() {
             let mut note =
                 "the server's files stay as the upgrade has left them; check that it finds its data"

@@ -60,7 +60,7 @@ pub use error::RegistryError;
 pub use import::ImportContext;
 pub use list::HealthByServer;
 pub use messages::{CurrentFormat, RegistryEvent, RegistryHandle, RegistryMessage};
-pub use process::{changed as changed_sandbox, check_install_format};
+pub use process::changed as changed_sandbox;
 pub use record::version::compare_versions;
 pub use secrets::SecretSealer;
 pub use setup::RegistryDraft;

@@ -20,7 +20,6 @@ use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::options;
 use crate::placement::PlacementSettings;
-use crate::process::check_install_format;
 use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
 use crate::view::RegistryView;
@@ -237,11 +236,6 @@ impl RegistryHandle {
     /// When the name is taken or no slug, a field is wrong, or the entry or its secrets cannot be stored.
     pub async fn register(&self, new: NewServer, by: &Principal) -> Result<Arc<ServerEntry>, RegistryError> {
         PlacementSettings::of_patch(&options::of_new(&new)).check_format(self.cluster_format())?;
-        check_install_format(
-            new.sandbox.as_ref(),
-            new.libraries_as_of.is_some(),
-            self.cluster_format(),
-        )?;
         let new = Box::new(new);
         let owner = by.name.clone();
         self.change(
@@ -274,7 +268,6 @@ impl RegistryHandle {
         patch: ServerPatch,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
         PlacementSettings::of_patch(&patch).check_format(self.cluster_format())?;
-        check_install_format(patch.sandbox.as_ref(), false, self.cluster_format())?;
         let name = name.clone();
         let patch = Box::new(patch);
         self.change(

@@ -41,9 +41,6 @@ impl PlacementSettings {
 
     /// Nothing is placed while a member has not started since release 0.3, so these settings would have no effect.
     pub fn check_format(&self, format: ClusterFormat) -> Result<(), RegistryError> {
-        if self.generation.is_some() {
-            format.require(ClusterFormat::V5, "setting `generation`")?;
-        }
         if self.first_set().is_some() {
             format.require(ClusterFormat::V4, "setting `on`, `stateless` or `replicas`")?;
         }

@@ -3,7 +3,6 @@
 use std::path::{Component, Path};
 
 use troupe_outbound::runner::PackageRunner;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::validate::breaks_line;
 use troupe_protocol::server::{Audience, Operation, Sandbox, SandboxChange, Transport};
 use troupe_sandbox::HostRule;
@@ -79,24 +78,6 @@ pub(crate) fn is_unpinned(operation: &Operation) -> bool {
         return false;
     };
     operation.sandbox.is_none() && runner.package().is_some_and(|package| !package.is_pinned)
-}
-
-/// Nodes of release 0.4 would install other packages than these settings ask for.
-///
-/// # Errors
-/// While the cluster has such a node.
-pub fn check_install_format(
-    sandbox: Option<&SandboxChange>,
-    has_date: bool,
-    format: ClusterFormat,
-) -> Result<(), RegistryError> {
-    if has_date {
-        format.require(ClusterFormat::V5, "a date for libraries")?;
-    }
-    if sandbox.is_some_and(|change| !change.install_env.is_empty()) {
-        format.require(ClusterFormat::V5, "setting `install_env`")?;
-    }
-    Ok(())
 }
 
 /// The sandbox after a change; `None` if it is turned off.

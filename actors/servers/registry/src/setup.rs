@@ -26,7 +26,6 @@ use crate::error::RegistryError;
 use crate::options;
 use crate::passed_headers;
 use crate::placement::{self, PlacementSettings};
-use crate::process::check_install_format;
 use crate::secrets::SecretSealer;
 use crate::shell::{digest_of, registration_of};
 use crate::state::{RegistryChange, RegistryState, unused_version};
@@ -70,7 +69,7 @@ impl RegistryDraft {
         state.capacity = capacity;
         Ok(Self {
             dependents: DependentRecords::new(&storage.aside),
-            dates: LibraryDates::read(store, &state, format),
+            dates: LibraryDates::read(store, &state),
             storage,
             state,
             documents: DescriptionStore::new(store),
@@ -250,11 +249,6 @@ impl RegistryDraft {
         by: &str,
     ) -> Result<Vec<SecretName>, RegistryError> {
         PlacementSettings::of_patch(&options::of_new(wanted)).check_format(self.format)?;
-        check_install_format(
-            wanted.sandbox.as_ref(),
-            wanted.libraries_as_of.is_some(),
-            self.format,
-        )?;
         let named = NewServer {
             name: Some(name.to_owned()),
             ..wanted.clone()
@@ -326,7 +320,6 @@ impl RegistryDraft {
         let mut change = self.state.replace(new, clock::now())?;
         let paths = DataPaths {
             node: self.node,
-            format: self.format,
             sealer: &*self.sealer,
             new_secrets: &[],
         };

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use troupe_policy::guards::{GUARDS_MAX, GuardError, check_guard};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::guard::{Guard, GuardDefinition};
 use troupe_protocol::setup::Setup;
@@ -63,12 +62,6 @@ impl ObjectKind for GuardKind {
                     "names the virtual server {server}, but `hold_changed_tools` applies to whole servers; name the servers behind {server}"
                 ),
             }));
-        }
-        if wanted.hold_new_tools {
-            let format = context.parts.registry.cluster_format();
-            format
-                .require(ClusterFormat::V5, "a guard that holds new tools")
-                .map_err(ObjectError::of)?;
         }
         check_guard(name, wanted).map_err(ObjectError::of)?;
         Ok(Some(Guard {

@@ -1,6 +1,6 @@
 //! What nodes ask of each other: the content of a blob, and to store a copy.
 //!
-//! A copy has two topics, because a node of release 0.4 keeps the files of documents and of results apart.
+//! A copy has two topics, because nodes of release 0.5 send one for documents and one for results.
 
 use std::fs::File;
 
@@ -49,8 +49,7 @@ impl BlobService {
         }
     }
 
-    /// A blob for another node, if this node has it intact. The sender checks the digest too, so that it notices its own damage, and
-    /// because a node of release 0.4 does not check every blob.
+    /// A blob for another node, if this node has it intact. The sender checks the digest too, so that it notices its own damage.
     ///
     /// # Errors
     /// When the disk fails.

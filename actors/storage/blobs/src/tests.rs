@@ -276,7 +276,7 @@ async fn both_topics_copy_a_blob_that_then_waits_for_its_record() {
     assert!(blobs.copy_result_to(to, &result, soon()).await.unwrap());
     assert!(blobs.copy_document_to(to, &absent, soon()).await.is_err());
     assert!(!blobs.copy_result_to(to, &absent, soon()).await.unwrap());
-    // Release 0.4 reads the question about a document as a string.
+    // The released form of the question about a document is a string.
     assert_eq!(encode(&document).unwrap(), encode(&document.as_str()).unwrap());
     let spared = receiver.blobs.sweep().await.unwrap();
     assert_eq!(spared, HashSet::from([document, result]));

@@ -2,7 +2,6 @@
 
 use troupe_edge::{ApiError, ApiResult};
 use troupe_protocol::access::{Delegation, NewAccessRule, Principal, Role};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerPatch;
 
@@ -62,13 +61,8 @@ impl ApiState {
         Some(self.delegation(principal)).filter(|own| !own.audits && !principal.may(Role::Admin))
     }
 
-    /// Refuses a change of a rule that reaches beyond the servers of an owner, or that some nodes cannot read.
+    /// Refuses a change of a rule that reaches beyond the servers of an owner.
     pub(crate) fn check_manages(&self, principal: &Principal, rule: &NewAccessRule) -> ApiResult<()> {
-        if let Some(feature) = rule.feature_of_format_5() {
-            self.registry
-                .cluster_format()
-                .require(ClusterFormat::V5, feature)?;
-        }
         if principal.may(Role::Admin) {
             return Ok(());
         }

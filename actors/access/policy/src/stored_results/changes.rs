@@ -1,7 +1,7 @@
 //! Changes that a caller makes at a server after a long call was sent there. They make the result of that call out of date.
 //!
 //! Each node has the open calls in memory, so a caller without one reads and writes nothing. The node through which a change passes marks
-//! the records before it sends the change. Without a majority, or while a member has format 4, the mark stays in that node's memory until
+//! the records before it sends the change. Without a majority, the mark stays in that node's memory until
 //! it can be written. So a call that is about to join another one also asks the nodes.
 
 use std::collections::{HashMap, HashSet};
@@ -13,7 +13,6 @@ use futures::future::{BoxFuture, join_all};
 use parking_lot::{Mutex, RwLock};
 use troupe_cluster::Rpc;
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
@@ -225,22 +224,15 @@ impl CallerChanges<'_> {
 
     /// Moves a mark from this node's memory to the record, if the cluster takes it.
     pub(super) async fn write_change(self, id: LongCallId) {
-        let is_settled = if self.context.cluster.membership().format() >= ClusterFormat::V5 {
-            self.context
-                .change(id, None, LongCallRecord::note_change)
-                .await
-                .is_ok()
-        } else {
-            !self.context.open.follower.lock().places.contains_key(&id)
-        };
-        if is_settled {
+        let written = self.context.change(id, None, LongCallRecord::note_change).await;
+        if written.is_ok() {
             self.context.here.lock().changed.remove(&id);
         }
     }
 
     /// Those of these calls for which a node has a mark that it has not written yet.
     pub(super) async fn unwritten_changes(self, ids: &[LongCallId]) -> HashSet<LongCallId> {
-        let answers: Vec<Vec<LongCallId>> = self.context.ask_others(RPC, ClusterFormat::V5, ids).await;
+        let answers: Vec<Vec<LongCallId>> = self.context.ask_others(RPC, ids).await;
         let mut changed: HashSet<LongCallId> = answers.into_iter().flatten().collect();
         let here = self.context.here.lock();
         changed.extend(ids.iter().filter(|id| here.changed.contains(id)));

@@ -6,7 +6,6 @@ use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_blobs::{BlobPins, EXPECTED_TIMEOUT, id_of};
 use troupe_outbound::UpstreamError;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawReply, edit};
@@ -113,10 +112,6 @@ impl ResultsHandle {
         let id = Ulid::generate().to_string();
         let file = context.store_file(&id, result.get()).await?;
         let identity = context.policy.load().caller(request.principal).identity();
-        let mut server_registered_at = None;
-        if context.cluster.membership().format() >= ClusterFormat::V5 {
-            server_registered_at = context.renames.registered_at(request.server);
-        }
         let record = StoredResult {
             node: file.node,
             copy: file.copy,
@@ -124,7 +119,7 @@ impl ResultsHandle {
             bytes: Some(file.bytes),
             identity,
             server: request.server.clone(),
-            server_registered_at,
+            server_registered_at: context.renames.registered_at(request.server),
             tool: tool.to_owned(),
             expires_at: clock::now().plus(READABLE_FOR),
             call: None,

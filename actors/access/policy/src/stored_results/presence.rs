@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 use troupe_cluster::ClusterHandle;
 use troupe_cluster::Rpc;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::Deadline;
@@ -94,7 +93,7 @@ impl ResultsContext {
     /// What all nodes know about these calls. The callers of a node that does not answer count as having left.
     pub(super) async fn presences(&self, ids: &[LongCallId]) -> HashMap<LongCallId, CallPresence> {
         let mut all: HashMap<LongCallId, CallPresence> = HashMap::new();
-        let answers: Vec<Vec<CallPresence>> = self.ask_others(RPC, ClusterFormat::V1, ids).await;
+        let answers: Vec<Vec<CallPresence>> = self.ask_others(RPC, ids).await;
         let own = self.here.lock().presences(ids);
         for answer in answers.into_iter().chain([own]) {
             for (id, presence) in ids.iter().zip(answer) {
@@ -105,11 +104,10 @@ impl ResultsContext {
         all
     }
 
-    /// Asks the other nodes that are up and have this format about these calls. Returns the answers that arrive in time.
+    /// Asks the other nodes that are up about these calls. Returns the answers that arrive in time.
     pub(super) async fn ask_others<A: DeserializeOwned>(
         &self,
         rpc: Rpc<Vec<LongCallId>, A>,
-        format: ClusterFormat,
         ids: &[LongCallId],
     ) -> Vec<A> {
         if ids.is_empty() {
@@ -119,8 +117,8 @@ impl ResultsContext {
         let request = ids.to_vec();
         let deadline = Deadline::within(self.cluster.with_stall(RESPONSE_TIMEOUT));
         let mut asked = Vec::new();
-        for (node, member) in &membership.members {
-            if *node != self.cluster.node_id() && membership.is_alive(*node) && member.format() >= format {
+        for node in membership.members.keys() {
+            if *node != self.cluster.node_id() && membership.is_alive(*node) {
                 asked.push(self.cluster.ask_node(*node, rpc, &request, deadline));
             }
         }

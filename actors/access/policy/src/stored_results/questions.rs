@@ -76,7 +76,7 @@ impl Drop for HeldQuestionGuard<'_> {
 }
 
 impl CallClaim {
-    /// Whether the callers at all nodes can fetch questions.
+    /// Whether the callers at all nodes can fetch questions. A node of release 0.5 fetches none below format 5.
     pub fn can_hold_questions(&self) -> bool {
         self.stored.context.cluster.membership().format() >= ClusterFormat::V5
     }
@@ -160,9 +160,6 @@ impl CallQuestions<'_> {
         let Some(runner) = running.and_then(|call| call.runner) else {
             return Vec::new();
         };
-        if self.context.cluster.membership().format() < ClusterFormat::V5 {
-            return Vec::new();
-        }
         let deadline = Deadline::within(RESPONSE_TIMEOUT);
         match self
             .context

@@ -1,7 +1,6 @@
 //! The node's part in the sync of a folder: the limits before it, and its reports.
 
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::document::{CollectionName, SyncReport, SyncState, SyncTarget};
 use troupe_runtime::clock;
 
@@ -50,11 +49,9 @@ impl FolderSyncs<'_> {
             None => None,
         };
         let left_in_cluster = capacity.documents_max.saturating_sub(view.present().count());
-        let takes_reports =
-            !name.is_personal() && self.documents.shared.cluster.membership().format() >= ClusterFormat::V5;
         Ok(SyncTarget {
             is_new: known.is_none() && !name.is_personal(),
-            takes_reports,
+            takes_reports: !name.is_personal(),
             report: state.map(|state| state.report),
             file_bytes_max,
             documents_left: capacity
@@ -75,12 +72,6 @@ impl FolderSyncs<'_> {
         report: SyncReport,
         principal: &Principal,
     ) -> Result<(), DocumentError> {
-        self.documents
-            .shared
-            .cluster
-            .membership()
-            .format()
-            .require(ClusterFormat::V5, "the report of a sync")?;
         if name.is_personal() {
             return Err(DocumentError::NoCollection(name.to_string()));
         }

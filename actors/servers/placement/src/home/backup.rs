@@ -153,7 +153,7 @@ impl HomeBackups<'_> {
         try_blocking(move || write_archive(&blobs, &index, &folder, &copy)).await
     }
 
-    /// Makes the archive of a backup a copy on this node, in the layout that all members know.
+    /// Makes the archive of a backup a copy on this node.
     async fn import(
         self,
         archive: &Path,
@@ -162,10 +162,6 @@ impl HomeBackups<'_> {
     ) -> Result<HomeCopy, PlacementError> {
         let mut copy = copy.clone();
         copy.nodes = vec![self.context.own];
-        if !self.context.copies().has_chunked_copies() {
-            link(archive, &folders.archive(&copy.id))?;
-            return Ok(copy);
-        }
         let archive = archive.to_owned();
         let blobs = self.context.blobs.clone();
         try_blocking(move || {

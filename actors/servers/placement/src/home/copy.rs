@@ -213,8 +213,8 @@ impl HomeCopier<'_> {
                 return Ok((began.elapsed() * POLL_SHARE).min(POLL_INTERVAL_MAX));
             }
         }
-        // A version made during a call is replaced as soon as the calls have ended. Release 0.4 knows no such versions.
-        let accepts_running_call = unchanged.is_none() && self.context.copies().has_chunked_copies();
+        // A version made during a call is replaced as soon as the calls have ended.
+        let accepts_running_call = unchanged.is_none();
         let capture = match reader.capture(PATIENCE, accepts_running_call).await {
             Err(PlacementError::Busy) if unchanged.is_some() => return Ok(rest),
             capture => capture?,
@@ -266,9 +266,6 @@ impl HomeCopier<'_> {
         capture: &HomeCapture,
         second: NodeId,
     ) -> Result<(), PlacementError> {
-        if !self.context.copies().has_chunked_copies() {
-            return Ok(());
-        }
         let mut versions = HomeVersions::default();
         versions.add(capture.version.clone(), capture.is_during_call);
         let homes = BTreeMap::from([(home.to_owned(), versions)]);
@@ -352,10 +349,9 @@ impl HomeCopier<'_> {
         };
         let copied_at = copied_at(homes, &index);
         let is_current = |(copy, published): &(HomeCopy, CopyIndex)| {
-            let has_layout =
-                (copy.layout == CopyLayout::Chunks) == self.context.copies().has_chunked_copies();
+            let has_chunks = copy.layout == CopyLayout::Chunks;
             let has_time = copied_at.is_none_or(|at| at <= copy.taken_at);
-            *published == index && copy.nodes.contains(&second) && has_layout && has_time
+            *published == index && copy.nodes.contains(&second) && has_chunks && has_time
         };
         if latest.is_some_and(is_current) {
             return Ok(());

@@ -103,10 +103,6 @@ impl HomeHandover<'_> {
             return Ok(None);
         }
         let copy = self.copy_between_calls(name, Some(files)).await?;
-        // Release 0.4 would take it for a current copy.
-        if copy.is_outdated && !self.context.copies().has_chunked_copies() {
-            return Err(PlacementError::Busy);
-        }
         Ok(Some(copy))
     }
 

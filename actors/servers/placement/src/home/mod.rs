@@ -8,7 +8,7 @@
 //! # Layout
 //! - `folders`: where a node keeps homes, and names the copies that it needs
 //! - `capture`: one home at one moment; `copy`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
-//! - `transfer`: a copy between nodes; `whole_archives`: the same with nodes of release 0.4
+//! - `transfer`: a copy between nodes; `whole_archives`: the same for copies from before format 5
 //! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 

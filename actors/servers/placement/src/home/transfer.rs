@@ -6,7 +6,6 @@ use std::io::{self, BufWriter, Read, Write};
 use std::path::Path;
 
 use troupe_blobs::{BlobError, BlobOwner, BlobPins, BlobService};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::try_blocking;
@@ -26,12 +25,7 @@ pub(crate) struct CopyStore<'a> {
 }
 
 impl CopyStore<'_> {
-    /// Whether all members know copies in chunks.
-    pub(super) fn has_chunked_copies(self) -> bool {
-        self.context.cluster.membership().format() >= ClusterFormat::V5
-    }
-
-    /// Makes a copy of versions that are on this node, in the layout that all members know.
+    /// Makes a copy of versions that are on this node.
     pub(super) async fn store_copy(
         self,
         name: &ServerName,
@@ -49,9 +43,6 @@ impl CopyStore<'_> {
             layout: CopyLayout::Chunks,
             is_outdated: false,
         };
-        if !self.has_chunked_copies() {
-            return try_blocking(move || write_archive(&blobs, &index, &folders.copies(), &copy)).await;
-        }
         try_blocking(move || {
             let mut batch = blobs.batch();
             copy.id = index.write(&mut batch)?;

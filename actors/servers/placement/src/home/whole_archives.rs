@@ -1,4 +1,6 @@
-//! Copies as release 0.4 makes and fetches them: one archive of all homes, which travels in pieces over the link.
+//! Copies from before format 5: one archive of all homes, which travels in pieces over the link.
+//!
+//! Data folders of release 0.4 hold them, and a node of 0.5 makes them while its membership names format 4.
 
 use std::fs::File;
 use std::io::SeekFrom;
@@ -20,7 +22,7 @@ const PIECE_BYTES: usize = 192 * 1024;
 /// Pieces under way at the same time, so that a distant node is hardly slower than a near one.
 const PIECES_AT_ONCE: usize = 16;
 
-/// Serves and fetches the archives of release 0.4.
+/// Serves and fetches whole archives.
 #[derive(Clone, Copy)]
 pub(crate) struct WholeArchives<'a> {
     pub context: &'a PlacementContext,

@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use secrecy::ExposeSecret;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ClearText, DataPath, Operation, Transport};
 
@@ -25,7 +24,6 @@ const UNKNOWN_VALUE: &str = "secret";
 /// What the node that takes a change knows.
 pub(crate) struct DataPaths<'a> {
     pub node: NodeId,
-    pub format: ClusterFormat,
     pub sealer: &'a dyn SecretSealer,
     /// The secrets that are sealed together with the change.
     pub new_secrets: &'a [(SecretName, ClearText)],
@@ -34,9 +32,6 @@ pub(crate) struct DataPaths<'a> {
 impl DataPaths<'_> {
     /// Completes the servers of a change that `state` has decided.
     pub fn record_in(&self, change: &mut RegistryChange, state: &RegistryState) {
-        if self.format < ClusterFormat::V5 {
-            return;
-        }
         for record in &mut change.puts {
             let stored = state.servers().get(&record.name);
             let data_path = self.after(&record.operation, stored.map(|stored| &stored.operation));

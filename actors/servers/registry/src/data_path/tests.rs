@@ -135,7 +135,6 @@ impl SecretSealer for EmptyVault {
 fn at_node(number: u128, new_secrets: &[(SecretName, ClearText)]) -> DataPaths<'_> {
     DataPaths {
         node: NodeId::from_ulid(number.into()),
-        format: ClusterFormat::V5,
         sealer: &EmptyVault,
         new_secrets,
     }

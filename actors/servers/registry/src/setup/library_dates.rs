@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{Operation, ServerEntry};
 use troupe_protocol::time::Timestamp;
 use troupe_store::Store;
@@ -21,12 +20,8 @@ fn key_of(server: &ServerEntry) -> Option<String> {
 }
 
 impl LibraryDates {
-    pub fn read(store: &Store, state: &RegistryState, format: ClusterFormat) -> Self {
+    pub fn read(store: &Store, state: &RegistryState) -> Self {
         let mut dates = Self::default();
-        // Such a cluster could not apply its own export.
-        if format < ClusterFormat::V5 {
-            return dates;
-        }
         let sandboxed = state
             .servers()
             .values()

@@ -17,8 +17,6 @@ const SUFFIX_CHARS: usize = 6;
 pub struct NewGrant {
     pub grant: Grant,
     pub scope: KeyScope,
-    /// The role of its key. Only nodes of release 0.4 apply rules to this role.
-    pub role: Role,
 }
 
 impl AccessState {
@@ -71,7 +69,7 @@ impl AccessState {
             for_caller: true,
             expires_at: own_key.and_then(|key| key.expires_at),
             scope: new.scope.clone(),
-            ..NewKey::new(name, new.role)
+            ..NewKey::new(name, Role::User)
         })
     }
 }

@@ -32,7 +32,6 @@ fn consent() -> (NewGrant, CodeTerms) {
     let new = NewGrant {
         grant,
         scope: Default::default(),
-        role: Role::User,
     };
     (new, terms)
 }

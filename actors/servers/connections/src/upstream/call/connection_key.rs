@@ -134,7 +134,7 @@ pub(in crate::upstream) struct ConnectionKey {
     pub is_legacy: bool,
 }
 
-/// A key as nodes send it. A node of release 0.4 connects in the legacy generation for any profile but 0.
+/// A key as nodes send it. Any profile but 0 means the legacy generation.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "ConnectionKey")]
 struct SentKey {

@@ -8,7 +8,6 @@ use serde_json::value::RawValue;
 use troupe_cluster::{ActorLocation, NoOwnerReason};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CALLS, CallGate};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
@@ -128,10 +127,8 @@ impl PlacedServer {
                 let pooled_server = self.pooled_server(deadline).await.ok()?;
                 newer_era::use_newer_era(&pooled_server, deadline).await.ok()?
             }
-            ServerLocation::At(_) if pool.cluster.membership().format() >= ClusterFormat::V5 => {
-                pool.remote(&self.name).use_newer_era(deadline).await.ok()?
-            }
-            ServerLocation::At(_) | ServerLocation::Nowhere(_) => return None,
+            ServerLocation::At(_) => pool.remote(&self.name).use_newer_era(deadline).await.ok()?,
+            ServerLocation::Nowhere(_) => return None,
         };
         (info.era == Era::Modern).then(|| Self {
             own_info: Some(info),

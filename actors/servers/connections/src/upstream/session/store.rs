@@ -124,7 +124,8 @@ impl StoredSessions {
         restarted_at.map_or(0, |at| at.unix_ms())
     }
 
-    /// Whether all callers share the server's session, and all nodes agree on that. Release 0.4 has one for each node.
+    /// Whether all callers share the server's session, and all nodes agree on that. Below format 5, a node
+    /// of release 0.5 has its own.
     pub(super) fn is_shared_by_all(&self, server: &ServerName) -> bool {
         !self.servers.has_default_sharing(server)
             && self.servers.sharing(server) == Sharing::Shared

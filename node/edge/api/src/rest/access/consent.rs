@@ -19,7 +19,7 @@ use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::access_explanation::TOOLS_TIMEOUT;
-use super::keys::{check_evasion, judges_only_key_roles};
+use super::keys::check_evasion;
 use crate::oauth::authorization::{AuthorizationRequest, OAuthErrorKind};
 use crate::state::ApiState;
 
@@ -44,7 +44,7 @@ async fn check_consent(
     let authorization = AuthorizationRequest::read(&state, &headers, &request.query).await?;
     let servers = match authorization.terms(&state) {
         Ok((grant, terms)) => {
-            let new = new_grant(&state, &caller, grant, request)?;
+            let new = new_grant(grant, request)?;
             match check_person(&state, &caller, &new).await {
                 Ok(key) => Ok(reached_servers(&state, &new.grant, key, &terms).await),
                 Err(error) => Err(OAuthErrorKind::AccessDenied.because(error.to_string())),
@@ -76,7 +76,7 @@ async fn answer_consent(
     };
     let redirect_url = match terms {
         Ok((grant, terms)) => {
-            let new = new_grant(&state, &caller, grant, request)?;
+            let new = new_grant(grant, request)?;
             let audited = state.auditing(&caller, "key.create", &format!("client from {}", new.grant.site));
             let granted = match check_person(&state, &caller, &new).await {
                 Ok(_) => state.access.grants().grant(&caller.principal, new, terms).await,
@@ -101,12 +101,7 @@ fn check_own_page(state: &ApiState, caller: &Caller, headers: &HeaderMap) -> Api
     Err(ApiError::new(Code::Forbidden, detail))
 }
 
-fn new_grant(
-    state: &ApiState,
-    caller: &Caller,
-    grant: Grant,
-    request: ConsentRequest,
-) -> ApiResult<NewGrant> {
+fn new_grant(grant: Grant, request: ConsentRequest) -> ApiResult<NewGrant> {
     if request.servers.as_ref().is_some_and(Vec::is_empty) {
         return Err(ApiError::new(
             Code::InvalidField,
@@ -123,12 +118,7 @@ fn new_grant(
         read_only: request.read_only,
         ..KeyScope::default()
     };
-    let role = if judges_only_key_roles(state) {
-        caller.principal.role.min(Role::Operator)
-    } else {
-        Role::User
-    };
-    Ok(NewGrant { grant, scope, role })
+    Ok(NewGrant { grant, scope })
 }
 
 /// Returns the key that the consent would create.

@@ -6,11 +6,9 @@ use secrecy::ExposeSecret;
 use troupe_connections::upstream::is_secret_of_owner;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
-use troupe_policy::CallerUse;
 use troupe_protocol::{
-    access::{KeyId, KeyInfo, NewKey, Role, RuleCaller},
+    access::{KeyId, KeyInfo, NewKey, Role},
     api::{CreatedKey, Page, PageQuery},
-    cluster::ClusterFormat,
     error::Code,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -59,10 +57,8 @@ async fn create_key(
     State(state): State<ApiState>,
     caller: Caller,
     headers: HeaderMap,
-    ApiJson(mut new): ApiJson<NewKey>,
+    ApiJson(new): ApiJson<NewKey>,
 ) -> ApiResult<impl IntoResponse> {
-    // Release 0.4 could not read such a key. A few more tools are no reason to refuse a client during the upgrade.
-    new.client.hides_unused_document_tools &= state.cluster.membership().format() >= ClusterFormat::V5;
     let is_own = !caller.principal.may(Role::Admin);
     let subject = state.naming_user(
         &caller,
@@ -95,32 +91,11 @@ fn check_own_key(state: &ApiState, caller: &Caller, new: &NewKey) -> Result<(), 
         let reason = "only administrators can create API keys, because edge.user_keys is off";
         return Err(AccessError::OwnKey(reason.to_owned()));
     }
-    if new.role < caller.principal.role && judges_only_key_roles(state) {
-        return Err(AccessError::OwnKey(format!(
-            "`role` must be `{}`, your own role, because access rules depend on the role",
-            caller.principal.role
-        )));
-    }
     check_evasion(state, caller, &new.name)
 }
 
-/// Whether rules name roles while nodes of release 0.4 run, which do not look at the role of a key's user.
-pub(super) fn judges_only_key_roles(state: &ApiState) -> bool {
-    let policy = state.access.policy().load();
-    let mut named = policy.rules().flat_map(|rule| rule.definition.named());
-    state.registry.cluster_format() < ClusterFormat::V5
-        && named.any(|caller| matches!(caller, RuleCaller::Role(_)))
-}
-
-/// A user's new key must not evade a limit on another key, nor a condition at a node of release 0.4.
+/// A user's new key must not evade a limit on another key.
 pub(super) fn check_evasion(state: &ApiState, caller: &Caller, new_name: &str) -> Result<(), AccessError> {
-    if state.access.policy().load().caller_use(|rule| !rule.is_of_owner) > CallerUse::User {
-        let known = state
-            .registry
-            .cluster_format()
-            .require(ClusterFormat::V5, "a user's own key beside conditions on callers");
-        known.map_err(|error| AccessError::OwnKey(error.to_string()))?;
-    }
     let own = caller.principal.key_id.map(|_| caller.principal.name.as_str());
     let limits = state.limits.list();
     let mut limited = limits.iter().filter_map(|limit| limit.definition.key.as_deref());

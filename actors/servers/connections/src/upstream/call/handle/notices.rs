@@ -3,7 +3,6 @@
 use troupe_policy::guards::{has_notice, with_declared_notice, with_structured_notice};
 use troupe_policy::stored_results::LongCallOutcome;
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::LongCall;
 use troupe_protocol::mcp::ListKind;
@@ -68,11 +67,8 @@ impl UpstreamHandle {
             return reply;
         };
         let mut schema = edit::member(&listed.raw, "outputSchema").filter(|schema| schema.get() != "null");
-        // The client may have got its list from a node with an earlier format, which declares no notice.
-        let connection = self.connection();
-        let all_nodes_declare =
-            connection.is_some_and(|(pool, _)| pool.cluster.membership().format() >= ClusterFormat::V5);
-        if is_notice_declared && all_nodes_declare && schema.and_then(with_declared_notice).is_some() {
+        let is_builtin = self.connection().is_none();
+        if is_notice_declared && !is_builtin && schema.and_then(with_declared_notice).is_some() {
             schema = None;
         }
         with_structured_notice(result, schema).map_or(reply, RawReply::Result)

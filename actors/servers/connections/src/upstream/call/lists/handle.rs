@@ -6,7 +6,6 @@ use std::time::Duration;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use troupe_cluster::Rpc;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamState;
@@ -153,9 +152,6 @@ impl UpstreamLists<'_> {
         self.upstreams.connection_pool.follow_list_news(&news);
         let cluster = &self.upstreams.connection_pool.cluster;
         let membership = cluster.membership();
-        if membership.format() < ClusterFormat::V5 {
-            return;
-        }
         let deadline = Deadline::within(cluster.with_stall(NOTIFY_TIMEOUT));
         let mut told = Vec::new();
         for node in membership.members.keys().copied() {

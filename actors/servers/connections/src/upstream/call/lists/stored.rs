@@ -1,7 +1,7 @@
 //! The last lists of all servers. They answer for a server that is late, and for an idle process after a restart. Replicated.
 //!
 //! The node that has read a list queues it, and one task writes those that have changed. So no request waits for a write. Shared
-//! lists are also cached, which is all there is while the cluster has no majority or an older format.
+//! lists are also cached, which is all there is while the cluster has no majority.
 //!
 //! A list is valid only for its *origin*: the server's registration, its transport, and the secrets of the connection. Readers
 //! compare the origin, so a list of another command, URL or account is never served, even before its record is removed.
@@ -14,9 +14,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
-use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::SecretName;
-use troupe_protocol::cluster::{ClusterFormat, FormatError};
 use troupe_protocol::server::{Accounts, ServerName, Transport};
 use troupe_runtime::Deadline;
 use troupe_runtime::clock;
@@ -63,8 +61,6 @@ struct CachedReading {
 #[derive(Debug, thiserror::Error)]
 enum ListWriteError {
     #[error(transparent)]
-    Format(#[from] FormatError),
-    #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -74,7 +70,6 @@ enum ListWriteError {
 pub struct StoredLists {
     store: Store,
     tree: ReplicatedTree<ListRecord>,
-    cluster: ClusterHandle,
     servers: Arc<dyn ServerSource>,
     vault: VaultHandle,
     /// The shared lists, by the key of their record.
@@ -91,16 +86,10 @@ impl fmt::Debug for StoredLists {
 }
 
 impl StoredLists {
-    pub fn new(
-        store: &Store,
-        cluster: ClusterHandle,
-        servers: Arc<dyn ServerSource>,
-        vault: VaultHandle,
-    ) -> Self {
+    pub fn new(store: &Store, servers: Arc<dyn ServerSource>, vault: VaultHandle) -> Self {
         Self {
             store: store.clone(),
             tree: record::tree(store),
-            cluster,
             servers,
             vault,
             cached: Mutex::default(),
@@ -318,8 +307,6 @@ impl StoredLists {
 
     /// Makes the record agree with a reading. Writes nothing if it does.
     async fn write(&self, key: &str, reading: &ListReading, logs: &ServerLogs) -> Result<(), ListWriteError> {
-        let format = self.cluster.membership().format();
-        format.require(ClusterFormat::V5, "a stored list")?;
         let ListKey {
             server, kind, owner, ..
         } = &reading.key;
