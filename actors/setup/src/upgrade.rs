@@ -1,4 +1,4 @@
-//! The steps of `docs/upgrade.md` that concern the objects of a setup.
+//! The steps of `docs/upgrade.md` and `docs/reference/earlier-upgrades.md` that concern a setup's objects.
 
 use std::collections::BTreeMap;
 
