@@ -26,6 +26,13 @@ WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs C
 # Asked when it is used: the setup just before may have put it there.
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
+# Checked while this file is read, so that no download or build begins, not even with -j.
+ifneq ($(filter test,$(MAKECMDGOALS)),)
+ifneq ($(shell uname -s),Linux)
+$(error The tests need Linux; run them in a Linux virtual machine or container)
+endif
+endif
+
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
 .PHONY: check check-platforms test-image test-long test-day test-catalog test-kubernetes
 .PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-model bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
