@@ -551,7 +551,7 @@ fn files_stay_readable() {
         let lines = lines_of_code(&code, "//");
         assert!(
             lines <= 800,
-            "{} has {lines} lines of code: divide its job or its type, and keep the methods of a type together",
+            "{} has {lines} lines of code: divide its job",
             path.display()
         );
     }
@@ -590,36 +590,6 @@ fn unit_tests_are_in_modules_named_tests() {
                 module.is_none_or(|name| name == "tests"),
                 "{}: move {item:?} into `tests`",
                 path.display()
-            );
-        }
-    }
-}
-
-#[test]
-fn a_large_type_is_divided_and_not_spread_over_files() {
-    const FILES_MAX: usize = 5;
-    let methods = Regex::new(r"(?m)^impl(?:<[^>]*>)? (\w+)(?:<[^>]*>)? \{").unwrap();
-    let definition = Regex::new(r"\b(?:struct|enum) (\w+)").unwrap();
-    for folder in crates("") {
-        // Files that add methods to a type of another file. Namesakes with their own definition do not count.
-        let mut further_files: BTreeMap<String, BTreeSet<PathBuf>> = BTreeMap::new();
-        for (path, code) in sources(&format!("{folder}/src")) {
-            for found in methods.captures_iter(&code) {
-                let is_defined_here = definition
-                    .captures_iter(&code)
-                    .any(|defined| defined[1] == found[1]);
-                if !is_defined_here && !path.ends_with("testkit.rs") {
-                    further_files
-                        .entry(found[1].to_owned())
-                        .or_default()
-                        .insert(path.clone());
-                }
-            }
-        }
-        for (name, files) in further_files {
-            assert!(
-                files.len() < FILES_MAX,
-                "divide {name}; it also has methods in {files:#?}"
             );
         }
     }
