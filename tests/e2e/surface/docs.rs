@@ -1,4 +1,5 @@
-//! The manual is short, its links lead somewhere, and texts use standard terms. `examples` runs its commands.
+//! The manual's pages are short, its links lead somewhere, and texts use standard terms. `examples` runs its
+//! commands.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -19,8 +20,8 @@ const PHRASES: [(&str, &str); 12] = [
     ("to whom", "name the recipient"),
 ];
 
-/// The manual stays short enough to be read. The generated reference does not count.
-const WORDS_MAX: usize = 28_000;
+/// A page covers one task. The pages of the reference have no limit.
+const PAGE_WORDS_MAX: usize = 1_200;
 const README_WORDS_MAX: usize = 600;
 
 pub fn root() -> PathBuf {
@@ -59,13 +60,16 @@ fn pages() -> Vec<(PathBuf, String)> {
 }
 
 #[test]
-fn the_manual_is_short() {
+fn the_readme_and_each_page_are_short() {
     let words = |page: &str| page.split_whitespace().count();
-    let all: usize = manual().iter().map(|(_, page)| words(page)).sum();
-    assert!(
-        all < WORDS_MAX,
-        "the manual has {all} words; move rare cases to their error messages, and options to --help"
-    );
+    for (path, page) in pages_in("docs") {
+        let count = words(&page);
+        assert!(
+            count <= PAGE_WORDS_MAX,
+            "{} has {count} words; split the page by task",
+            path.display()
+        );
+    }
     let readme = words(&read("README.md").1);
     assert!(readme <= README_WORDS_MAX, "README.md has {readme} words");
 }
