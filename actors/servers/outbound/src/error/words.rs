@@ -40,11 +40,12 @@ pub(super) fn after_loss(method: &str, is_retryable: bool) -> &'static str {
 pub(super) fn after_timeout(method: &str) -> &'static str {
     match method {
         method::TOOLS_CALL => {
-            "; before you repeat the call, check whether the call took effect. To allow more time, raise the server's \
-             call_timeout_ms or tool_timeouts_ms"
+            "; before you repeat the call, check whether the call took effect. To allow more time, run \
+             `troupe server set` with --call-timeout or --tool-timeout (in the API, call_timeout_ms or \
+             tool_timeouts_ms)"
         }
         method::PROMPTS_GET | method::RESOURCES_READ | method::COMPLETION_COMPLETE => {
-            ". To allow more time, raise the server's call_timeout_ms"
+            ". To allow more time, run `troupe server set` with --call-timeout (in the API, call_timeout_ms)"
         }
         _ => "",
     }

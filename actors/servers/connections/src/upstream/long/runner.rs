@@ -500,7 +500,8 @@ impl LongCallRunner {
             }) => reason,
             Err(UpstreamError::DeadlineExceeded { waited_ms, .. }) => {
                 format!(
-                    "the server did not respond within {waited_ms} ms (call_timeout_ms, tool_timeouts_ms)"
+                    "the server did not respond within {waited_ms} ms (--call-timeout or --tool-timeout of \
+                     `troupe server set`)"
                 )
             }
             // The record is not cancelled, so the server was stopped or removed, or an operator has ended the request.
