@@ -18,7 +18,8 @@ const TOOLS: usize = 12;
 const PATIENCE: Duration = Duration::from_secs(120);
 
 fn model() -> PathBuf {
-    let folder = std::env::var_os("TROUPE_MODELS").expect("TROUPE_MODELS names the folder with the model");
+    let folder =
+        std::env::var_os("TROUPE_TEST_MODELS").expect("TROUPE_TEST_MODELS names the folder with the model");
     Path::new(&folder).join(file::FILE)
 }
 

@@ -182,9 +182,9 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    #[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+    #[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
     async fn the_real_model_knows_what_answers_a_question() {
-        let folder = std::env::var_os("TROUPE_MODELS").map(PathBuf::from).unwrap();
+        let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from).unwrap();
         let reranker = Reranker::new(vec![folder]);
         let passages = [
             "Berlin had a population of 3,520,031 registered inhabitants in an area of 891.82 square kilometers.",

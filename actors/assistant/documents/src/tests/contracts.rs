@@ -111,11 +111,11 @@ async fn clause_of_the_named_contract_is_first_by_words_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn clause_of_the_named_contract_is_first_with_the_models() {
     let (_folder, store) = store();
     let folders = vec![std::path::PathBuf::from(
-        std::env::var_os("TROUPE_MODELS").unwrap(),
+        std::env::var_os("TROUPE_TEST_MODELS").unwrap(),
     )];
     let embedder = Embedder::start(OwnModel::English, folders.clone());
     let reranker = Reranker::new(folders);

@@ -9,7 +9,7 @@ async fn without_files_it_says_what_is_missing() {
     assert_eq!(embedder.settled().await.state, ModelState::Missing);
     let status = embedder.status();
     assert!(
-        status.detail.contains("libonnxruntime.so") && status.detail.contains("TROUPE_MODELS"),
+        status.detail.contains("libonnxruntime.so") && status.detail.contains("TROUPE_TEST_MODELS"),
         "{status:?}"
     );
     let error = embedder
@@ -55,11 +55,11 @@ async fn broken_library_is_reported_as_status() {
     );
 }
 
-/// The real model. Needs `TROUPE_MODELS`; `make test` sets it, and CI fails when the files are not there.
+/// The real model. Needs `TROUPE_TEST_MODELS`; `make test` sets it, and CI fails when the files are not there.
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn the_real_model_knows_what_is_alike() {
-    let folder = std::env::var_os("TROUPE_MODELS").map(PathBuf::from).unwrap();
+    let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from).unwrap();
     let embedder = Embedder::start(OwnModel::English, vec![folder]);
     assert_eq!(
         embedder.settled().await.state,
@@ -79,12 +79,12 @@ async fn the_real_model_knows_what_is_alike() {
 
 /// Stored vectors are recomputed only when the name of the model changes, so the same name must give the same vectors.
 #[test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 fn questions_in_other_languages_keep_their_vectors() {
     const STORED: [f32; 12] = [
         0.033, 0.024, 0.051, 0.006, 0.070, -0.010, 0.0, -0.040, 0.0, 0.112, 0.014, -0.099,
     ];
-    let models = std::env::var_os("TROUPE_MODELS").map(PathBuf::from).unwrap();
+    let models = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from).unwrap();
     let own = OwnModel::Multilingual;
     let found = own.wanted().find(&[models.join("../languages"), models]).unwrap();
     let mut model = model::EmbeddingModel::load(own, &found).unwrap();

@@ -1,5 +1,5 @@
 #![allow(clippy::unwrap_used)]
-//! With the real models and real speech. `tests/models/run` runs those that need them: `TROUPE_MODELS` names the folder, and
+//! With the real models and real speech. `tests/models/run` runs those that need them: `TROUPE_TEST_MODELS` names the folder, and
 //! the recordings are beside it.
 
 mod languages;
@@ -38,12 +38,12 @@ const ANSWERS: &str = "It is raining in Paris, and the wind comes from the west.
     with that name in this folder. The nearest tool is called current weather.";
 
 fn speech() -> Speech {
-    let folder = std::env::var_os("TROUPE_MODELS").map(PathBuf::from);
+    let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from);
     Speech::new(vec![folder.unwrap()], None, None, None).unwrap()
 }
 
 fn recording(name: &str) -> Bytes {
-    let models = PathBuf::from(std::env::var_os("TROUPE_MODELS").unwrap());
+    let models = PathBuf::from(std::env::var_os("TROUPE_TEST_MODELS").unwrap());
     std::fs::read(models.join("../recordings").join(name))
         .unwrap()
         .into()
@@ -80,7 +80,7 @@ fn word_errors_are_edit_distances() {
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn people_are_understood() {
     let speech = speech();
     let warm = speech
@@ -148,21 +148,21 @@ async fn round_trip(text: &str, voice: Option<Voice>) -> RoundTrip {
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn what_is_said_here_is_understood_here() {
     let trip = round_trip(&format!("{TO_SAY} {TWO_CITIES}"), None).await;
     assert!(trip.rate <= 0.04, "{}: {}", trip.rate, trip.heard);
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn the_better_voice_is_understood_still_better() {
     let trip = round_trip(ANSWERS, Some(Voice::default())).await;
     assert!(trip.rate <= 0.01, "{}: {}", trip.rate, trip.heard);
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn speech_is_transcribed_while_it_continues() {
     let speech = speech();
     let sound = decode(recording("beckett.wav"), SECONDS_MAX).unwrap();
@@ -313,7 +313,7 @@ fn a_streamed_mp3_file_has_the_whole_sound() {
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn files_of_all_kinds_are_understood() {
     let speech = speech();
     for (kind, file) in QUESTION {

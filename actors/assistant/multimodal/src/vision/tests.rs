@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 //! With the real models and pictures as people have them: a letter, a window, photographs. `tests/models/run` runs those that need
-//! models; `TROUPE_MODELS` names their folder, and the photographs are beside it.
+//! models; `TROUPE_TEST_MODELS` names their folder, and the photographs are beside it.
 
 use std::io::Cursor;
 use std::time::{Duration, Instant};
@@ -44,7 +44,7 @@ const PAGES: [Page; 2] = [
 ];
 
 fn vision() -> Vision {
-    let folder = std::env::var_os("TROUPE_MODELS").map(PathBuf::from);
+    let folder = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from);
     Vision::new(vec![folder.unwrap()])
 }
 
@@ -88,7 +88,7 @@ fn noisy(picture: &RgbImage) -> Bytes {
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn pages_are_read_without_a_line_lost_straight_turned_and_noisy() {
     let vision = vision();
     for page in &PAGES {
@@ -123,7 +123,7 @@ async fn pages_are_read_without_a_line_lost_straight_turned_and_noisy() {
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn recognised_lines_have_their_positions() {
     let vision = vision();
     let empty = RgbImage::from_fn(300, 200, |x, y| Rgb([(x / 2) as u8, (y / 2) as u8, 90]));
@@ -143,7 +143,7 @@ async fn recognised_lines_have_their_positions() {
 }
 
 fn photograph(name: &str) -> Bytes {
-    let models = PathBuf::from(std::env::var_os("TROUPE_MODELS").unwrap());
+    let models = PathBuf::from(std::env::var_os("TROUPE_TEST_MODELS").unwrap());
     let file = models.join("../pictures").join(name).with_extension("png");
     std::fs::read(&file)
         .unwrap_or_else(|error| panic!("{}: {error}; run tests/setup vision", file.display()))
@@ -151,7 +151,7 @@ fn photograph(name: &str) -> Bytes {
 }
 
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn photographs_of_things_get_labels_and_others_none() {
     let vision = vision();
     let pictures = [

@@ -72,7 +72,7 @@ fn document(server: &str, tool: &Value) -> ToolDocument {
 
 /// The real tools with their vectors by this model, from the folder that a variable of the environment names or one beside it.
 fn with_vectors(own: OwnModel, beside: &str) -> (ToolIndex, EmbeddingModel) {
-    let models = std::env::var_os("TROUPE_MODELS").map(std::path::PathBuf::from);
+    let models = std::env::var_os("TROUPE_TEST_MODELS").map(std::path::PathBuf::from);
     let models = models.unwrap();
     let found = own.wanted().find(&[models.clone(), models.join(beside)]).unwrap();
     let mut model = EmbeddingModel::load(own, &found).unwrap();
@@ -144,7 +144,7 @@ fn the_kept_examples_are_answered_by_words_alone() {
 }
 
 #[test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 fn the_kept_examples_are_answered_with_the_model() {
     let (index, model) = with_vectors(OwnModel::English, ".");
     check_examples(&index, Some(model));
@@ -170,7 +170,7 @@ const FOREIGN: [(&str, &str); 12] = [
 ];
 
 #[test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 fn questions_in_other_languages_find_their_tools() {
     let (index, mut model) = with_vectors(OwnModel::Multilingual, "../languages");
     let mut first = 0;

@@ -15,9 +15,9 @@ fn without_accents(text: &str) -> String {
 
 /// The prompts of a telephone exchange, as people say them.
 #[tokio::test]
-#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
 async fn other_languages_are_recognised_and_understood() {
-    let models = PathBuf::from(std::env::var_os("TROUPE_MODELS").unwrap());
+    let models = PathBuf::from(std::env::var_os("TROUPE_TEST_MODELS").unwrap());
     let folder = models.join("../languages");
     let speech = Speech::new(vec![models, folder.clone()], None, None, None).unwrap();
     let list = std::fs::read_to_string(folder.join("spoken.tsv")).unwrap();
