@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - `bench`: benchmarks;
-//! - `cli`: the command line;
+//! - `cli`: the command line; `exit`: the end of the process;
 //! - `tree`: the supervision tree, which is the node; `stored_trees`: the list of what it stores;
 //! - `trial_build`: the notice of an unoptimised program.
 //!
@@ -11,6 +11,7 @@
 
 mod bench;
 pub mod cli;
+mod exit;
 mod stored_trees;
 #[cfg(test)]
 mod tests;
@@ -18,12 +19,6 @@ mod tree;
 mod trial_build;
 
 use std::process::ExitCode;
-use std::time::Duration;
-
-use troupe_multimodal::onnx;
-
-/// How long the process waits at its end for a model that is being loaded.
-const MODELS_END_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs the command line.
 pub fn main() -> ExitCode {
@@ -35,7 +30,5 @@ pub fn main() -> ExitCode {
     }
     // Fails only if a provider is installed already, which serves as well.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let code = cli::run();
-    onnx::close(MODELS_END_TIMEOUT);
-    code
+    exit::end_process(cli::run())
 }

@@ -316,7 +316,7 @@ fn end_process_after(limit: Duration) {
         "troupe: the node did not stop within {} s, so its process was ended. The disk may be slow or damaged",
         limit.as_secs()
     );
-    std::process::exit(1);
+    crate::exit::end_process(ExitCode::FAILURE);
 }
 
 fn gave_up(reason: &ExitReason) -> ExitCode {

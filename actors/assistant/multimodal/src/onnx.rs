@@ -6,13 +6,13 @@
 use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::OnceLock;
 
 use ort::environment::{Environment, GlobalThreadPoolOptions};
 use ort::inputs;
 use ort::session::Session;
 use ort::value::Tensor;
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use parking_lot::Mutex;
 
 use crate::files::MissingFiles;
 
@@ -23,20 +23,12 @@ const THREADS_MAX: usize = 4;
 /// a later attempt with a better file may succeed.
 static ENVIRONMENT: Mutex<Option<Environment>> = Mutex::new(None);
 
-/// Held for reading by each thread that runs code of the library.
-static IN_USE: RwLock<()> = RwLock::new(());
+/// Whether this process uses the library. The first load or [`close`] decides, whichever comes first.
+static IS_USED: OnceLock<bool> = OnceLock::new();
 
-/// Held while a thread runs code of the library.
-pub(crate) fn in_use() -> RwLockReadGuard<'static, ()> {
-    IN_USE.read_recursive()
-}
-
-/// Waits until no thread runs code of the library, and lets none begin: the library's own cleanup at the end of the process
-/// crashes a thread that loads or runs a model.
-pub fn close(within: Duration) {
-    if let Some(closed) = IN_USE.try_write_for(within) {
-        std::mem::forget(closed);
-    }
+/// For the end of the process: returns whether the library is loaded or being loaded. If not, it never will be.
+pub fn close() -> bool {
+    *IS_USED.get_or_init(|| false)
 }
 
 /// Why a model gives nothing.
@@ -79,6 +71,9 @@ impl ModelError {
 
 /// The environment of this process; the first call loads the library.
 pub fn environment(library: &Path) -> Result<Environment, ModelError> {
+    if !*IS_USED.get_or_init(|| true) {
+        return Err(ModelError::Run("the node is stopping".to_owned()));
+    }
     let mut made = ENVIRONMENT.lock();
     if let Some(environment) = made.as_ref() {
         return Ok(environment.clone());
@@ -137,7 +132,6 @@ pub fn run<T>(
     read: impl FnOnce(&[i64], &[f32]) -> Option<T>,
 ) -> Result<T, ModelError> {
     let run = || -> Result<Option<T>, ort::Error> {
-        let _in_use = in_use();
         let given = Tensor::from_array((shape, values))?;
         let outputs = session.run(inputs![given])?;
         let (shape, values) = outputs[0].try_extract_tensor::<f32>()?;
@@ -149,7 +143,6 @@ pub fn run<T>(
 
 /// The libraries below panic on some broken files; a model that cannot be used must not take the node with it.
 pub fn guarded<T, E: std::fmt::Display>(work: impl FnOnce() -> Result<T, E>) -> Result<T, String> {
-    let _in_use = in_use();
     match catch_unwind(AssertUnwindSafe(work)) {
         Ok(Ok(value)) => Ok(value),
         Ok(Err(error)) => Err(error.to_string()),

@@ -11,7 +11,7 @@ use ort::value::Tensor;
 
 use crate::files::InstalledModel;
 use crate::files::SILERO;
-use crate::onnx::{ModelError, in_use, session};
+use crate::onnx::{ModelError, session};
 
 /// Samples of a frame at [`HEARD_HZ`](super::sound::HEARD_HZ).
 pub const FRAME_SAMPLES: usize = 512;
@@ -59,7 +59,6 @@ impl VoiceDetector {
     }
 
     fn run(&mut self, memory: &mut DetectorState, samples: &[f32]) -> Result<Vec<f32>, ort::Error> {
-        let _in_use = in_use();
         let frames = samples.len().div_ceil(FRAME_SAMPLES);
         let mut input = Vec::with_capacity(frames * (CONTEXT_SAMPLES + FRAME_SAMPLES));
         for frame in samples.chunks(FRAME_SAMPLES) {

@@ -14,7 +14,7 @@ use strum::{Display, EnumIter, EnumString, VariantNames};
 
 use super::phonemes::{Phonemizer, between_silence};
 use crate::files::{InstalledModel, KOKORO};
-use crate::onnx::{ModelError, in_use, read, session};
+use crate::onnx::{ModelError, read, session};
 
 /// Phonemes that are spoken at once. The model could take 510, but needs memory for each: 650 MB with these.
 const PHONEMES_MAX: usize = 300;
@@ -104,7 +104,6 @@ impl Kokoro {
     }
 
     fn run(&mut self, phonemes: &[i64], style: Vec<f32>, speed: f32) -> Result<Vec<f32>, ort::Error> {
-        let _in_use = in_use();
         let numbers = between_silence(phonemes);
         let outputs = self.session.run(inputs![
             "input_ids" => Tensor::from_array(([1_usize, numbers.len()], numbers))?,

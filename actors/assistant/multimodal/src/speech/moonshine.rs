@@ -14,7 +14,7 @@ use ort::value::{DynValue, Tensor};
 
 use super::sound::HEARD_HZ;
 use crate::files::{InstalledModel, MOONSHINE};
-use crate::onnx::{ModelError, in_use, read, session};
+use crate::onnx::{ModelError, read, session};
 
 const LAYERS: usize = 6;
 const HEADS: usize = 8;
@@ -70,7 +70,6 @@ impl Moonshine {
     }
 
     fn tokens_of(&mut self, samples: &[f32]) -> Result<Vec<i64>, ort::Error> {
-        let _in_use = in_use();
         let length = samples.len();
         let mask = Tensor::from_array(([1, length], vec![1_i64; length]))?;
         let sound = Tensor::from_array(([1, length], samples.to_vec()))?;

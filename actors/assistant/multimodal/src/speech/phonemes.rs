@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 
 use crate::files::InstalledModel;
-use crate::onnx::{ModelError, guarded, in_use, read, session};
+use crate::onnx::{ModelError, guarded, read, session};
 
 /// The number of the phoneme that is none.
 const SILENCE: i64 = 0;
@@ -99,7 +99,6 @@ impl UnknownWords {
     }
 
     fn read(&self, word: &str) -> Result<String, ort::Error> {
-        let _in_use = in_use();
         let letters = word
             .chars()
             .filter_map(|letter| self.letters.get(&letter).copied());

@@ -17,7 +17,7 @@ use super::crop::straight;
 use super::{Label, vit};
 use crate::files::InstalledModel;
 use crate::network::published::PublishedModel;
-use crate::onnx::{ModelError, in_use};
+use crate::onnx::ModelError;
 
 /// The lowest probability of a reported label. Of 470 photographs, drawings, signs and pages, wrong labels seldom reach it.
 const PROBABILITY_MIN: f32 = 0.8;
@@ -76,7 +76,6 @@ impl Classifier {
 
     /// How much there is of each kind, in logits, and what it looks like.
     fn run(&mut self, planes: &[f32]) -> ort::Result<(Vec<f32>, Vec<f32>)> {
-        let _in_use = in_use();
         let side = self.side_pixels;
         // It wants red first.
         let colours = planes.chunks_exact(side * side).rev().flatten();

@@ -15,7 +15,7 @@ use ort::value::Tensor;
 
 use super::phonemes::{Phonemizer, between_silence};
 use crate::files::InstalledModel;
-use crate::onnx::{ModelError, in_use, session};
+use crate::onnx::{ModelError, session};
 use vocoder::{Spectra, Vocoder};
 
 /// Phonemes that are spoken at once.
@@ -51,7 +51,6 @@ impl Hibari {
     }
 
     fn run(&mut self, phonemes: &[i64], speed: f32) -> Result<Vec<f32>, ort::Error> {
-        let _in_use = in_use();
         let numbers = between_silence(phonemes);
         let outputs = self.session.run(inputs![
             "ids" => Tensor::from_array(([1_usize, numbers.len()], numbers))?,

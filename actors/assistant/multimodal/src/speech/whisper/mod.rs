@@ -23,7 +23,7 @@ use super::language::Language;
 use super::sound::HEARD_HZ;
 use crate::files::InstalledModel;
 use crate::network::published::PublishedModel;
-use crate::onnx::{ModelError, in_use};
+use crate::onnx::ModelError;
 use crate::worker::IsWanted;
 use mel::Mel;
 use network::{Config, KeyValueCache};
@@ -137,7 +137,6 @@ impl Whisper {
 
     /// What the decoder is to know of a sound, for each of its layers.
     fn listen(&mut self, samples: &[f32]) -> ort::Result<Vec<DynValue>> {
-        let _in_use = in_use();
         let (heard, frames) = self.mel.of(samples);
         let sound = Tensor::from_array(([1, self.config.num_mel_bins, frames], heard))?;
         let mut outputs = self.encoder.run(inputs!["sound" => sound])?;
@@ -177,7 +176,6 @@ impl DecoderRun {
 
     /// How likely each token comes after this one.
     fn next(&mut self, decoder: &mut Session, token: u32) -> ort::Result<Vec<f32>> {
-        let _in_use = in_use();
         let mut given: Vec<(Cow<'_, str>, SessionInputValue<'_>)> = inputs![
             "token" => Tensor::from_array(([1_usize, 1], vec![i64::from(token)]))?,
             "place" => Tensor::from_array(([1_usize, 1], vec![self.tokens]))?,
