@@ -48,7 +48,7 @@ pub fn child(
     node: NodeId,
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
-    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), Arc::clone(&format), node);
+    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), format, node);
     // Actors start side by side. Those that clean up would take an empty view for the removal of all servers.
     let mut stored = RegistryStorage::new(store).read_servers()?;
     stored.capacity = capacity;
@@ -63,7 +63,6 @@ pub fn child(
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
         capacity,
-        format: Arc::clone(&format),
         node,
     });
     Ok((spec, handle))
@@ -77,7 +76,6 @@ pub struct RegistryActor {
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
     capacity: Capacity,
-    format: CurrentFormat,
     node: NodeId,
 }
 
@@ -358,7 +356,6 @@ impl RegistryActor {
     fn record_data_paths(&self, change: &mut RegistryChange, new_secrets: &[(SecretName, ClearText)]) {
         let paths = DataPaths {
             node: self.node,
-            format: (self.format)(),
             sealer: &*self.sealer,
             new_secrets,
         };
