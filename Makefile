@@ -98,7 +98,7 @@ test-planner: ## a real llama-server, and the language model in the node; needs 
 	fi; \
 	$(CARGO) build --workspace --bins && \
 	TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture providers::llama_server && \
-	CMAKE_PROJECT_INCLUDE="$(CURDIR)/actors/assistant/embedded_llm/engine.cmake" LLAMA_LIB_PROFILE=Release TROUPE_MODELS="$$models" \
+	CMAKE_PROJECT_INCLUDE="$(CURDIR)/actors/assistant/embedded_llm/engine.cmake" LLAMA_LIB_PROFILE=Release TROUPE_TEST_MODELS="$$models" \
 	    $(CARGO) test --workspace --features troupe-embedded-llm/engine --test planner -- --nocapture --test-threads=1
 
 test-clients: ## MCP client libraries and agent frameworks through a node; needs setup and test-rust once

@@ -9,7 +9,7 @@ async fn without_files_it_says_what_is_missing() {
     assert_eq!(embedder.settled().await.state, ModelState::Missing);
     let status = embedder.status();
     assert!(
-        status.detail.contains("libonnxruntime.so") && status.detail.contains("TROUPE_TEST_MODELS"),
+        status.detail.contains("libonnxruntime.so") && status.detail.contains("TROUPE_MODELS"),
         "{status:?}"
     );
     let error = embedder
