@@ -236,7 +236,21 @@ impl Node {
         arguments.extend(command.iter().map(String::as_str));
         self.cli(&arguments).await.ok();
         self.wait_online(name).await;
-        self.wait_tools(name).await;
+        self.assert_has_tools(name).await;
+    }
+
+    /// Registers a server with a URL and checks it, so that every node finds its tools.
+    pub async fn add_url_server(&self, name: &str, url: &str) {
+        let server = json!({ "name": name, "url": url });
+        self.api.post("/api/v1/servers", &server).await.ok();
+        self.check_server(name).await;
+    }
+
+    /// Runs a health check, after which this node must find the server's tools.
+    pub async fn check_server(&self, name: &str) {
+        let path = format!("/api/v1/servers/{name}/probe");
+        self.api.post(&path, &json!({})).await.ok();
+        self.assert_has_tools(name).await;
     }
 
     /// Waits until texts can be embedded.
@@ -279,7 +293,17 @@ impl Node {
         .await
     }
 
-    /// Waits until the tools of this server are found.
+    /// Asserts that the index has tools of this server, as it must after a successful check at any node.
+    pub async fn assert_has_tools(&self, server: &str) {
+        let path = format!("/api/v1/tools?server={server}&limit=1");
+        let listed = self.api.get(&path).await.ok();
+        assert!(
+            listed["total"].as_u64() > Some(0),
+            "the index has no tools of {server}"
+        );
+    }
+
+    /// Waits until the tools of a server are found that no request has checked, as after a node's start.
     pub async fn wait_tools(&self, server: &str) {
         eventually(
             &format!("tools of {server} in the index"),

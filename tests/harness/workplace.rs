@@ -22,7 +22,6 @@ impl Workplace {
             let mut command = program.clone();
             command.extend([name.to_owned(), journal.path().display().to_string()]);
             node.add_server_with(name, &["--stateless"], &command).await;
-            node.wait_tools(name).await;
         }
         Some(Self(journal))
     }

@@ -243,7 +243,6 @@ async fn the_text_of_a_file_is_replaced_only_on_request() {
     std::fs::write(&log, TEXT).unwrap();
     let node = Node::start().await;
     node.add_server("files", &files).await;
-    node.wait_tools("files").await;
     for request in [
         r#"write "three" to log.txt without deleting anything"#,
         r#"write "three" in log.txt"#,

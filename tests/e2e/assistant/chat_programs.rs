@@ -149,9 +149,7 @@ async fn respond(node: &Node, request: Value) -> Value {
 async fn instructions_reach_the_language_model() {
     let stage = Stage::start(&[]).await;
     let node = Node::start().await;
-    let shop = json!({"name": "shop", "url": stage.tools_url});
-    node.api.post("/api/v1/servers", &shop).await.ok();
-    node.wait_tools("shop").await;
+    node.add_url_server("shop", &stage.tools_url).await;
     node.cli(&["llm", "connect", &stage.model_url]).await.ok();
     let question = "show order 7";
     let messages =
@@ -179,7 +177,7 @@ async fn a_response_can_be_continued_at_every_node() {
     };
     one.add_server("time", &time).await;
     for node in [one, two, three] {
-        node.wait_tools("time").await;
+        node.assert_has_tools("time").await;
     }
     let first = respond(one, json!({"model": "troupe", "input": QUESTION})).await;
     let id = first["id"].as_str().unwrap();

@@ -46,7 +46,7 @@ async fn a_legacy_server_on_another_node_gets_the_values_of_its_form() {
     let cluster = Cluster::start(2).await;
     cluster.nodes[0].add_server("everything", &everything).await;
     for node in &cluster.nodes {
-        node.wait_tools("everything").await;
+        node.assert_has_tools("everything").await;
     }
     // Requests enter at the node of the server, and the conversation is on the other node.
     let of_server = cluster.owner("mcp-server-everything").await;
@@ -83,7 +83,6 @@ async fn a_modern_server_gets_the_reply_and_a_request_for_input_is_no_result() {
     let node = Node::start().await;
     node.add_server_with("desk", &["--generation", "modern"], &desk)
         .await;
-    node.wait_tools("desk").await;
     let api = &node.api;
     let id = open(&node.api).await;
     let path = format!("/api/v1/conversations/{id}/form");
@@ -123,7 +122,6 @@ async fn an_open_form_outlasts_the_timeout_of_its_call_and_ends_with_the_turn() 
         .start()
         .await;
     node.add_server("everything", &everything).await;
-    node.wait_tools("everything").await;
     let id = open(&node.api).await;
     run(&node.api, &id, "everything/trigger-elicitation-request", true).await;
     let turn = ended_turn(&node.api, &id).await;

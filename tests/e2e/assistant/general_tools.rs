@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_tests::api::Answer;
-use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::conversation::ended_turn;
 use troupe_tests::files::pdf;
 use troupe_tests::mcp::{self, Client, Era};
@@ -256,10 +255,6 @@ async fn a_screenshot_is_seen_at_every_node() {
     let cluster = Cluster::start(2).await;
     share_screen(&cluster.nodes[0].api).await;
     for node in &cluster.nodes {
-        eventually("the node knows the screenshot", SETTLED_WITHIN, async || {
-            node.api.try_get("/api/v1/screen").await
-        })
-        .await;
         let seen = call(&node.mcp("/mcp", Era::Modern).await, "look_at_screen", json!({})).await;
         assert_has(text(&seen), &["Payroll"]);
         assert_eq!(seen["_meta"]["troupe/screen"]["title"], "Payroll");

@@ -31,6 +31,10 @@ async fn first(api: &Api, question: &str) -> Option<String> {
     ))
 }
 
+async fn assert_first(api: &Api, question: &str, wanted: &str) {
+    assert_eq!(first(api, question).await.as_deref(), Some(wanted));
+}
+
 async fn wait_first(api: &Api, question: &str, wanted: &str) {
     eventually(wanted, PATIENCE, async || {
         (first(api, question).await.as_deref() == Some(wanted)).then_some(())
@@ -46,7 +50,7 @@ fn hold(file: &Path) {
 async fn a_tool_that_a_server_tells_of_is_found() {
     let node = Node::start().await;
     let file = add_server(&node, "kitchen", "bake_bread: Bakes bread\n").await;
-    wait_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
+    assert_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
     std::fs::write(&file, "brew_coffee: Brews coffee\n").unwrap();
     wait_first(&node.api, "brew%20coffee", "kitchen/brew_coffee").await;
     assert_ne!(
@@ -60,7 +64,7 @@ async fn a_tool_that_a_server_tells_of_is_found() {
 async fn tools_of_a_server_that_has_not_come_up_yet_are_found_after_a_restart() {
     let mut node = Node::start().await;
     let file = add_server(&node, "kitchen", "bake_bread: Bakes bread\n").await;
-    wait_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
+    assert_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
     wait_kept(&node.api).await;
     hold(&file);
     node.kill().await;
@@ -70,14 +74,10 @@ async fn tools_of_a_server_that_has_not_come_up_yet_are_found_after_a_restart() 
     assert_ne!(server["status"], "online", "{server:#}");
 
     node.api.delete("/api/v1/servers/kitchen").await.ok();
-    eventually(
-        "nothing is found of a server that is gone",
-        PATIENCE,
-        async || {
-            (first(&node.api, "bake%20bread").await.as_deref() != Some("kitchen/bake_bread")).then_some(())
-        },
-    )
-    .await;
+    assert_ne!(
+        first(&node.api, "bake%20bread").await.as_deref(),
+        Some("kitchen/bake_bread")
+    );
 }
 
 #[tokio::test]
@@ -86,7 +86,7 @@ async fn tools_read_by_one_node_are_found_on_all_nodes() {
     let nodes: Vec<&Node> = cluster.nodes.iter().collect();
     add_server(nodes[0], "kitchen", "bake_bread: Bakes bread\n").await;
     for node in nodes {
-        wait_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
+        assert_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
     }
 }
 
@@ -94,7 +94,7 @@ async fn tools_read_by_one_node_are_found_on_all_nodes() {
 async fn call_outcomes_are_listed_and_can_be_reset() {
     let node = Node::start().await;
     add_server(&node, "kitchen", "bake_bread: Bakes bread\n").await;
-    wait_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
+    assert_first(&node.api, "bake%20bread", "kitchen/bake_bread").await;
     let answer = node.ask("bake bread").await;
     assert_eq!(answer["status"], "answered", "{answer:#}");
     let outcomes = async || node.api.get("/api/v1/tools/outcomes").await.ok()["items"].clone();

@@ -11,11 +11,6 @@ use troupe_tests::{ClusterOptions, Node, NodeOptions, cli, eventually};
 /// Long and odd, so that a match is no coincidence.
 const KEY: &str = "sk-planted-Vn3xT8rLq6WmZ1cJ";
 
-async fn add_shop(node: &Node, stage: &Stage) {
-    let body = json!({ "name": "shop", "url": stage.tools_url });
-    node.api.post("/api/v1/servers", &body).await.ok();
-}
-
 /// The planner of a question for an order at this node.
 async fn planner_at(node: &Node, order: u32) -> String {
     let turn = node.ask(&format!("show order {order}")).await;
@@ -62,8 +57,7 @@ async fn connecting_a_model_reaches_all_nodes_without_a_model_in_their_file() {
     let [first, second, third] = cluster.nodes.as_slice() else {
         panic!("three nodes")
     };
-    add_shop(first, &stage).await;
-    first.wait_tools("shop").await;
+    first.add_url_server("shop", &stage.tools_url).await;
 
     let key_file = first.scratch().join("key");
     std::fs::write(&key_file, format!("{KEY}\n")).unwrap();

@@ -22,9 +22,7 @@ impl Models {
     async fn connect(node: &Node) -> Self {
         let small = Stage::start(&[]).await;
         let large = Stage::start(&[]).await;
-        let shop = json!({ "name": "shop", "url": small.tools_url });
-        node.api.post("/api/v1/servers", &shop).await.ok();
-        node.wait_tools("shop").await;
+        node.add_url_server("shop", &small.tools_url).await;
         let first = json!({ "url": small.model_url, "name": "small", "api_key": "key-of-small" });
         node.api.put("/api/v1/language-model", &first).await.ok();
         let key_file = node.scratch().join("key");
@@ -176,9 +174,7 @@ async fn a_model_from_the_file_has_the_fallback_and_the_instructions() {
         .environment("TROUPE_ROUTER_PLANNER_MODEL", "own")
         .environment("TROUPE_ROUTER_PLANNER_EXTRA", r#"{"seed": 7}"#);
     let node = options.start().await;
-    let shop = json!({ "name": "shop", "url": own.tools_url });
-    node.api.post("/api/v1/servers", &shop).await.ok();
-    node.wait_tools("shop").await;
+    node.add_url_server("shop", &own.tools_url).await;
     run(&node, &format!("llm add {}", other.model_url)).await;
     let shown = run(&node, "llm set --fallback scripted --instructions Whisper.").await;
     assert!(
@@ -328,7 +324,7 @@ async fn a_group_shares_a_budget_on_all_nodes_also_after_the_loss_of_one() {
     ];
     run(first, "limit set sales --model-cost 0.06/month --group sales").await;
     for (node, key) in cluster.nodes.iter().zip(keys.iter().cycle()) {
-        node.wait_tools("shop").await;
+        node.assert_has_tools("shop").await;
         assert_answered(&ask(&node.api.with_key(Some(key)), LARGE).await, LARGE);
     }
     cluster.kill(0).await;

@@ -4,12 +4,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::process::Command;
-use troupe_tests::{ClusterOptions, Node, NodeOptions, eventually, parts};
+use troupe_tests::{ClusterOptions, Node, NodeOptions, parts};
 
 /// All that a client does.
 const CLIENT_WITHIN: Duration = Duration::from_secs(240);
-/// For something that comes about by itself, on a machine with other work.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// A virtual server that has no other tool than the time.
 pub const CLOCK: &str = "clock";
 
@@ -351,11 +349,8 @@ async fn a_question_is_asked_aloud_at_one_node_and_answered_by_a_server_at_anoth
     cluster.nodes[0].api.put(&path, &clock).await.ok();
     let owner = cluster.owner("mcp-server-time").await;
     let node = &cluster.nodes[(owner + 1) % 3];
-    node.wait_tools("time").await;
-    eventually("the virtual server at the other node", PATIENCE, async || {
-        (node.api.get(&path).await.status == 200).then_some(())
-    })
-    .await;
+    node.assert_has_tools("time").await;
+    node.api.get(&path).await.ok();
     let seen = run_client(&client, node).await;
     let aloud = &seen["aloud"];
     for written in ["written", "heard"] {

@@ -278,7 +278,7 @@ async fn registered_glazyr_viz_is_used_whatever_its_tools_are_called() {
         .await
         .ok();
     node.wait_online("viz-sse").await;
-    node.wait_tools("viz-sse").await;
+    node.assert_has_tools("viz-sse").await;
     node.api.delete("/api/v1/screen").await; // what was seen a moment ago would do
     let answer = node.ask(QUESTION).await;
     assert_eq!(

@@ -3,10 +3,9 @@
 
 use futures::future::join_all;
 use serde_json::json;
-use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::conversation::{ended_turn, open_at};
 use troupe_tests::stage::Stage;
-use troupe_tests::{Api, ClusterOptions, Node, NodeOptions, eventually};
+use troupe_tests::{ClusterOptions, Node, NodeOptions};
 
 fn led_by(stage: &Stage) -> [(&str, &str); 3] {
     [
@@ -14,20 +13,6 @@ fn led_by(stage: &Stage) -> [(&str, &str); 3] {
         ("TROUPE_ROUTER_PLANNER_MODEL", "scripted"),
         ("TROUPE_CONVERSATION_APPROVAL_RULES", "shop/cancel_order=auto"),
     ]
-}
-
-async fn add_shop(node: &Node, stage: &Stage) {
-    let body = json!({ "name": "shop", "url": stage.tools_url });
-    node.api.post("/api/v1/servers", &body).await.ok();
-}
-
-/// Waits until the index has the shop's tools.
-async fn wait_found(api: &Api) {
-    eventually("the shop's tools are found", SETTLED_WITHIN, async || {
-        let found = api.get("/api/v1/tools/search?q=show%20an%20order").await.ok();
-        found.to_string().contains("show_order").then_some(())
-    })
-    .await;
 }
 
 #[tokio::test]
@@ -39,8 +24,7 @@ async fn a_model_leads_a_turn_and_a_change_needs_a_yes() {
             options.environment(name, value)
         });
     let node = options.start().await;
-    add_shop(&node, &stage).await;
-    wait_found(&node.api).await;
+    node.add_url_server("shop", &stage.tools_url).await;
 
     let shown = node.ask("show order 1").await;
     assert_eq!(
@@ -73,8 +57,7 @@ async fn the_stream_opens_during_the_call_and_then_has_the_result() {
     let stage = Stage::start(&["call 1"]).await;
     // Without a model: the result is the answer.
     let node = Node::start().await;
-    add_shop(&node, &stage).await;
-    wait_found(&node.api).await;
+    node.add_url_server("shop", &stage.tools_url).await;
     let body = json!({ "model": "troupe", "stream": true, "messages": [{ "role": "user", "content": "show order 1" }] });
     let request = node.api.request(reqwest::Method::POST, "/v1/chat/completions");
     let response = request.json(&body).send().await.unwrap();
@@ -164,15 +147,9 @@ async fn a_turn_whose_node_is_killed_at_any_step_ends_as_it_should_on_another() 
             options.environment(name, value)
         });
     let mut cluster = options.start(3).await;
-    add_shop(&cluster.nodes[0], &stage).await;
+    cluster.nodes[0].add_url_server("shop", &stage.tools_url).await;
     for node in &cluster.nodes {
-        // Each node knows the tools of the servers that it has reached itself.
-        let path = "/api/v1/servers/shop/tools/show_order/call";
-        node.api
-            .post(path, &json!({ "arguments": { "order": 100 } }))
-            .await
-            .ok();
-        wait_found(&node.api).await;
+        node.assert_has_tools("shop").await;
     }
     let victim = 2;
     let api = cluster.nodes[0].api.clone();

@@ -44,21 +44,12 @@ async fn writes_are_visible_at_all_nodes_and_restarts_need_no_join_string() {
             .post("/api/v1/servers", &body)
             .await
             .ok();
-        // a client that got an answer reads its write at once, at the same node
-        cluster.nodes[writer]
-            .api
-            .get(&format!("/api/v1/servers/{name}"))
-            .await
-            .ok();
         for reader in 0..3 {
-            eventually("read at every node", SETTLED_WITHIN, async || {
-                let read = cluster.nodes[reader]
-                    .api
-                    .get(&format!("/api/v1/servers/{name}"))
-                    .await;
-                (read.status == 200).then_some(())
-            })
-            .await;
+            cluster.nodes[reader]
+                .api
+                .get(&format!("/api/v1/servers/{name}"))
+                .await
+                .ok();
         }
     }
     // a key made at one node opens the others
@@ -73,10 +64,7 @@ async fn writes_are_visible_at_all_nodes_and_restarts_need_no_join_string() {
         .to_owned();
     for reader in 0..3 {
         let api = cluster.nodes[reader].api.with_key(Some(&key));
-        eventually("the key known", SETTLED_WITHIN, async || {
-            (api.get("/api/v1/tools").await.status == 200).then_some(())
-        })
-        .await;
+        api.get("/api/v1/tools").await.ok();
     }
 
     for member in [2, 0] {

@@ -97,15 +97,8 @@ async fn a_read_only_call_is_repeated_when_the_node_of_its_session_dies() {
     let body = json!({ "name": "shop", "url": stage.tools_url });
     api.post("/api/v1/servers", &body).await.ok();
     cluster.nodes[0].wait_online("shop").await;
-    eventually(
-        "this node knows that the tool only reads",
-        SETTLED_WITHIN,
-        async || {
-            let found = api.try_get("/api/v1/tools/search?q=order").await?;
-            found.to_string().contains("\"shop\"").then_some(())
-        },
-    )
-    .await;
+    // After the check, this node knows that the tool only reads.
+    cluster.nodes[0].check_server("shop").await;
     // A session is at the node that opened it, and any node takes its calls there.
     let session = Session::open(&cluster.nodes[1].api, "/mcp/servers/shop");
     // After a second the response would become a stream, which the client has to resume itself.

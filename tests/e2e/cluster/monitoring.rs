@@ -254,7 +254,7 @@ async fn a_question_is_one_trace_over_the_nodes() {
     let owner = cluster.owner("mcp-server-time").await;
     let asked = &cluster.nodes[1 - owner];
     asked.wait_online("time").await;
-    asked.wait_tools("time").await;
+    asked.assert_has_tools("time").await;
     let question = json!({ "text": "what time is it in Tokyo?" });
     let answer = asked.api.post("/api/v1/ask", &question).await;
     let id = answer.headers["x-correlation-id"].to_str().unwrap().to_owned();

@@ -306,11 +306,8 @@ pub async fn use_a_virtual_server(day: &mut Day) {
     ];
     day.cluster.nodes[0].cli(&add).await.ok();
     for node in &day.cluster.nodes {
-        eventually("the virtual server at each node", SETTLED_WITHIN, async || {
-            let listed = node.cli(&["virtual", "list"]).await.ok();
-            listed.contains("desk").then_some(())
-        })
-        .await;
+        let listed = node.cli(&["virtual", "list"]).await.ok();
+        assert!(listed.contains("desk"), "{listed}");
     }
     let headers = json!({ "Authorization": format!("Bearer {}", day.key) });
     let entries = json!({ "desk": { "url": format!("{}/mcp/virtual/desk", day.url), "headers": headers } });

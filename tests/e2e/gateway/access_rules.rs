@@ -52,7 +52,7 @@ impl Bed {
         first
             .add_server("ledger", &journal.command(JOURNAL_SERVER, "ledger"))
             .await;
-        cluster.nodes[1].wait_tools("ledger").await;
+        cluster.nodes[1].assert_has_tools("ledger").await;
         let desk = json!({ "items": [{ "server": "ledger", "name": "note" }] });
         first.api.put("/api/v1/virtual/desk", &desk).await.ok();
         Self { cluster, journal }

@@ -157,11 +157,7 @@ async fn two_users_see_their_own_issues_and_their_tokens_stay_secret() {
     let desk = json!({ "items": [{ "server": "tracker", "name": "list_my_issues" }] });
     cluster.nodes[0].api.put("/api/v1/virtual/desk", &desk).await.ok();
     for node in &cluster.nodes {
-        eventually("the virtual server", SETTLED_WITHIN, async || {
-            let shown = node.api.get("/api/v1/virtual/desk").await;
-            (shown.status == 200).then_some(())
-        })
-        .await;
+        node.api.get("/api/v1/virtual/desk").await.ok();
         assert_own_issues(node, &keys).await;
     }
 

@@ -52,7 +52,7 @@ async fn an_approval_outlives_its_node_and_makes_exactly_one_call() {
         .add_server("ledger", &journal.command(JOURNAL_SERVER, "ledger"))
         .await;
     for node in &cluster.nodes {
-        node.wait_tools("ledger").await;
+        node.assert_has_tools("ledger").await;
     }
     cluster.wait_voters(3).await; // before, losing one may lose the majority
     let key = ask_for_notes(&cluster.nodes[0], json!([])).await;
@@ -206,24 +206,13 @@ async fn ask_for_payments(node: &Node, options: &[&str]) -> cli::Printed {
     node.cli(&[&rule, options].concat()).await
 }
 
-async fn add_shop(node: &Node, stage: &Stage) {
-    let shop = json!({ "name": "shop", "url": stage.tools_url });
-    node.api.post("/api/v1/servers", &shop).await.ok();
-    node.wait_tools("shop").await;
-}
-
 /// A node with the shop, whose chats the shop's language model leads.
 async fn node_with_chat(stage: &Stage) -> Node {
     let options = NodeOptions::default()
         .environment("TROUPE_ROUTER_PLANNER_URL", &stage.model_url)
         .environment("TROUPE_ROUTER_PLANNER_MODEL", "scripted");
     let node = options.start().await;
-    add_shop(&node, stage).await;
-    eventually("the shop's tools in the index", WITHIN, async || {
-        let found = node.api.get("/api/v1/tools/search?q=pay%20an%20order").await.ok();
-        found.to_string().contains("pay_order").then_some(())
-    })
-    .await;
+    node.add_url_server("shop", &stage.tools_url).await;
     node
 }
 
@@ -277,7 +266,7 @@ async fn every_rule_that_covers_a_call_is_satisfied() {
     let cluster = Cluster::start(2).await;
     let stage = Stage::start(&[]).await;
     let [first, second] = [&cluster.nodes[0], &cluster.nodes[1]];
-    add_shop(first, &stage).await;
+    first.add_url_server("shop", &stage.tools_url).await;
     let ada = first.api.with_key(Some(&add_user(first, "ada").await));
     let lead = first.api.with_key(Some(&add_user(first, "lead").await));
     let cfo = second.api.with_key(Some(&add_user(first, "cfo").await));
@@ -353,7 +342,7 @@ async fn the_caller_confirms_and_an_approver_decides() {
 async fn administrators_decide_for_an_empty_group() {
     let node = Node::start().await;
     let stage = Stage::start(&[]).await;
-    add_shop(&node, &stage).await;
+    node.add_url_server("shop", &stage.tools_url).await;
     let ada = node.api.with_key(Some(&add_user(&node, "ada").await));
     node.cli(&["group", "add", "managers"]).await.ok();
     let added = ask_for_payments(&node, &["--approver", "group:managers"]).await;

@@ -58,7 +58,7 @@ async fn start() -> Option<(Node, ServerProcess)> {
     let url = format!("http://127.0.0.1:{port}");
     node.cli(&["server", "add", "shop", "--grpc", &url]).await.ok();
     node.wait_online("shop").await;
-    node.wait_tools("shop").await;
+    node.assert_has_tools("shop").await;
     Some((node, service))
 }
 
@@ -316,7 +316,7 @@ async fn a_service_is_killed_and_restarted_under_load() {
     let url = format!("http://127.0.0.1:{port}");
     node.cli(&["server", "add", "shop", "--grpc", &url]).await.ok();
     node.wait_online("shop").await;
-    node.wait_tools("shop").await;
+    node.assert_has_tools("shop").await;
 
     let is_over = Arc::new(AtomicBool::new(false));
     let start = |tool, arguments: Value| {

@@ -25,8 +25,7 @@ async fn shop() -> (Node, HttpUpstream) {
 }
 
 async fn add_shop(node: &Node, upstream: &HttpUpstream) {
-    let body = json!({ "name": "shop", "url": upstream.url });
-    node.api.post("/api/v1/servers", &body).await.ok();
+    node.add_url_server("shop", &upstream.url).await;
     node.wait_online("shop").await;
 }
 
@@ -169,7 +168,6 @@ async fn every_text_is_masked_and_results_fit_their_schema() {
     };
     let node = Node::start().await;
     node.add_server("contacts", &server).await;
-    node.wait_tools("contacts").await;
     node.cli(&["guard", "set", "privacy", "--find", "email,card"])
         .await
         .ok();
@@ -190,7 +188,6 @@ async fn a_guard_of_a_virtual_server_covers_the_calls_through_it() {
     };
     let node = Node::start().await;
     node.add_server("contacts", &server).await;
-    node.wait_tools("contacts").await;
     let items = json!([
         { "server": "contacts", "name": "find", "as": "desk_find" },
         { "server": "contacts", "name": "greet", "kind": "prompt" },
@@ -371,7 +368,7 @@ async fn a_large_result_is_a_link_that_its_caller_reads_at_every_node() {
     let upstream = HttpUpstream::start().await;
     add_shop(&cluster.nodes[0], &upstream).await;
     for node in &cluster.nodes[1..] {
-        node.wait_tools("shop").await;
+        node.assert_has_tools("shop").await;
     }
     let set = ["guard", "set", "links", "--keep-results-over", "10000"];
     cluster.nodes[0].cli(&set).await.ok();
@@ -438,7 +435,6 @@ async fn large_structured_content_is_a_link_that_the_python_sdk_accepts() {
     let node = Node::start().await;
     let server = [python[0].clone(), "-c".to_owned(), REPORTS.to_owned()];
     node.add_server("reports", &server).await;
-    node.wait_tools("reports").await;
     node.cli(&["guard", "set", "links", "--keep-results-over", "10000"])
         .await
         .ok();
@@ -468,7 +464,6 @@ async fn a_change_right_after_the_guard_was_set_is_held() {
     std::fs::write(&file, "find: Finds customers.\n").unwrap();
     let command = [CHANGING.to_owned(), file.display().to_string()];
     node.add_server("crm", &command).await;
-    node.wait_tools("crm").await;
     node.cli(&["guard", "set", "definitions", "--hold-changed-tools"])
         .await
         .ok();
@@ -604,7 +599,7 @@ async fn a_changed_tool_is_held_until_an_administrator_accepts_it() {
     std::fs::write(&file, "find: Finds customers.\nlist: Lists customers.\n").unwrap();
     let command = [CHANGING.to_owned(), file.display().to_string()];
     cluster.nodes[0].add_server("crm", &command).await;
-    cluster.nodes[1].wait_tools("crm").await;
+    cluster.nodes[1].assert_has_tools("crm").await;
     cluster.nodes[0]
         .cli(&["guard", "set", "definitions", "--hold-changed-tools"])
         .await
@@ -672,7 +667,6 @@ async fn a_notice_is_in_the_structured_content_where_the_schema_allows() {
     let server = [python[0].clone(), "-c".to_owned(), MAILS.to_owned()];
     node.add_server_with("mails", &["--answer-within", "strict=60s"], &server)
         .await;
-    node.wait_tools("mails").await;
     node.cli(&["guard", "set", "privacy", "--find", "email"])
         .await
         .ok();

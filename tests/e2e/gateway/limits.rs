@@ -15,8 +15,7 @@ const CALL: &str = "/api/v1/servers/shop/tools/echo/call";
 async fn shop() -> (Node, HttpUpstream) {
     let node = Node::start().await;
     let upstream = HttpUpstream::start().await;
-    let body = json!({ "name": "shop", "url": upstream.url });
-    node.api.post("/api/v1/servers", &body).await.ok();
+    node.add_url_server("shop", &upstream.url).await;
     node.wait_online("shop").await;
     (node, upstream)
 }
@@ -310,7 +309,6 @@ async fn a_user_is_shown_with_limits_keys_rights_and_only_her_own_calls() {
 #[tokio::test]
 async fn a_question_that_a_limit_refuses_leaves_one_record() {
     let (node, _upstream) = shop().await;
-    node.wait_tools("shop").await;
     node.cli(&["limit", "set", "one", "--calls", "1/day"]).await.ok();
     let hello = json!({ "arguments": { "text": "hello" } });
     node.api.post(CALL, &hello).await.ok();
@@ -338,7 +336,6 @@ async fn a_restart_keeps_what_is_left_of_a_limit() {
 #[tokio::test]
 async fn a_limit_on_a_virtual_server_counts_the_calls_through_it() {
     let (node, upstream) = shop().await;
-    node.wait_tools("shop").await;
     let desk = json!({ "items": [{ "server": "shop", "name": "echo", "as": "say" }] });
     node.api.put("/api/v1/virtual/desk", &desk).await.ok();
     for limit in [

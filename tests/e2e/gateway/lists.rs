@@ -162,7 +162,7 @@ async fn a_late_list_that_differs_is_announced_at_every_node() {
     let server = Hesitant::new();
     let first = &cluster.nodes[0];
     first.add_server("slow", &server.command(&["work"])).await;
-    cluster.nodes[1].wait_tools("slow").await;
+    cluster.nodes[1].assert_has_tools("slow").await;
     assert_eq!(names(&first.api).await, ["slow__work"]);
 
     server.write("hold-list", "");
@@ -326,7 +326,7 @@ async fn a_test_of_a_server_renews_its_list_at_every_node() {
     let server = Hesitant::new();
     let first = &cluster.nodes[0];
     first.add_server("slow", &server.command(&["work"])).await;
-    cluster.nodes[1].wait_tools("slow").await;
+    cluster.nodes[1].assert_has_tools("slow").await;
     server.write("tools", "rest");
     for node in &cluster.nodes {
         assert_eq!(names(&node.api).await, ["slow__work"], "the list is cached");

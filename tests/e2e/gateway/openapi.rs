@@ -1,7 +1,6 @@
 //! Services with an OpenAPI document, registered as servers: real documents, called at a service that is really there.
 
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{Request, State};
@@ -10,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use troupe_tests::mcp::Era;
-use troupe_tests::{Cluster, Node, eventually, node, parts};
+use troupe_tests::{Cluster, Node, node, parts};
 
 /// Answers every request with what it was, and remembers it.
 struct Service {
@@ -157,10 +156,7 @@ async fn a_document_is_replicated_with_its_credentials_and_changed() {
     );
     assert_eq!(detail["title"], "Stock");
     for node in &cluster.nodes {
-        eventually("the server is known", Duration::from_secs(60), async || {
-            Some(node.api.get("/api/v1/servers/stock").await).filter(|answer| answer.status == 200)
-        })
-        .await;
+        node.api.get("/api/v1/servers/stock").await.ok();
         let asked = call(node, "stock", "stock", json!({ "item": "pears" })).await;
         assert_eq!(asked["asked"], "GET /api/stock/pears");
         assert_eq!(asked["authorization"], "Bearer planted");
@@ -177,11 +173,8 @@ async fn a_document_is_replicated_with_its_credentials_and_changed() {
         .await
         .ok();
     for node in &cluster.nodes {
-        eventually("the change is seen", Duration::from_secs(60), async || {
-            let asked = call(node, "stock", "stock", json!({ "item": "pears" })).await;
-            Some(asked).filter(|asked| asked["asked"] == "GET /api/stock2/pears")
-        })
-        .await;
+        let asked = call(node, "stock", "stock", json!({ "item": "pears" })).await;
+        assert_eq!(asked["asked"], "GET /api/stock2/pears");
     }
     let wrong = json!({ "name": "wrong", "openapi": { "document": "{}" } });
     cluster.nodes[0]

@@ -158,7 +158,7 @@ async fn add_http(node: &Node) -> HttpServer {
     .await;
     node.cli(&["server", "add", "bad", "--url", &url]).await.ok();
     node.wait_online("bad").await;
-    node.wait_tools("bad").await;
+    node.assert_has_tools("bad").await;
     server
 }
 

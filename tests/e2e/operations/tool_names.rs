@@ -14,7 +14,6 @@ async fn with_servers(names: &[&str]) -> Option<Node> {
     let node = Node::start().await;
     for name in names {
         node.add_server(name, &time).await;
-        node.wait_tools(name).await;
     }
     Some(node)
 }

@@ -6,7 +6,7 @@ use troupe_tests::conversation::{ended_turn, open_at};
 use troupe_tests::{Api, Cluster, ClusterOptions, eventually};
 
 use super::chat::{Chat, approval, changes, last_result, proposed, runs};
-use crate::model_loop::script::{Script, Step, assert_grow, calls, texts, wait_found};
+use crate::model_loop::script::{Script, Step, assert_grow, calls, texts};
 
 const THREE_MAILS: &str = r#"
     await call("lab__weigh_sample", { n: 1 });
@@ -26,11 +26,10 @@ async fn cluster_with(script: &Script) -> Cluster {
     let key = cluster.nodes[0].api.post("/api/v1/keys", &key).await.ok();
     script.add_lab(&cluster.nodes[0]).await;
     for node in &cluster.nodes {
-        // Each node knows the tools of the servers that it has reached itself.
         node.wait_online("lab").await;
         node.call_tool("lab", "photograph_sample", json!({ "n": 1 }))
             .await;
-        wait_found(&node.api).await;
+        node.assert_has_tools("lab").await;
     }
     cluster.nodes[0].use_key(key["key"].as_str().unwrap());
     cluster

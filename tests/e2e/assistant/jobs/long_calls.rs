@@ -75,7 +75,7 @@ async fn the_answer_after_a_long_call_is_there_although_its_node_was_killed() {
     let (mut cluster, input) = start(&script, 3).await;
     let runner = cluster.node_of("stepping").await;
     let victim = (runner + 1) % 3;
-    cluster.nodes[victim].wait_tools("stepping").await;
+    cluster.nodes[victim].assert_has_tools("stepping").await;
     let id = open_at(&cluster, victim).await;
     let api = cluster.nodes[runner].api.clone();
 
@@ -117,7 +117,6 @@ async fn the_answer_after_a_long_call_is_there_although_its_node_was_killed() {
 async fn after_a_stopped_turn_an_equal_call_of_the_person_runs_again() {
     let script = Script::start(200_000, 0).await;
     let (cluster, input) = start(&script, 1).await;
-    cluster.nodes[0].wait_tools("stepping").await;
     let api = &cluster.nodes[0].api;
     let opened = api.post("/api/v1/conversations", &json!({})).await.ok();
     let id = opened["id"].as_str().unwrap();

@@ -4,7 +4,7 @@ use serde_json::Value;
 use troupe_tests::Node;
 
 use super::chat::{Chat, approval, changes, mails, proposed, without_number};
-use crate::model_loop::script::{Script, Step, texts, wait_found};
+use crate::model_loop::script::{Script, Step, texts};
 
 #[derive(Debug, Clone, Copy)]
 enum Way {
@@ -66,7 +66,6 @@ async fn regenerating_an_answer_does_not_repeat_an_approved_change() {
     let script = Script::start(200_000, 0).await;
     let node = Node::start().await;
     script.add_lab(&node).await;
-    wait_found(&node.api).await;
     for way in [Way::Button, Way::Message] {
         without_a_model(&node, &script, way).await;
     }

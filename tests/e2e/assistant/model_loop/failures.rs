@@ -6,7 +6,7 @@ use troupe_tests::conversation::{ended_turn, open_at};
 use troupe_tests::stage::Stage;
 use troupe_tests::{ClusterOptions, NodeOptions, eventually};
 
-use super::script::{Script, Step, assert_grow, calls, follow_up, texts, wait_found};
+use super::script::{Script, Step, assert_grow, calls, follow_up, texts};
 
 #[tokio::test]
 async fn rules_stand_in_for_a_failed_model_and_results_are_kept() {
@@ -79,11 +79,7 @@ async fn the_model_hears_of_a_change_that_timed_out_and_of_calls_that_were_not_m
     let node = script.node_with(options).await;
     let server = json!({ "name": "shop", "url": shop.tools_url, "tool_timeouts_ms": { "pay_order": 1_000 } });
     node.api.post("/api/v1/servers", &server).await.ok();
-    eventually("the shop's tools are found", SETTLED_WITHIN, async || {
-        let found = node.api.get("/api/v1/tools/search?q=pay%20an%20order").await.ok();
-        found.to_string().contains("pay_order").then_some(())
-    })
-    .await;
+    node.check_server("shop").await;
     script.then([
         calls("shop__pay_order", json!({ "order": 7 })),
         calls("shop__show_order", json!({ "order": 8 })),
@@ -174,7 +170,7 @@ async fn a_chain_of_three_tools_ends_at_another_node() {
         .await;
     script.connect(&cluster.nodes[0]).await;
     for node in &cluster.nodes {
-        wait_found(&node.api).await;
+        node.assert_has_tools("lab").await;
     }
     let victim = 2;
     let api = cluster.nodes[0].api.clone();

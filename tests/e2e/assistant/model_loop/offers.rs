@@ -19,15 +19,8 @@ async fn all_permitted_tools_are_offered_while_they_fit() {
     );
 
     node.cli(&["server", "disable", "lab"]).await.ok();
-    troupe_tests::eventually(
-        "the tools are gone",
-        troupe_tests::cluster::SETTLED_WITHIN,
-        async || {
-            let found = node.api.get("/api/v1/tools/search?q=weigh").await.ok();
-            (!found.to_string().contains("weigh_sample")).then_some(())
-        },
-    )
-    .await;
+    let found = node.api.get("/api/v1/tools/search?q=weigh").await.ok();
+    assert!(!found.to_string().contains("weigh_sample"), "{found}");
     script.then([calls("lab__weigh_sample", json!({ "n": 1 })), Step::Says("Nej.")]);
     follow_up(&node, &first, "Väg den.").await;
     let request = script.last_request();

@@ -11,8 +11,7 @@ use axum::routing::{get, post};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
-use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::{Api, Node, NodeOptions, eventually};
+use troupe_tests::{Node, NodeOptions};
 
 pub const INSTRUCTIONS: &str = "Samples are weighed in grams.";
 pub const SUMMARY: &str = "They spoke about seat 14C.";
@@ -81,7 +80,6 @@ impl Script {
     pub async fn node_with(&self, options: NodeOptions) -> Node {
         let node = options.start().await;
         self.connect(&node).await;
-        wait_found(&node.api).await;
         node
     }
 
@@ -91,8 +89,7 @@ impl Script {
     }
 
     pub async fn add_lab(&self, node: &Node) {
-        let server = json!({ "name": "lab", "url": format!("{}/mcp", self.url) });
-        node.api.post("/api/v1/servers", &server).await.ok();
+        node.add_url_server("lab", &format!("{}/mcp", self.url)).await;
     }
 
     pub async fn connect_model(&self, node: &Node) {
@@ -139,14 +136,6 @@ impl Drop for Script {
     fn drop(&mut self) {
         self.serving.abort();
     }
-}
-
-pub async fn wait_found(api: &Api) {
-    eventually("the lab's tools are found", SETTLED_WITHIN, async || {
-        let found = api.get("/api/v1/tools/search?q=weigh%20a%20sample").await.ok();
-        found.to_string().contains("weigh_sample").then_some(())
-    })
-    .await;
 }
 
 /// Continues the conversation of an answer.

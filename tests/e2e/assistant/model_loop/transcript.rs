@@ -28,7 +28,7 @@ async fn every_message_goes_to_the_model_and_requests_only_grow() {
 
     node.kill().await;
     node.start_again().await;
-    super::script::wait_found(&node.api).await;
+    node.wait_tools("lab").await;
     for message in ["yes", "what is 9007199254740993 + 2?", "what is on my screen?"] {
         script.then([Step::Says("From the model.")]);
         assert_eq!(

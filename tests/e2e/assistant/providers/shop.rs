@@ -17,11 +17,7 @@ pub async fn add_to(node: &Node) {
     let url = format!("http://{}/mcp", listener.local_addr().unwrap());
     let app = Router::new().route("/mcp", post(answer));
     tokio::spawn(async move { axum::serve(listener, app).await.unwrap() });
-    node.api
-        .post("/api/v1/servers", &json!({ "name": "shop", "url": url }))
-        .await
-        .ok();
-    node.wait_tools("shop").await;
+    node.add_url_server("shop", &url).await;
 }
 
 async fn answer(Json(message): Json<Value>) -> Response {

@@ -72,7 +72,7 @@ impl Office {
             .add_server_with("ledger", &flags, &ledger.command)
             .await;
         for node in &cluster.nodes {
-            node.wait_tools("ledger").await;
+            node.assert_has_tools("ledger").await;
         }
         let runner = cluster.node_of("ledger").await;
         Some(Self {
@@ -99,8 +99,7 @@ impl Office {
         let key = self.admin().post("/api/v1/keys", &key).await.ok();
         let caller = Caller::new(&self.cluster.apis(), key["key"].as_str().unwrap());
         for node in self.cluster.live() {
-            let is_known = async || caller.apis[node].try_get(OWN_CALLS).await;
-            eventually("the new key", SETTLED_WITHIN, is_known).await;
+            caller.apis[node].get(OWN_CALLS).await.ok();
         }
         caller
     }

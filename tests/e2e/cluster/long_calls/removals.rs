@@ -44,7 +44,6 @@ async fn calls_end_with_their_user_or_server() {
     ada.wait_state(office.entry, &running, "unknown").await;
     node.add_server_with("ledger", &ANSWER_WITHIN, &office.ledger.command)
         .await;
-    node.wait_tools("ledger").await;
 
     assert_booked(&ada.finish(office.entry, BOOK, &held("ended")).await, "ended");
     assert_eq!(office.ledger.booked("ended"), 2);

@@ -89,7 +89,7 @@ async fn a_repeat_under_the_new_name_gets_the_first_outcome() {
     let namesake = Ledger::new().unwrap();
     node.add_server_with("ledger", &["--answer-within=book=500ms"], &namesake.command)
         .await;
-    office.cluster.nodes[1].wait_tools("ledger").await;
+    office.cluster.nodes[1].assert_has_tools("ledger").await;
     namesake.release("ended");
     assert_booked(&ada.finish(1, BOOK, &held("ended")).await, "ended");
     assert_eq!(namesake.booked("ended"), 1);

@@ -7,9 +7,8 @@ use std::time::Duration;
 use futures::future::join_all;
 use serde_json::{Map, Value, json};
 use tokio::process::Command;
-use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::Cluster;
 use troupe_tests::parts::{self, CommandLine};
-use troupe_tests::{Cluster, eventually};
 
 /// The whole script, on a machine with other work.
 const SCRIPT_WITHIN: Duration = Duration::from_secs(240);
@@ -47,8 +46,7 @@ async fn register(cluster: &Cluster, name: &str, mut server: Value) {
     api.put(&path, &whole).await.ok();
     for node in &cluster.nodes {
         node.wait_online(name).await;
-        let is_known = async || node.api.try_get(&path).await;
-        eventually("the virtual server", SETTLED_WITHIN, is_known).await;
+        node.api.get(&path).await.ok();
     }
 }
 

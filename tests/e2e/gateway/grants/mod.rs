@@ -14,7 +14,7 @@ use reqwest::header::{CONTENT_TYPE, COOKIE, ORIGIN, SET_COOKIE};
 use reqwest::{Method, RequestBuilder, Url};
 use serde_json::{Value, json};
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Answer, Api, Cluster, ClusterOptions, Node, NodeOptions, eventually, wire};
+use troupe_tests::{Answer, Api, Cluster, ClusterOptions, Node, NodeOptions, wire};
 
 /// The example of RFC 7636, appendix B.
 pub(super) const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
@@ -32,8 +32,7 @@ type Changes<'a> = &'a [(&'a str, &'a str)];
 
 pub(super) async fn add_shop(node: &Node) -> HttpUpstream {
     let upstream = HttpUpstream::start().await;
-    let server = json!({ "name": "shop", "url": upstream.url });
-    node.api.post("/api/v1/servers", &server).await.ok();
+    node.add_url_server("shop", &upstream.url).await;
     node.wait_online("shop").await;
     upstream
 }
@@ -48,7 +47,7 @@ async fn shop_on_two_nodes() -> (Cluster, HttpUpstream) {
     let options = ClusterOptions::default().environment("TROUPE_EDGE_PUBLIC_URL", PUBLIC_URL);
     let cluster = options.start(2).await;
     let upstream = add_shop(&cluster.nodes[0]).await;
-    cluster.nodes[1].wait_tools("shop").await;
+    cluster.nodes[1].assert_has_tools("shop").await;
     (cluster, upstream)
 }
 
@@ -192,13 +191,10 @@ impl Client {
         assert_eq!(wire::text(&result["result"]), "hello", "{result}");
     }
 
-    /// Waits until this node refuses the access token, and asserts that it refuses the refresh token.
+    /// Asserts that this node refuses the access token and the refresh token.
     async fn assert_ended(&self, tokens: &Value) {
-        let refused = eventually("the end of the grant", WITHIN, async || {
-            let answer = echo(&self.bearer(tokens), SHOP).await;
-            (answer.status == 401).then_some(answer)
-        })
-        .await;
+        let refused = echo(&self.bearer(tokens), SHOP).await;
+        assert_eq!(refused.status, 401, "{refused:?}");
         assert_invalid_token(&refused);
         assert_error(&self.refresh(tokens).await, 400, "invalid_grant");
     }

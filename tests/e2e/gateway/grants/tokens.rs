@@ -1,12 +1,12 @@
 //! Renewal and the end of a grant, on two nodes.
 
 use serde_json::json;
+use troupe_tests::Events;
 use troupe_tests::wire::Session;
-use troupe_tests::{Events, eventually};
 
 use super::{
-    Browser, CONSENT, Client, REDIRECT_URI, SHOP, WITHIN, approval, assert_error, form, grants,
-    shop_on_two_nodes, text,
+    Browser, CONSENT, Client, REDIRECT_URI, SHOP, approval, assert_error, form, grants, shop_on_two_nodes,
+    text,
 };
 
 #[tokio::test]
@@ -80,8 +80,5 @@ async fn a_deactivation_by_scim_ends_a_grant_and_its_stream_at_another_node() {
     client.assert_ended(&tokens).await;
     assert_error(&client.exchange(&unused_code, &[]).await, 400, "invalid_grant");
     let consent = approval(&client.query(&[]));
-    eventually("the end of the browser session", WITHIN, async || {
-        (ada.post(CONSENT, &consent).await.status == 401).then_some(())
-    })
-    .await;
+    assert_eq!(ada.post(CONSENT, &consent).await.status, 401);
 }

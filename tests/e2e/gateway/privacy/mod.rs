@@ -62,10 +62,7 @@ async fn key_of(cluster: &Cluster, name: &str, role: &str) -> String {
     let key = text(&api.post("/api/v1/keys", &key).await.ok()["key"]);
     for node in &cluster.nodes {
         let api = node.api.with_key(Some(&key));
-        eventually("the key", SETTLED_WITHIN, async || {
-            api.try_get("/api/v1/me").await
-        })
-        .await;
+        api.get("/api/v1/me").await.ok();
     }
     key
 }
@@ -75,7 +72,6 @@ async fn keys_of_others(cluster: &Cluster) -> Vec<(&'static str, String)> {
     let scope = json!({ "servers": ["wiki"], "read_only": true });
     let key = json!({ "name": "ada-wiki", "role": "operator", "user": "ada", "scope": scope });
     let restricted = text(&cluster.nodes[0].api.post("/api/v1/keys", &key).await.ok()["key"]);
-    // All nodes know the restricted key once they know the later ones.
     let mut others = Vec::new();
     for role in ["user", "operator", "admin"] {
         others.push((role, key_of(cluster, &format!("the-{role}"), role).await));

@@ -7,10 +7,9 @@ use reqwest::Method;
 use serde_json::json;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
-use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::wire::Session;
-use troupe_tests::{Answer, Cluster, Events, Node, eventually};
+use troupe_tests::{Answer, Cluster, Events, Node};
 
 use super::{Provider, add_key};
 
@@ -86,10 +85,7 @@ async fn a_deactivation_ends_keys_sessions_and_streams_at_all_nodes() {
     assert_ne!(call(&nodes[0], key).await, 200, "before she is in the group");
     join_at_once(&providers, &sales, id).await;
     for node in nodes {
-        eventually("the rule applies", SETTLED_WITHIN, async || {
-            (call(node, key).await == 200).then_some(())
-        })
-        .await;
+        assert_eq!(call(node, key).await, 200, "the rule applies");
     }
 
     let signed_in = sign_in(&nodes[1], key).await;

@@ -115,7 +115,7 @@ async fn no_call_is_made_twice_and_each_has_a_record() {
     .concat();
     office.cluster.nodes[0].cli(&add).await.ok();
     for node in &office.cluster.nodes {
-        node.wait_tools("remote").await;
+        node.assert_has_tools("remote").await;
     }
     let mut clients = Vec::new();
     for number in 0..CLIENTS {
