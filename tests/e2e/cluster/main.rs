@@ -27,5 +27,6 @@ mod server_sessions;
 mod slow_checks;
 mod stalls;
 mod unknown_outcomes;
+mod visibility;
 mod withdrawals;
 mod zones;
