@@ -158,7 +158,7 @@ pub enum FlowStep {
         /// Names of the arguments for which the answer asks.
         missing: Vec<String>,
         /// Error, if the turn failed.
-    #[serialize_always]
+        #[serialize_always]
         problem: Option<Problem>,
         /// Forms for the tools that match best.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]

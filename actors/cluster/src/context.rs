@@ -21,6 +21,7 @@ use super::lease_clock::LeaseClock;
 use super::link::{LinksHandle, ServiceError};
 use super::log::LogHandle;
 use super::view::{ActorLocation, OwnershipView};
+use crate::propagation::RegisteredViews;
 use crate::rpc::RawHandler;
 use troupe_runtime::{Deadline, trace};
 
@@ -36,7 +37,7 @@ pub(super) struct ClusterContext {
     /// How other nodes are reached; nothing in tests of a node alone.
     pub reach: OnceLock<PeerAccess>,
     pub before_removal: RwLock<Vec<BeforeRemoval>>,
-    pub refreshes: RwLock<Vec<RefreshView>>,
+    pub views: RegisteredViews,
     /// Until when keys and rules are trusted, by the clock that runs on during a suspend.
     pub trusted_until_ns: AtomicI64,
     pub cut: RwLock<Option<CutLink>>,
@@ -51,9 +52,6 @@ pub struct CutLink {
 
 /// Removes what belongs to a member alone. Called with the member's name before its removal.
 pub type BeforeRemoval = Arc<dyn Fn(NodeName) -> BoxFuture<'static, Result<(), ServiceError>> + Send + Sync>;
-
-/// Brings what a family of actors shows up to date with the records that this node has applied.
-pub type RefreshView = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// How other nodes are reached.
 pub(super) struct PeerAccess {
@@ -80,7 +78,7 @@ impl ClusterContext {
             handlers: RwLock::new(BTreeMap::new()),
             reach: OnceLock::new(),
             before_removal: RwLock::default(),
-            refreshes: RwLock::default(),
+            views: RegisteredViews::default(),
             trusted_until_ns: AtomicI64::new(i64::MAX),
             cut: RwLock::default(),
             view: ArcSwap::from_pointee(view),

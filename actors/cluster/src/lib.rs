@@ -48,7 +48,7 @@ pub mod pieces;
 #[cfg(any(test, feature = "testkit"))]
 pub mod pinned;
 pub mod placement;
-mod propagation;
+pub mod propagation;
 mod reception;
 pub mod retry_budget;
 mod rpc;
@@ -63,14 +63,14 @@ mod trust;
 mod view;
 
 pub use admission::IssuedInvitation;
-pub use context::{BeforeRemoval, CutLink, RefreshView};
+pub use context::{BeforeRemoval, CutLink};
 pub use dispatcher::{EntityStream, StreamItem};
 pub use error::ClusterError;
 pub use family::{ClusterDependencies, ClusterSettings, ClusterStartError, StartedCluster, start};
 pub use handle::ClusterHandle;
 pub use host::{EntityContext, EntityHost, EntityRequest, PartialSender};
 pub use link::ServiceError;
-pub use propagation::with_unconfirmed_nodes;
+pub use propagation::RefreshView;
 pub use rpc::{FINISH_REQUESTS, Rpc};
 pub use timing::Timing;
 pub use view::{ActorLocation, NoOwnerReason};

@@ -77,7 +77,7 @@ impl TrustRenewer {
             return Ok(());
         }
         self.cluster.catch_up().await?;
-        self.cluster.shared.refresh_views().await;
+        self.cluster.shared.views.refresh().await;
         self.set(began_ns, self.bound);
         // This write also makes the applied entries durable.
         if let Err(error) = self.tree.put(KEY, &began_at).await {
@@ -125,7 +125,7 @@ impl ClusterHandle {
     }
 
     /// Applies everything that was acknowledged before this call.
-    async fn catch_up(&self) -> Result<(), LogError> {
+    pub(crate) async fn catch_up(&self) -> Result<(), LogError> {
         let Some(log) = self.log() else { return Ok(()) };
         match log.linearize(Deadline::within(CATCH_UP_TIMEOUT)).await {
             // A read fails if a round trip takes longer than a heartbeat. A write does not.

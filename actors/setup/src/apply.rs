@@ -187,7 +187,7 @@ impl Setups {
         Ok(())
     }
 
-    /// Makes all changes of a plan, or none. All nodes use them when this returns.
+    /// Makes all changes of a plan, or none. This node uses them when this returns.
     ///
     /// # Errors
     /// When the write fails.
@@ -206,7 +206,6 @@ impl Setups {
             parts.limits.refresh(),
             parts.guards.refresh()
         );
-        // Also waits for the other nodes.
         plan.draft.models.refresh().await;
         if let Err(error) = plan.draft.registry.forget_former_descriptions().await {
             tracing::warn!(%error, "cannot delete an unneeded OpenAPI document or gRPC descriptor set");

@@ -39,7 +39,6 @@ impl DependentObjects<'_> {
             }
             parts.store.write_whole(draft.batch).await
         })?;
-        parts.store.show_everywhere().await;
         Ok(())
     }
 

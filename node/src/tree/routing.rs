@@ -46,14 +46,17 @@ pub fn build(
         outcomes: sources.outcomes.clone(),
     };
     let policy = sources.policy.clone();
+    let servers = Arc::new(NodeServers {
+        registry: sources.registry.clone(),
+        upstreams: sources.upstreams.clone(),
+        health: sources.health.clone(),
+        storage: ToolStore::new(store),
+        capacity: config.capacity.limits(),
+        cluster: sources.cluster.clone(),
+    });
+    servers.serve();
     let services = RouterServices {
-        servers: Arc::new(NodeServers {
-            registry: sources.registry.clone(),
-            upstreams: sources.upstreams.clone(),
-            health: sources.health.clone(),
-            storage: ToolStore::new(store),
-            capacity: config.capacity.limits(),
-        }),
+        servers,
         storage: Some(RouterStorage::new(
             store,
             embedder.kind(),
@@ -71,7 +74,9 @@ pub fn build(
         }),
         tool_prior: Arc::new(move |tool| tool_prior.of(tool)),
     };
-    Ok(RouterHandle::build(system, path, services))
+    let (router, child) = RouterHandle::build(system, path, services);
+    router.serve(sources.cluster);
+    Ok((router, child))
 }
 
 /// All running nodes share the work of computing embeddings.

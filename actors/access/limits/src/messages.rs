@@ -7,6 +7,7 @@ use troupe_protocol::limits::Limit;
 use troupe_runtime::Tick;
 use troupe_runtime::{Mailbox, Reply};
 use troupe_store::ReplicatedTree;
+use troupe_store::TreeFeed;
 use troupe_store::apply_changes::apply_here;
 
 use crate::account::LimitAccount;
@@ -53,10 +54,16 @@ impl LimitsHandle {
         self.context.trees.limits.clone()
     }
 
-    /// Applies all limits that this node has received.
-    pub async fn refresh(&self) {
-        // The caller has a deadline of its own.
-        let _ = apply_here(&self.mailbox, |reply| LimitsMessage::Refresh { reply }).await;
+    /// Applies all limits that this node has received. Returns whether the actor answered.
+    pub async fn refresh(&self) -> bool {
+        apply_here(&self.mailbox, |reply| LimitsMessage::Refresh { reply })
+            .await
+            .is_ok()
+    }
+
+    /// The changes of the records that [`refresh`](Self::refresh) applies.
+    pub fn follow_records(&self) -> TreeFeed {
+        self.context.trees.follow()
     }
 
     /// Requests another quota lease, without delaying calls.

@@ -1,9 +1,7 @@
 //! The rights and the removal of collections, and what the erasure of a person leaves of them.
 
 use std::collections::{BTreeSet, HashSet};
-use std::sync::Arc;
 
-use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
 use troupe_runtime::Deadline;
@@ -12,7 +10,6 @@ use troupe_runtime::clock;
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, PROPAGATION_TIMEOUT};
 use super::record::{CollectionRecord, DocumentRecord, Uploader};
-use super::view::DocumentsView;
 
 /// Lists, shares and removes collections.
 #[derive(Clone, Copy)]
@@ -44,7 +41,7 @@ impl DocumentCollections<'_> {
             .any(|known| known.name == *name && known.documents == 0)
     }
 
-    /// Changes the readers and writers of a collection. When this returns, the change holds on all nodes that respond.
+    /// Changes the readers and writers of a collection.
     ///
     /// # Errors
     /// When the principal cannot see the collection or does not manage it, or the change is refused.
@@ -78,7 +75,7 @@ impl DocumentCollections<'_> {
             .trees
             .change_collection(name, change)
             .await?;
-        self.show_rights().await;
+        self.documents.shared.refresh_view()?;
         // Not looked up in the view: an administrator no longer sees another owner's collection once it is private.
         let view = self.documents.view();
         let policy = view.policy.load_full();
@@ -111,7 +108,7 @@ impl DocumentCollections<'_> {
         };
         self.catch_up().await;
         self.close_and_remove(name, with_documents, check).await?;
-        self.show_rights().await;
+        self.documents.shared.refresh_view()?;
         Ok(())
     }
 
@@ -225,7 +222,7 @@ impl DocumentCollections<'_> {
                 outcome => outcome?,
             }
         }
-        self.show_rights().await;
+        self.documents.shared.refresh_view()?;
         Ok((removed, kept.into_iter().collect()))
     }
 
@@ -251,36 +248,5 @@ impl DocumentCollections<'_> {
             .trees
             .linearize(Deadline::within(PROPAGATION_TIMEOUT))
             .await;
-    }
-
-    /// Waits until all nodes follow the rights that this node has stored.
-    async fn show_rights(self) {
-        self.follow_rights().await;
-        self.documents.shared.tools.trees.show_everywhere().await;
-    }
-
-    /// Waits until the view has the stored collections.
-    async fn follow_rights(self) {
-        let is_current = |view: &DocumentsView| {
-            let stored = self.documents.shared.tools.trees.collections();
-            stored.is_ok_and(|stored| view.collections.values().eq(&stored))
-        };
-        self.documents.shown(is_current).await;
-    }
-
-    /// Has this node confirm the change of another node only when it follows the changed rights.
-    pub(super) fn confirm_rights(self) {
-        // Weak, because the context holds the cluster.
-        let shared = Arc::downgrade(&self.documents.shared);
-        let refresh = move || -> BoxFuture<'static, ()> {
-            let shared = shared.upgrade();
-            Box::pin(async move {
-                if let Some(shared) = shared {
-                    let documents = DocumentsHandle { shared };
-                    documents.collections().follow_rights().await;
-                }
-            })
-        };
-        self.documents.shared.cluster.refresh_with(Arc::new(refresh));
     }
 }

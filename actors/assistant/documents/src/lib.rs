@@ -17,7 +17,8 @@
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_reconciler`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
-//! - `view`: who sees what; `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
+//! - `view`: who sees what; `follower`: keeps it in line with the records
+//! - `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person; `handle::sync`: how fresh they are
 //! - `parts`: the way from the handle to the type for each job
 //! - `produced`: files that tools produce in conversations
@@ -36,6 +37,7 @@ mod error;
 mod excerpt;
 mod files;
 mod finding;
+mod follower;
 mod handle;
 pub mod index;
 mod lookup;
@@ -91,8 +93,8 @@ use record::{DerivedFiles, DocumentRecord};
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{Actor, ActorError, Context, Deadline, TimerHandle};
 use troupe_store::replicated::nudge;
-use troupe_store::{BlobId, Store, StoreError, TreeChange, TreeFeed};
-use view::{DocumentsView, LoadedSegments};
+use troupe_store::{BlobId, Store, StoreError};
+use view::DocumentsView;
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
@@ -138,8 +140,6 @@ pub struct ReconcileResult {
 /// Keeps the node's blobs and segments in line with the records, and reads the documents that are assigned to this node.
 struct DocumentsActor {
     shared: Arc<DocumentsContext>,
-    feed: TreeFeed,
-    segments: LoadedSegments,
     at_work: HashSet<DocumentId>,
     /// Documents whose files the assigned nodes cannot store.
     stood_in: HashSet<DocumentId>,
@@ -155,9 +155,7 @@ struct DocumentsActor {
 impl DocumentsActor {
     fn new(shared: Arc<DocumentsContext>) -> Self {
         Self {
-            feed: shared.tools.trees.follow(),
             shared,
-            segments: LoadedSegments::new(),
             at_work: HashSet::new(),
             stood_in: HashSet::new(),
             settled: HashSet::new(),
@@ -166,30 +164,6 @@ impl DocumentsActor {
             settle_again: false,
             later: None,
         }
-    }
-
-    /// Reads all records and publishes the view.
-    fn read(&self) -> Result<(), ActorError> {
-        let (documents, collections) = self.shared.tools.trees.read()?;
-        let before = self.shared.view.load_full();
-        self.shared
-            .publish(before.renewed(documents, collections, &self.segments));
-        Ok(())
-    }
-
-    /// Applies the changes of this and other nodes to the view, and publishes it.
-    fn catch_up(&mut self) -> Result<(), ActorError> {
-        let keys = match self.feed.drain() {
-            None => return Ok(()),
-            Some(TreeChange::Everything) => return self.read(),
-            Some(TreeChange::Keys(keys)) => keys,
-        };
-        let mut view = DocumentsView::clone(&self.shared.view.load());
-        for key in &keys {
-            view.take(self.shared.tools.trees.changed(key)?, &self.segments);
-        }
-        self.shared.publish(view);
-        Ok(())
     }
 
     /// Fetches the blobs that are needed and not here, loads segments, and asks for a sweep.
@@ -208,7 +182,11 @@ impl DocumentsActor {
             return;
         }
         self.is_settling = true;
-        self.segments.retain(|id, _| indexes.contains(id));
+        self.shared
+            .follower
+            .lock()
+            .segments
+            .retain(|id, _| indexes.contains(id));
         self.indexes = indexes;
         self.shared.databases.keep_only(&needed);
         self.settled.clone_from(&needed);
@@ -398,7 +376,7 @@ impl Actor for DocumentsActor {
             );
         }
         ctx.every(REMOVE_PASSED_INTERVAL, DocumentsMessage::RemovePassed);
-        self.read()?;
+        self.shared.refresh_view()?;
         let shared = Arc::clone(&self.shared);
         ctx.spawn("load reranker", async move { shared.load_reranker().await });
         self.settle(true, ctx);
@@ -409,7 +387,7 @@ impl Actor for DocumentsActor {
     async fn handle(&mut self, message: DocumentsMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
             DocumentsMessage::Changed => {
-                self.catch_up()?;
+                self.shared.refresh_view()?;
                 self.settle(false, ctx);
             }
             DocumentsMessage::StandIn(documents) => self.stood_in = documents,
@@ -424,10 +402,7 @@ impl Actor for DocumentsActor {
             DocumentsMessage::Settled(settled) => {
                 self.is_settling = false;
                 if !settled.loaded.is_empty() {
-                    self.segments.extend(settled.loaded);
-                    let mut view = DocumentsView::clone(&self.shared.view.load());
-                    view.load(&self.segments);
-                    self.shared.publish(view);
+                    self.shared.add_segments(settled.loaded);
                 }
                 if std::mem::take(&mut self.settle_again) {
                     self.settle(true, ctx);
@@ -447,7 +422,7 @@ impl Actor for DocumentsActor {
                 } else {
                     self.at_work.remove(&id);
                 }
-                self.catch_up()?;
+                self.shared.refresh_view()?;
                 self.settle(false, ctx);
             }
         }
@@ -457,8 +432,9 @@ impl Actor for DocumentsActor {
 
     fn snapshot(&self) -> serde_json::Value {
         let view = self.shared.view.load();
-        let passages: usize = self.segments.values().map(|segment| segment.len()).sum();
-        let bytes: usize = self.segments.values().map(|segment| segment.bytes()).sum();
+        let follower = self.shared.follower.lock();
+        let passages: usize = follower.segments.values().map(|segment| segment.len()).sum();
+        let bytes: usize = follower.segments.values().map(|segment| segment.bytes()).sum();
         json!({
             "documents": view.documents.len(),
             "documents_max": self.shared.capacity.documents_max,

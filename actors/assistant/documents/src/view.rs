@@ -192,11 +192,6 @@ impl DocumentsView {
         }
     }
 
-    /// When a document expires; nothing if it stays or does not exist.
-    pub fn stays_until(&self, id: DocumentId) -> Option<Timestamp> {
-        self.documents.get(&id)?.record.passing_until
-    }
-
     /// The expired attachments of questions.
     pub fn passed(&self, now: Timestamp) -> impl Iterator<Item = DocumentId> {
         let records = self.documents.values().map(|entry| &entry.record);

@@ -58,7 +58,7 @@ pub use setup::ModelsDraft;
 use actor::{LanguageModelActor, LanguageModelMessage};
 use context::ReadContext;
 use list::ModelList;
-use record::{LanguageModelRecord, tree};
+use record::LanguageModelRecord;
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 /// Longest wait until a node uses a model that another node has connected.
@@ -127,7 +127,7 @@ fn refresher(mailbox: Mailbox<LanguageModelMessage>) -> RefreshView {
             let deadline = Deadline::within(REFRESH_TIMEOUT);
             let refresh = |reply| LanguageModelMessage::Refresh { tried: None, reply };
             // A node that is late uses the models as soon as it has read the records.
-            let _ = mailbox.ask(refresh, deadline).await;
+            mailbox.ask(refresh, deadline).await.is_ok()
         })
     })
 }
@@ -139,7 +139,9 @@ pub fn actor(
     parts: LanguageModelDependencies,
 ) -> (LanguageModelHandle, ChildSpec) {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-    parts.cluster.refresh_with(refresher(mailbox.clone()));
+    parts
+        .cluster
+        .refresh_with(parts.store.follow(record::TREES), refresher(mailbox.clone()));
     // The first question may come before the actor has read the records.
     parts.connected.connect(LanguageModels {
         all: parts.from_file.iter().cloned().collect(),
@@ -205,7 +207,7 @@ impl LanguageModelHandle {
             return Err(LanguageModelError::SetInFile);
         }
         self.write(|list| list.remove(name).map(|()| None)).await?;
-        self.use_everywhere(None).await;
+        self.use_stored(None).await;
         Ok(())
     }
 
@@ -220,7 +222,7 @@ impl LanguageModelHandle {
             Ok(None)
         });
         cleared.await?;
-        self.use_everywhere(None).await;
+        self.use_stored(None).await;
         Ok(())
     }
 
@@ -233,7 +235,7 @@ impl LanguageModelHandle {
             self.check_not_in_file()?;
         }
         self.write(|list| list.change(patch).map(|()| None)).await?;
-        self.use_everywhere(None).await;
+        self.use_stored(None).await;
         Ok(())
     }
 
@@ -353,7 +355,7 @@ impl LanguageModelHandle {
             client,
             context,
         };
-        self.use_everywhere(Some(Box::new(tried))).await;
+        self.use_stored(Some(Box::new(tried))).await;
         Ok(())
     }
 
@@ -389,13 +391,12 @@ impl LanguageModelHandle {
         }
     }
 
-    /// This node uses the stored list when the call returns, and the others do unless they are late.
-    async fn use_everywhere(&self, tried: Option<Box<UsedModel>>) {
+    /// This node uses the stored list when the call returns.
+    async fn use_stored(&self, tried: Option<Box<UsedModel>>) {
         let refresh = |reply| LanguageModelMessage::Refresh { tried, reply };
         if let Err(error) = self.mailbox.ask(refresh, Deadline::within(WRITE_TIMEOUT)).await {
             tracing::warn!(%error, "the language models were changed, but this node does not use the change yet");
         }
-        tree(&self.parts.store).show_everywhere().await;
     }
 
     /// A client for a connected model, with time to load it: some servers unload an idle model, and stop loading it when the

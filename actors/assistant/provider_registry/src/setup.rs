@@ -93,7 +93,7 @@ impl ModelsDraft {
 
     /// Lets this node use the stored models.
     pub async fn refresh(&self) {
-        self.handle.use_everywhere(None).await;
+        self.handle.use_stored(None).await;
     }
 }
 

@@ -14,7 +14,7 @@
 //!   vectors
 //! - `messages::accounts`: the private index of each person with accounts at servers
 //! - [`outcomes`]: what came of calls; [`tool_prior`]: that, and how servers fare
-//! - [`messages`]: the actor's messages, and the handle
+//! - [`messages`]: the actor's messages, and the handle; `propagation`: requests that wait for the index
 //! - [`bench`]: `troupe bench routing`
 //! - here: the actor
 
@@ -24,6 +24,7 @@ pub mod index;
 pub mod messages;
 pub mod node_servers;
 pub mod outcomes;
+mod propagation;
 mod recall;
 pub mod responder;
 pub mod selection;
@@ -40,7 +41,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures::{FutureExt, StreamExt};
 use serde_json::json;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Semaphore, oneshot, watch};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::retry::Backoff;
 use troupe_protocol::server::ServerName;
@@ -53,6 +54,7 @@ pub use storage::{RouterStorage, ToolStore, WorkShare};
 
 use embedding::{EmbeddedTexts, EmbeddingTask};
 use messages::RouterContext;
+use propagation::IndexWaiters;
 use sources::ToolChange;
 use state::{RouterEffect, RouterState, StoredToolsRequest};
 use troupe_multimodal::embedding::Embedder;
@@ -110,6 +112,7 @@ impl RouterHandle {
         let state = RouterState::new([troupe_tools::builtin::document()], services.servers.capacity());
         let shared = Arc::new(RouterContext {
             index: ArcSwap::from_pointee(state.build()),
+            publications: watch::Sender::new(()),
             embedder: services.embedder.clone(),
             language_models: Arc::clone(&services.language_models),
             policy: Arc::clone(&services.policy),
@@ -150,6 +153,9 @@ struct RouterActor {
     embed_again: bool,
     /// Limits the number of servers whose tools are read at the same time.
     reads: Arc<Semaphore>,
+    /// The pauses after failed reads. Dropping a sender ends the pause.
+    read_pauses: BTreeMap<ServerName, oneshot::Sender<()>>,
+    waiters: IndexWaiters,
     /// The changes of stored tools.
     feed: Option<TreeFeed>,
     is_recalling: bool,
@@ -177,6 +183,8 @@ impl RouterActor {
             is_embedding: false,
             embed_again: false,
             reads: Arc::new(Semaphore::new(READS_AT_ONCE_MAX)),
+            read_pauses: BTreeMap::new(),
+            waiters: IndexWaiters::default(),
             feed: None,
             is_recalling: false,
             to_recall: StoredToolsRequest::new(),
@@ -225,6 +233,16 @@ impl RouterActor {
         effects
     }
 
+    fn stored_tools_changed(&mut self) -> Vec<RouterEffect> {
+        let change = self.feed.as_mut().and_then(TreeFeed::drain);
+        match (&self.services.storage, change) {
+            (Some(storage), Some(change)) => {
+                self.state.stored_tools_changed(storage.tools.servers_of(change))
+            }
+            _ => Vec::new(),
+        }
+    }
+
     fn tell_progress(&self) {
         let unread = u32::try_from(self.state.unread_count()).unwrap_or(u32::MAX);
         self.shared.servers_unread.store(unread, Ordering::Relaxed);
@@ -242,9 +260,15 @@ impl RouterActor {
                 RouterEffect::ReadTools { server, failures } => {
                     let servers = Arc::clone(&self.services.servers);
                     let reads = Arc::clone(&self.reads);
+                    let (pause, pause_ended) = oneshot::channel();
+                    self.read_pauses.insert(server.clone(), pause);
                     work(ctx, "read tools", async move {
                         if let Some(retries) = failures.checked_sub(1) {
-                            tokio::time::sleep(READ_BACKOFF.pause(retries, fastrand::f64())).await;
+                            let _ = tokio::time::timeout(
+                                READ_BACKOFF.pause(retries, fastrand::f64()),
+                                pause_ended,
+                            )
+                            .await;
                         }
                         let _turn = reads.acquire_owned().await; // never closed
                         let outcome = servers.tools(&server, Deadline::within(READ_TOOLS_TIMEOUT)).await;
@@ -337,14 +361,16 @@ impl Actor for RouterActor {
     async fn handle(&mut self, message: RouterMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         let effects = match message {
             RouterMessage::Changed(changes) => self.changed(changes, ctx),
-            RouterMessage::KeptChanged => {
-                let change = self.feed.as_mut().and_then(TreeFeed::drain);
-                match (&self.services.storage, change) {
-                    (Some(storage), Some(change)) => {
-                        self.state.stored_tools_changed(storage.tools.servers_of(change))
-                    }
-                    _ => Vec::new(),
-                }
+            RouterMessage::KeptChanged => self.stored_tools_changed(),
+            RouterMessage::Refresh(reply) => {
+                self.waiters.add(reply);
+                let mut effects = self.changed(vec![ToolChange::Servers], ctx);
+                effects.extend(self.stored_tools_changed());
+                effects
+            }
+            RouterMessage::Checked(server) => {
+                self.read_pauses.remove(&server);
+                self.state.tools_changed(&server)
             }
             RouterMessage::Recalled(catalog) => {
                 self.is_recalling = false;
@@ -364,13 +390,11 @@ impl Actor for RouterActor {
                 self.keep(ctx);
                 Vec::new()
             }
-            RouterMessage::ToolsRead(server, outcome) => self.state.tools_read(
-                &server,
-                outcome
-                    .as_ref()
-                    .map(|tools| tools.as_slice())
-                    .map_err(Clone::clone),
-            ),
+            RouterMessage::ToolsRead(server, outcome) => {
+                self.read_pauses.remove(&server);
+                let tools = outcome.as_ref().map(|tools| tools.as_slice());
+                self.state.tools_read(&server, tools.map_err(Clone::clone))
+            }
             RouterMessage::Sources(reply) => {
                 reply.send(self.state.sources());
                 Vec::new()
@@ -394,6 +418,8 @@ impl Actor for RouterActor {
             RouterMessage::Built(built) => {
                 self.is_building = false;
                 self.shared.index.store(built.map_err(ActorError::new)?);
+                self.shared.publications.send_replace(());
+                self.waiters.index_published();
                 if self.builds_stored_tools {
                     self.shared.is_loaded.send_replace(true);
                 }
@@ -404,6 +430,7 @@ impl Actor for RouterActor {
             }
         };
         self.perform(effects, ctx);
+        self.serve_waiters(ctx);
         Ok(())
     }
 

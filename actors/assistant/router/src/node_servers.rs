@@ -7,23 +7,29 @@ use futures::future::{BoxFuture, join_all};
 use futures::stream::{BoxStream, StreamExt, select_all};
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_calls::translation::instructions::ServerInstructions;
+use troupe_cluster::{ClusterHandle, Rpc, ServiceError};
 use troupe_connections::health::HealthHandle;
 use troupe_connections::upstream::{UpstreamEvent, UpstreamsHandle};
 use troupe_policy::Action;
 use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
+use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
 use troupe_protocol::health::HealthStatus;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::{ListKind, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, Transport};
 use troupe_protocol::upstream::UpstreamState;
 use troupe_registry::{RegistryEvent, RegistryHandle};
 use troupe_runtime::Deadline;
 
+use super::propagation::{ToolsDigest, read_tools_digest};
 use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource};
 use super::storage::ToolStore;
 
 /// A node without a majority still reads the tools.
 const STORE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Responds with the digest of the tools that a server lists to the node.
+const READ_TOOLS_DIGEST: Rpc<ServerName, ToolsDigest> = Rpc::new("read_tools_digest");
 
 /// The node's own registry and connections.
 #[derive(Clone)]
@@ -37,6 +43,28 @@ pub struct NodeServers {
     /// Where their instructions are kept.
     pub storage: ToolStore,
     pub capacity: Capacity,
+    pub cluster: ClusterHandle,
+}
+
+impl NodeServers {
+    /// Tells other nodes which tools a server has.
+    pub fn serve(self: &Arc<Self>) {
+        self.cluster
+            .serve_with(READ_TOOLS_DIGEST, self, |servers, server, context| async move {
+                servers.upstreams.local_servers().follow_entry(&server).await;
+                read_tools_digest(&*servers, &server, context.deadline).await
+            });
+    }
+
+    /// The node that runs a server, or else checks it. Others have a cached list, or no connection.
+    fn connected_node(&self, server: &ServerName) -> Option<NodeId> {
+        let membership = self.cluster.membership();
+        if membership.format() < ClusterFormat::V6 {
+            return None;
+        }
+        let running = self.upstreams.local_servers().node_of_shared_process(server);
+        running.or_else(|| Address::new(EntityKind::Prober, server.as_str()).owner(&membership))
+    }
 }
 
 impl ToolSource for NodeServers {
@@ -99,6 +127,21 @@ impl ToolSource for NodeServers {
                 tracing::debug!(%server, %error, "cannot store the server's instructions");
             }
             upstream.tools(deadline).await.map_err(for_others)
+        })
+    }
+
+    fn present_tools_digest<'a>(
+        &'a self,
+        server: &'a ServerName,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<ToolsDigest, ServiceError>> {
+        Box::pin(async move {
+            let node = self.connected_node(server).unwrap_or(self.cluster.node_id());
+            let digest = self
+                .cluster
+                .ask_node(node, READ_TOOLS_DIGEST, server, deadline)
+                .await;
+            digest.map_err(|error| ServiceError::from(&error))
         })
     }
 

@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
+use troupe_cluster::ServiceError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
-
 use troupe_runtime::Deadline;
+
+use crate::propagation::{ToolsDigest, read_tools_digest};
 
 /// A server whose tools should be found.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,6 +63,15 @@ pub trait ToolSource: Send + Sync + 'static {
         server: &'a ServerName,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Arc<Vec<ToolDescriptor>>, String>>;
+
+    /// The digest of the tools that a server has now. [`tools`](Self::tools) may still return a former list.
+    fn present_tools_digest<'a>(
+        &'a self,
+        server: &'a ServerName,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<ToolsDigest, ServiceError>> {
+        Box::pin(read_tools_digest(self, server, deadline))
+    }
 
     /// Limits the tools that are indexed.
     fn capacity(&self) -> Capacity {

@@ -135,9 +135,12 @@ impl RouterState {
             if is_new || (is_described_anew && !server.is_connected) {
                 recall.insert(server.name.clone(), server.description.clone());
             }
-            followed.description = server.description;
-            if is_connected_anew || (is_described_anew && server.is_connected) {
+            followed.description.clone_from(&server.description);
+            if is_connected_anew {
                 effects.extend(self.read(&server.name));
+            }
+            if is_described_anew {
+                effects.extend(self.update_description(&server.name, server.description));
             }
         }
         effects.extend((!recall.is_empty()).then_some(RouterEffect::Recall(recall)));
@@ -257,6 +260,22 @@ impl RouterState {
         }
         Arc::make_mut(&mut self.vectors).extend(vectors);
         vec![RouterEffect::PublishVectors]
+    }
+
+    fn update_description(&mut self, server: &ServerName, description: String) -> Vec<RouterEffect> {
+        let Some(known) = self.catalog.server(server.as_str()) else {
+            return Vec::new();
+        };
+        let document = ServerDocument {
+            description,
+            ..known.clone()
+        };
+        // The tools stay the same, so they fit.
+        let _ = self.catalog.upsert(document);
+        self.changed_since_recall.insert(server.clone());
+        let mut effects = vec![RouterEffect::Publish];
+        effects.extend(self.embed());
+        effects
     }
 
     fn read(&mut self, server: &ServerName) -> Option<RouterEffect> {

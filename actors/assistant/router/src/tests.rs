@@ -83,9 +83,7 @@ impl ToolSource for Servers {
     }
 }
 
-#[tokio::test]
-async fn the_index_follows_the_servers() {
-    let system = System::new(SystemConfig::default());
+fn services_without_storage() -> (Arc<Servers>, RouterServices) {
     let (changes, _) = broadcast::channel(64);
     let servers = Arc::new(Servers {
         tools: Mutex::default(),
@@ -99,6 +97,13 @@ async fn the_index_follows_the_servers() {
         policy: Arc::new(|_, _| true),
         tool_prior: Arc::new(|_| 0.0),
     };
+    (servers, services)
+}
+
+#[tokio::test]
+async fn the_index_follows_the_servers() {
+    let system = System::new(SystemConfig::default());
+    let (servers, services) = services_without_storage();
     let (router, spec) = RouterHandle::build(&system, ActorPath::new("node/router"), services);
     let _root = start(&system, vec![spec]).await.unwrap();
     let built_in = router.status().progress.tools;
@@ -189,4 +194,31 @@ async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
 fn pauses_after_failures_to_read_tools_grow_to_two_minutes() {
     let seconds = |retries| [0.0, 1.0].map(|chance| READ_BACKOFF.pause(retries, chance).as_secs());
     assert_eq!([0, 1, 7].map(seconds), [[1, 2], [2, 4], [60, 120]]);
+}
+
+#[tokio::test]
+async fn a_request_waits_until_the_index_has_the_present_tools() {
+    let system = System::new(SystemConfig::default());
+    let (servers, services) = services_without_storage();
+    let (router, spec) = RouterHandle::build(&system, ActorPath::new("node/router"), services);
+    let _root = start(&system, vec![spec]).await.unwrap();
+    let wait = async |checked: Option<&str>| {
+        let checked = checked.map(|server| server.parse().unwrap());
+        router
+            .shared
+            .wait_for_index(checked, Deadline::within(PATIENCE))
+            .await
+            .unwrap();
+    };
+
+    for (former, tool) in [("none", "first"), ("first", "second")] {
+        servers.set("time", &[(tool, "Gets the time")]);
+        wait(Some("time")).await;
+        assert!(router.has_tool("time", tool), "{tool}");
+        assert!(!router.has_tool("time", former), "{former}");
+    }
+
+    servers.remove("time");
+    wait(None).await;
+    assert!(!router.has_tool("time", "second"));
 }

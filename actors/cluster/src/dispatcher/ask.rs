@@ -12,6 +12,7 @@ use crate::context::{ClusterContext, PeerAccess};
 use crate::error::ClusterError;
 use crate::host::PartialSender;
 use crate::link::{LinkError, Service, ServiceError, StreamItem};
+use crate::propagation::note_other_node_asked;
 use crate::view::{ActorLocation, NoOwnerReason};
 use troupe_runtime::{Deadline, boxed_future};
 
@@ -151,6 +152,7 @@ impl RoutedRequest<'_> {
         question: &[u8],
         parts: Option<&mpsc::Sender<Bytes>>,
     ) -> AttemptOutcome {
+        note_other_node_asked();
         #[cfg(any(test, feature = "testkit"))]
         if self.shared.reach.get().is_none() {
             let parts = parts
@@ -225,6 +227,7 @@ pub(crate) async fn call_node(
     question: &[u8],
     deadline: Deadline,
 ) -> Result<Bytes, ClusterError> {
+    note_other_node_asked();
     let message = wire::with_head(&topic, question).map_err(ClusterError::Wire)?;
     let answer = reach.links.ask(node, Service::Observe, message, deadline).await;
     answer.map_err(link_error)

@@ -162,6 +162,7 @@ impl Backups {
         records.removed += gone.count() as u64;
         let keys_renamed = rename_duplicates(&self.store).await?;
         self.access.refresh().await;
+        // The leader places the servers, from its own view.
         self.store.show_everywhere().await;
         let placed = self.placement.restored(deadline).await;
         let withdrawals = self.erase_again(filter, made_at, &request.by).await?;

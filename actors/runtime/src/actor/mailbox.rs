@@ -131,6 +131,11 @@ impl<T> Reply<T> {
         let _ = self.0.send(answer);
     }
 
+    /// Whether the caller no longer waits for the answer.
+    pub fn is_abandoned(&self) -> bool {
+        self.0.is_closed()
+    }
+
     /// Completes when the caller no longer waits for the answer.
     pub async fn abandoned(&mut self) {
         self.0.closed().await;

@@ -34,6 +34,7 @@ use std::sync::Arc;
 use actor::CatalogsActor;
 use requests::InstallRequests;
 use serde::{Deserialize, Serialize};
+use troupe_cluster::propagation::WAIT_FOR_CATALOGS;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::Catalog;
@@ -169,9 +170,17 @@ pub struct Catalogs {
 impl Catalogs {
     pub fn new(parts: CatalogDependencies) -> Arc<Self> {
         let (records, requests) = open_trees(&parts.store);
+        let copies = CatalogCopies::new(&parts.store, &parts.blobs, records.clone());
+        parts
+            .cluster
+            .serve_with(WAIT_FOR_CATALOGS, &copies, |copies, (), _| async move {
+                // Searches name a catalogue whose copy this node lacks.
+                copies.follow().await;
+                Ok(())
+            });
         Arc::new(Self {
             requests: InstallRequests::new(requests),
-            copies: CatalogCopies::new(&parts.store, &parts.blobs, records.clone()),
+            copies,
             records,
             parts,
         })
@@ -233,7 +242,6 @@ impl Catalogs {
             .store
             .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await?;
-        self.records.show_everywhere().await;
         Ok(())
     }
 

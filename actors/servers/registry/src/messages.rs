@@ -238,7 +238,7 @@ impl RegistryHandle {
         PlacementSettings::of_patch(&options::of_new(&new)).check_format(self.cluster_format())?;
         let new = Box::new(new);
         let owner = by.name.clone();
-        self.change(
+        self.ask(
             |reply| RegistryMessage::Register { new, owner, reply },
             CHANGE_TIMEOUT,
         )
@@ -251,7 +251,7 @@ impl RegistryHandle {
     /// When the name is taken, the server has changed since the installation was planned, or the change cannot be stored.
     pub async fn install(&self, installation: Installation) -> Result<Arc<ServerEntry>, RegistryError> {
         let installation = Box::new(installation);
-        self.change(
+        self.ask(
             |reply| RegistryMessage::Install { installation, reply },
             CHANGE_TIMEOUT,
         )
@@ -270,7 +270,7 @@ impl RegistryHandle {
         PlacementSettings::of_patch(&patch).check_format(self.cluster_format())?;
         let name = name.clone();
         let patch = Box::new(patch);
-        self.change(
+        self.ask(
             |reply| RegistryMessage::Update { name, patch, reply },
             CHANGE_TIMEOUT,
         )
@@ -283,7 +283,7 @@ impl RegistryHandle {
     /// When there is no such server, it is disabled, or the request cannot be stored.
     pub async fn restart(&self, name: &ServerName) -> Result<Arc<ServerEntry>, RegistryError> {
         let name = name.clone();
-        self.change(|reply| RegistryMessage::Restart { name, reply }, CHANGE_TIMEOUT)
+        self.ask(|reply| RegistryMessage::Restart { name, reply }, CHANGE_TIMEOUT)
             .await
     }
 
@@ -299,7 +299,7 @@ impl RegistryHandle {
     ) -> Result<Arc<ServerEntry>, RegistryError> {
         let name = name.clone();
         let manifest = Box::new(manifest);
-        self.change(
+        self.ask(
             |reply| RegistryMessage::Publish {
                 name,
                 manifest,
@@ -316,7 +316,7 @@ impl RegistryHandle {
     /// When there is no such server, or the removal cannot be stored.
     pub async fn remove(&self, name: &ServerName) -> Result<(), RegistryError> {
         let name = name.clone();
-        self.change(|reply| RegistryMessage::Remove { name, reply }, CHANGE_TIMEOUT)
+        self.ask(|reply| RegistryMessage::Remove { name, reply }, CHANGE_TIMEOUT)
             .await
     }
 
@@ -331,7 +331,7 @@ impl RegistryHandle {
         by: &Principal,
     ) -> Result<ImportReport, RegistryError> {
         let owner = by.name.clone();
-        self.change(
+        self.ask(
             |reply| RegistryMessage::Import {
                 source,
                 context,
@@ -341,17 +341,6 @@ impl RegistryHandle {
             IMPORT_TIMEOUT,
         )
         .await
-    }
-
-    /// Changes something, and answers once all nodes show it.
-    async fn change<T: Send + 'static>(
-        &self,
-        question: impl FnOnce(RegistryReply<T>) -> RegistryMessage,
-        within: Duration,
-    ) -> Result<T, RegistryError> {
-        let changed = self.ask(question, within).await?;
-        self.store.show_everywhere().await;
-        Ok(changed)
     }
 
     async fn ask<T: Send + 'static>(

@@ -20,7 +20,7 @@ pub struct ObjectCommands<'a> {
 }
 
 impl ObjectCommands<'_> {
-    /// Creates or replaces an object. All nodes use it when this returns.
+    /// Creates or replaces an object. This node uses it when this returns.
     ///
     /// # Errors
     /// When the definition is invalid, there are too many objects, or the write fails.
@@ -95,7 +95,6 @@ impl ObjectCommands<'_> {
             self.setups.parts.store.write_whole(batch).await?;
         }
         K::refresh(&self.setups.parts).await;
-        self.setups.parts.store.show_everywhere().await;
         Ok(())
     }
 }

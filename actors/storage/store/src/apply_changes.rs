@@ -1,10 +1,8 @@
-//! Waiting until an actor that follows replicated records applies them, here or on all nodes.
+//! Waiting until an actor that follows replicated records applies them.
 
 use std::time::Duration;
 
 use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
-
-use crate::Store;
 
 /// How long an actor may take to apply the records that its node has received.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -18,18 +16,4 @@ pub async fn apply_here<M: Message>(
     refresh: fn(Reply<()>) -> M,
 ) -> Result<(), AskError> {
     mailbox.ask(refresh, Deadline::within(APPLY_TIMEOUT)).await
-}
-
-/// As [`apply_here`], and waits for the other nodes.
-///
-/// # Errors
-/// When the actor does not answer.
-pub async fn apply_everywhere<M: Message>(
-    mailbox: &Mailbox<M>,
-    refresh: fn(Reply<()>) -> M,
-    store: &Store,
-) -> Result<(), AskError> {
-    apply_here(mailbox, refresh).await?;
-    store.show_everywhere().await;
-    Ok(())
 }

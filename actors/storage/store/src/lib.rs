@@ -295,8 +295,9 @@ impl Store {
         }
     }
 
-    /// Waits, for half a second at most, until the other nodes show what this node has applied: before a change is answered
-    /// whose author may use it at another node next.
+    /// Waits for a limited time until the other nodes show what this node has applied. The edge does this at the
+    /// end of each request that changes state. Call it only outside such a request, or before a step that
+    /// runs on another node.
     pub async fn show_everywhere(&self) {
         if let Ok(Some(log)) = self.log() {
             log.show_everywhere().await;

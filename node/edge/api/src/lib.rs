@@ -42,7 +42,7 @@ use axum::{
     routing::get,
 };
 use tower_http::compression::{CompressionLayer, DefaultPredicate, Predicate, predicate::SizeAbove};
-use troupe_edge::{ApiError, resource, rules::MEMBERS_PATH, withdrawals};
+use troupe_edge::{ApiError, consistency, resource, rules::MEMBERS_PATH};
 use troupe_protocol::error::Code;
 
 pub use live_channels::LiveChannels;
@@ -58,10 +58,10 @@ pub fn routes(state: ApiState) -> Router {
         .merge(rest::routes())
         .merge(official::routes())
         .merge(oauth::routes(&state))
-        .route_layer(middleware::from_fn(withdrawals::name_unconfirmed))
         .route_layer(middleware::from_fn_with_state(state.clone(), everywhere::direct))
         .route_layer(middleware::from_fn_with_state(state.clone(), limit_time))
         // Outside the timeout, which must not turn a change that was made into an error.
+        .route_layer(middleware::from_fn_with_state(state.edge.clone(), consistency::wait_until_visible))
         .route_layer(middleware::from_fn_with_state(state.clone(), status::findings::name_new));
     Router::new()
         .merge(timed)

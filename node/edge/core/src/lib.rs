@@ -9,12 +9,12 @@
 //! - [`trace`]: the layer around every request; [`auth`], [`rules`], `origin`, `cors`: its checks; [`caller`]: their result
 //! - [`resource`]: OAuth metadata; [`audited`]: the audit log; [`per_minute`]: bounds for callers without credentials
 //! - [`endings`]: refused requests in the history of calls
-//! - [`withdrawals`]: nodes that have not confirmed a change, and nodes that are out of date
+//! - [`consistency`]: the wait until all nodes show a change; [`withdrawals`]: nodes that are out of date
 //! - [`body`], [`extract`]: requests; [`headers`], [`sse`], [`problem`], [`jsonrpc_problem`], [`scim_problem`]: responses
 //! - [`peer`]: HTTP between nodes
 //!
 //! Order of the layers, from the outside in: correlation ID and security headers, panic handler, host and origin check, caller
-//! and role, then compression and timeout (both only for the API), handler.
+//! and role, then compression, the wait for other nodes and timeout (these only for the API), handler.
 
 #![recursion_limit = "256"]
 
@@ -26,6 +26,7 @@ pub mod caller;
 pub mod certificates;
 mod client_address;
 pub mod connections;
+pub mod consistency;
 mod cors;
 pub mod endings;
 pub mod extract;

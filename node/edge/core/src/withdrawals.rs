@@ -1,17 +1,11 @@
-//! Withdrawals of access that do not reach every node: a change names the nodes that have not confirmed it, and a node that is
-//! out of date serves no caller.
+//! Withdrawals of access that do not reach every node: a node that is out of date serves no caller.
 
 use std::time::Duration;
 
-use axum::{
-    extract::{Request, ws::close_code},
-    middleware::Next,
-    response::Response,
-};
-use http::{HeaderValue, Method};
-use troupe_cluster::with_unconfirmed_nodes;
+use axum::extract::{Request, ws::close_code};
+use http::Method;
 use troupe_protocol::{
-    api::{Remedy, Severity, UNCONFIRMED_NODES_HEADER, Warning, WarningCode, WarningScope},
+    api::{Remedy, Severity, Warning, WarningCode, WarningScope},
     error::Code,
 };
 use troupe_runtime::Ticker;
@@ -22,18 +16,6 @@ use crate::{ApiError, EdgeState};
 /// What operators read to find out what is wrong with a node.
 const DIAGNOSTIC_PATHS: [&str; 3] = ["/api/v1/status", "/api/v1/cluster", "/metrics"];
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-
-/// Middleware: adds the nodes that have not confirmed the changes of a request to its response.
-pub async fn name_unconfirmed(request: Request, next: Next) -> Response {
-    let (mut response, nodes) = with_unconfirmed_nodes(next.run(request)).await;
-    if !nodes.is_empty() {
-        let names: Vec<&str> = nodes.iter().map(|name| name.as_str()).collect();
-        if let Ok(names) = HeaderValue::from_str(&names.join(", ")) {
-            response.headers_mut().insert(UNCONFIRMED_NODES_HEADER, names);
-        }
-    }
-    response
-}
 
 pub fn is_diagnostic(request: &Request) -> bool {
     request.method() == Method::GET && DIAGNOSTIC_PATHS.contains(&request.uri().path())

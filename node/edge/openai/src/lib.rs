@@ -43,11 +43,14 @@ use axum::{
     middleware::{self, Next},
     routing::{get, post},
 };
+use troupe_edge::consistency::wait_until_visible;
 
 pub use state::{OpenAiContext, OpenAiState, SharedBudgets};
 
 /// The routes of the OpenAI API.
 pub fn routes(state: OpenAiState) -> Router {
+    // Only a deletion waits; the other routes read, or lead turns.
+    let wait_for_nodes = middleware::from_fn_with_state(state.edge.clone(), wait_until_visible);
     Router::new()
         .route("/v1/models", get(models::list))
         .route("/v1/models/{*id}", get(models::show))
@@ -55,7 +58,9 @@ pub fn routes(state: OpenAiState) -> Router {
         .route("/v1/responses", post(responses::create))
         .route(
             "/v1/responses/{id}",
-            get(responses::show).delete(responses::delete),
+            get(responses::show)
+                .delete(responses::delete)
+                .route_layer(wait_for_nodes),
         )
         .route("/v1/responses/{id}/input_items", get(responses::input_items))
         .route("/v1/completions", post(chat::complete_text))

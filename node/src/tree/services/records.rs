@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures::future::{BoxFuture, FutureExt};
 use troupe_cluster::{ClusterHandle, ServiceError};
 use troupe_config::{Config, ConfigError};
 use troupe_identity::access::{self, AccessHandle};
@@ -15,6 +16,7 @@ use troupe_registry::{RegistryHandle, VirtualServersHandle, virtual_servers};
 use troupe_runtime::ChildSpec;
 use troupe_secrets::secret_sources::SecretSources;
 use troupe_secrets::vault::{self, VaultHandle, VaultKey};
+use troupe_store::{Store, TreeFeed};
 
 use super::{Children, ServiceDependencies};
 use crate::tree::{StartError, key_peers, sealer::VaultSealer, settings};
@@ -121,7 +123,7 @@ pub(super) async fn build(
         limits,
         guards,
     };
-    refresh_views(cluster, &records);
+    register_views(cluster, store, &records);
     Ok(records)
 }
 
@@ -145,21 +147,31 @@ fn build_call_records(
     Ok(Some(built))
 }
 
-/// A change at another node counts as visible here once these views contain it.
-fn refresh_views(cluster: &ClusterHandle, records: &RecordHandles) {
-    let views = records.clone();
-    cluster.refresh_with(Arc::new(move || {
-        let views = views.clone();
-        Box::pin(async move {
-            // The registry itself reports that it cannot be read.
-            let _ = tokio::join!(
-                views.access.refresh(),
-                views.vault.refresh(),
-                views.registry.refresh(),
-                views.virtual_servers.refresh(),
-                views.limits.refresh(),
-                views.guards.refresh()
-            );
-        })
-    }));
+/// A change counts as visible here once these views contain it.
+fn register_views(cluster: &ClusterHandle, store: &Store, records: &RecordHandles) {
+    let records = Arc::new(records.clone());
+    let register = |feed: TreeFeed, refresh: fn(&RecordHandles) -> BoxFuture<'_, bool>| {
+        let records = Arc::clone(&records);
+        let refresh = move || {
+            let records = Arc::clone(&records);
+            async move { refresh(&records).await }.boxed()
+        };
+        cluster.refresh_with(feed, Arc::new(refresh));
+    };
+    register(records.access.follow_records(), |views| {
+        views.access.refresh().boxed()
+    });
+    register(records.limits.follow_records(), |views| {
+        views.limits.refresh().boxed()
+    });
+    register(records.guards.follow_records(), |views| {
+        views.guards.refresh().boxed()
+    });
+    register(store.follow(vault::TREES), |views| views.vault.refresh().boxed());
+    register(store.follow(virtual_servers::TREES), |views| {
+        views.virtual_servers.refresh().boxed()
+    });
+    register(store.follow(troupe_registry::TREES), |views| {
+        async { views.registry.refresh().await.is_ok() }.boxed()
+    });
 }

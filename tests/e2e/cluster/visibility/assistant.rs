@@ -2,8 +2,6 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::eventually;
 use troupe_tests::stage::Stage;
 
 use super::client::Client;
@@ -60,21 +58,14 @@ async fn upload_lease(client: &mut Client, amount: &str) -> Value {
         .ok()
 }
 
-async fn wait_until_ready(client: &Client, path: &str) {
-    let api = client.api();
-    let is_ready = async || (api.get(path).await.ok()["status"] == "ready").then_some(());
-    eventually("the document is read", SETTLED_WITHIN, is_ready).await;
-}
-
 /// Uploads the next version of a document, and expects it in lists and searches. Returns its path in the API.
 async fn add_lease(client: &mut Client, amount: &str) -> String {
     let document = upload_lease(client, amount).await;
     let id = text(&document["id"]);
     client.expect(get("/api/v1/documents").has(id)).await;
-    // Processing is asynchronous. Once one node has the result, it answers the same upload as ready.
+    // Processing is asynchronous. A node that shows the document as ready finds its text.
     let path = format!("/api/v1/documents/{id}");
-    wait_until_ready(client, &path).await;
-    assert_eq!(upload_lease(client, amount).await["status"], "ready");
+    client.wait_for(&get(&path).has(r#""status":"ready""#)).await;
     client.expect(get(SEARCH).has(amount)).await;
     path
 }

@@ -1,6 +1,6 @@
 //! A change names the nodes that are away. A node with a busy tool index is not one of them.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use reqwest::Method;
 use serde_json::{Map, json};
@@ -40,14 +40,11 @@ async fn assert_only_changes_name(cluster: &Cluster, leader: usize, absent: usiz
     assert_changes_name(&node.api, absent, "The node is silent.").await;
 
     cluster.wait_state(absent, "down").await;
-    // A wait for the node would delay every change beyond the stall tolerance; a busy machine delays only some.
-    let mut fastest = Duration::MAX;
-    for number in 0..5 {
-        let began = Instant::now();
-        assert_changes_name(&node.api, absent, &format!("This is note {number}.")).await;
-        fastest = fastest.min(began.elapsed());
-    }
-    assert!(fastest < STALL_TOLERANCE, "the fastest change took {fastest:?}");
+    let began = Instant::now();
+    assert_changes_name(&node.api, absent, "The node is down.").await;
+    // A wait for the node would outlast the stall tolerance.
+    let took = began.elapsed();
+    assert!(took < STALL_TOLERANCE, "the changes took {took:?}");
 
     let upstream = HttpUpstream::start().await;
     node.add_url_server("shop", &upstream.url).await;

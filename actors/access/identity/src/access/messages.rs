@@ -13,6 +13,7 @@ use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
 use troupe_runtime::clock;
 use troupe_runtime::{Deadline, Mailbox, Reply};
+use troupe_store::TreeFeed;
 
 use super::AccessError;
 use super::directory::{DirectoryMessage, DirectoryTrees, PendingStatements};
@@ -78,8 +79,7 @@ pub enum AccessMessage {
     },
     CloseSession {
         token: TokenHash,
-        /// Whether the session existed.
-        reply: Reply<Result<bool, AccessError>>,
+        reply: Reply<Result<(), AccessError>>,
     },
     /// Change users, groups or access rules.
     Directory(DirectoryMessage),
@@ -196,7 +196,7 @@ impl AccessHandle {
         by: &Principal,
     ) -> Result<(KeyInfo, SecretString), AccessError> {
         let by = by.clone();
-        self.change(|reply| AccessMessage::CreateKey { new, by, reply })
+        self.ask(|reply| AccessMessage::CreateKey { new, by, reply })
             .await
     }
 
@@ -205,7 +205,7 @@ impl AccessHandle {
     /// # Errors
     /// When there is no such key, it is the last administrator key, or the store fails.
     pub async fn revoke(&self, id: KeyId) -> Result<KeyInfo, AccessError> {
-        self.change(|reply| AccessMessage::RevokeKey { id, reply }).await
+        self.ask(|reply| AccessMessage::RevokeKey { id, reply }).await
     }
 
     /// Revokes the administrator keys that were created for a node when the node joined, because the node is about to be removed. The
@@ -214,8 +214,12 @@ impl AccessHandle {
     /// # Errors
     /// When the store fails.
     pub async fn revoke_keys_of_node(&self, node: NodeName) -> Result<Vec<KeyInfo>, AccessError> {
-        self.change(|reply| AccessMessage::RevokeKeysOfNode { node, reply })
-            .await
+        let revoked = self
+            .ask(|reply| AccessMessage::RevokeKeysOfNode { node, reply })
+            .await?;
+        // After its removal, the node would no longer hear of this.
+        self.trees.show_everywhere().await;
+        Ok(revoked)
     }
 
     /// The records, by tree and key, that a restore must not replace, so that the cluster stays accessible: the keys of the nodes, whose
@@ -237,7 +241,7 @@ impl AccessHandle {
     /// When the principal has no key, or the key is revoked.
     pub async fn mint_login_code(&self, principal: &Principal) -> Result<SecretString, AccessError> {
         let principal = principal.clone();
-        self.change(|reply| AccessMessage::MintLoginCode { principal, reply })
+        self.ask(|reply| AccessMessage::MintLoginCode { principal, reply })
             .await
     }
 
@@ -249,7 +253,7 @@ impl AccessHandle {
         let code = Token::parse(TokenKind::LoginCode, code)
             .ok_or(AccessError::LoginCode)?
             .hash();
-        let redeemed = self.change(|reply| AccessMessage::Redeem { code, reply }).await;
+        let redeemed = self.ask(|reply| AccessMessage::Redeem { code, reply }).await;
         if !matches!(redeemed, Err(AccessError::LoginCode)) {
             return redeemed;
         }
@@ -260,7 +264,7 @@ impl AccessHandle {
         if self.trees.linearize().await.is_err() {
             return redeemed;
         }
-        self.change(|reply| AccessMessage::Redeem { code, reply }).await
+        self.ask(|reply| AccessMessage::Redeem { code, reply }).await
     }
 
     /// Opens a session for the principal of a key or an account. Returns the session's token.
@@ -269,7 +273,7 @@ impl AccessHandle {
     /// When the principal has neither, the key is revoked, or the store fails.
     pub async fn open_session(&self, principal: &Principal) -> Result<SecretString, AccessError> {
         let principal = principal.clone();
-        self.change(|reply| AccessMessage::OpenSession { principal, reply })
+        self.ask(|reply| AccessMessage::OpenSession { principal, reply })
             .await
     }
 
@@ -279,22 +283,22 @@ impl AccessHandle {
     /// When the store fails.
     pub async fn close_session(&self, token: &str) -> Result<(), AccessError> {
         let token = TokenHash::of(token);
-        let closed = self.ask(|reply| AccessMessage::CloseSession { token, reply });
-        // Anyone can request the end of a session that does not exist: such requests do not involve other nodes.
-        if closed.await? {
-            self.trees.show_everywhere().await;
-        }
-        Ok(())
+        self.ask(|reply| AccessMessage::CloseSession { token, reply })
+            .await
     }
 
-    /// Waits until the view shows all records that this node has applied.
-    pub async fn refresh(&self) {
+    /// Waits until the view shows all records that this node has applied. Returns whether the actor answered.
+    pub async fn refresh(&self) -> bool {
         let refreshed = self.mailbox.ask(
             |reply| AccessMessage::Refresh { reply },
             Deadline::within(WRITE_TIMEOUT),
         );
-        // The caller has a deadline of its own.
-        let _ = refreshed.await;
+        refreshed.await.is_ok()
+    }
+
+    /// The changes of the records that [`refresh`](Self::refresh) applies.
+    pub fn follow_records(&self) -> TreeFeed {
+        self.trees.follow()
     }
 
     /// Waits until the view has what another node wrote a moment ago. Anyone can cause this, so few wait at a time.
@@ -303,16 +307,6 @@ impl AccessHandle {
         self.trees.linearize_for_write().await?;
         let refresh = |reply| AccessMessage::Refresh { reply };
         Ok(self.mailbox.ask(refresh, Deadline::within(WRITE_TIMEOUT)).await?)
-    }
-
-    /// Sends a change to the actor, and returns once all nodes apply the change.
-    pub(super) async fn change<T: Send>(
-        &self,
-        question: impl FnOnce(Reply<Result<T, AccessError>>) -> AccessMessage,
-    ) -> Result<T, AccessError> {
-        let changed = self.ask(question).await?;
-        self.trees.show_everywhere().await;
-        Ok(changed)
     }
 
     pub(super) async fn ask<T: Send>(
@@ -330,7 +324,7 @@ impl AccessHandle {
     /// # Errors
     /// When there is no such key, the key has expired, or the store fails.
     pub async fn rotate(&self, id: KeyId, overlap: Duration) -> Result<(KeyInfo, SecretString), AccessError> {
-        self.change(|reply| AccessMessage::RotateKey { id, overlap, reply })
+        self.ask(|reply| AccessMessage::RotateKey { id, overlap, reply })
             .await
     }
 
@@ -340,7 +334,7 @@ impl AccessHandle {
     /// When there is no such key, it has no sponsor, or the store fails.
     pub async fn take_over_key(&self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
         let by = by.clone();
-        self.change(|reply| AccessMessage::TakeOverKey { id, by, reply })
+        self.ask(|reply| AccessMessage::TakeOverKey { id, by, reply })
             .await
     }
 }

@@ -71,14 +71,13 @@ impl AccessActor {
     }
 
     /// Publishes the end of the session first, so that the session ends at this node even if the write fails.
-    pub(super) async fn close_session(&mut self, token: TokenHash) -> Result<bool, AccessError> {
-        let is_known = self.state.close_session(token);
-        if is_known {
+    pub(super) async fn close_session(&mut self, token: TokenHash) -> Result<(), AccessError> {
+        if self.state.close_session(token) {
             self.publish();
             let mut batch = RecordBatch::default();
             self.trees.remove_session(&mut batch, token);
             self.trees.write(batch).await?;
         }
-        Ok(is_known)
+        Ok(())
     }
 }

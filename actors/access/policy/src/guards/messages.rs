@@ -12,7 +12,8 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, Era};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{Deadline, Mailbox, Reply, boxed_future};
-use troupe_store::apply_changes::{apply_everywhere, apply_here};
+use troupe_store::TreeFeed;
+use troupe_store::apply_changes::apply_here;
 use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree};
 
@@ -91,17 +92,16 @@ impl GuardsHandle {
         self.context.trees.guards.clone()
     }
 
-    /// Waits until all nodes apply the written records.
-    async fn apply_everywhere(&self) -> Result<(), GuardError> {
-        let refresh = |reply| GuardsMessage::Refresh { reply };
-        apply_everywhere(&self.mailbox, refresh, &self.context.trees.store).await?;
-        Ok(())
+    /// Applies all guards that this node has received. Returns whether the actor answered.
+    pub async fn refresh(&self) -> bool {
+        apply_here(&self.mailbox, |reply| GuardsMessage::Refresh { reply })
+            .await
+            .is_ok()
     }
 
-    /// Applies all guards that this node has received.
-    pub async fn refresh(&self) {
-        // The caller has a deadline of its own.
-        let _ = apply_here(&self.mailbox, |reply| GuardsMessage::Refresh { reply }).await;
+    /// The changes of the records that [`refresh`](Self::refresh) applies.
+    pub fn follow_records(&self) -> TreeFeed {
+        self.context.trees.follow()
     }
 
     /// How many tools of each server guards hold at the moment.
@@ -151,7 +151,7 @@ impl GuardsHandle {
         tools.put_into(&mut batch, &key, &record)?;
         let deadline = Deadline::within(WRITE_TIMEOUT);
         self.context.trees.store.write_records(batch, deadline).await?;
-        self.apply_everywhere().await?;
+        apply_here(&self.mailbox, |reply| GuardsMessage::Refresh { reply }).await?;
         Ok(change)
     }
 

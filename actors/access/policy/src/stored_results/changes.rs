@@ -114,15 +114,17 @@ pub(super) fn serve(context: &Arc<ResultsContext>) {
         });
     // The cluster holds the function, and the context holds the cluster.
     let weak = Arc::downgrade(context);
-    let refresh = move || -> BoxFuture<'static, ()> {
+    let refresh = move || -> BoxFuture<'static, bool> {
         let context = weak.upgrade();
         Box::pin(async move {
-            if let Some(context) = context {
-                context.changes().refresh_open_calls();
-            }
+            let Some(context) = context else { return false };
+            context.changes().refresh_open_calls();
+            true
         })
     };
-    context.cluster.refresh_with(Arc::new(refresh));
+    context
+        .cluster
+        .refresh_with(context.records.follow(), Arc::new(refresh));
 }
 
 /// Tracks the changes that make the result of a long call out of date.

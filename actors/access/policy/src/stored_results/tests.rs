@@ -11,7 +11,7 @@ use troupe_cluster::testkit::{Net, alone};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{KeyId, Principal, Role, ToolAnnotations};
 use troupe_protocol::call_approval::ApprovalId;
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::{LongCallId, LongCallState};

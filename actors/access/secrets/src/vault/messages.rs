@@ -237,7 +237,6 @@ impl VaultHandle {
         }
         if !names.is_empty() {
             self.refresh().await;
-            self.secrets.show_everywhere().await;
         }
         Ok(())
     }
@@ -294,14 +293,13 @@ impl VaultHandle {
         stream::select(own, self.sources.changes()).boxed()
     }
 
-    /// Has the list show all records that this node has applied.
-    pub async fn refresh(&self) {
+    /// Has the list show all records that this node has applied. Returns whether the actor answered.
+    pub async fn refresh(&self) -> bool {
         let refreshed = self.mailbox.ask(
             |reply| VaultMessage::Refresh { reply },
             Deadline::within(WRITE_TIMEOUT),
         );
-        // The caller has a deadline of its own.
-        let _ = refreshed.await;
+        refreshed.await.is_ok()
     }
 
     async fn ask<T: Send>(
@@ -312,14 +310,11 @@ impl VaultHandle {
         self.mailbox.ask(question, deadline).await?
     }
 
-    /// Changes something, and answers once all nodes show it.
     async fn change<T: Send>(
         &self,
         question: impl FnOnce(Reply<Result<T, VaultError>>) -> VaultMessage,
     ) -> Result<T, VaultError> {
-        let changed = self.ask(question, Deadline::within(WRITE_TIMEOUT)).await?;
-        self.secrets.show_everywhere().await;
-        Ok(changed)
+        self.ask(question, Deadline::within(WRITE_TIMEOUT)).await
     }
 
     /// All secrets by name, without their values. Reads local state.

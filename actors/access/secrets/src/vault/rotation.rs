@@ -34,7 +34,6 @@ impl VaultHandle {
         for some in stored.chunks(SECRETS_AT_ONCE) {
             rotation.damaged_secrets += self.key().retrying(|| self.reencrypt(some)).await?;
         }
-        self.secrets.show_everywhere().await;
         for name in stored.iter().filter_map(|key| name_of(key)) {
             if name.account_value().is_some() {
                 rotation.account_secrets += 1;

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use troupe_blobs::{BlobError, BlobOwner, BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
@@ -28,6 +29,7 @@ use super::DocumentsActor;
 use super::databases::TableDatabases;
 use super::error::DocumentError;
 use super::files::{self, DocumentFiles};
+use super::follower::RecordFollower;
 use super::index::IndexSegment;
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
@@ -38,7 +40,7 @@ use crate::handle::upload::Uploads;
 use crate::remove_passed;
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
-/// How long a request waits until the view shows its own write.
+/// How long a request waits for the writes of other nodes.
 pub(super) const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for fetching a file from another node.
 pub(super) const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
@@ -72,6 +74,7 @@ pub(super) struct DocumentsContext {
     pub uploads: Uploads,
     pub databases: TableDatabases,
     pub view: ArcSwap<DocumentsView>,
+    pub follower: Mutex<RecordFollower>,
     pub former_files: TypedTree<()>,
     recorded: RecordedBlobs<DocumentRecord, Vec<BlobId>>,
     /// Notified with each new view.
@@ -121,7 +124,7 @@ impl BlobOwner for DocumentsContext {
     }
 }
 
-/// Documents. Cheap to clone. Reads use the published view and do not wait for the actor, except for the caller's own writes.
+/// Documents. Cheap to clone. Reads use the published view and do not wait for the actor.
 #[derive(Clone)]
 pub struct DocumentsHandle {
     pub(super) shared: Arc<DocumentsContext>,
@@ -183,6 +186,7 @@ impl DocumentsHandle {
             read_picture,
             embedder,
         };
+        let follower = Mutex::new(RecordFollower::new(tools.trees.follow()));
         // Requests before the start of the actor need a view, too.
         let (documents, collections) = tools.trees.read()?;
         let empty = DocumentsView {
@@ -200,6 +204,7 @@ impl DocumentsHandle {
             capacity,
             uploads: Uploads::default(),
             databases: TableDatabases::default(),
+            follower,
             view: ArcSwap::from_pointee(view),
             changes: watch::Sender::new(()),
         });
@@ -207,9 +212,8 @@ impl DocumentsHandle {
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
         let of_actor = Arc::clone(&shared);
         let child = ChildSpec::actor(mailbox, move || DocumentsActor::new(Arc::clone(&of_actor)));
-        let handle = Self { shared };
-        handle.collections().confirm_rights();
-        Ok((handle, child))
+        shared.register_view();
+        Ok((Self { shared }, child))
     }
 
     /// The number of documents of all people.
@@ -325,7 +329,7 @@ impl DocumentsHandle {
             && !collection.is_personal()
             && !others.any(|other| other.record.collection == *collection);
         self.shared.tools.trees.remove(&entry.record, is_last).await?;
-        self.shown(|view| !view.documents.contains_key(&id)).await;
+        self.shared.refresh_view()?;
         Ok(())
     }
 
@@ -469,25 +473,10 @@ impl DocumentsHandle {
             let deadline = Deadline::within(PROPAGATION_TIMEOUT);
             // Without a majority, only the local view is available.
             if self.shared.tools.trees.linearize(deadline).await.is_ok() && self.shared.tools.trees.has(id)? {
-                self.shown(|view| view.documents.contains_key(&id)).await;
+                self.shared.refresh_view()?;
             }
         }
         find().ok_or(DocumentError::NotFound(id))
-    }
-
-    /// Waits until the view shows a write, up to a timeout.
-    pub(super) async fn shown(&self, is_shown: impl Fn(&DocumentsView) -> bool) {
-        let mut changes = self.changes();
-        let shown = async {
-            loop {
-                changes.mark_unchanged();
-                if is_shown(&self.view()) || changes.changed().await.is_err() {
-                    return;
-                }
-            }
-        };
-        // A busy actor publishes the change later.
-        let _ = tokio::time::timeout(PROPAGATION_TIMEOUT, shown).await;
     }
 
     /// Removes the expired documents that are assigned to this node, ahead of the timer.

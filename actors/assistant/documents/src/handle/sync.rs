@@ -95,9 +95,7 @@ impl FolderSyncs<'_> {
         trees
             .put_sync(name, &record, |known| self.admit_report(name, known, principal))
             .await?;
-        self.documents
-            .shown(|view| view.collections.contains_key(name))
-            .await;
+        self.documents.shared.refresh_view()?;
         Ok(())
     }
 

@@ -166,13 +166,7 @@ impl DocumentWriter<'_> {
             .trees
             .move_versions(id, &name, &target, admit)
             .await?;
-        self.documents
-            .shown(|view| {
-                view.documents
-                    .get(&id)
-                    .is_none_or(|entry| entry.record.title() == target.path)
-            })
-            .await;
+        self.documents.shared.refresh_view()?;
         self.documents.get(id, principal).await
     }
 
@@ -270,9 +264,7 @@ impl DocumentWriter<'_> {
         files.keep_as(&record.file, file).await?;
         let admit = |new: &mut DocumentRecord, known: &CollectionRecord| self.admit(new, known, principal);
         let stored = self.documents.shared.tools.trees.add(&record, admit).await?;
-        self.documents
-            .shown(|view| view.documents.contains_key(&stored.id))
-            .await;
+        self.documents.shared.refresh_view()?;
         Ok(stored.shown(false))
     }
 
@@ -330,13 +322,7 @@ impl DocumentWriter<'_> {
         {
             return Ok(None);
         }
-        self.documents
-            .shown(|view| {
-                view.documents
-                    .get(&known.id)
-                    .is_none_or(|entry| entry.record != *known)
-            })
-            .await;
+        self.documents.shared.refresh_view()?;
         let renewed = DocumentRecord {
             media_type: media_type.to_owned(),
             stage: ProcessingStage::Reading { progress: 0.0 },
@@ -358,9 +344,7 @@ impl DocumentWriter<'_> {
             .keep_until(known.id, until)
             .await?;
         if is_there {
-            self.documents
-                .shown(|view| view.stays_until(known.id) == until)
-                .await;
+            self.documents.shared.refresh_view()?;
         }
         Ok(is_there)
     }

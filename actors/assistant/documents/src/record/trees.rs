@@ -101,7 +101,7 @@ impl DocumentTrees {
     ///
     /// # Errors
     /// When a record cannot be read.
-    pub fn collections(&self) -> Result<Vec<CollectionRecord>, StoreError> {
+    fn collections(&self) -> Result<Vec<CollectionRecord>, StoreError> {
         let collections = self.collections.scan_prefix("");
         collections.map(|record| Ok(record?.1)).collect()
     }
@@ -469,11 +469,6 @@ impl DocumentTrees {
             }
         }
         Ok(())
-    }
-
-    /// See [`Store::show_everywhere`].
-    pub async fn show_everywhere(&self) {
-        self.store.show_everywhere().await;
     }
 
     /// Waits until reads on this node show all acknowledged writes.

@@ -3,6 +3,7 @@
 use super::*;
 use crate::attachments::{AttachmentContent, AttachmentReader};
 use crate::record::ChangedRecord;
+use crate::view::LoadedSegments;
 use troupe_reading::sql::query::RowLimit;
 
 impl Bed {

@@ -30,8 +30,6 @@ use troupe_tools::document::{ContentHash, ToolDocument};
 const QUESTION_VECTOR_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a request waits for the first index. The stored tools of thousands of servers take a second.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a request waits for the tools of a server that has just come online. A full index never gets them.
-const INDEXING_TIMEOUT: Duration = Duration::from_secs(2);
 /// Tools that are ranked for a question.
 const RANKED_MAX: usize = 20;
 /// Most tools that one search returns.
@@ -85,6 +83,10 @@ impl ToolLens for ExcludedTools {
 pub enum RouterMessage {
     /// Servers or tools may be different.
     Changed(Vec<ToolChange>),
+    /// Replies when the published index follows the present servers and the stored tools.
+    Refresh(Reply<()>),
+    /// A server has passed a check, and the index lacks its tools.
+    Checked(ServerName),
     /// A server's tools were read, or not.
     ToolsRead(ServerName, Result<Arc<Vec<ToolDescriptor>>, String>),
     /// Stored tools have changed.
@@ -109,6 +111,8 @@ pub enum RouterMessage {
 /// What the actor publishes and the handles share.
 pub(super) struct RouterContext {
     pub index: ArcSwap<ToolIndex>,
+    /// Notified with each new index.
+    pub publications: watch::Sender<()>,
     pub embedder: Embedder,
     pub language_models: Arc<ConnectedModels>,
     pub policy: ToolPolicy,
@@ -139,18 +143,6 @@ impl std::fmt::Debug for RouterHandle {
 }
 
 impl RouterHandle {
-    /// Waits until searches find the tools of a server that is online. The index follows the servers with a delay.
-    pub async fn wait_for_tools_of(&self, server: &ServerName) {
-        if self.shared.servers.has_personal_accounts(server) {
-            return;
-        }
-        let is_indexed = || self.index().tools().any(|tool| *tool.server == *server.as_str());
-        let deadline = Deadline::within(INDEXING_TIMEOUT);
-        while !is_indexed() && !deadline.is_over() {
-            tokio::time::sleep(crate::PUBLISH_AFTER).await;
-        }
-    }
-
     /// Waits for the stored tools. Until they are indexed, a node that has just started would find that no tool fits.
     pub async fn wait_until_loaded(&self) {
         let mut is_loaded = self.shared.is_loaded.subscribe();

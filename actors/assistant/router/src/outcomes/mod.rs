@@ -85,7 +85,17 @@ impl Outcomes {
 
     /// All tools of which something is known, by name.
     pub fn list(&self) -> Vec<ToolOutcomes> {
-        let view = self.view.load();
+        Self::report(&self.view.load())
+    }
+
+    /// As [`list`](Self::list), from the records. The view follows a reset at another node a moment later.
+    pub async fn list_stored(&self) -> Vec<ToolOutcomes> {
+        let storage = self.storage.clone();
+        let listed = blocking(move || Self::report(&storage.read())).await;
+        listed.unwrap_or_else(|_| self.list())
+    }
+
+    fn report(view: &OutcomesView) -> Vec<ToolOutcomes> {
         let now = clock::now();
         let tools = view
             .iter()

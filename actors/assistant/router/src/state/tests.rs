@@ -219,3 +219,14 @@ fn a_tool_for_an_interface_only_is_hidden_from_models() {
         assert_eq!(indexed.tools[0].hints.is_hidden_from_models, is_hidden, "{meta}");
     }
 }
+
+#[test]
+fn a_new_description_is_published_without_asking_the_server() {
+    let mut state = RouterState::default();
+    let mut servers = live(&["a"], true);
+    state.live(servers.clone());
+    state.tools_read(&name("a"), Ok(&tools(&["one"])));
+    servers[0].description = "invoices".to_owned();
+    assert_eq!(state.live(servers), [RouterEffect::Publish]);
+    assert!(state.build().knows("invoices"));
+}

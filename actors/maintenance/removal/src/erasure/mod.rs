@@ -55,8 +55,9 @@ impl Removals {
         let erasures = erasure::open_trees(&self.store);
         let key = erasure.user.to_string();
         erasures.put(&key, &erasure).await.map_err(failed)?;
-        // The rights of the user end once the policy has lost the user.
+        // The rights of the user end once the policy has lost the user. Until then, any node could store new data.
         self.access.refresh().await;
+        self.store.show_everywhere().await;
 
         let mut batch = self.removal_of_records(&erasure).map_err(failed)?;
         let accounts =

@@ -202,9 +202,10 @@ impl VirtualServersHandle {
         super::tree(&self.store)
     }
 
-    /// Has the view show all records that this node has applied.
-    pub async fn refresh(&self) {
-        // The caller has a deadline of its own.
-        let _ = apply_here(&self.mailbox, |reply| VirtualServersMessage::Refresh { reply }).await;
+    /// Has the view show all records that this node has applied. Returns whether the actor answered.
+    pub async fn refresh(&self) -> bool {
+        apply_here(&self.mailbox, |reply| VirtualServersMessage::Refresh { reply })
+            .await
+            .is_ok()
     }
 }

@@ -41,7 +41,7 @@ pub const VIRTUAL_SERVERS_MAX: usize = 1_000;
 const MAILBOX_MESSAGES_MAX: u32 = 256;
 const VIRTUAL_SERVERS_TREE: &str = "virtual_servers";
 const SCHEMA_VERSION: u16 = 1;
-const TREES: &[&str] = &[VIRTUAL_SERVERS_TREE];
+pub const TREES: &[&str] = &[VIRTUAL_SERVERS_TREE];
 
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(
     Restore::Replace,

@@ -18,6 +18,7 @@ use serde::Deserialize;
 use tokio::{io::AsyncWriteExt, sync::mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use troupe_backup::{BackupOptions, RestoreRequest, RestoreSummary};
+use troupe_cluster::propagation::{IndexChange, note_index_change};
 use troupe_config::read_key_file;
 use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::RenamedKey;
@@ -156,6 +157,8 @@ async fn restore(
     let audited = state.auditing(&caller, "cluster.restore", "");
     let done = replace(&state, &caller, &query, request).await;
     audited.ended(&done.as_ref().map_err(ApiError::problem));
+    note_index_change(IndexChange::Servers);
+    note_index_change(IndexChange::Catalogs);
     done.map(Json)
 }
 

@@ -112,7 +112,7 @@ pub(super) fn is_linked(state: &ApiState, node: NodeId) -> bool {
     node == state.node_id || state.cluster.links().is_some_and(|links| links.is_up(node))
 }
 
-/// `None` also without a response, and from a node of release 0.4.
+/// `None` also without a response.
 async fn ask(state: &ApiState, asked: NodeId, about: NodeId, deadline: Deadline) -> Option<Warning> {
     if !is_linked(state, asked) {
         return None;

@@ -127,7 +127,13 @@ impl ProviderAccounts<'_> {
         if statement.is_sign_in {
             return storing.await.map(drop);
         }
-        let stored = tokio::time::timeout(STORE_TIMEOUT, storing).await;
+        // A token can come with any request, so the edge does not wait for this change.
+        let showing = async {
+            let outcome = storing.await?;
+            self.access.trees.show_everywhere().await;
+            Ok::<_, AccessError>(outcome)
+        };
+        let stored = tokio::time::timeout(STORE_TIMEOUT, showing).await;
         if matches!(stored, Ok(Ok(StatementOutcome::Stored))) {
             self.access.reported.lock().0.remove(&id);
         }

@@ -232,7 +232,7 @@ impl AccessHandle {
             .await
     }
 
-    /// Adds an access rule, unless the same rule exists. All nodes apply the rule when this returns. `opens` are those of its
+    /// Adds an access rule, unless the same rule exists. `opens` are those of its
     /// servers that can only be virtual servers. A dry run stores nothing.
     ///
     /// # Errors
@@ -291,7 +291,6 @@ impl AccessHandle {
         &self,
         message: impl FnOnce(DirectoryChanged<T>) -> DirectoryMessage,
     ) -> Result<T, AccessError> {
-        self.change(|reply| AccessMessage::Directory(message(reply)))
-            .await
+        self.ask(|reply| AccessMessage::Directory(message(reply))).await
     }
 }

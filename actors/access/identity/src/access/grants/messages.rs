@@ -105,7 +105,7 @@ impl ClientGrants<'_> {
         let by = Box::new(by.clone());
         let grant = Box::new(grant);
         self.access
-            .change(|reply| {
+            .ask(|reply| {
                 AccessMessage::Grant(GrantMessage::Create {
                     by,
                     grant,
@@ -177,7 +177,7 @@ impl ClientGrants<'_> {
             return Err(TokenRefusal::OtherClient.into());
         }
         self.access
-            .change(|reply| AccessMessage::Grant(GrantMessage::End { id, reply }))
+            .ask(|reply| AccessMessage::Grant(GrantMessage::End { id, reply }))
             .await
     }
 
@@ -215,12 +215,7 @@ impl ClientGrants<'_> {
         });
         let id = key.id;
         let message = |reply| AccessMessage::Grant(GrantMessage::Exchange { id, exchange, reply });
-        let exchanged = self.access.change(message).await;
-        // A refusal that has ended the grant holds at all nodes, too.
-        if exchanged.is_err() && !self.access.has_key(id) {
-            self.access.trees.show_everywhere().await;
-        }
-        exchanged?;
+        self.access.ask(message).await?;
         Ok(GrantTokens {
             access: access.into_secret(),
             refresh: refresh.into_secret(),

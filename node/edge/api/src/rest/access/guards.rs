@@ -1,10 +1,12 @@
 //! Guards, and tools whose definitions have changed.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::{Json, extract::State};
 use futures::{StreamExt, stream};
 use http::StatusCode;
+use troupe_cluster::propagation::{IndexChange, note_index_change};
 use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::guards::GuardError;
 use troupe_protocol::{
@@ -62,9 +64,21 @@ async fn set_guard(
     ApiJson(KnownFields(definition)): ApiJson<KnownFields<GuardDefinition>>,
 ) -> ApiResult<Json<Guard>> {
     let audited = state.auditing(&caller, "guard.set", &name);
+    let held = state.guards.held();
     let set = set_with_baseline(&state, &name, &definition, &caller.principal.name).await;
     audited.ended(&set);
+    note_released_tools(&state, held);
     Ok(Json(set?))
+}
+
+/// Has the request wait until searches find the tools that a change of the guards has released.
+pub(crate) fn note_released_tools(state: &ApiState, held_before: BTreeMap<ServerName, u32>) {
+    let held = state.guards.held();
+    for (server, count) in held_before {
+        if held.get(&server) != Some(&count) {
+            note_index_change(IndexChange::ServerTools(server));
+        }
+    }
 }
 
 /// Sets a guard. If the guard holds changed tools, the definitions that servers list now count as accepted.
@@ -153,9 +167,11 @@ async fn remove_guard(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "guard.remove", &name);
+    let held = state.guards.held();
     let removed = state.setups.objects().remove::<GuardKind>(&name).await;
     audited.ended(&removed);
     removed?;
+    note_released_tools(&state, held);
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -190,5 +206,6 @@ async fn accept_tool(
     let audited = state.auditing(&caller, "tool.accept", &format!("{name}/{tool}"));
     let accepted = state.guards.accept_tool(&name, &tool, &acceptance.digest).await;
     audited.ended(&accepted);
+    note_index_change(IndexChange::ServerTools(name));
     Ok(Json(accepted?))
 }

@@ -164,7 +164,6 @@ async fn remove_user(
     let mut cautions = sponsored_keys::cautions(&state, &[removed.id]);
     cautions.extend(caution);
     state.setups.dependents().set_user_aside(&removed).await?;
-    state.vault.refresh().await;
     Ok((Extension(ChangeWarnings(cautions)), StatusCode::NO_CONTENT))
 }
 

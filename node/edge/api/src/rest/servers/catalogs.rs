@@ -9,6 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header};
+use troupe_cluster::propagation::{IndexChange, note_dry_run, note_index_change};
 use troupe_edge::extract::{DocumentJson, OptionalJson};
 use troupe_edge::peer::{self, FromNode};
 use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller};
@@ -86,6 +87,7 @@ async fn add_catalog(
         Err(full) => Err(full),
     };
     audited.ended(&added);
+    note_index_change(IndexChange::Catalogs);
     Ok(Json(added?))
 }
 
@@ -102,6 +104,7 @@ async fn refresh_catalog(
     let audited = state.auditing(&caller, "catalog.refresh", name.as_str());
     let refreshed = state.catalogs.refresh(&name).await;
     audited.ended(&refreshed);
+    note_index_change(IndexChange::Catalogs);
     Ok(Json(refreshed?))
 }
 
@@ -284,6 +287,9 @@ async fn upgrade_server(
     ApiPath(name): ApiPath<ServerName>,
     OptionalJson(request): OptionalJson<Upgrade>,
 ) -> ApiResult<Response> {
+    if request.dry_run {
+        note_dry_run();
+    }
     // The node that runs the server needs the packages, and has the homes and the allowed paths.
     let owner = state.upstreams.local_servers().node_of_shared_process(&name);
     if let Some(owner) = owner.filter(|owner| *owner != state.node_id && forwarded.is_none()) {
@@ -312,7 +318,9 @@ async fn upgrade_server(
     let audited = state.auditing(&caller, action, name.as_str());
     let upgraded = Box::pin(state.installer.upgrade(&name, &request)).await;
     audited.ended(&upgraded);
-    Ok(Json(upgraded?).into_response())
+    let upgraded = upgraded?;
+    note_index_change(IndexChange::ServerTools(name));
+    Ok(Json(upgraded).into_response())
 }
 
 /// Returns the restrictions that a sandbox with allowed hosts has on this node.

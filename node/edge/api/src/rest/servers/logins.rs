@@ -250,6 +250,8 @@ async fn complete_login(
         }
     };
     if let Some(owner) = owner {
+        // The account may be used on another node.
+        state.store.show_everywhere().await;
         first_use(&state, &owner, &name).await;
         let page = format!(
             "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta http-equiv=\"refresh\" content=\"0; \

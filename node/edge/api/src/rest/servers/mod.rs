@@ -20,6 +20,7 @@ use axum::{
 };
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use serde::Deserialize;
+use troupe_cluster::propagation::{IndexChange, note_dry_run, note_index_change};
 use troupe_edge::extract::DocumentJson;
 use troupe_edge::state::MissingReason;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
@@ -152,6 +153,7 @@ async fn import_servers(
         context.sandbox_limits = state.installer.sandbox_limits().await;
     }
     if source.dry_run {
+        note_dry_run();
         let report = state.registry.import(source, context, &caller.principal).await;
         return Ok(Json(report?));
     }
@@ -159,6 +161,7 @@ async fn import_servers(
     let audited = state.auditing(&caller, "server.import", format);
     let report = state.registry.import(source, context, &caller.principal).await;
     audited.ended(&report);
+    note_index_change(IndexChange::Servers);
     Ok(Json(report?))
 }
 
@@ -249,7 +252,15 @@ async fn change_server(
     let accounts = server_accounts::count_at(&state, &name);
     let changed = state.registry.update(&name, patch).await;
     audited.ended(&changed);
-    let origin = account_origin(changed?.operation.transport.as_ref());
+    let changed = changed?;
+    let is_indexed_alike = before.as_ref().is_some_and(|before| {
+        before.operation.enabled == changed.operation.enabled
+            && before.manifest.description == changed.manifest.description
+    });
+    if !is_indexed_alike {
+        note_index_change(IndexChange::Servers);
+    }
+    let origin = account_origin(changed.operation.transport.as_ref());
     let has_other_origin =
         before.is_some_and(|before| account_origin(before.operation.transport.as_ref()) != origin);
     state.vault.refresh().await;
@@ -273,8 +284,8 @@ async fn remove_server(
     let removed = state.registry.remove(&name).await;
     audited.ended(&removed);
     removed?;
+    note_index_change(IndexChange::Servers);
     state.access.forget_server(name.as_str()).await?;
-    state.vault.refresh().await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -449,8 +460,8 @@ async fn probe(state: &ApiState, name: &ServerName, caller: &Caller) -> ApiResul
     let within = settings.health.probe_timeout_ms.millis() + settings.upstream.start_timeout_ms.millis();
     let report = state.health.probe(name, Deadline::within(within)).await?;
     // Commands wait for this report, and the next command may be a question.
-    if report.status == HealthStatus::Online && report.tools_count.is_some_and(|count| count > 0) {
-        state.router.wait_for_tools_of(name).await;
+    if report.failures_in_a_row == 0 && report.tools_count.is_some() {
+        note_index_change(IndexChange::ServerTools(name.clone()));
     }
     let view = state.registry.view();
     let audience = Audience::of(&caller.principal);
@@ -478,6 +489,8 @@ async fn restart_server(
 
 async fn restart(state: &ApiState, name: &ServerName) -> Result<(), RegistryError> {
     let entry = state.registry.restart(name).await?;
+    // The check that follows may run on another node.
+    state.store.show_everywhere().await;
     state
         .upstreams
         .local_servers()

@@ -245,6 +245,7 @@ async fn put_server_account(
         }
         state.store.write_whole(batch).await?;
         state.vault.refresh().await;
+        // The account may be tried on another node.
         state.store.show_everywhere().await;
         ApiResult::Ok(())
     };

@@ -175,7 +175,7 @@ async fn list_outcomes(
     ApiQuery(query): ApiQuery<OutcomesQuery>,
 ) -> Json<Page<ToolOutcomes>> {
     let OutcomesQuery { server, tool } = query;
-    let mut outcomes = state.outcomes.list();
+    let mut outcomes = state.outcomes.list_stored().await;
     outcomes.retain(|known| {
         server.as_ref().is_none_or(|server| known.server == *server)
             && tool.as_ref().is_none_or(|tool| known.tool == *tool)

@@ -4,6 +4,7 @@ mod folder;
 
 use axum::{Json, extract::State};
 use troupe_adapters::openapi::{self, DocumentError, FetchOptions};
+use troupe_cluster::propagation::{IndexChange, note_dry_run, note_index_change};
 use troupe_edge::ApiJson;
 use troupe_edge::ApiPath;
 use troupe_policy::audit::{AuditedAction, NewAuditEvent};
@@ -55,6 +56,7 @@ async fn apply_setup(
     DocumentJson(request): DocumentJson<ApplySetup>,
 ) -> ApiResult<Json<SetupReport>> {
     let action = if request.dry_run {
+        note_dry_run();
         "setup.plan"
     } else {
         "setup.apply"
@@ -250,7 +252,17 @@ async fn apply_once(
                 .map_err(|error| SetupError::Internal(error.to_string()))?;
         }
     }
+    let held = state.guards.held();
     state.setups.commit(&mut plan).await?;
+    guards::note_released_tools(state, held);
+    for (table, index_change) in [
+        ("servers", IndexChange::Servers),
+        ("catalogs", IndexChange::Catalogs),
+    ] {
+        if plan.report.changes.iter().any(|change| change.table == table) {
+            note_index_change(index_change);
+        }
+    }
     if !AuditedAction::current().is_some_and(|act| act.has_entries()) {
         audit(state, &plan, &request.source, by).await;
     }

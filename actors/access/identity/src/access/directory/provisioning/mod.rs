@@ -163,7 +163,7 @@ impl ScimDirectory<'_> {
         self.with_related(kind, records).await
     }
 
-    /// Creates, adopts or replaces a user or group. All nodes apply the change when this returns.
+    /// Creates, adopts or replaces a user or group.
     ///
     /// # Errors
     /// [`AccessError::Outdated`] if `former` has changed or is gone, [`AccessError::Taken`] if a name or account belongs to another, and
