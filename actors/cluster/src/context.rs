@@ -21,7 +21,7 @@ use super::lease_clock::LeaseClock;
 use super::link::{LinksHandle, ServiceError};
 use super::log::LogHandle;
 use super::view::{ActorLocation, OwnershipView};
-use crate::propagation::RegisteredViews;
+use crate::registered_views::RegisteredViews;
 use crate::rpc::RawHandler;
 use troupe_runtime::{Deadline, trace};
 

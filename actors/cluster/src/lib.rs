@@ -14,7 +14,8 @@
 //! - `rpc`: the methods that a node serves to other nodes
 //! - `view`: which addresses this node may act for; [`placement`]: tells the hosts when that changes
 //! - [`lease`]: who may act at all, and when a former owner surely does no more; `lease_clock`: until when this node may
-//! - `propagation`: a change is answered once all nodes show it
+//! - `propagation`: a change is answered once all nodes show it; `request_notes`: what the request has done;
+//!   `registered_views`: what a node refreshes before it confirms
 //! - `trust`: how long a node without a majority trusts its keys and rules
 //! - [`pieces`]: texts that are too long for one message
 //! - [`shared_status`]: what each node lets all others know
@@ -50,6 +51,8 @@ pub mod pinned;
 pub mod placement;
 pub mod propagation;
 mod reception;
+mod registered_views;
+mod request_notes;
 pub mod retry_budget;
 mod rpc;
 pub mod shared_status;
@@ -70,7 +73,7 @@ pub use family::{ClusterDependencies, ClusterSettings, ClusterStartError, Starte
 pub use handle::ClusterHandle;
 pub use host::{EntityContext, EntityHost, EntityRequest, PartialSender};
 pub use link::ServiceError;
-pub use propagation::RefreshView;
+pub use registered_views::RefreshView;
 pub use rpc::{FINISH_REQUESTS, Rpc};
 pub use timing::Timing;
 pub use view::{ActorLocation, NoOwnerReason};

@@ -17,7 +17,7 @@
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_reconciler`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
-//! - `view`: who sees what; `follower`: keeps it in line with the records
+//! - `view`: who sees what; `handle::follower`: keeps it in line with the records
 //! - `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person; `handle::sync`: how fresh they are
 //! - `parts`: the way from the handle to the type for each job
@@ -37,7 +37,6 @@ mod error;
 mod excerpt;
 mod files;
 mod finding;
-mod follower;
 mod handle;
 pub mod index;
 mod lookup;

@@ -22,8 +22,8 @@ use troupe_protocol::upstream::UpstreamState;
 use troupe_registry::{RegistryEvent, RegistryHandle};
 use troupe_runtime::Deadline;
 
-use super::propagation::{ToolsDigest, read_tools_digest};
-use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource};
+use super::propagation::read_tools_digest;
+use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource, ToolsDigest};
 use super::storage::ToolStore;
 
 /// A node without a majority still reads the tools.
@@ -134,14 +134,16 @@ impl ToolSource for NodeServers {
         &'a self,
         server: &'a ServerName,
         deadline: Deadline,
-    ) -> BoxFuture<'a, Result<ToolsDigest, ServiceError>> {
+    ) -> BoxFuture<'a, Result<Option<ToolsDigest>, ServiceError>> {
         Box::pin(async move {
-            let node = self.connected_node(server).unwrap_or(self.cluster.node_id());
+            let Some(node) = self.connected_node(server) else {
+                return Ok(None);
+            };
             let digest = self
                 .cluster
                 .ask_node(node, READ_TOOLS_DIGEST, server, deadline)
                 .await;
-            digest.map_err(|error| ServiceError::from(&error))
+            digest.map(Some).map_err(|error| ServiceError::from(&error))
         })
     }
 

@@ -12,10 +12,9 @@ use troupe_runtime::{Context, Deadline, Reply};
 use troupe_tools::document::{ContentHash, ToolDocument};
 
 use crate::messages::RouterContext;
+use crate::sources::{ToolSource, ToolsDigest};
 use crate::state::document;
-use crate::{RouterActor, RouterHandle, RouterMessage, ToolSource};
-
-pub type ToolsDigest = [u8; 32];
+use crate::{RouterActor, RouterHandle, RouterMessage};
 
 /// The requests that wait for the index.
 #[derive(Default)]
@@ -87,7 +86,10 @@ impl RouterContext {
 
     /// Waits until the index has the tools that a server lists now.
     async fn wait_for_tools(&self, server: &ServerName, deadline: Deadline) -> Result<(), ServiceError> {
-        let listed = self.servers.present_tools_digest(server, deadline).await?;
+        let listed = match self.servers.present_tools_digest(server, deadline).await? {
+            Some(digest) => digest,
+            None => read_tools_digest(&*self.servers, server, deadline).await?,
+        };
         let is_indexed = || {
             let index = self.index.load();
             digest_tools(index.tools().filter(|tool| *tool.server == *server.as_str())) == listed
@@ -110,7 +112,7 @@ impl RouterContext {
 
 /// The digest of the tools that a server lists to this node.
 pub(crate) async fn read_tools_digest(
-    source: &(impl ToolSource + ?Sized),
+    source: &dyn ToolSource,
     server: &ServerName,
     deadline: Deadline,
 ) -> Result<ToolsDigest, ServiceError> {

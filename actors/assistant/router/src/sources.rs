@@ -12,7 +12,7 @@ use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
-use crate::propagation::{ToolsDigest, read_tools_digest};
+pub type ToolsDigest = [u8; 32];
 
 /// A server whose tools should be found.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,13 +64,13 @@ pub trait ToolSource: Send + Sync + 'static {
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Arc<Vec<ToolDescriptor>>, String>>;
 
-    /// The digest of the tools that a server has now. [`tools`](Self::tools) may still return a former list.
+    /// The digest of the tools that a server has now, if [`tools`](Self::tools) may still return a former list.
     fn present_tools_digest<'a>(
         &'a self,
-        server: &'a ServerName,
-        deadline: Deadline,
-    ) -> BoxFuture<'a, Result<ToolsDigest, ServiceError>> {
-        Box::pin(read_tools_digest(self, server, deadline))
+        _server: &'a ServerName,
+        _deadline: Deadline,
+    ) -> BoxFuture<'a, Result<Option<ToolsDigest>, ServiceError>> {
+        Box::pin(std::future::ready(Ok(None)))
     }
 
     /// Limits the tools that are indexed.

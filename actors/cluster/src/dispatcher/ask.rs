@@ -12,7 +12,7 @@ use crate::context::{ClusterContext, PeerAccess};
 use crate::error::ClusterError;
 use crate::host::PartialSender;
 use crate::link::{LinkError, Service, ServiceError, StreamItem};
-use crate::propagation::note_other_node_asked;
+use crate::request_notes::note_other_node_asked;
 use crate::view::{ActorLocation, NoOwnerReason};
 use troupe_runtime::{Deadline, boxed_future};
 

@@ -9,8 +9,8 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
-use super::RequestNotes;
 use crate::handle::ClusterHandle;
+use crate::request_notes::{IndexChange, RequestNotes};
 use crate::rpc::Rpc;
 
 /// Longest wait for the indexes. A full index never gets the tools of a new server.
@@ -21,15 +21,6 @@ const INDEXING_TIMEOUT: Duration = Duration::from_secs(2);
 pub const WAIT_FOR_TOOL_INDEX: Rpc<Option<ServerName>, ()> = Rpc::new("wait_for_tool_index");
 /// Responds once the node searches the stored copies of the catalogues.
 pub const WAIT_FOR_CATALOGS: Rpc<(), ()> = Rpc::new("wait_for_catalogs");
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum IndexChange {
-    /// Servers were removed, enabled, disabled or described anew.
-    Servers,
-    /// This server may have other tools: it has passed a check, or a guard has released some.
-    ServerTools(ServerName),
-    Catalogs,
-}
 
 impl ClusterHandle {
     /// Waits until the indexes show the noted changes, at all members that are not down or unconfirmed.

@@ -5,18 +5,12 @@
 //! everywhere, and a revoked one nowhere.
 //!
 //! The change pays for that, with one round trip, and reads pay nothing. In particular, a request with an
-//! unknown key is refused at once: strangers cannot make a node ask others.
+//! unknown key is refused at once, without asking other nodes.
 //!
 //! A member that is down delays no change, and one that does not answer delays a request once. Both are
-//! unconfirmed.
-//!
-//! # Layout
-//! - here: the wait for the members
-//! - `request`: what a request has done; `views`: what a node refreshes before it confirms; `indexes`: searches
+//! unconfirmed. Search indexes have a wait of their own (`indexes`).
 
 mod indexes;
-mod request;
-mod views;
 
 use std::collections::BTreeSet;
 use std::sync::Weak;
@@ -30,16 +24,15 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::{LogIndex, ReplicatedWrites};
 use troupe_store::{RecordBatch, TreeFeed, WriteError};
 
-pub use indexes::{IndexChange, WAIT_FOR_CATALOGS, WAIT_FOR_TOOL_INDEX};
-pub(crate) use request::note_other_node_asked;
-pub use request::{RequestNotes, note_dry_run, note_index_change, track_request};
-pub use views::RefreshView;
-pub(crate) use views::RegisteredViews;
+pub use crate::request_notes::{IndexChange, RequestNotes, note_dry_run, note_index_change, track_request};
+pub use indexes::{WAIT_FOR_CATALOGS, WAIT_FOR_TOOL_INDEX};
 
 use crate::context::ClusterContext;
 use crate::handle::ClusterHandle;
 use crate::link::ServiceError;
 use crate::log::LogHandle;
+use crate::registered_views::RefreshView;
+use crate::request_notes::with_notes;
 use crate::rpc;
 
 /// Longest wait for a node that does not answer. It is declared down soon after, and then no longer asked.
@@ -63,9 +56,9 @@ impl ReplicatedWrites for Replication {
     fn show_everywhere(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             if let Some(shared) = self.shared.upgrade() {
-                let given_up = request::with_notes(|notes| notes.unconfirmed.clone());
+                let given_up = with_notes(|notes| notes.unconfirmed.clone());
                 let unconfirmed = ClusterHandle::from(shared).confirm_at_others(&given_up).await;
-                request::with_notes(|notes| notes.unconfirmed = unconfirmed);
+                with_notes(|notes| notes.unconfirmed = unconfirmed);
             }
         })
     }

@@ -1,5 +1,6 @@
 //! The handle with which the rest of the node uses documents.
 
+mod follower;
 pub(crate) mod sync;
 pub(crate) mod upload;
 
@@ -25,11 +26,11 @@ use troupe_runtime::blocking;
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
+use self::follower::RecordFollower;
 use super::DocumentsActor;
 use super::databases::TableDatabases;
 use super::error::DocumentError;
 use super::files::{self, DocumentFiles};
-use super::follower::RecordFollower;
 use super::index::IndexSegment;
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;

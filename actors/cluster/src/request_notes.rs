@@ -5,8 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use troupe_protocol::cluster::NodeName;
-
-use super::IndexChange;
+use troupe_protocol::server::ServerName;
 
 tokio::task_local! {
     static NOTES: RefCell<RequestNotes>;
@@ -16,8 +15,8 @@ tokio::task_local! {
 pub struct RequestNotes {
     pub is_dry_run: bool,
     /// Another node may have written for the request, and this node may not have applied that yet.
-    pub(super) has_asked_other_node: bool,
-    pub(super) index_changes: Vec<IndexChange>,
+    pub(crate) has_asked_other_node: bool,
+    pub(crate) index_changes: Vec<IndexChange>,
     /// The members that an earlier wait of the request has given up on. None delays a request twice.
     pub unconfirmed: BTreeSet<NodeName>,
 }
@@ -26,6 +25,16 @@ impl RequestNotes {
     pub fn has_index_changes(&self) -> bool {
         !self.index_changes.is_empty()
     }
+}
+
+/// A change that a search index has to follow.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum IndexChange {
+    /// Servers were removed, enabled, disabled or described anew.
+    Servers,
+    /// This server may have other tools: it has passed a check, or a guard has released some.
+    ServerTools(ServerName),
+    Catalogs,
 }
 
 /// Runs the handler of a request, and returns what it has noted.
@@ -48,7 +57,7 @@ pub(crate) fn note_other_node_asked() {
     with_notes(|notes| notes.has_asked_other_node = true);
 }
 
-pub(super) fn with_notes<T: Default>(access: impl FnOnce(&mut RequestNotes) -> T) -> T {
+pub(crate) fn with_notes<T: Default>(access: impl FnOnce(&mut RequestNotes) -> T) -> T {
     let accessed = NOTES.try_with(|notes| access(&mut notes.borrow_mut()));
     accessed.unwrap_or_default()
 }
