@@ -37,6 +37,9 @@ export function whenUnauthorized(listener: Listener): void {
   onUnauthorized = listener;
 }
 
+/** These withdraw nothing, so a person who chats is not told each time that a node is down. */
+const EVERYDAY_ADDITIONS = ["/api/v1/login", "/api/v1/conversations", "/api/v1/documents", "/api/v1/screen"];
+
 let onUnconfirmed: (nodes: string) => void = () => {};
 
 /** Sets what runs when nodes have not confirmed a change. */
@@ -111,8 +114,7 @@ export async function request(method: string, path: string, body: unknown, optio
     throw await problemOf(response);
   }
   const unconfirmed = response.headers.get("troupe-unconfirmed-nodes");
-  // The header also follows a sign-in, which withdraws nothing.
-  if (unconfirmed && path !== "/api/v1/login") onUnconfirmed(unconfirmed);
+  if (unconfirmed && !(method === "POST" && EVERYDAY_ADDITIONS.includes(path.replace(/\?.*/, "")))) onUnconfirmed(unconfirmed);
   for (const text of response.headers.get("troupe-warning")?.split(",") ?? []) onWarning(decodeURIComponent(text.trim()));
   return response;
 }
