@@ -168,6 +168,7 @@ async fn the_command_and_apply_say_what_a_rename_leaves_and_changes() {
     node.cli(&["server", "add", "desk", "--", "python3", program])
         .await
         .ok();
+    node.cli(&["user", "add", "ada"]).await.ok();
     let added = node.cli(&["access", "deny", "user:ada", "desk"]).await.ok();
     let (_, rest) = added.split_once("added access rule ").unwrap();
     let rule_id = rest.lines().next().unwrap();
