@@ -52,16 +52,9 @@ pub async fn show_server(
         let timeout = Duration::from_millis(wait.wait_ms);
         let report = wait_for_new_server(client, name, timeout, output).await;
         detail = client.get(&["servers", name], &[]).await?;
-        if let Ok(report) = &report {
-            note_missing_generation(name, &detail, report, output);
-        }
-        if let Ok(report) = report
-            && report["status"] != "testing"
-            && detail["status"] == "testing"
-        {
-            // The node that checks the server knows its status before the other nodes.
-            detail["status"] = report["status"].clone();
-            detail["health"] = report;
+        if let Ok(report) = report {
+            note_missing_generation(name, &detail, &report, output);
+            apply_newer_report(&mut detail, report);
         }
     }
     let is_online = matches!(detail["status"].as_str(), Some("online" | "degraded"));
@@ -74,6 +67,20 @@ pub async fn show_server(
     } else {
         ExitCode::SUCCESS
     })
+}
+
+/// The node that checks a server knows its health before the others, which may still show that of the
+/// server's former settings.
+fn apply_newer_report(detail: &mut Value, report: Value) {
+    // Timestamps have one format, so they compare as text.
+    let is_newer = report["last_probe"].as_str() > detail["health"]["last_probe"].as_str();
+    if report["status"] == "testing" || !(is_newer || detail["status"] == "testing") {
+        return;
+    }
+    for field in ["status", "tools_count", "latency_ms"] {
+        detail[field] = report[field].clone();
+    }
+    detail["health"] = report;
 }
 
 /// Says so if a server has answered its health check in another generation of MCP than the chosen one.
@@ -276,6 +283,21 @@ mod tests {
             (report(HealthStatus::Testing, 0, None, None), "still starting"),
         ] {
             assert_eq!(describe_status(&report), text);
+        }
+    }
+
+    #[test]
+    fn the_later_check_decides_the_status() {
+        let health = |status: &str, second: u8| json!({ "status": status, "last_probe": format!("2027-01-01T00:00:0{second}.000Z") });
+        for (shown, checked, expected) in [
+            (health("online", 1), health("offline", 2), "offline"),
+            (health("offline", 2), health("online", 1), "offline"),
+            (json!({ "status": "testing" }), health("online", 1), "online"),
+        ] {
+            let mut detail = json!({ "status": shown["status"], "health": shown });
+            apply_newer_report(&mut detail, checked);
+            assert_eq!(detail["status"], expected);
+            assert_eq!(detail["health"]["status"], expected);
         }
     }
 }
