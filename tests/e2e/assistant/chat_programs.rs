@@ -3,15 +3,12 @@
 //!
 //! The prompts have the structure of those of Open WebUI 0.12, LibreChat, Lobe Chat and n8n, in other words.
 
-use std::time::Duration;
-
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_tests::api::Answer;
 use troupe_tests::stage::Stage;
-use troupe_tests::{ClusterOptions, Node, eventually, parts};
+use troupe_tests::{ClusterOptions, Node, parts};
 
-const PATIENCE: Duration = Duration::from_secs(60);
 const QUESTION: &str = "what time is it in Tokyo?";
 
 async fn node_with_time() -> Option<Node> {
@@ -191,10 +188,7 @@ async fn a_response_can_be_continued_at_every_node() {
         let found = one.api.get(&path).await.ok();
         assert_eq!(found["output"], next["output"], "{found:#}");
         one.api.delete(&path).await.ok();
-        eventually("the deletion at another node", PATIENCE, async || {
-            (node.api.get(&path).await.status == 404).then_some(())
-        })
-        .await;
+        assert_eq!(node.api.get(&path).await.status, 404);
     }
     let request = json!({"model": "troupe", "input": QUESTION, "store": false});
     let unstored = respond(two, request).await;

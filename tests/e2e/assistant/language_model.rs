@@ -17,14 +17,6 @@ async fn planner_at(node: &Node, order: u32) -> String {
     turn["route"]["planner"].as_str().unwrap_or_default().to_owned()
 }
 
-async fn wait_planner(node: &Node, planner: &str) {
-    let what = format!("questions are planned by {planner}");
-    eventually(&what, SETTLED_WITHIN, async || {
-        (planner_at(node, 1).await == planner).then_some(())
-    })
-    .await;
-}
-
 fn assert_without_key(folder: &Path) {
     for entry in std::fs::read_dir(folder).unwrap().flatten() {
         let path = entry.path();
@@ -71,7 +63,7 @@ async fn connecting_a_model_reaches_all_nodes_without_a_model_in_their_file() {
         "the first question already goes to the model"
     );
     for node in [first, second] {
-        wait_planner(node, "endpoint").await;
+        assert_eq!(planner_at(node, 1).await, "endpoint");
         let status = node.api.get("/api/v1/language-model").await.ok();
         assert_eq!(
             (&status["connected"]["has_key"], &status["problem"]),
@@ -91,7 +83,7 @@ async fn connecting_a_model_reaches_all_nodes_without_a_model_in_their_file() {
         stage.keys()
     );
 
-    wait_planner(third, "endpoint").await;
+    assert_eq!(planner_at(third, 1).await, "endpoint");
     assert!(
         own.keys().is_empty(),
         "the model of the configuration file gets no key of another endpoint"
@@ -106,7 +98,7 @@ async fn connecting_a_model_reaches_all_nodes_without_a_model_in_their_file() {
 
     second.cli(&["llm", "disconnect"]).await.ok();
     for node in [first, second] {
-        wait_planner(node, "rules").await;
+        assert_eq!(planner_at(node, 1).await, "rules");
         assert_without_key(&node.data());
         assert!(!node.log().contains(KEY), "the log has the API key");
     }
