@@ -101,7 +101,7 @@ if (port) {
     } else {
       response.writeHead(202).end();
     }
-  }).listen(Number(port), '127.0.0.1');
+  }).listen(Number(port), '127.0.0.1', () => process.stdout.write('listening\n'));
 } else {
   for await (const line of createInterface({ input: process.stdin })) {
     const said = await answer(JSON.parse(line));

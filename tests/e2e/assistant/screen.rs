@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tokio::process::Command;
 use troupe_tests::chromium::{Chromium, Site};
 use troupe_tests::conversation::{ended_turn, last_turn, open_at};
 use troupe_tests::{ClusterOptions, Node, NodeOptions, ServerProcess, eventually, parts};
@@ -268,11 +267,7 @@ async fn registered_glazyr_viz_is_used_whatever_its_tools_are_called() {
         "a JPEG file"
     );
     // A semantic tree over HTTP with server-sent events, from the server that is named first.
-    let _serving = Command::new(&tree[0])
-        .args(&tree[1..])
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
+    let _serving = ServerProcess::start(&tree, &[]).await;
     let url = format!("http://127.0.0.1:{port}/mcp/sse");
     node.cli(&["server", "add", "viz-sse", "--url", &url, "--sse"])
         .await
