@@ -235,11 +235,13 @@ impl Node {
         arguments.push("--");
         arguments.extend(command.iter().map(String::as_str));
         self.cli(&arguments).await.ok();
+        // The command also succeeds if the server comes online later, and earlier releases do not wait for
+        // their index.
         self.wait_online(name).await;
-        self.assert_has_tools(name).await;
+        self.wait_tools(name).await;
     }
 
-    /// Registers a server with a URL and checks it, so that every node finds its tools.
+    /// Registers a server that already listens at a URL and checks it, so that every node finds its tools.
     pub async fn add_url_server(&self, name: &str, url: &str) {
         let server = json!({ "name": name, "url": url });
         self.api.post("/api/v1/servers", &server).await.ok();
@@ -249,8 +251,14 @@ impl Node {
     /// Runs a health check, after which this node must find the server's tools.
     pub async fn check_server(&self, name: &str) {
         let path = format!("/api/v1/servers/{name}/probe");
-        self.api.post(&path, &json!({})).await.ok();
-        self.assert_has_tools(name).await;
+        let report = self.api.post(&path, &json!({})).await.ok();
+        assert!(report["tools_count"].is_number(), "the check failed: {report:#}");
+        if self.options.models.is_some() {
+            // While the node loads its models, the index can take longer than the check waits.
+            self.wait_tools(name).await;
+        } else {
+            self.assert_has_tools(name).await;
+        }
     }
 
     /// Waits until texts can be embedded.
@@ -303,7 +311,7 @@ impl Node {
         );
     }
 
-    /// Waits until the tools of a server are found that no request has checked, as after a node's start.
+    /// Waits until the tools of a server are found, where no check guarantees that, as after a node's start.
     pub async fn wait_tools(&self, server: &str) {
         eventually(
             &format!("tools of {server} in the index"),

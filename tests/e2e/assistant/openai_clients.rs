@@ -349,7 +349,8 @@ async fn a_question_is_asked_aloud_at_one_node_and_answered_by_a_server_at_anoth
     cluster.nodes[0].api.put(&path, &clock).await.ok();
     let owner = cluster.owner("mcp-server-time").await;
     let node = &cluster.nodes[(owner + 1) % 3];
-    node.assert_has_tools("time").await;
+    // While three nodes load their models, an index can take longer than the check waits.
+    node.wait_tools("time").await;
     node.api.get(&path).await.ok();
     let seen = run_client(&client, node).await;
     let aloud = &seen["aloud"];

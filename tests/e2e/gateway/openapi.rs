@@ -8,8 +8,9 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::mcp::Era;
-use troupe_tests::{Cluster, Node, node, parts};
+use troupe_tests::{Cluster, Node, eventually, node, parts};
 
 /// Answers every request with what it was, and remembers it.
 struct Service {
@@ -173,8 +174,12 @@ async fn a_document_is_replicated_with_its_credentials_and_changed() {
         .await
         .ok();
     for node in &cluster.nodes {
-        let asked = call(node, "stock", "stock", json!({ "item": "pears" })).await;
-        assert_eq!(asked["asked"], "GET /api/stock2/pears");
+        // Each node replaces its connection in the background.
+        eventually("a call by the new document", SETTLED_WITHIN, async || {
+            let asked = call(node, "stock", "stock", json!({ "item": "pears" })).await;
+            (asked["asked"] == "GET /api/stock2/pears").then_some(())
+        })
+        .await;
     }
     let wrong = json!({ "name": "wrong", "openapi": { "document": "{}" } });
     cluster.nodes[0]

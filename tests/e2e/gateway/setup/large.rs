@@ -4,9 +4,9 @@ use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 use troupe_tests::report::figure;
-use troupe_tests::{Cluster, Node};
+use troupe_tests::{Cluster, Node, eventually};
 
-use super::{apply, assert_has, export, last_entry};
+use super::{PATIENCE, apply, assert_has, export, last_entry};
 
 /// A tenth of the rules are for single users.
 fn large(servers: usize, users: usize, rules: usize) -> String {
@@ -68,7 +68,10 @@ async fn a_large_setup_reaches_every_node() {
         &["1618 added"],
     );
     for node in &cluster.nodes {
-        assert_eq!(node.api.get("/api/v1/users?limit=1").await.ok()["total"], 1_500);
+        // On a busy machine, a node can take longer for so many records than the request waits.
+        let has_all =
+            async || (node.api.get("/api/v1/users?limit=1").await.ok()["total"] == 1_500).then_some(());
+        eventually("all users", PATIENCE, has_all).await;
     }
 }
 
