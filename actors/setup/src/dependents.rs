@@ -15,19 +15,13 @@ use crate::difference::{FINDINGS_SHOWN_MAX, SetupObjects, add_field};
 use crate::draft::SetupDraft;
 use crate::{ApplyOptions, ObjectId, SetupError, Setups};
 
-/// Sets aside what depends on a removed object, and restores it.
-#[derive(Clone, Copy)]
-pub struct DependentObjects<'a> {
-    pub(crate) setups: &'a Setups,
-}
-
-impl DependentObjects<'_> {
+impl Setups {
     /// Sets aside the record and the accounts of a user that a single command has removed.
     ///
     /// # Errors
     /// When the write fails.
-    pub async fn set_user_aside(self, user: &User) -> Result<(), SetupError> {
-        let parts = &self.setups.parts;
+    pub async fn set_user_aside(&self, user: &User) -> Result<(), SetupError> {
+        let parts = &self.parts;
         retry_on_conflict!({
             let sealer = parts.sealer.clone();
             let format = parts.registry.cluster_format();
@@ -44,7 +38,7 @@ impl DependentObjects<'_> {
 
     /// What the draft takes from users and servers, in words. `before` is the policy before the change.
     pub(super) fn dependents_lost(
-        self,
+        &self,
         draft: &SetupDraft,
         before: &Policy,
     ) -> BTreeMap<ObjectId, Vec<String>> {
@@ -69,7 +63,7 @@ impl DependentObjects<'_> {
 
     /// What the order restores. Notes what else the new servers and users could get back.
     pub(super) fn choose_restores(
-        self,
+        &self,
         draft: &SetupDraft,
         order: &ApplyOptions,
         objects: &SetupObjects,
@@ -121,7 +115,7 @@ impl DependentObjects<'_> {
     }
 
     /// Shows each restore as a new field `restored`.
-    pub(super) fn report_restores(self, draft: &SetupDraft, report: &mut SetupReport) {
+    pub(super) fn report_restores(&self, draft: &SetupDraft, report: &mut SetupReport) {
         for (id, offer) in &draft.restores {
             let mut words = self.describe_dependents(offer);
             words.push(format!("as removed at {}", offer.at));
@@ -140,7 +134,7 @@ impl DependentObjects<'_> {
     }
 
     /// Such as "12 personal accounts", "a login", "a home folder of 3 MB". Empty if people would miss nothing.
-    fn describe_dependents(self, dependents: &SoftDeleted) -> Vec<String> {
+    fn describe_dependents(&self, dependents: &SoftDeleted) -> Vec<String> {
         let mut words = Vec::new();
         for (count, noun) in [
             (dependents.accounts, "personal account"),
@@ -151,7 +145,7 @@ impl DependentObjects<'_> {
         if dependents.has_login {
             words.push("a login".to_owned());
         }
-        if let Some(files) = troupe_placement::home_of(&self.setups.parts.store, dependents) {
+        if let Some(files) = troupe_placement::home_of(&self.parts.store, dependents) {
             words.push(match files.copied_bytes() {
                 Some(bytes) => format!("a home folder of {} MB", bytes.div_ceil(1_000_000)),
                 None => "a home folder".to_owned(),

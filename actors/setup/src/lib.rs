@@ -39,7 +39,6 @@ mod upgrade;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use dependents::DependentObjects;
 use kinds::command::ObjectCommands;
 use parking_lot::Mutex;
 use plan::SetupPlanner;
@@ -274,10 +273,6 @@ impl Setups {
         files.sort();
         files.dedup();
         try_blocking(move || Ok(steps_for(&draft.export(), files))).await
-    }
-
-    pub fn dependents(&self) -> DependentObjects<'_> {
-        DependentObjects { setups: self }
     }
 
     pub fn objects(&self) -> ObjectCommands<'_> {

@@ -68,7 +68,6 @@ impl SetupPlanner<'_> {
         };
         draft.restores = self
             .setups
-            .dependents()
             .choose_restores(&draft, order, &objects, &mut report)?;
 
         let ids = objects
@@ -90,7 +89,7 @@ impl SetupPlanner<'_> {
         let objects_after = objects_of(&after);
         report.changes = between(&objects, &objects_after);
         faults.extend(changes_of_other_sources(order, &sources, &report));
-        self.setups.dependents().report_restores(&draft, &mut report);
+        self.setups.report_restores(&draft, &mut report);
         renamed.report(&draft.renames, &mut report);
         report
             .notes
@@ -127,7 +126,7 @@ impl SetupPlanner<'_> {
                     .iter()
                     .map(|gain| printable(&gain.text)),
             );
-            let lost = self.setups.dependents().dependents_lost(&draft, &former_policy);
+            let lost = self.setups.dependents_lost(&draft, &former_policy);
             report.risks = risks_of(&transition, &report.access, &doubts, &lost);
             report.notes.extend(notes_on_settings(&before, &after));
         }

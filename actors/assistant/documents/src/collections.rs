@@ -11,21 +11,14 @@ use super::error::DocumentError;
 use super::handle::{DocumentsHandle, PROPAGATION_TIMEOUT};
 use super::record::{CollectionRecord, DocumentRecord, Uploader};
 
-/// Lists, shares and removes collections.
-#[derive(Clone, Copy)]
-pub struct DocumentCollections<'a> {
-    pub(crate) documents: &'a DocumentsHandle,
-}
-
-impl DocumentCollections<'_> {
+impl DocumentsHandle {
     /// The collections that the principal may search or manages, by name.
-    pub fn list(self, principal: &Principal) -> Vec<Collection> {
-        let view = self.documents.view();
+    pub fn list_collections(&self, principal: &Principal) -> Vec<Collection> {
+        let view = self.view();
         let mut collections = view.visible_collections(principal);
         for collection in &mut collections {
             // The status names unreadable records by itself.
             collection.sync = self
-                .documents
                 .syncs()
                 .state(&view.collections[&collection.name], principal)
                 .unwrap_or_default();
@@ -34,8 +27,8 @@ impl DocumentCollections<'_> {
     }
 
     /// Whether the principal knows of this collection, and it has no documents.
-    pub(super) fn is_empty(self, name: &CollectionName, principal: &Principal) -> bool {
-        let known = self.list(principal);
+    pub(super) fn is_collection_empty(&self, name: &CollectionName, principal: &Principal) -> bool {
+        let known = self.list_collections(principal);
         known
             .iter()
             .any(|known| known.name == *name && known.documents == 0)
@@ -45,8 +38,8 @@ impl DocumentCollections<'_> {
     ///
     /// # Errors
     /// When the principal cannot see the collection or does not manage it, or the change is refused.
-    pub async fn change_rights(
-        self,
+    pub async fn change_collection_rights(
+        &self,
         name: &CollectionName,
         patch: &CollectionPatch,
         principal: &Principal,
@@ -57,30 +50,24 @@ impl DocumentCollections<'_> {
         let change = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
             if patch.take_over && !known.owner.is(principal) {
-                if !known.lacks_owner(&self.documents.view().policy.load()) {
+                if !known.lacks_owner(&self.view().policy.load()) {
                     return Err(DocumentError::HasOwner(name.clone()));
                 }
                 known.owner = Uploader::of(principal);
                 known.is_orphaned = false;
                 known.taken_over_at = Some(clock::now());
             }
-            known.apply(patch, &self.documents.view().policy.load())?;
+            known.apply(patch, &self.view().policy.load())?;
             Ok(())
         };
         self.catch_up().await;
-        let changed = self
-            .documents
-            .shared
-            .tools
-            .trees
-            .change_collection(name, change)
-            .await?;
-        self.documents.shared.refresh_view()?;
+        let changed = self.shared.tools.trees.change_collection(name, change).await?;
+        self.shared.refresh_view()?;
         // Not looked up in the view: an administrator no longer sees another owner's collection once it is private.
-        let view = self.documents.view();
+        let view = self.view();
         let policy = view.policy.load_full();
         Ok(Collection {
-            sync: self.documents.syncs().state(&changed, principal)?,
+            sync: self.syncs().state(&changed, principal)?,
             ..changed.shown(view.count_in(name), principal, &policy)
         })
     }
@@ -89,8 +76,8 @@ impl DocumentCollections<'_> {
     ///
     /// # Errors
     /// When the principal cannot see the collection or does not manage it, or it has documents that are to stay.
-    pub async fn remove(
-        self,
+    pub async fn remove_collection(
+        &self,
         name: &CollectionName,
         with_documents: bool,
         principal: &Principal,
@@ -100,7 +87,7 @@ impl DocumentCollections<'_> {
         }
         let check = |known: &CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
-            if with_documents || self.documents.view().count_in(name) == 0 {
+            if with_documents || self.view().count_in(name) == 0 {
                 Ok(())
             } else {
                 Err(DocumentError::NotEmpty(name.clone()))
@@ -108,17 +95,17 @@ impl DocumentCollections<'_> {
         };
         self.catch_up().await;
         self.close_and_remove(name, with_documents, check).await?;
-        self.documents.shared.refresh_view()?;
+        self.shared.refresh_view()?;
         Ok(())
     }
 
     async fn close_and_remove(
-        self,
+        &self,
         name: &CollectionName,
         with_documents: bool,
         check: impl Fn(&CollectionRecord) -> Result<(), DocumentError>,
     ) -> Result<(), DocumentError> {
-        let trees = &self.documents.shared.tools.trees;
+        let trees = &self.shared.tools.trees;
         let close = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             known.is_closed = true;
             check(known)
@@ -144,13 +131,13 @@ impl DocumentCollections<'_> {
     ///
     /// # Errors
     /// When a write fails. The erasure can be repeated.
-    pub async fn erase(
-        self,
+    pub async fn erase_documents(
+        &self,
         identities: &[String],
         pseudonym: &str,
     ) -> Result<(usize, Vec<String>), DocumentError> {
-        let trees = &self.documents.shared.tools.trees;
-        let policy = self.documents.view().policy.load_full();
+        let trees = &self.shared.tools.trees;
+        let policy = self.view().policy.load_full();
         let is_erased = |giver: &Uploader| identities.iter().any(|identity| identity == giver.identity());
         let forget = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             known.renew_rights(&policy);
@@ -222,12 +209,12 @@ impl DocumentCollections<'_> {
                 outcome => outcome?,
             }
         }
-        self.documents.shared.refresh_view()?;
+        self.shared.refresh_view()?;
         Ok((removed, kept.into_iter().collect()))
     }
 
-    fn check_manager(self, known: &CollectionRecord, principal: &Principal) -> Result<(), DocumentError> {
-        let policy = self.documents.view().policy.load_full();
+    fn check_manager(&self, known: &CollectionRecord, principal: &Principal) -> Result<(), DocumentError> {
+        let policy = self.view().policy.load_full();
         if !known.shows_to(principal, &policy) {
             return Err(DocumentError::NoCollection(known.name.to_string()));
         }
@@ -239,10 +226,9 @@ impl DocumentCollections<'_> {
     }
 
     /// Waits for a collection that another node has just created or changed.
-    pub(crate) async fn catch_up(self) {
+    pub(crate) async fn catch_up(&self) {
         // Without a majority, the write that follows gives the reason.
         let _ = self
-            .documents
             .shared
             .tools
             .trees

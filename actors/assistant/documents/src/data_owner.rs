@@ -18,8 +18,7 @@ impl DataOwner for DocumentsHandle {
     fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> MaintenanceStep<'a> {
         Box::pin(async {
             let outcome = self
-                .collections()
-                .erase(&erasure.identities(), &erasure.pseudonym())
+                .erase_documents(&erasure.identities(), &erasure.pseudonym())
                 .await;
             (erased.documents, erased.kept_collections) = outcome.map_err(failed)?;
             Ok(())

@@ -109,7 +109,7 @@ impl DocumentSearcher<'_> {
         if let Some(collection) = &search.collection
             && entries.is_empty()
             && !collection.is_personal()
-            && !self.documents.collections().is_empty(collection, principal)
+            && !self.documents.is_collection_empty(collection, principal)
         {
             return Err(DocumentError::NoCollection(collection.to_string()));
         }

@@ -1,6 +1,5 @@
 //! The parts of [`DocumentsHandle`], one for each job.
 
-use crate::collections::DocumentCollections;
 use crate::finding::DocumentSearcher;
 use crate::handle::DocumentsHandle;
 use crate::handle::sync::FolderSyncs;
@@ -9,10 +8,6 @@ use crate::querying::DocumentTables;
 use crate::querying::result_tables::ResultQueries;
 
 impl DocumentsHandle {
-    pub fn collections(&self) -> DocumentCollections<'_> {
-        DocumentCollections { documents: self }
-    }
-
     pub fn searcher(&self) -> DocumentSearcher<'_> {
         DocumentSearcher { documents: self }
     }

@@ -158,7 +158,7 @@ impl Bed {
             shared: Some(shared),
             ..CollectionPatch::default()
         };
-        self.documents.collections().change_rights(name, &patch, by).await
+        self.documents.change_collection_rights(name, &patch, by).await
     }
 
     /// The answer of one document, as the tool `search_documents` gives it.
@@ -290,7 +290,7 @@ async fn principals_see_their_own_and_shared_documents() {
     for other in [&bob, &admin] {
         assert_eq!(bed.find("harbour", other).await, []);
         assert_eq!(bed.documents.list(None, other), []);
-        assert_eq!(bed.documents.collections().list(other), []);
+        assert_eq!(bed.documents.list_collections(other), []);
         let hidden = bed.documents.get(own.id, other).await.unwrap_err();
         assert_eq!(hidden.code(), Code::DocumentNotFound);
         let refused = bed.share(&name, true, other).await.unwrap_err();

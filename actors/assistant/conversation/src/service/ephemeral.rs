@@ -95,7 +95,7 @@ impl EphemeralConversations<'_> {
     /// Begins a turn in the ephemeral conversation with the same earlier messages, or in a new one.
     ///
     /// # Errors
-    /// As [`open`](crate::service::saving::ConversationOpener::open) and [`say`](ConversationsHandle::say).
+    /// As [`open`](ConversationsHandle::open) and [`say`](ConversationsHandle::say).
     pub async fn begin(self, turn: NewTurn, principal: &Principal) -> Result<TurnStream, ConversationError> {
         self.begin_as(&EphemeralConversation::default(), turn, principal)
             .await
@@ -149,11 +149,7 @@ impl EphemeralConversations<'_> {
         let id = match branched {
             Some(id) => id,
             None => {
-                let id = self
-                    .conversations
-                    .opener()
-                    .open_expiring(new.clone(), principal)
-                    .await?;
+                let id = self.conversations.open_expiring(new.clone(), principal).await?;
                 self.conversations
                     .transcripts()
                     .begin_with_history(id, &turn.history)

@@ -26,18 +26,12 @@ use crate::storage::record::{
 /// Ids that are drawn to find one which is placed on this node; enough for some dozen nodes.
 const ID_DRAWS_MAX: usize = 256;
 
-/// Opens conversations within their owner's limits.
-#[derive(Clone, Copy)]
-pub struct ConversationOpener<'a> {
-    pub(crate) conversations: &'a ConversationsHandle,
-}
-
-impl ConversationOpener<'_> {
+impl ConversationsHandle {
     /// Opens a conversation that is saved. Its first question becomes its title.
     ///
     /// # Errors
     /// When the owner has as many saved conversations as allowed, or it cannot be stored.
-    pub async fn open(self, principal: &Principal) -> Result<ConversationSummary, ConversationError> {
+    pub async fn open(&self, principal: &Principal) -> Result<ConversationSummary, ConversationError> {
         self.open_titled(None, principal).await
     }
 
@@ -46,7 +40,7 @@ impl ConversationOpener<'_> {
     /// # Errors
     /// As there, and when the title is empty or too long.
     pub async fn open_titled(
-        self,
+        &self,
         title: Option<&str>,
         principal: &Principal,
     ) -> Result<ConversationSummary, ConversationError> {
@@ -58,17 +52,15 @@ impl ConversationOpener<'_> {
     /// # Errors
     /// As there, and when the virtual server or the model does not exist.
     pub async fn open_with(
-        self,
+        &self,
         title: Option<&str>,
         virtual_server: Option<ServerName>,
         model: Option<String>,
         principal: &Principal,
     ) -> Result<ConversationSummary, ConversationError> {
-        self.conversations
-            .preferences()
-            .check_virtual_server(virtual_server.as_ref())?;
-        self.conversations.preferences().check_model(model.as_deref())?;
-        self.conversations.shared.load_reranker(principal);
+        self.preferences().check_virtual_server(virtual_server.as_ref())?;
+        self.preferences().check_model(model.as_deref())?;
+        self.shared.load_reranker(principal);
         let mut record = new_record(principal, None);
         record.summary.title = title.map(valid_title).transpose()?.unwrap_or_default();
         record.summary.virtual_server = virtual_server;
@@ -84,36 +76,36 @@ impl ConversationOpener<'_> {
     /// # Errors
     /// When it cannot be stored.
     pub(crate) async fn open_expiring(
-        self,
+        &self,
         passing: EphemeralConversation,
         principal: &Principal,
     ) -> Result<ConversationId, ConversationError> {
-        self.conversations.shared.load_reranker(principal);
+        self.shared.load_reranker(principal);
         let mut record = new_record(principal, Some(passing));
         for id in self.surplus(&record.owner, record.kind())? {
             // The question is answered nevertheless; the next one tries again.
-            if let Err(error) = self.conversations.remove(id).await {
+            if let Err(error) = self.remove(id).await {
                 tracing::debug!(conversation = %id, %error, "cannot delete an old conversation with a single question; retrying when the next question arrives");
             }
         }
         let mut ids = std::iter::repeat_with(new_id).take(ID_DRAWS_MAX);
-        let Some(id) = ids.find(|id| self.conversations.dispatcher().is_here(*id)) else {
-            self.conversations.shared.trees.put(&record).await?;
+        let Some(id) = ids.find(|id| self.dispatcher().is_here(*id)) else {
+            self.shared.trees.put(&record).await?;
             return Ok(record.summary.id);
         };
         record.summary.id = id;
-        self.conversations.shared.trees.open_unstored(record);
+        self.shared.trees.open_unstored(record);
         Ok(id)
     }
 
     /// Saves the conversation if a single question has opened it; all others stay what they are.
-    pub(crate) async fn save_single_question(self, id: ConversationId) -> Result<(), ConversationError> {
+    pub(crate) async fn save_single_question(&self, id: ConversationId) -> Result<(), ConversationError> {
         let is_one = |record: &ConversationRecord| record.kind() == ConversationKind::SingleQuestion;
-        let Some(record) = self.conversations.shared.record(id).filter(is_one) else {
+        let Some(record) = self.shared.record(id).filter(is_one) else {
             return Ok(());
         };
         self.save(&record.owner, || {
-            let known = self.conversations.shared.trees.versioned(id)?;
+            let known = self.shared.trees.versioned(id)?;
             let known = known.filter(|known| is_one(&known.value));
             Ok(known.map(|Versioned { mut value, version }| {
                 value.passing = None;
@@ -126,28 +118,23 @@ impl ConversationOpener<'_> {
     /// Writes a saved conversation, in place of the version that `record` names, unless the owner has too many. `record` may be
     /// asked several times; without a record, there is nothing to save.
     async fn save(
-        self,
+        &self,
         owner: &ConversationOwner,
         record: impl Fn() -> Result<Option<ToSave>, StoreError>,
     ) -> Result<(), ConversationError> {
         let mut hasher = DefaultHasher::new();
         owner.hash(&mut hasher);
-        let _saving = self.conversations.shared.saving[hasher.finish() as usize % SAVING_LOCKS]
+        let _saving = self.shared.saving[hasher.finish() as usize % SAVING_LOCKS]
             .lock()
             .await;
         retry_on_conflict!({
-            let last = self.conversations.shared.trees.last_saved(owner)?;
+            let last = self.shared.trees.last_saved(owner)?;
             let Some((record, before)) = record()? else {
                 return Ok(());
             };
             // After `last`: the index changes with the records, so the count includes that conversation.
-            let count = self
-                .conversations
-                .shared
-                .trees
-                .index
-                .count(owner, ConversationKind::Saved)?;
-            let conversations_max = self.conversations.shared.services.settings.saved_max;
+            let count = self.shared.trees.index.count(owner, ConversationKind::Saved)?;
+            let conversations_max = self.shared.services.settings.saved_max;
             if count >= conversations_max {
                 return Err(ConversationError::TooManySaved {
                     count,
@@ -155,21 +142,21 @@ impl ConversationOpener<'_> {
                 });
             }
             let last = last.map(|last| last.version);
-            self.conversations.shared.trees.save(&record, before, last).await
+            self.shared.trees.save(&record, before, last).await
         })?;
         Ok(())
     }
 
     /// The oldest conversations of this kind that leave no room for another.
     fn surplus(
-        self,
+        &self,
         owner: &ConversationOwner,
         kind: ConversationKind,
     ) -> Result<Vec<ConversationId>, StoreError> {
         let Some(expiry) = expiry(kind) else {
             return Ok(Vec::new());
         };
-        let index = &self.conversations.shared.trees.index;
+        let index = &self.shared.trees.index;
         let surplus = (index.count(owner, kind)? + 1).saturating_sub(expiry.per_owner_max);
         let oldest = index.of_owner(owner, kind).take(surplus);
         oldest.map(|record| Ok(record?.summary.id)).collect()

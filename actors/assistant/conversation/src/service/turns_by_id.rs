@@ -159,11 +159,7 @@ impl TurnsById<'_> {
         if !is_over.is_some_and(|step| matches!(step.step, FlowStep::AnswerReady { .. })) {
             return Err(ConversationError::TurnInProgress(at.conversation_id));
         }
-        let id = self
-            .conversations
-            .opener()
-            .open_expiring(new.clone(), principal)
-            .await?;
+        let id = self.conversations.open_expiring(new.clone(), principal).await?;
         trees.ensure_stored(id).await?;
         if let Some(files) = &self.conversations.shared.services.files {
             files.share(at.conversation_id, id).await;

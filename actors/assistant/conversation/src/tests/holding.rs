@@ -45,7 +45,7 @@ async fn a_question_is_stored_and_acknowledged_while_a_slow_call_runs() {
     let (_folder, store) = store();
     join(std::slice::from_ref(&store));
     let node = node(&store, &scripted(Vec::new())).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     tokio::time::pause();
     let text = QUESTION.to_owned();
     node.conversations
@@ -67,7 +67,7 @@ async fn nothing_is_changed_or_published_before_it_is_stored() {
     let mut settings = ConversationSettings::default();
     settings.approval.changing = Approval::Auto;
     let node = node_with(&store, &script, alone(), settings).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let mut events = node.conversations.subscribe(id, &ada()).unwrap();
     tokio::time::pause();
     let mail = "send a mail message to bob@example.org";

@@ -7,7 +7,7 @@ async fn cancelling_stops_all_calls() {
     let (_folder, store) = store();
     let script = scripted(Vec::new());
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let question = UserInput {
         text: "what time is it in Tokyo and in Paris?".to_owned(),
     };
@@ -42,7 +42,7 @@ async fn after_a_crash_a_harmless_call_is_made_again_and_another_is_reported() {
         ("send a mail message to bob@example.org", 1, TurnStatus::Failed),
     ] {
         script.calls.lock().clear();
-        let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+        let id = node.conversations.open(&ada()).await.unwrap().id;
         let mut question = question;
         if status == TurnStatus::Failed {
             let asked = node.conversations.ask(question, Some(id), &ada(), soon()).await;
@@ -76,7 +76,7 @@ async fn a_call_that_waits_for_an_approver_is_made_after_a_crash() {
         ..Script::default()
     });
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let question = "send a mail message to bob@example.org";
     let asked = node.conversations.ask(question, Some(id), &ada(), soon()).await;
     assert_eq!(asked.unwrap().turn.status, TurnStatus::ApprovalNeeded);
@@ -99,7 +99,7 @@ async fn an_interrupted_turn_continues_after_a_restart() {
     let (_folder, store) = store();
     let script = scripted(Vec::new());
     let first = node(&store, &script).await;
-    let id = first.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = first.conversations.open(&ada()).await.unwrap().id;
     let question = UserInput {
         text: "what time is it in Tokyo?".to_owned(),
     };

@@ -29,13 +29,7 @@ impl Nodes {
     /// Opens conversations on the first node until one is this node's.
     async fn open_at(&self, owner: usize) -> ConversationId {
         loop {
-            let id = self.nodes[0]
-                .conversations
-                .opener()
-                .open(&ada())
-                .await
-                .unwrap()
-                .id;
+            let id = self.nodes[0].conversations.open(&ada()).await.unwrap().id;
             if self.nodes[owner].conversations.dispatcher().is_here(id) {
                 return id;
             }
@@ -163,7 +157,7 @@ async fn a_turn_continued_by_another_node_shows_its_result() {
     let (_folder, store) = store();
     let script = scripted(Vec::new());
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let question = UserInput {
         text: "what time is it in Tokyo?".to_owned(),
     };

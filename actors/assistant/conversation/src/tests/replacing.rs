@@ -37,7 +37,7 @@ async fn a_question_replaces_a_turn_and_those_after_it() {
     ]);
     let node = node(&store, &script).await;
     let conversations = &node.conversations;
-    let id = conversations.opener().open(&ada()).await.unwrap().id;
+    let id = conversations.open(&ada()).await.unwrap().id;
     let mut asked = Vec::new();
     for question in ["what time is it in Tokyo?", "and in Paris?", "and in London?"] {
         asked.push(
@@ -92,7 +92,6 @@ async fn a_conversation_uses_the_tools_of_its_virtual_server() {
     let conversations = &node.conversations;
     let name: ServerName = "office".parse().unwrap();
     let missing = conversations
-        .opener()
         .open_with(None, Some(name.clone()), None, &ada())
         .await;
     assert_eq!(missing.unwrap_err().code(), Code::VirtualServerNotFound);
@@ -104,7 +103,6 @@ async fn a_conversation_uses_the_tools_of_its_virtual_server() {
     virtual_servers.refresh().await;
 
     let opened = conversations
-        .opener()
         .open_with(None, Some(name.clone()), None, &ada())
         .await
         .unwrap();
@@ -130,16 +128,11 @@ async fn a_search_finds_titles_questions_and_answers() {
     let node = node(&store, &script).await;
     let conversations = &node.conversations;
     let clocks = conversations
-        .opener()
         .open_titled(Some("Clocks"), &ada())
         .await
         .unwrap()
         .id;
-    conversations
-        .opener()
-        .open_titled(Some("Mail"), &ada())
-        .await
-        .unwrap();
+    conversations.open_titled(Some("Mail"), &ada()).await.unwrap();
     conversations
         .ask("what time is it in Tokyo?", Some(clocks), &ada(), soon())
         .await

@@ -27,13 +27,9 @@ async fn single_questions_leave_saved_conversations_alone() {
     let script = scripted(vec![Ok(text("half past nine")); 6]);
     let node = node_with(&store, &script, alone(), saved_max(2)).await;
     let conversations = &node.conversations;
-    let first = conversations
-        .opener()
-        .open_titled(Some(" Clocks "), &ada())
-        .await
-        .unwrap();
+    let first = conversations.open_titled(Some(" Clocks "), &ada()).await.unwrap();
     assert_eq!(first.title, "Clocks");
-    let second = conversations.opener().open(&ada()).await.unwrap();
+    let second = conversations.open(&ada()).await.unwrap();
     let mut asked = Vec::new();
     for _ in 0..4 {
         let answer = conversations.ask(QUESTION, None, &ada(), soon()).await.unwrap();
@@ -51,7 +47,7 @@ async fn single_questions_leave_saved_conversations_alone() {
         .await;
     assert_eq!(again.unwrap().turn.answer, "half past nine");
 
-    let refused = conversations.opener().open(&ada()).await.unwrap_err();
+    let refused = conversations.open(&ada()).await.unwrap_err();
     assert_eq!(refused.code(), Code::TooManyConversations, "{refused}");
     let ada = ada();
     let pin = |id| conversations.change(id, None, Some(true), &ada);
@@ -91,7 +87,7 @@ async fn the_limit_holds_for_requests_at_the_same_time_on_several_nodes() {
     let ada = ada();
     let opening = (0..30).map(|number| {
         let node = if number % 2 == 0 { &first } else { &second };
-        node.conversations.opener().open(&ada)
+        node.conversations.open(&ada)
     });
     let opened = join_all(opening).await;
     assert_eq!(opened.iter().filter(|opened| opened.is_ok()).count(), 7);
@@ -109,11 +105,11 @@ async fn more_conversations_than_allowed_are_all_kept() {
     let script = scripted(vec![Ok(text("half past nine"))]);
     let before = node(&store, &script).await;
     for _ in 0..5 {
-        before.conversations.opener().open(&ada()).await.unwrap();
+        before.conversations.open(&ada()).await.unwrap();
     }
     before.root.shutdown().await;
     let node = node_with(&store, &script, alone(), saved_max(3)).await;
-    assert!(node.conversations.opener().open(&ada()).await.is_err());
+    assert!(node.conversations.open(&ada()).await.is_err());
     node.conversations
         .ask(QUESTION, None, &ada(), soon())
         .await
@@ -126,7 +122,7 @@ async fn a_conversation_is_listed_with_its_title_while_it_answers() {
     let (_folder, store) = store();
     let script = scripted(Vec::new());
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let question = UserInput {
         text: QUESTION.to_owned(),
     };
@@ -139,7 +135,7 @@ async fn a_conversation_is_listed_with_its_title_while_it_answers() {
 async fn the_last_step_and_the_summary_are_one_write() {
     let (_folder, store) = store();
     let node = node(&store, &scripted(vec![Ok(text("half past nine"))])).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let mut feed = store.follow(&["conversations", "conversation.steps"]);
     let answer = node.conversations.ask(QUESTION, Some(id), &ada(), soon()).await;
     assert_eq!(answer.unwrap().turn.status, TurnStatus::Answered);
@@ -213,7 +209,7 @@ async fn saved_conversations_are_deleted_only_after_a_retention_that_is_set() {
             ..ConversationSettings::default()
         };
         let node = node_with(&store, &scripted(Vec::new()), alone(), settings).await;
-        node.conversations.opener().open(&ada()).await.unwrap();
+        node.conversations.open(&ada()).await.unwrap();
         let later = Timestamp::from(clock::precise() + DAY * days);
         node.conversations
             .ephemeral()

@@ -7,7 +7,7 @@ async fn a_question_is_answered_streamed_and_stored() {
     let (_folder, store) = store();
     let script = scripted(vec![Ok(text("half past nine")), Ok(text("half past one"))]);
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let mut events = node.conversations.subscribe(id, &ada()).unwrap();
     let answer = node
         .conversations
@@ -59,7 +59,7 @@ async fn a_question_is_answered_streamed_and_stored() {
 async fn other_users_cannot_access_a_conversation() {
     let (_folder, store) = store();
     let node = node(&store, &scripted(Vec::new())).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let bob = Principal {
         name: "bob".to_owned(),
         ..ada()

@@ -31,7 +31,7 @@ async fn a_message_that_cannot_be_stored_can_be_sent_again() {
     // A call that only reads may run before the message is refused.
     let script = scripted(["half past nine"; 3].map(text).map(Ok).into());
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let refusals: [(fn() -> WriteError, Code); 2] = [
         (no_quorum, Code::NoQuorum),
         (nothing_heard, Code::WriteOutcomeUnknown),
@@ -61,7 +61,7 @@ async fn an_abandoned_turn_is_not_resumed_later() {
     let log = joined(&store);
     let script = scripted(Vec::new());
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let mail = "send a mail message to bob@example.org";
     node.conversations
         .ask(mail, Some(id), &ada(), soon())
@@ -108,7 +108,7 @@ async fn an_expired_turn_ends_without_calls() {
     let (_folder, store) = store();
     let script = scripted(Vec::new());
     let node = node(&store, &script).await;
-    let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let id = node.conversations.open(&ada()).await.unwrap().id;
     let yesterday = Timestamp::from_unix_ms(clock::now().unix_ms() - 24 * 3_600 * 1_000);
     let event = FlowEvent {
         correlation_id: CorrelationId(1),
@@ -148,7 +148,7 @@ async fn failing_conversations_do_not_end_the_others() {
     let (_folder, store) = store();
     let script = scripted(Vec::new());
     let node = node(&store, &script).await;
-    let at_work = node.conversations.opener().open(&ada()).await.unwrap().id;
+    let at_work = node.conversations.open(&ada()).await.unwrap().id;
     node.conversations
         .say(at_work, says(QUESTION), &ada())
         .await
@@ -157,7 +157,7 @@ async fn failing_conversations_do_not_end_the_others() {
         .await
         .unwrap();
     for _ in 0..15 {
-        let id = node.conversations.opener().open(&ada()).await.unwrap().id;
+        let id = node.conversations.open(&ada()).await.unwrap().id;
         node.conversations.get(id, &ada()).await.unwrap();
         testkit::crash(&node.system, actor_id(&node, id).await, Crash::Error).unwrap();
         // Answered by its next life.

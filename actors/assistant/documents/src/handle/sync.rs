@@ -25,7 +25,7 @@ impl FolderSyncs<'_> {
         file_bytes_max: u64,
         principal: &Principal,
     ) -> Result<SyncTarget, DocumentError> {
-        self.documents.collections().catch_up().await;
+        self.documents.catch_up().await;
         let view = self.documents.view();
         let policy = view.policy.load_full();
         let capacity = &self.documents.shared.capacity;

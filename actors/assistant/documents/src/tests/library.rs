@@ -59,10 +59,7 @@ impl Bed {
             add_writers,
             remove,
         };
-        self.documents
-            .collections()
-            .change_rights(&team(), &patch, by)
-            .await
+        self.documents.change_collection_rights(&team(), &patch, by).await
     }
 
     async fn upload(
@@ -113,11 +110,11 @@ async fn rights_follow_the_policy_and_never_pass_to_a_namesake() {
     assert_eq!(refused.code(), Code::Forbidden);
     let refused = bed.grant([&["everyone"], &[], &[]], &as_cy).await.unwrap_err();
     assert_eq!(refused.code(), Code::Forbidden);
-    let seen = bed.documents.collections().list(&as_cy).remove(0);
+    let seen = bed.documents.list_collections(&as_cy).remove(0);
     assert!(seen.may_write && !seen.may_manage && seen.readers.is_empty());
 
     let admin = named("eve", Role::Admin);
-    assert!(bed.documents.collections().list(&admin)[0].may_manage);
+    assert!(bed.documents.list_collections(&admin)[0].may_manage);
     assert_eq!(bed.find("harbour", &admin).await, [], "no role reads");
     let mut restricted = Principal {
         is_restricted: true,
@@ -201,14 +198,13 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
 
     bed.documents.remove(first.id, &ada).await.unwrap();
     assert!(bed.documents.view().documents.keys().eq([&other.id]));
-    let refused = bed.documents.collections().remove(&team(), false, &ada).await;
+    let refused = bed.documents.remove_collection(&team(), false, &ada).await;
     assert_eq!(refused.unwrap_err().code(), Code::StillInUse);
     bed.documents
-        .collections()
-        .remove(&team(), true, &ada)
+        .remove_collection(&team(), true, &ada)
         .await
         .unwrap();
-    assert_eq!(bed.documents.collections().list(&ada), []);
+    assert_eq!(bed.documents.list_collections(&ada), []);
     eventually(PATIENCE, || blobs_in(folder.path()) == 0)
         .await
         .unwrap();
@@ -299,8 +295,7 @@ async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
     bed.publish(&[&bob], 0);
     let erased = bed
         .documents
-        .collections()
-        .erase(&[as_ada.identity()], "erased-1")
+        .erase_documents(&[as_ada.identity()], "erased-1")
         .await;
     assert_eq!(erased.unwrap(), (1, texts(&["team"])));
     assert_eq!(bed.documents.list(None, &as_bob)[0].owner, "erased-1");
@@ -309,8 +304,7 @@ async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
     let admin = named("eve", Role::Admin);
     bed.grant([&[], &[], &["group:sales"]], &admin).await.unwrap();
     bed.documents
-        .collections()
-        .remove(&team(), true, &admin)
+        .remove_collection(&team(), true, &admin)
         .await
         .unwrap();
     bed.root.shutdown().await;

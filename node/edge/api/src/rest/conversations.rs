@@ -131,7 +131,7 @@ async fn open_conversation(
     caller: Caller,
     OptionalJson(new): OptionalJson<NewConversation>,
 ) -> ApiResult<impl IntoResponse> {
-    let opened = state.conversations.opener().open_with(
+    let opened = state.conversations.open_with(
         new.title.as_deref(),
         new.virtual_server,
         new.model,

@@ -62,7 +62,7 @@ impl ConversationsHandle {
             None => {
                 check_length("text", text.trim(), TEXT_BYTES_MAX)?;
                 let single_question = EphemeralConversation::stored();
-                self.opener().open_expiring(single_question, principal).await?
+                self.open_expiring(single_question, principal).await?
             }
         };
         self.check_owner(id, principal).await?;

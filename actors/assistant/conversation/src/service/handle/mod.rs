@@ -330,7 +330,7 @@ impl ConversationsHandle {
     ) -> Result<ConversationSummary, ConversationError> {
         self.check_owner(id, principal).await?;
         let title = title.as_deref().map(valid_title).transpose()?;
-        self.opener().save_single_question(id).await?;
+        self.save_single_question(id).await?;
         match self
             .dispatcher()
             .send(id, ConversationRequest::Change { title, pinned })

@@ -7,7 +7,6 @@ use crate::service::history::TranscriptWriter;
 use crate::service::live::LocalActors;
 use crate::service::placed::RequestDispatcher;
 use crate::service::results::ResultLookup;
-use crate::service::saving::ConversationOpener;
 use crate::service::searching::ConversationSearcher;
 use crate::service::turns_by_id::TurnsById;
 
@@ -30,10 +29,6 @@ impl ConversationsHandle {
 
     pub fn searcher(&self) -> ConversationSearcher<'_> {
         ConversationSearcher { conversations: self }
-    }
-
-    pub fn opener(&self) -> ConversationOpener<'_> {
-        ConversationOpener { conversations: self }
     }
 
     pub fn local_actors(&self) -> LocalActors<'_> {

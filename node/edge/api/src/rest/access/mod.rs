@@ -163,7 +163,7 @@ async fn remove_user(
     let removed = removed?;
     let mut cautions = sponsored_keys::cautions(&state, &[removed.id]);
     cautions.extend(caution);
-    state.setups.dependents().set_user_aside(&removed).await?;
+    state.setups.set_user_aside(&removed).await?;
     Ok((Extension(ChangeWarnings(cautions)), StatusCode::NO_CONTENT))
 }
 

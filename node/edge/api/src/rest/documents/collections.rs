@@ -24,7 +24,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     get, path = "/api/v1/collections", tag = "documents", responses((status = 200, body = CollectionList))
 )]
 async fn list_collections(State(state): State<ApiState>, caller: Caller) -> Json<CollectionList> {
-    let mut collections = state.documents.collections().list(&caller.principal);
+    let mut collections = state.documents.list_collections(&caller.principal);
     owners::name_users_of_collections(&state, &mut collections);
     Json(CollectionList { collections })
 }
@@ -51,8 +51,7 @@ async fn change_collection(
     state.access.refresh().await;
     let changed = state
         .documents
-        .collections()
-        .change_rights(&name, &patch, &caller.principal)
+        .change_collection_rights(&name, &patch, &caller.principal)
         .await;
     audited.ended(&changed);
     let mut changed = changed?;
@@ -76,8 +75,7 @@ async fn remove_collection(
     let audited = state.auditing(&caller, "collection.remove", name.as_str());
     let removed = state
         .documents
-        .collections()
-        .remove(&name, query.with_documents, &caller.principal)
+        .remove_collection(&name, query.with_documents, &caller.principal)
         .await;
     audited.ended(&removed);
     removed?;
