@@ -32,7 +32,7 @@ use crate::link::{self, HttpStream, LinkSettings, LinksHandle, NodeLinks, NodePo
 use crate::log::{self, LogError, LogHandle, LogSettings};
 use crate::membership::{self, DetectionTiming, MembershipHandle};
 use crate::placement;
-use crate::propagation::{self, Replication};
+use crate::propagation::{self, ClusterLogWriter};
 use crate::reception::JoinHandler;
 use crate::rpc;
 use crate::trust::TrustRenewer;
@@ -175,7 +175,7 @@ pub async fn start(parts: ClusterDependencies) -> Result<StartedCluster, Cluster
     }
     let holder = LeaseHolder::new(node_id, Arc::clone(&log.membership().borrow()));
     let shared = Arc::new(ClusterContext::new(holder.view()));
-    parts.store.set_replication(Arc::new(Replication {
+    parts.store.set_replication(Arc::new(ClusterLogWriter {
         log: log.clone(),
         shared: Arc::downgrade(&shared),
     }));

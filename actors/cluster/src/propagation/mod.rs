@@ -39,12 +39,12 @@ use crate::rpc;
 const PROPAGATION_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The log as the store writes to it. Holds the cluster weakly, as that holds the store.
-pub(super) struct Replication {
+pub(super) struct ClusterLogWriter {
     pub log: LogHandle,
     pub shared: Weak<ClusterContext>,
 }
 
-impl ReplicatedWrites for Replication {
+impl ReplicatedWrites for ClusterLogWriter {
     fn write(&self, batch: RecordBatch, deadline: Deadline) -> BoxFuture<'_, Result<LogIndex, WriteError>> {
         ReplicatedWrites::write(&self.log, batch, deadline)
     }
