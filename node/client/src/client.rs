@@ -168,8 +168,8 @@ impl Client {
             nodes => format!("nodes {} have", nodes.join(", ")),
         };
         let warning = format!(
-            "{subject} not confirmed the change. A node that is cut off follows its earlier keys and rules until it \
-             reconnects, at most for cluster.isolation_ms_max; see `troupe status`"
+            "{subject} not confirmed the change. A node that is cut off serves its former state \
+             until it reconnects, at most for cluster.isolation_ms_max; see `troupe status`"
         );
         if output.json {
             let warning = json!({ "warning": warning, "unconfirmed_nodes": nodes });
