@@ -10,14 +10,14 @@
 //! - [`selection`]: fusion, confidence, decision. Pure
 //! - [`state`]: what happens when servers come, go and change. Pure
 //! - [`sources`]: where servers and tools are learned from; [`node_servers`]: the node's own
-//! - [`storage`]: the replicated tools and vectors; `recall`: how the actor reads and writes them; `embedding`: computes missing
-//!   vectors
+//! - [`storage`]: the replicated tools and vectors; `embedding`: computes missing vectors
 //! - `messages::accounts`: the private index of each person with accounts at servers
 //! - [`outcomes`]: what came of calls; [`tool_prior`]: that, and how servers fare
 //! - [`messages`]: the actor's messages, and the handle; `propagation`: requests that wait for the index
 //! - [`bench`]: `troupe bench routing`
-//! - here: the actor
+//! - `actor`: reads tools, stores them and builds the index; here: what it needs, and its start
 
+mod actor;
 pub mod bench;
 mod embedding;
 pub mod index;
@@ -25,7 +25,6 @@ pub mod messages;
 pub mod node_servers;
 pub mod outcomes;
 mod propagation;
-mod recall;
 pub mod responder;
 pub mod selection;
 pub mod sources;
@@ -33,35 +32,25 @@ pub mod state;
 pub mod storage;
 pub mod tool_prior;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
+use std::sync::atomic::AtomicU32;
 
 use arc_swap::ArcSwap;
-use futures::{FutureExt, StreamExt};
-use serde_json::json;
-use tokio::sync::{Semaphore, oneshot, watch};
+use tokio::sync::watch;
+use troupe_multimodal::embedding::Embedder;
 use troupe_protocol::id::ActorPath;
-use troupe_protocol::retry::Backoff;
-use troupe_protocol::server::ServerName;
-use troupe_runtime::blocking;
+use troupe_providers::connected::ConnectedModels;
+use troupe_runtime::{ChildSpec, Mailbox, System};
+use troupe_store::Store;
 
 pub use messages::{RouterHandle, RouterMessage, ToolLens, ToolPolicy, ToolPriorFn};
 pub use node_servers::NodeServers;
 pub use sources::ToolSource;
 pub use storage::{RouterStorage, ToolStore, WorkShare};
 
-use embedding::{EmbeddedTexts, EmbeddingTask};
+use actor::RouterActor;
 use messages::RouterContext;
-use propagation::IndexWaiters;
-use sources::ToolChange;
-use state::{RouterEffect, RouterState, StoredToolsRequest};
-use troupe_multimodal::embedding::Embedder;
-use troupe_providers::connected::ConnectedModels;
-use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, SendError, System};
-use troupe_store::{Store, TreeFeed};
-use troupe_tools::document::ToolDocument;
+use state::RouterState;
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) {
@@ -72,23 +61,6 @@ pub fn open_trees(store: &Store) {
 
 /// Messages that wait for the router.
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
-/// How long reading one server's tools may take, its start included.
-const READ_TOOLS_TIMEOUT: Duration = Duration::from_secs(30);
-/// Pauses after failures to read them.
-const READ_BACKOFF: Backoff = Backoff {
-    first: Duration::from_secs(2),
-    max: Duration::from_secs(120),
-};
-/// Changes that come within this time are published together.
-const PUBLISH_AFTER: Duration = Duration::from_millis(50);
-/// Changes of servers that come within this time are looked at together: after a start they come by the thousand.
-const GATHER_TIME: Duration = Duration::from_millis(20);
-/// Most changes of servers that are processed together.
-const CHANGES_TOGETHER_MAX: usize = 4_096;
-/// Servers whose tools are read at the same time.
-const READS_AT_ONCE_MAX: usize = 32;
-/// The pause before a message is sent again to a full mailbox.
-const TELL_AGAIN_AFTER: Duration = Duration::from_millis(20);
 
 /// What the router needs.
 #[derive(Clone)]
@@ -133,324 +105,6 @@ impl RouterHandle {
             lens: None,
         };
         (handle, spec)
-    }
-}
-
-/// Keeps the index following the servers.
-struct RouterActor {
-    services: RouterServices,
-    shared: Arc<RouterContext>,
-    state: RouterState,
-    publish_is_due: bool,
-    /// Whether more than the vectors has changed since the last build began.
-    words_changed: bool,
-    is_building: bool,
-    build_again: bool,
-    /// Whether the catalog has the stored tools, and whether the index that is being built has them.
-    has_stored_tools: bool,
-    builds_stored_tools: bool,
-    is_embedding: bool,
-    embed_again: bool,
-    /// Limits the number of servers whose tools are read at the same time.
-    reads: Arc<Semaphore>,
-    /// The pauses after failed reads. Dropping a sender ends the pause.
-    read_pauses: BTreeMap<ServerName, oneshot::Sender<()>>,
-    waiters: IndexWaiters,
-    /// The changes of stored tools.
-    feed: Option<TreeFeed>,
-    is_recalling: bool,
-    /// Servers to look up after the current lookup.
-    to_recall: StoredToolsRequest,
-    is_keeping: bool,
-    /// Tools to store after the current write.
-    to_keep: BTreeMap<ServerName, Vec<Arc<ToolDocument>>>,
-}
-
-impl RouterActor {
-    fn new(services: RouterServices, shared: Arc<RouterContext>) -> Self {
-        let state = RouterState::new([troupe_tools::builtin::document()], services.servers.capacity());
-        Self {
-            services,
-            shared,
-            state,
-            publish_is_due: false,
-            // After a restart the router's catalog differs from the published index.
-            words_changed: true,
-            is_building: false,
-            build_again: false,
-            has_stored_tools: false,
-            builds_stored_tools: false,
-            is_embedding: false,
-            embed_again: false,
-            reads: Arc::new(Semaphore::new(READS_AT_ONCE_MAX)),
-            read_pauses: BTreeMap::new(),
-            waiters: IndexWaiters::default(),
-            feed: None,
-            is_recalling: false,
-            to_recall: StoredToolsRequest::new(),
-            is_keeping: false,
-            to_keep: BTreeMap::new(),
-        }
-    }
-
-    /// Builds the index; what changes meanwhile is in the next one.
-    fn build(&mut self, ctx: &Context<Self>) {
-        if std::mem::replace(&mut self.is_building, true) {
-            self.build_again = true;
-            return;
-        }
-        let (catalog, vectors) = self.state.sources();
-        self.builds_stored_tools = self.has_stored_tools;
-        let words_changed = std::mem::take(&mut self.words_changed);
-        let published = self.shared.index.load_full();
-        // Thousands of tools take tens of milliseconds: not on the threads that everything else runs on.
-        work(ctx, "build index", async move {
-            let built = blocking(move || {
-                if words_changed {
-                    catalog.build(&vectors)
-                } else {
-                    published.with_vectors(&vectors)
-                }
-            });
-            let built = built.await.map(Arc::new).map_err(|error| error.to_string());
-            move || RouterMessage::Built(built.clone())
-        });
-    }
-
-    fn changed(&mut self, changes: Vec<ToolChange>, ctx: &Context<Self>) -> Vec<RouterEffect> {
-        let mut effects = Vec::new();
-        if changes.contains(&ToolChange::Servers) {
-            effects.extend(self.state.live(self.services.servers.live()));
-            self.tell_progress();
-        }
-        for change in changes {
-            match change {
-                ToolChange::Servers => {}
-                ToolChange::Tools(server) => effects.extend(self.state.tools_changed(&server)),
-                ToolChange::Removed(server) => self.forget(server, ctx),
-            }
-        }
-        effects
-    }
-
-    fn stored_tools_changed(&mut self) -> Vec<RouterEffect> {
-        let change = self.feed.as_mut().and_then(TreeFeed::drain);
-        match (&self.services.storage, change) {
-            (Some(storage), Some(change)) => {
-                self.state.stored_tools_changed(storage.tools.servers_of(change))
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    fn tell_progress(&self) {
-        let unread = u32::try_from(self.state.unread_count()).unwrap_or(u32::MAX);
-        self.shared.servers_unread.store(unread, Ordering::Relaxed);
-    }
-
-    fn perform(&mut self, effects: Vec<RouterEffect>, ctx: &Context<Self>) {
-        for effect in effects {
-            match effect {
-                RouterEffect::Publish | RouterEffect::PublishVectors => {
-                    self.words_changed |= effect == RouterEffect::Publish;
-                    if !std::mem::replace(&mut self.publish_is_due, true) {
-                        ctx.send_after(PUBLISH_AFTER, RouterMessage::PublishDue);
-                    }
-                }
-                RouterEffect::ReadTools { server, failures } => {
-                    let servers = Arc::clone(&self.services.servers);
-                    let reads = Arc::clone(&self.reads);
-                    let (pause, pause_ended) = oneshot::channel();
-                    self.read_pauses.insert(server.clone(), pause);
-                    work(ctx, "read tools", async move {
-                        if let Some(retries) = failures.checked_sub(1) {
-                            let _ = tokio::time::timeout(
-                                READ_BACKOFF.pause(retries, fastrand::f64()),
-                                pause_ended,
-                            )
-                            .await;
-                        }
-                        let _turn = reads.acquire_owned().await; // never closed
-                        let outcome = servers.tools(&server, Deadline::within(READ_TOOLS_TIMEOUT)).await;
-                        move || RouterMessage::ToolsRead(server.clone(), outcome.clone())
-                    });
-                }
-                RouterEffect::Recall(servers) => {
-                    self.to_recall.extend(servers);
-                    self.recall(ctx);
-                }
-                RouterEffect::Keep(server, tools) => {
-                    self.to_keep.insert(server, tools);
-                    self.keep(ctx);
-                }
-                RouterEffect::Embed => self.embed(ctx),
-            }
-        }
-    }
-
-    /// Computes the vectors that are missing. One run at a time: what comes meanwhile is found by the next.
-    fn embed(&mut self, ctx: &Context<Self>) {
-        if std::mem::replace(&mut self.is_embedding, true) {
-            self.embed_again = true;
-            return;
-        }
-        let mailbox = ctx.mailbox().clone();
-        let embedding = EmbeddingTask {
-            embedder: self.services.embedder.clone(),
-            storage: self.services.storage.clone(),
-            hand_over: move |vectors: EmbeddedTexts| {
-                let mailbox = mailbox.clone();
-                async move { tell(&mailbox, || RouterMessage::Embedded(vectors.clone())).await }.boxed()
-            },
-        };
-        let (catalog, vectors) = self.state.sources();
-        work(ctx, "embed tools", async move {
-            embedding.run(catalog, vectors).await;
-            || RouterMessage::EmbeddingEnded
-        });
-    }
-}
-
-/// Runs work in the background and sends its result to the actor, waiting while the mailbox is full.
-fn work<News>(
-    ctx: &Context<RouterActor>,
-    name: &'static str,
-    work: impl Future<Output = News> + Send + 'static,
-) where
-    News: Fn() -> RouterMessage + Send + Sync + 'static,
-{
-    let mailbox = ctx.mailbox().clone();
-    ctx.spawn(name, async move { tell(&mailbox, work.await).await });
-}
-
-async fn tell(mailbox: &Mailbox<RouterMessage>, news: impl Fn() -> RouterMessage + Send + Sync) {
-    while let Err(SendError::Overloaded { .. }) = mailbox.tell(news()) {
-        tokio::time::sleep(TELL_AGAIN_AFTER).await;
-    }
-}
-
-impl Actor for RouterActor {
-    type Message = RouterMessage;
-    const KIND: &'static str = "router";
-
-    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let mut changes = self.services.servers.changes().ready_chunks(CHANGES_TOGETHER_MAX);
-        let mailbox = ctx.mailbox().clone();
-        ctx.spawn("follow servers", async move {
-            while let Some(changes) = changes.next().await {
-                tell(&mailbox, || RouterMessage::Changed(changes.clone())).await;
-                tokio::time::sleep(GATHER_TIME).await;
-            }
-        });
-        let mut ready = self.services.embedder.ready();
-        let mailbox = ctx.mailbox().clone();
-        ctx.spawn("await model", async move {
-            while ready.next().await.is_some() {
-                tell(&mailbox, || RouterMessage::ModelReady).await;
-            }
-        });
-        self.follow_stored_tools(ctx);
-        let effects = self.changed(vec![ToolChange::Servers], ctx);
-        self.perform(effects, ctx);
-        if !self.is_recalling {
-            self.shared.is_loaded.send_replace(true);
-        }
-        Ok(())
-    }
-
-    async fn handle(&mut self, message: RouterMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let effects = match message {
-            RouterMessage::Changed(changes) => self.changed(changes, ctx),
-            RouterMessage::KeptChanged => self.stored_tools_changed(),
-            RouterMessage::Refresh(reply) => {
-                self.waiters.add(reply);
-                let mut effects = self.changed(vec![ToolChange::Servers], ctx);
-                effects.extend(self.stored_tools_changed());
-                effects
-            }
-            RouterMessage::Checked(server) => {
-                self.read_pauses.remove(&server);
-                self.state.tools_changed(&server)
-            }
-            RouterMessage::Recalled(catalog) => {
-                self.is_recalling = false;
-                let effects = catalog.map(|catalog| self.state.recalled(catalog));
-                self.recall(ctx);
-                if std::mem::replace(&mut self.has_stored_tools, true) {
-                    effects.unwrap_or_default()
-                } else {
-                    effects.unwrap_or_else(|| vec![RouterEffect::Publish])
-                }
-            }
-            RouterMessage::KeepingEnded(left) => {
-                self.is_keeping = false;
-                for (server, tools) in left {
-                    self.to_keep.entry(server).or_insert(tools);
-                }
-                self.keep(ctx);
-                Vec::new()
-            }
-            RouterMessage::ToolsRead(server, outcome) => {
-                self.read_pauses.remove(&server);
-                let tools = outcome.as_ref().map(|tools| tools.as_slice());
-                self.state.tools_read(&server, tools.map_err(Clone::clone))
-            }
-            RouterMessage::Sources(reply) => {
-                reply.send(self.state.sources());
-                Vec::new()
-            }
-            RouterMessage::ModelReady => self.state.model_ready(),
-            RouterMessage::Embedded(vectors) => self.state.embedded(vectors),
-            RouterMessage::EmbeddingEnded => {
-                self.is_embedding = false;
-                if std::mem::take(&mut self.embed_again) {
-                    self.state.model_ready()
-                } else {
-                    Vec::new()
-                }
-            }
-            RouterMessage::PublishDue => {
-                self.publish_is_due = false;
-                self.tell_progress();
-                self.build(ctx);
-                Vec::new()
-            }
-            RouterMessage::Built(built) => {
-                self.is_building = false;
-                self.shared.index.store(built.map_err(ActorError::new)?);
-                self.shared.publications.send_replace(());
-                self.waiters.index_published();
-                if self.builds_stored_tools {
-                    self.shared.is_loaded.send_replace(true);
-                }
-                if std::mem::take(&mut self.build_again) {
-                    self.build(ctx);
-                }
-                Vec::new()
-            }
-        };
-        self.perform(effects, ctx);
-        self.serve_waiters(ctx);
-        Ok(())
-    }
-
-    fn snapshot(&self) -> serde_json::Value {
-        let unreadable: Vec<_> = self
-            .state
-            .unreadable()
-            .map(|(name, reason)| json!({"server": name, "reason": reason}))
-            .collect();
-        json!({
-            "servers": self.state.servers_count(),
-            "servers_unread": self.state.unread_count(),
-            "writes_waiting": self.to_keep.len() + usize::from(self.is_keeping),
-            "tools": self.state.tools_count(),
-            "vectors": self.state.vectors_count(),
-            "model": self.services.embedder.status().state,
-            "planner": self.services.language_models.planner(),
-            "endpoint": self.services.language_models.all().all.first().map(|client| client.totals()),
-            "unreadable": unreadable,
-        })
     }
 }
 

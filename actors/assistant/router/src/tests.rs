@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use futures::StreamExt;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use parking_lot::Mutex;
+use serde_json::json;
 use serde_json::value::to_raw_value;
 use tokio::sync::broadcast;
 use tokio_stream::wrappers::BroadcastStream;
@@ -12,11 +14,12 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, ListKind, ToolDescriptor};
 use troupe_protocol::server::ServerName;
 
-use super::sources::LiveServer;
+use super::actor::READ_BACKOFF;
+use super::sources::{LiveServer, ToolChange};
 use super::*;
 use troupe_multimodal::embedding::OwnModel;
-use troupe_runtime::SystemConfig;
 use troupe_runtime::testkit::{PATIENCE, eventually, start};
+use troupe_runtime::{Deadline, SystemConfig};
 
 /// Servers that come and go as a test says.
 struct Servers {

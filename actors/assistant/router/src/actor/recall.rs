@@ -12,11 +12,11 @@ use troupe_runtime::Context;
 use troupe_runtime::blocking;
 use troupe_store::replicated::nudge;
 
-use super::index::ToolCatalog;
-use super::sources::ToolChange;
-use super::state::StoredToolsRequest;
-use super::storage::ToolStore;
 use super::{RouterActor, RouterMessage, tell, work};
+use crate::index::ToolCatalog;
+use crate::sources::ToolChange;
+use crate::state::StoredToolsRequest;
+use crate::storage::ToolStore;
 use troupe_tools::document::ServerDocument;
 
 /// The pause before tools are kept that could not be.
