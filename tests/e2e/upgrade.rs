@@ -6,6 +6,8 @@
 mod files;
 #[path = "upgrade/homes.rs"]
 mod homes;
+#[path = "upgrade/windows.rs"]
+mod windows;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};

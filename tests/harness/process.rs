@@ -66,11 +66,13 @@ impl AcceptedSocket {
     }
 }
 
-/// Sends a signal, by name: `KILL`, `TERM`, `STOP` or `CONT`.
+/// Sends a signal, by name: `KILL`, `TERM`, `INT`, `HUP`, `STOP` or `CONT`.
 pub fn signal(pid: u32, name: &str) {
     let signal = match name {
         "KILL" => Signal::KILL,
         "TERM" => Signal::TERM,
+        "INT" => Signal::INT,
+        "HUP" => Signal::HUP,
         "STOP" => Signal::STOP,
         "CONT" => Signal::CONT,
         _ => panic!("unknown signal {name}"),

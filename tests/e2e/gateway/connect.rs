@@ -1,5 +1,7 @@
 //! `troupe connect`, with which clients that start a command reach the node.
 
+mod window;
+
 use std::process::Stdio;
 use std::time::Duration;
 

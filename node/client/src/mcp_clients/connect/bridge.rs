@@ -1,6 +1,7 @@
 //! Converts lines to requests, and responses to lines.
 
 use std::{
+    convert::Infallible,
     io::{self, Write as _},
     sync::{
         Arc,
@@ -21,7 +22,7 @@ use tokio::{sync::mpsc, task::JoinSet, time::Instant};
 use troupe_protocol::{
     error::Problem,
     jsonrpc::{Kind, Message, edit, push_line},
-    mcp::header,
+    mcp::{header, method},
     retry::Backoff,
 };
 use url::Url;
@@ -29,6 +30,7 @@ use url::Url;
 use super::line::ClientLine;
 use super::members;
 use super::session::{Session, Sessions};
+use super::window::ClientWindow;
 use crate::Target;
 use crate::client::{CONNECT_TIMEOUT, Client, NoConnection};
 use crate::error::CliError;
@@ -40,7 +42,9 @@ const BACKOFF: Backoff = Backoff {
     first: Duration::from_millis(200),
     max: Duration::from_secs(10),
 };
-/// Timeout for ending the session.
+/// Time for one node to take a heartbeat or a report of the end, before the next node is tried.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout for ending the window and the session, for all nodes together.
 const END_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The address of the node, and the key.
@@ -67,6 +71,7 @@ pub struct Bridge {
     /// Number of nodes that did not answer; selects the next one.
     turn: AtomicUsize,
     sessions: Sessions,
+    window: ClientWindow,
     out: mpsc::Sender<Vec<u8>>,
     http: reqwest::Client,
     /// The stream of notices of a legacy client.
@@ -96,6 +101,7 @@ impl Bridge {
             way: Mutex::default(),
             turn: AtomicUsize::new(0),
             sessions: Sessions::default(),
+            window: ClientWindow::new()?,
             out,
             http,
             listening: Mutex::default(),
@@ -143,6 +149,7 @@ impl Bridge {
 
     /// Sends a request. The client gets the response, or the reason why there is none.
     pub async fn ask(&self, line: &ClientLine) {
+        self.window.note_request();
         if let Err(why) = self.try_ask(line).await
             && let Some(answer) = line.failure(&why)
         {
@@ -152,9 +159,17 @@ impl Bridge {
 
     /// Forwards a notification or a response.
     pub async fn notify(self: &Arc<Self>, line: &ClientLine) {
-        if self.sessions.current().is_none() && line.version.is_none() {
-            return note("dropped a message, because the MCP client has not initialized a session");
+        if self.sessions.current().is_some() || line.version.is_some() {
+            self.forward(line).await;
+        } else if line.method == method::NOTIFICATION_ROOTS_CHANGED {
+            // Without a session, the roots belong to the window.
+            self.forward(&ClientLine::modern_notification(&line.method)).await;
+        } else {
+            note("dropped a message, because the MCP client has not initialized a session");
         }
+    }
+
+    async fn forward(self: &Arc<Self>, line: &ClientLine) {
         match self.post_in_session(line).await {
             Ok(response) if response.status().is_success() => {
                 if line.is_initialized() {
@@ -167,15 +182,50 @@ impl Bridge {
         }
     }
 
-    /// Ends the session.
+    /// Keeps telling the nodes that the window is open.
+    pub async fn send_heartbeats(&self) -> Infallible {
+        let line = ClientLine::modern_notification(method::NOTIFICATION_WINDOW_OPEN);
+        let send = async || self.report(|way| self.post_request(&line, way)).await;
+        self.window.send_heartbeats(send).await
+    }
+
+    /// Ends the window and the session, at the same time: the client may kill this command soon.
     pub async fn end(&self) {
         self.listening.lock().abort_all();
-        let Some(session) = self.sessions.end() else {
-            return;
+        let end_window = async {
+            if self.window.is_active() {
+                let line = ClientLine::modern_notification(method::NOTIFICATION_WINDOW_CLOSED);
+                self.report(|way| self.post_request(&line, way)).await;
+            }
         };
-        let Ok(way) = self.way() else { return };
-        let request = in_session(self.request(Method::DELETE, &way), &session);
-        let _ = request.timeout(END_TIMEOUT).send().await; // it expires anyway
+        let end_session = async {
+            if let Some(session) = self.sessions.end() {
+                self.report(|way| in_session(self.request(Method::DELETE, way), &session))
+                    .await;
+            }
+        };
+        let end_both = futures::future::join(end_window, end_session);
+        let _ = tokio::time::timeout(END_TIMEOUT, end_both).await; // they expire anyway
+    }
+
+    /// Sends an idempotent request to the current node, or else to the first other one that takes it.
+    /// Does not wait for a node to start, and does not change which node gets the client's messages.
+    async fn report(&self, build: impl Fn(&NodeEndpoint) -> RequestBuilder) -> Option<Response> {
+        let current = self.way.lock().clone();
+        if let Some(way) = &current
+            && let Some(response) = send_report(build(way)).await
+        {
+            return Some(response);
+        }
+        for node in members::targets(&self.target) {
+            if let Ok(way) = self.find_endpoint(&node)
+                && current.as_ref().is_none_or(|current| current.url != way.url)
+                && let Some(response) = send_report(build(&way)).await
+            {
+                return Some(response);
+            }
+        }
+        None
     }
 
     async fn try_ask(&self, line: &ClientLine) -> Result<(), String> {
@@ -271,14 +321,7 @@ impl Bridge {
         session: Option<&Session>,
     ) -> Result<Response, DeliveryError> {
         let way = self.way()?;
-        let mut request = self
-            .request(Method::POST, &way)
-            .header(CONTENT_TYPE, "application/json")
-            .headers(line.headers())
-            .body(line.text.clone());
-        if self.has_legacy_urls {
-            request = request.header(header::URL_GENERATION, "legacy");
-        }
+        let request = self.post_request(line, &way);
         let request = match session {
             Some(session) => in_session(request, session),
             None => request,
@@ -295,21 +338,37 @@ impl Bridge {
         })
     }
 
+    fn post_request(&self, line: &ClientLine, way: &NodeEndpoint) -> RequestBuilder {
+        let mut request = self
+            .request(Method::POST, way)
+            .header(CONTENT_TYPE, "application/json")
+            .headers(line.headers())
+            .body(line.text.clone());
+        if self.has_legacy_urls {
+            request = request.header(header::URL_GENERATION, "legacy");
+        }
+        request
+    }
+
     fn way(&self) -> Result<Arc<NodeEndpoint>, DeliveryError> {
         let mut way = self.way.lock();
         if let Some(way) = way.as_ref() {
             return Ok(Arc::clone(way));
         }
         let node = members::target_of(&self.target, self.turn.load(Ordering::Relaxed));
-        let client = Client::find(&node).map_err(|error| match error {
+        let endpoint = self.find_endpoint(&node).map_err(|error| match error {
             CliError::NoNode(why) => {
                 self.turn.fetch_add(1, Ordering::Relaxed);
                 DeliveryError::NotSent(why)
             }
             other => DeliveryError::Failed(other.to_string()),
         })?;
-        let (url, key) = client.mcp_endpoint(self.server.as_deref());
-        Ok(Arc::clone(way.insert(Arc::new(NodeEndpoint { url, key }))))
+        Ok(Arc::clone(way.insert(Arc::new(endpoint))))
+    }
+
+    fn find_endpoint(&self, node: &Target) -> Result<NodeEndpoint, CliError> {
+        let (url, key) = Client::find(node)?.mcp_endpoint(self.server.as_deref());
+        Ok(NodeEndpoint { url, key })
     }
 
     /// Number of nodes that may answer.
@@ -335,6 +394,7 @@ impl Bridge {
     fn request(&self, http_method: Method, way: &NodeEndpoint) -> RequestBuilder {
         let request = self.http.request(http_method, way.url.clone());
         let request = request.header(ACCEPT, "application/json, text/event-stream");
+        let request = request.header(header::WINDOW, self.window.name());
         match &way.key {
             Some(key) => request.bearer_auth(key),
             None => request,
@@ -436,6 +496,14 @@ impl Bridge {
                 self.print(&data).await;
             }
         }
+    }
+}
+
+/// `None` if the node is down, slow or unable to serve.
+async fn send_report(request: RequestBuilder) -> Option<Response> {
+    match request.timeout(REPORT_TIMEOUT).send().await {
+        Ok(response) if !response.status().is_server_error() => Some(response),
+        _ => None,
     }
 }
 

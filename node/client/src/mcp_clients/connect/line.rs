@@ -1,10 +1,10 @@
 //! One line from the client, and the HTTP headers for it. Pure.
 
 use http::{HeaderMap, HeaderValue};
-use serde_json::value::RawValue;
+use serde_json::{json, value::RawValue};
 use troupe_protocol::{
     jsonrpc::{Kind, Message, code, edit},
-    mcp::{header, meta, method},
+    mcp::{ProtocolVersion, header, meta, method},
 };
 
 /// A message as the client wrote it.
@@ -51,6 +51,21 @@ impl ClientLine {
             cancels: cancelled.map(|id| id.get().to_owned()),
             text: message.text.to_owned(),
         })
+    }
+
+    /// A modern notification without parameters of its own, which needs no session.
+    pub fn modern_notification(method: &str) -> Self {
+        let version = ProtocolVersion::V2026_07_28.as_str();
+        let params = json!({ "_meta": { meta::PROTOCOL_VERSION: version } });
+        Self {
+            text: json!({ "jsonrpc": "2.0", "method": method, "params": params }).to_string(),
+            kind: Kind::Notification,
+            id: None,
+            method: method.to_owned(),
+            version: Some(version.to_owned()),
+            name: None,
+            cancels: None,
+        }
     }
 
     pub fn is_initialize(&self) -> bool {

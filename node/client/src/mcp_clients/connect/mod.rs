@@ -6,24 +6,35 @@
 //! # Layout
 //! - here: reading and writing lines; `line`: one line, pure
 //! - `bridge`: converts lines to requests, and responses to lines; `session`: the session of a legacy client
+//! - `window`: the name and the heartbeats of the client's window; `signals`: the signals that end it
 //! - `members`: the addresses of the other nodes, for the time in which the client's own node is down
 
 mod bridge;
 mod line;
 pub mod members;
 mod session;
+mod signals;
+mod window;
 
-use std::{collections::HashMap, process::ExitCode, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    io::{self, BufRead as _, Read as _},
+    process::ExitCode,
+    sync::Arc,
+    time::Duration,
+};
 
 use clap::Args;
 use tokio::{
-    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
+    io::AsyncWriteExt,
     sync::mpsc,
     task::{AbortHandle, JoinSet},
 };
 use troupe_protocol::access::KeyId;
 use troupe_protocol::jsonrpc::{Kind, MESSAGE_BYTES_MAX};
+use troupe_protocol::mcp::method;
 
+use self::signals::{StopSignals, exit_by_signal};
 use self::{bridge::Bridge, line::ClientLine};
 use super::client_key;
 use crate::Target;
@@ -48,7 +59,7 @@ pub struct ConnectArgs {
     legacy_urls: bool,
 }
 
-/// Runs until the client closes its end.
+/// Runs until the client closes its end or sends a stop signal.
 pub async fn run(target: &Target, args: ConnectArgs) -> Result<ExitCode, CliError> {
     let (out, lines) = mpsc::channel(LINES_MAX);
     let target = match args.client_key {
@@ -58,33 +69,48 @@ pub async fn run(target: &Target, args: ConnectArgs) -> Result<ExitCode, CliErro
     let bridge = Arc::new(Bridge::new(target, args.server, args.legacy_urls, out)?);
     let mut writing = JoinSet::new();
     writing.spawn(write_lines(lines));
+    let mut signals = StopSignals::listen();
+    let serve_and_end = async {
+        let served = tokio::select! {
+            served = serve(Arc::clone(&bridge)) => served,
+            _ = writing.join_next() => Ok(()), // the client reads no more
+            never = bridge.send_heartbeats() => match never {},
+        };
+        bridge.end().await;
+        served
+    };
     tokio::select! {
-        served = serve(Arc::clone(&bridge)) => served?,
-        _ = writing.join_next() => return Ok(ExitCode::SUCCESS), // the client reads no more
+        served = serve_and_end => {
+            served.map_err(|error| CliError::Failed(format!("cannot read standard input: {error}")))?;
+        }
+        signal = signals.receive() => {
+            bridge.end().await;
+            return Ok(exit_by_signal(signal));
+        }
     }
-    bridge.end().await;
     drop(bridge); // the last that writes lines
-    while writing.join_next().await.is_some() {}
-    Ok(ExitCode::SUCCESS)
+    tokio::select! {
+        _ = writing.join_next() => Ok(ExitCode::SUCCESS),
+        signal = signals.receive() => Ok(exit_by_signal(signal)),
+    }
 }
 
 /// Handles lines until the input ends, and finishes running requests.
-async fn serve(bridge: Arc<Bridge>) -> Result<(), CliError> {
-    let mut input = BufReader::new(tokio::io::stdin());
+async fn serve(bridge: Arc<Bridge>) -> io::Result<()> {
+    let (lines, mut input) = mpsc::channel(1);
+    // A read cannot be cancelled, and the runtime would wait for one of its own before the process ends.
+    std::thread::Builder::new().spawn(move || read_lines(&lines))?;
     let mut requests = RunningRequests::default();
     let looking = Arc::clone(&bridge);
     requests.tasks.spawn(async move { looking.look_for_node().await });
-    let mut bytes = Vec::new();
     loop {
         tokio::select! {
-            is_there = next_line(&mut input, &mut bytes) => {
-                if !is_there? {
-                    break;
-                }
-                take_line(&bridge, &mut requests, &bytes).await;
-                bytes.clear();
-            }
+            line = input.recv() => match line {
+                Some(bytes) => take_line(&bridge, &mut requests, &bytes?).await,
+                None => break,
+            },
             Some(_) = requests.tasks.join_next() => requests.forget_finished(),
+            Some(_) = requests.subscriptions.join_next() => requests.forget_finished(),
         }
     }
     let all_finished = async { while requests.tasks.join_next().await.is_some() {} };
@@ -122,6 +148,8 @@ async fn take_line(bridge: &Arc<Bridge>, requests: &mut RunningRequests, bytes: 
 #[derive(Default)]
 struct RunningRequests {
     tasks: JoinSet<()>,
+    /// These requests never finish, so the end of the command does not wait for them.
+    subscriptions: JoinSet<()>,
     by_id: HashMap<String, RunningRequest>,
 }
 
@@ -134,7 +162,12 @@ impl RunningRequests {
     fn start(&mut self, bridge: Arc<Bridge>, line: ClientLine) {
         let id = line.id.clone().unwrap_or_default();
         let is_modern = line.version.is_some();
-        let task = self.tasks.spawn(async move { bridge.ask(&line).await });
+        let tasks = if line.method == method::SUBSCRIPTIONS_LISTEN {
+            &mut self.subscriptions
+        } else {
+            &mut self.tasks
+        };
+        let task = tasks.spawn(async move { bridge.ask(&line).await });
         self.by_id.insert(id, RunningRequest { task, is_modern });
     }
 
@@ -149,13 +182,21 @@ impl RunningRequests {
     }
 }
 
-/// Reads a line into `bytes`, continuing a partial one. `false` at the end of the input. A line that is too long is cut at a
-/// length that the node certainly rejects, and its rest is rejected, too.
-async fn next_line(input: &mut BufReader<tokio::io::Stdin>, bytes: &mut Vec<u8>) -> Result<bool, CliError> {
-    let room = (MESSAGE_BYTES_MAX + 2).saturating_sub(bytes.len()) as u64;
-    let read = input.take(room).read_until(b'\n', bytes).await;
-    let read = read.map_err(|error| CliError::Failed(format!("cannot read standard input: {error}")))?;
-    Ok(read > 0 || !bytes.is_empty())
+/// Reads lines until the input ends or the receiver is gone. A line that is too long is cut at a length
+/// that the node certainly rejects, and its rest is rejected, too.
+fn read_lines(lines: &mpsc::Sender<io::Result<Vec<u8>>>) {
+    loop {
+        let mut input = io::stdin().lock().take(MESSAGE_BYTES_MAX as u64 + 2);
+        let mut bytes = Vec::new();
+        let line = match input.read_until(b'\n', &mut bytes) {
+            Ok(0) => return,
+            Ok(_) => Ok(bytes),
+            Err(error) => Err(error),
+        };
+        if lines.blocking_send(line).is_err() {
+            return;
+        }
+    }
 }
 
 /// Writes lines until they end or the reader is gone.
