@@ -303,3 +303,28 @@ async fn a_personal_login_has_the_administrators_parameters_and_shows_its_end() 
         "{listed}"
     );
 }
+
+#[tokio::test]
+async fn a_server_without_metadata_needs_a_login_only_if_it_has_the_default_endpoint() {
+    let (node, hosted, _serving) = hosted(None, &[]).await;
+    let url = format!("{}/mcp", hosted.server);
+    for (name, status_elsewhere, has_oauth) in
+        [("oauth", 404, true), ("key", 404, false), ("site", 200, false)]
+    {
+        hosted.metadata_status.store(status_elsewhere, Ordering::SeqCst);
+        hosted.has_default_endpoint.store(has_oauth, Ordering::SeqCst);
+        let add = [
+            "server",
+            "add",
+            name,
+            "--url",
+            url.as_str(),
+            "--header",
+            "X-Gate: hush",
+        ];
+        let printed = node.cli(&add).await;
+        let text = printed.stdout + &printed.stderr;
+        assert_eq!(text.contains("troupe server login"), has_oauth, "{text}");
+        assert_eq!(text.contains("add the header"), !has_oauth, "{text}");
+    }
+}

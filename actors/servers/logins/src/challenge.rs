@@ -48,8 +48,17 @@ pub(super) async fn challenge_of(target: &LoginTarget) -> Option<String> {
 /// Whether a server without metadata has the default authorization endpoint (revision 2025-03-26). Some gateways answer
 /// all unknown paths with 403, so a refused request for metadata does not show that the server has any.
 pub(super) async fn has_default_endpoint(target: &LoginTarget) -> bool {
+    has_endpoint(target, "/authorize").await
+}
+
+/// Whether a server answers at a path that it cannot have, as a site with one page for all paths does.
+pub(super) async fn answers_any_path(target: &LoginTarget) -> bool {
+    has_endpoint(target, "/troupe-unknown-path").await
+}
+
+async fn has_endpoint(target: &LoginTarget, path: &str) -> bool {
     let status = async {
-        let url = Url::parse(&target.url).ok()?.join("/authorize").ok()?;
+        let url = Url::parse(&target.url).ok()?.join(path).ok()?;
         let client = http_client::for_mcp_server(&url, target.ca_certificate.as_deref(), None).ok()?;
         let request = client.get(url).headers(target.headers.clone());
         let response = request.timeout(RESPONSE_TIMEOUT).send().await.ok()?;

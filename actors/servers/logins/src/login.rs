@@ -18,7 +18,7 @@ use troupe_protocol::upstream::{LoginGrant, ServerLogin, ServerLoginState};
 use troupe_runtime::blocking;
 use url::Url;
 
-use super::challenge::has_default_endpoint;
+use super::challenge::{answers_any_path, has_default_endpoint};
 use super::network::{has_private_address, is_public};
 use super::own_credentials;
 use super::parameters;
@@ -196,12 +196,17 @@ async fn at_private_address(
     is_its_own.then_some(found)
 }
 
-/// Whether a server publishes an authorization server at its well-known addresses.
+/// Whether a server publishes an authorization server at its well-known addresses, or has the default endpoint.
 pub async fn has_authorization_server(target: &LoginTarget) -> bool {
     let discovering = async {
-        discover(target, None, false)
-            .await
-            .is_ok_and(|found| !found.is_assumed)
+        match discover(target, None, false).await {
+            Ok(found) if found.is_assumed => {
+                has_default_endpoint(target).await && !answers_any_path(target).await
+            }
+            Ok(_) => true,
+            // Metadata that a login would refuse leaves a header as the only way in.
+            Err(_) => false,
+        }
     };
     timeout(DISCOVERY_TIMEOUT, discovering).await.unwrap_or(false)
 }
