@@ -4,8 +4,10 @@
 //! - this file: reading a list, and the cache of one connection
 //! - `stored`: the last lists of all servers, on every node; `record`: their keys and records
 //! - `handle`: which stored list a caller gets; renewals and announcements at all nodes
+//! - `recheck`: tools that a URL may have changed without an announcement
 
 pub(crate) mod handle;
+mod recheck;
 mod record;
 mod stored;
 
@@ -70,10 +72,11 @@ impl AnnouncedListChanges {
 
     /// Whether a change was announced at this time or later.
     pub fn was_announced_since(&self, server: &ServerName, kind: ListKind, since: Instant) -> bool {
-        let announced = self.0.lock();
-        announced
-            .get(&(server.clone(), kind))
-            .is_some_and(|at| *at >= since)
+        self.announced_at(server, kind).is_some_and(|at| at >= since)
+    }
+
+    fn announced_at(&self, server: &ServerName, kind: ListKind) -> Option<Instant> {
+        self.0.lock().get(&(server.clone(), kind)).copied()
     }
 
     /// Removes a server.

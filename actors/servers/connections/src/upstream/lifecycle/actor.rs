@@ -315,7 +315,15 @@ impl UpstreamActor {
                     uri,
                 });
             }
-            ConnectionNotice::SessionRenewed => self.pooled_server.resubscriber.session_begun(),
+            ConnectionNotice::SessionRenewed => {
+                self.pooled_server.resubscriber.session_begun();
+                // The other connections learn of a restarted server only with their next request.
+                if let Some(stored) = &self.pooled_server.settings.stored_lists
+                    && !self.pooled_server.is_placed()
+                {
+                    stored.queue_recheck(&self.pooled_server.name, None);
+                }
+            }
             ConnectionNotice::RootsRefused => self.pooled_server.roots_refused(),
             ConnectionNotice::QuestionHeld => {
                 ctx.send_after(HELD_FOR, UpstreamMessage::HeldQuestionsDue);

@@ -108,6 +108,13 @@ impl UpstreamHandle {
     ) {
         if reply.as_ref().map_or(true, is_server_error) {
             permit.note_cause(boxed(|| self.cause_of(reply, request.params())).await);
+            if reply.is_ok()
+                && request.is_tool_call()
+                && let Some((pool, _)) = self.connection()
+                && let Some(tool) = request.name()
+            {
+                pool.note_tool_error(self.name(), &tool);
+            }
             if reply.is_ok() && boxed(|| self.lacks_tool(request)).await {
                 permit.refuse(Code::ToolNotFound);
             }

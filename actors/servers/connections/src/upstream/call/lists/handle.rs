@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use serde::{Deserialize, Serialize};
 use troupe_cluster::Rpc;
 use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
@@ -25,10 +25,10 @@ pub const FOR_LISTS: &str = "lists";
 /// Tells another node a [`ListNews`].
 const RPC: Rpc<ListNews, bool> = Rpc::new("list_news");
 const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
-const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Serialize, Deserialize)]
-enum ListNews {
+pub(super) enum ListNews {
     /// The server's lists must be read again.
     Outdated(ServerName),
     /// Clients must be told that a list has changed.
@@ -128,7 +128,10 @@ impl UpstreamLists<'_> {
                 former.push((kind, list.items));
             }
         }
-        self.tell_all(ListNews::Outdated(server.clone())).await;
+        self.upstreams
+            .connection_pool
+            .send_list_news(ListNews::Outdated(server.clone()))
+            .await;
         let deadline = Deadline::within(RENEWAL_TIMEOUT);
         // The health check reports a server that does not answer.
         let Ok(upstream) = self.upstreams.get(server, deadline).await else {
@@ -145,12 +148,25 @@ impl UpstreamLists<'_> {
     /// Tells the clients of all nodes that a server's list has changed: a client may list at one node and listen at another.
     #[boxed_future]
     pub async fn announce(&self, server: &ServerName, kind: ListKind) {
-        self.tell_all(ListNews::Changed(server.clone(), kind)).await;
+        self.upstreams
+            .connection_pool
+            .send_list_news(ListNews::Changed(server.clone(), kind))
+            .await;
     }
 
-    async fn tell_all(self, news: ListNews) {
-        self.upstreams.connection_pool.follow_list_news(&news);
-        let cluster = &self.upstreams.connection_pool.cluster;
+    /// Whether this node has announced a change of the list within this time.
+    pub fn has_changed_within(self, server: &ServerName, kind: ListKind, time: Duration) -> bool {
+        let changes = &self.upstreams.connection_pool.announced_list_changes;
+        let announced_at = changes.announced_at(server, kind);
+        announced_at.is_some_and(|at| at.elapsed() < time)
+    }
+}
+
+impl UpstreamConnectionPool {
+    /// Tells all nodes, including this one.
+    pub(super) async fn send_list_news(&self, news: ListNews) {
+        self.follow_list_news(&news);
+        let cluster = &self.cluster;
         let membership = cluster.membership();
         let deadline = Deadline::within(cluster.with_stall(NOTIFY_TIMEOUT));
         let mut told = Vec::new();
@@ -163,9 +179,7 @@ impl UpstreamLists<'_> {
             tracing::debug!(?news, %error, "cannot tell another node about the lists of a server");
         }
     }
-}
 
-impl UpstreamConnectionPool {
     fn follow_list_news(&self, news: &ListNews) {
         match news {
             ListNews::Outdated(server) => {
@@ -177,6 +191,7 @@ impl UpstreamConnectionPool {
                 }
             }
             ListNews::Changed(server, kind) => {
+                self.announced_list_changes.announce(server, *kind);
                 let event = UpstreamEvent::ListChanged {
                     server: server.clone(),
                     kind: *kind,
@@ -202,7 +217,7 @@ impl UpstreamConnectionPool {
     }
 }
 
-/// Answers the news of other nodes, and writes the lists that this node reads.
+/// Answers the news of other nodes, writes the lists that this node reads, and rechecks those in doubt.
 pub(in crate::upstream) async fn keep_lists(connection_pool: OpaqueArc<UpstreamConnectionPool>) {
     connection_pool
         .cluster
@@ -211,7 +226,8 @@ pub(in crate::upstream) async fn keep_lists(connection_pool: OpaqueArc<UpstreamC
             Ok(true)
         });
     if let Some(stored) = &connection_pool.settings.stored_lists {
-        stored.keep_writing(&connection_pool.logs).await;
+        let rechecking = Box::pin(stored.keep_rechecking(&connection_pool));
+        join(stored.keep_writing(&connection_pool.logs), rechecking).await;
     }
 }
 

@@ -23,6 +23,7 @@ use troupe_store::replicated::WRITE_TIMEOUT;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use super::KINDS;
+use super::recheck::RecheckQueue;
 use super::record::{self, GivenList, ListKey, ListRecord};
 use crate::upstream::credentials::account::AccountKey;
 use crate::upstream::logs::ServerLogs;
@@ -77,6 +78,7 @@ pub struct StoredLists {
     /// The lists to compare with their records, by the same key.
     queued: Mutex<HashMap<String, ListReading>>,
     has_queued: Notify,
+    pub(super) rechecks: RecheckQueue,
 }
 
 impl fmt::Debug for StoredLists {
@@ -95,6 +97,7 @@ impl StoredLists {
             cached: Mutex::default(),
             queued: Mutex::default(),
             has_queued: Notify::new(),
+            rechecks: RecheckQueue::default(),
         }
     }
 
