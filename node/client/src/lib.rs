@@ -8,7 +8,7 @@
 //! - `target`: the flags that select a node; `header_option`: `--header`; [`client`]: finds the node and its key, and sends requests
 //! - [`error`]: error messages and exit codes; [`output`]: tables and text for people, JSON for programs; `prompt`: questions
 //! - [`unknown_names`], `tool_details`: warnings about names and arguments that match nothing; `tool_name`: the spellings of a tool
-//! - `running_calls`, `tool_result`: what `troupe call` and `troupe tool call` share
+//! - `running_calls`, `tool_result`: what `troupe call` and `troupe tool call` share; `tool_count`: the hint for many tools
 //! - [`program`], [`text_file`]: for commands that edit configuration files of other programs
 
 pub mod access;
@@ -29,6 +29,7 @@ pub mod servers;
 pub mod system;
 mod target;
 pub mod text_file;
+mod tool_count;
 mod tool_details;
 mod tool_name;
 mod tool_result;

@@ -3,7 +3,7 @@
 //! # Layout
 //! - here: `add` and `remove`; `list`: which clients are connected; `catalogue`: clients, their files and formats
 //! - `command`: what a client starts; `entry`: how this looks in a file
-//! - `installed`: whether a client seems to be installed
+//! - `installed`: whether a client seems to be installed; `startup_wait`: how long Codex waits for tools
 //! - `document`: edits one entry of a file; `json` and `toml` do so for each syntax
 
 mod catalogue;
@@ -13,6 +13,7 @@ mod entry;
 mod installed;
 mod json;
 mod list;
+mod startup_wait;
 #[cfg(test)]
 mod tests;
 mod toml;
@@ -132,7 +133,13 @@ pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Res
             if args.server.is_some() || target.key.is_some() {
                 check(target, args.server.as_deref(), output).await?;
             }
-            add(target, &args, output).await
+            let code = add(target, &args, output).await?;
+            if args.server.is_none()
+                && let Ok(client) = Client::find(target)
+            {
+                crate::tool_count::note_many_tools(&client, output).await;
+            }
+            Ok(code)
         }
         ClientCommand::Remove(args) => remove(target, &args, output).await,
         ClientCommand::List(args) => list::run(target, &args, output).await,
@@ -197,7 +204,7 @@ async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode
             .arguments
             .extend([client_key::FLAG.to_owned(), id.to_string()]);
     }
-    let written = file.put(&command, &name);
+    let written = file.put(&command, &name, output);
     let unused_key = if written.is_ok() { old_key } else { own_key };
     if old_key != own_key
         && !args.edit.dry_run
@@ -338,13 +345,21 @@ impl ConfigFile {
     }
 
     /// Adds or updates the entry, and writes the file if necessary.
-    fn put(&mut self, command: &ConnectCommand, name: &str) -> Result<EntryChange, CliError> {
+    fn put(&mut self, command: &ConnectCommand, name: &str, output: Output) -> Result<EntryChange, CliError> {
         let profile = self.client.profile();
-        let change = command
+        let mut change = command
             .write(&mut *self.document, [profile.servers, name], profile.style)
             .map_err(|what| self.refused(&what))?;
+        let note = startup_wait::add_setting(self.client, &mut *self.document)
+            .map_err(|what| self.refused(&what))?;
+        if note.is_some() && change == EntryChange::Unchanged {
+            change = EntryChange::Updated;
+        }
         if change != EntryChange::Unchanged && !self.is_dry_run {
             self.write(command.key.is_some())?;
+        }
+        if let Some(note) = note {
+            output.note(&note);
         }
         Ok(change)
     }
