@@ -1,6 +1,9 @@
 //! A list never silently lacks a server: its stored list answers while it is late, and a tool names it if it has none.
 
-use std::time::Duration;
+mod client_setup;
+mod redeployed;
+
+use std::time::{Duration, Instant};
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
@@ -9,6 +12,8 @@ use troupe_tests::files::files_containing;
 use troupe_tests::{Answer, Api, Cluster, ClusterOptions, Events, Node, eventually};
 
 const WITHIN: Duration = Duration::from_secs(60);
+/// How long a list waits for a server.
+const LIST_WAIT: Duration = Duration::from_secs(2);
 const UNAVAILABLE: &str = "troupe_unavailable_servers";
 const CHANGED: &str = "notifications/tools/list_changed";
 
@@ -153,6 +158,58 @@ async fn after_a_restart_of_all_nodes_each_lists_a_starting_server_and_a_call_wa
     };
     let (answer, ()) = tokio::join!(call(&cluster.nodes[1].api, "/mcp", "slow__work"), starting);
     assert!(answer.contains(r#""work""#), "{answer}");
+}
+
+#[tokio::test]
+async fn with_a_stored_list_neither_the_greeting_nor_the_list_waits_for_a_starting_server() {
+    let mut node = Node::start().await;
+    let server = Hesitant::new();
+    node.add_server("slow", &server.command(&["work"])).await;
+    wait_stored(&node, SHARED_RECORD).await;
+    server.write("hold-start", "");
+    node.kill().await;
+    server.write("tools", "rest");
+    node.start_again().await;
+
+    let began = Instant::now();
+    Answer::of(request(&node.api, "/mcp", "server/discover", json!({})))
+        .await
+        .ok();
+    assert_eq!(names(&node.api).await, ["slow__work"]);
+    assert!(began.elapsed() < LIST_WAIT, "{:?}", began.elapsed());
+
+    let mut events = listen(&node.api).await;
+    server.remove("hold-start");
+    follow_changes(&node.api, &mut events, &["slow__work", "slow__rest"]).await;
+}
+
+/// Lists after each notification, as a client does, until it has these tools.
+async fn follow_changes(api: &Api, events: &mut Events, expected: &[&str]) {
+    loop {
+        events.expect(CHANGED).await;
+        if names(api).await == expected {
+            return;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_list_waits_for_a_connected_server_although_it_has_a_stored_list() {
+    let options = ClusterOptions::default().environment("TROUPE_UPSTREAM_LIST_AGE_MS_MAX", "0");
+    let mut cluster = options.start(1).await;
+    let node = &mut cluster.nodes[0];
+    let server = Hesitant::new();
+    node.add_server("slow", &server.command(&["work"])).await;
+    wait_stored(node, SHARED_RECORD).await;
+    // After the restart, the registration is no recent change.
+    node.kill().await;
+    node.start_again().await;
+    node.check_server("slow").await;
+
+    server.write("hold-list", "");
+    let began = Instant::now();
+    assert_eq!(names(&node.api).await, ["slow__work"]);
+    assert!(began.elapsed() >= LIST_WAIT, "{:?}", began.elapsed());
 }
 
 #[tokio::test]
@@ -472,4 +529,21 @@ async fn after_a_restore_no_list_of_another_command_answers() {
         (names(&node.api).await == ["slow__old"]).then_some(())
     })
     .await;
+}
+
+#[tokio::test]
+async fn a_list_waits_for_a_changed_server_although_it_has_a_stored_list() {
+    let mut node = Node::start().await;
+    let server = Hesitant::new();
+    node.add_server("slow", &server.command(&["work"])).await;
+    wait_stored(&node, SHARED_RECORD).await;
+    server.write("hold-start", "");
+    node.kill().await;
+    node.start_again().await;
+    let change = json!({ "call_timeout_ms": 30_000 });
+    node.api.patch("/api/v1/servers/slow", &change).await.ok();
+
+    let began = Instant::now();
+    assert_eq!(names(&node.api).await, ["slow__work"]);
+    assert!(began.elapsed() >= LIST_WAIT, "{:?}", began.elapsed());
 }

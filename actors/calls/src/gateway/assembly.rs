@@ -11,6 +11,7 @@ use super::introduction::EndpointIntroducer;
 use super::links::LinkSealer;
 use super::listings::ListReader;
 use super::listings::OverdueReads;
+use super::listings::wait::ListWaitPolicy;
 use super::long_calls::LongCallReader;
 use super::offers::VirtualOffers;
 use super::permitted::ServerDirectory;
@@ -90,6 +91,10 @@ fn lookup_parts(services: &GatewayServices) -> LookupParts {
         sessions: services.sessions.clone(),
         limits: services.limits,
         overdue_reads: OverdueReads::default(),
+        wait_policy: OpaqueArc::new(ListWaitPolicy::new(
+            services.upstreams.clone(),
+            services.registry.clone(),
+        )),
         directory: directory.clone(),
     });
     let offers = OpaqueArc::new(VirtualOffers {

@@ -3,6 +3,9 @@
 //! No client waits longer than the limit. A server that is late, or moves to another node, is answered for by its stored list: a
 //! call would wait for it, too. Its list is still read to the end, and clients are notified if it differs from what they got. Until
 //! then, they do not wait for it again. A server that has failed, or has no stored list, is [named](super::unavailable).
+//! [`wait`] says which servers a list does not wait for.
+
+pub(super) mod wait;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -25,6 +28,7 @@ use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
 use troupe_runtime::OpaqueArc;
 
+use self::wait::{GRACE_PERIOD, ListWaitPolicy};
 use super::GatewayLimits;
 use super::client_lists::ListClient;
 use super::permitted::ServerDirectory;
@@ -88,6 +92,27 @@ impl Drop for OverdueRead {
     }
 }
 
+/// The reads of one request.
+#[derive(Default)]
+struct PendingLists {
+    reads: ListReads,
+    unanswered: HashSet<ServerName>,
+    listings: Vec<ServerListing<Vec<Descriptor>>>,
+}
+
+impl PendingLists {
+    /// Collects answers until the deadline, or until only optional servers have not answered.
+    async fn collect_answers(&mut self, deadline: Deadline, optional: &HashSet<ServerName>) {
+        while !self.unanswered.is_subset(optional) {
+            let Ok(Some((server, items))) = timeout_at(deadline.instant(), self.reads.next()).await else {
+                return;
+            };
+            self.unanswered.remove(&server);
+            self.listings.push(listing(&server, items));
+        }
+    }
+}
+
 /// Reads the lists of servers, and knows which are late.
 #[derive(Clone)]
 pub(super) struct ListReader {
@@ -96,6 +121,7 @@ pub(super) struct ListReader {
     pub sessions: SessionsHandle,
     pub limits: GatewayLimits,
     pub overdue_reads: OverdueReads,
+    pub wait_policy: OpaqueArc<ListWaitPolicy>,
     pub directory: OpaqueArc<ServerDirectory>,
 }
 
@@ -132,7 +158,19 @@ impl ListReader {
                 asked.push(server);
             }
         }
-        listings.extend(self.ask_for_lists(kind, asked, whose, wait).await);
+        let deadline = Deadline::within(wait);
+        let mut pending = self.begin_reads(kind, asked, whose);
+        let mut optional = HashSet::new();
+        pending
+            .collect_answers(Deadline::within(wait.min(GRACE_PERIOD)), &optional)
+            .await;
+        for server in pending.unanswered.clone() {
+            if self.is_optional(&server, kind, whose).await {
+                optional.insert(server);
+            }
+        }
+        pending.collect_answers(deadline, &optional).await;
+        listings.extend(self.stop_waiting(pending, kind, whose, wait).await);
         listings.sort_by(|a, b| a.server.cmp(&b.server));
         listings
     }
@@ -145,22 +183,56 @@ impl ListReader {
         whose: Option<&ListClient>,
         wait: Duration,
     ) -> Vec<ServerListing<Vec<Descriptor>>> {
-        let mut listings = Vec::new();
-        let mut reads = ListReads::new();
-        let mut awaited = HashSet::new();
+        let mut pending = self.begin_reads(kind, servers, whose);
+        pending
+            .collect_answers(Deadline::within(wait), &HashSet::new())
+            .await;
+        self.stop_waiting(pending, kind, whose, wait).await
+    }
+
+    fn begin_reads(
+        &self,
+        kind: ListKind,
+        servers: Vec<ServerName>,
+        whose: Option<&ListClient>,
+    ) -> PendingLists {
+        let mut pending = PendingLists::default();
         for server in servers {
-            awaited.insert(server.clone());
-            reads.push(Box::pin(self.clone().read(server, kind, whose.cloned())));
+            pending.unanswered.insert(server.clone());
+            pending
+                .reads
+                .push(Box::pin(self.clone().read(server, kind, whose.cloned())));
         }
-        let deadline = Deadline::within(wait);
-        while let Ok(Some((server, items))) = timeout_at(deadline.instant(), reads.next()).await {
-            awaited.remove(&server);
-            listings.push(listing(&server, items));
+        pending
+    }
+
+    /// Whether a list does not wait for this server after the grace period.
+    async fn is_optional(&self, server: &ServerName, kind: ListKind, whose: Option<&ListClient>) -> bool {
+        let key = self.read_key(server, kind, whose);
+        if self.wait_policy.is_still_late(&key) {
+            return true;
         }
+        self.wait_policy.prefers_stored_list(&key) && self.stored(server, kind, whose).await.is_some()
+    }
+
+    /// The listings of all asked servers. The reads that have not ended continue in the background.
+    async fn stop_waiting(
+        &self,
+        pending: PendingLists,
+        kind: ListKind,
+        whose: Option<&ListClient>,
+        wait: Duration,
+    ) -> Vec<ServerListing<Vec<Descriptor>>> {
+        let PendingLists {
+            reads,
+            unanswered,
+            mut listings,
+        } = pending;
         let mut overdue = HashMap::new();
-        for server in awaited {
+        for server in unanswered {
             let items = self.not_in_time(&server, kind, whose, wait).await;
             let key = self.read_key(&server, kind, whose);
+            self.wait_policy.note_late(key.clone());
             overdue.insert(server.clone(), self.overdue_reads.begin(key, &items));
             listings.push(listing(&server, items));
         }
@@ -240,6 +312,7 @@ impl ListReader {
         }
         let error = match self.live_list(&server, kind, whose).await {
             Ok(items) => {
+                self.wait_policy.note_answer(&server, kind);
                 let ttl = upstreams.list_ttl(&server, kind);
                 return (server, Ok((items, ttl)));
             }

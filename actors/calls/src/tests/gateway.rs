@@ -427,6 +427,20 @@ async fn only_the_first_list_waits_for_a_slow_server() {
 }
 
 #[tokio::test]
+async fn a_list_does_not_wait_again_for_a_server_that_has_never_answered() {
+    let bed = Bed::with(&[("slow", "sleep", &["600"])]).await;
+    tokio::time::pause();
+    bed.tool_names().await;
+    for _ in 0..5 {
+        // Longer than the read in the background.
+        tokio::time::sleep(Duration::from_secs(61)).await;
+        let began = Instant::now();
+        assert_eq!(bed.tool_names().await.0, ["echo", UNAVAILABLE_TOOL, "echo__echo"]);
+        assert!(began.elapsed() < LIST_WAIT, "{:?}", began.elapsed());
+    }
+}
+
+#[tokio::test]
 async fn endpoints_introduce_themselves() {
     let bed = Bed::with(&[]).await;
     let all = bed
