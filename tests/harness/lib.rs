@@ -30,6 +30,7 @@
 //! - [`scene`]: nodes, servers and traffic as most of the cluster's tests want them, and what must hold
 //! - [`stage`]: a language model and its tools, which stand still where a test wants
 //! - [`wait`]: waiting for something to become true, within a deadline
+//! - [`window`]: a window of an agent, with its own `troupe connect`
 
 pub mod api;
 pub mod binary;
@@ -66,6 +67,7 @@ pub mod stage;
 pub mod upstream;
 pub mod vault;
 pub mod wait;
+pub mod window;
 pub mod wire;
 pub mod workplace;
 

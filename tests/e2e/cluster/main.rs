@@ -28,5 +28,6 @@ mod slow_checks;
 mod stalls;
 mod unknown_outcomes;
 mod visibility;
+mod windows;
 mod withdrawals;
 mod zones;

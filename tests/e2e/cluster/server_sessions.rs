@@ -1,13 +1,12 @@
 //! A person's session at a server with a URL: it is the same through every node, and its loss is never silent.
 
-use std::process::Stdio;
 use std::time::Duration;
 
-use serde_json::{Value, json};
-use tokio::io::AsyncWriteExt;
+use serde_json::json;
 use troupe_tests::mcp::{self, Era};
 use troupe_tests::node::lasting_address;
 use troupe_tests::parts::CommandLine;
+use troupe_tests::window::WindowOptions;
 use troupe_tests::{Cluster, ClusterOptions, Node, NodeOptions, ServerProcess, binary, eventually, parts};
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -284,25 +283,6 @@ async fn a_shared_session_is_the_same_at_every_node_and_each_user_is_told_of_its
     assert_eq!(add(&cluster.nodes[1], "w").await, "x y z w");
 }
 
-/// The reply to a modern client with forms that calls a tool through `troupe connect` with these arguments.
-async fn call_through_connect(arguments: &[String], tool: &str, item: &str) -> Value {
-    let meta = json!({
-        "io.modelcontextprotocol/protocolVersion": "2026-07-28",
-        "io.modelcontextprotocol/clientInfo": { "name": "bare", "version": "1" },
-        "io.modelcontextprotocol/clientCapabilities": { "elicitation": { "form": {} } },
-    });
-    let params = json!({ "name": tool, "arguments": { "item": item }, "_meta": meta });
-    let request = json!({ "jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params });
-    let mut connect = tokio::process::Command::new(binary::path());
-    connect.args(arguments).kill_on_drop(true);
-    let connect = connect.stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut child = connect.spawn().unwrap();
-    let mut input = child.stdin.take().unwrap();
-    input.write_all(format!("{request}\n").as_bytes()).await.unwrap();
-    drop(input);
-    serde_json::from_slice(&child.wait_with_output().await.unwrap().stdout).unwrap()
-}
-
 #[tokio::test]
 async fn the_entry_for_codex_is_legacy_at_urls_and_modern_at_commands() {
     let Some((command, url)) = basket() else { return };
@@ -321,18 +301,27 @@ async fn the_entry_for_codex_is_legacy_at_urls_and_modern_at_commands() {
     let arguments = file.lines().find_map(|line| line.strip_prefix("args = "));
     let arguments: Vec<String> = serde_json::from_str(arguments.unwrap()).unwrap();
 
-    call_through_connect(&arguments, "shop__add", "a").await;
-    let second = call_through_connect(&arguments, "shop__add", "b").await;
-    assert_eq!(second["result"]["content"][0]["text"], "a b", "{second}");
+    let options = || WindowOptions {
+        arguments: arguments.clone(),
+        capabilities: json!({ "elicitation": { "form": {} } }),
+        ..WindowOptions::new(&node, Era::Modern)
+    };
+    let mut window = options().open().await;
+    window.call("shop__add", json!({ "item": "a" })).await;
+    assert_eq!(window.call("shop__add", json!({ "item": "b" })).await, "a b");
 
-    let refused = call_through_connect(&arguments, "desk__remove", "a").await;
+    let refused = window.try_call("desk__remove", json!({ "item": "a" })).await;
     let advice = "troupe server set desk --generation legacy";
     assert!(refused.to_string().contains(advice), "{refused}");
     node.cli(&["server", "set", "desk", "--generation", "legacy"])
         .await
         .ok();
-    let asked = call_through_connect(&arguments, "desk__remove", "a").await;
-    assert_eq!(asked["result"]["resultType"], "input_required", "{asked}");
+    let mut window = options().open().await;
+    assert_eq!(
+        window.call("desk__remove", json!({ "item": "a" })).await,
+        "accept"
+    );
+    assert_eq!(window.forms, ["Remove a?"]);
 }
 
 #[tokio::test]
