@@ -1,6 +1,7 @@
 """Codex, and OpenAI's Responses API."""
 
 import json
+import os
 import re
 import tomllib
 
@@ -35,6 +36,8 @@ class Codex:
                 settings[f"mcp_servers.{name}.{'http_headers' if key == 'headers' else key}"] = value
         for name in [*written, *servers]:
             settings[f"mcp_servers.{name}.default_tools_approval_mode"] = "approve"
+            if "AGENT_DEFAULT_WAITS" in os.environ:
+                continue
             # The first turn waits for the servers, also on a busy machine.
             settings[f"mcp_servers.{name}.required"] = True
             settings[f"mcp_servers.{name}.startup_timeout_sec"] = 120

@@ -7,6 +7,8 @@ SERVERS is a JSON object of MCP servers, each {"command", "args", "env"} or {"ur
 output describes a request to the model, first the one before any call: {"tools", "instructions", "result"}. The end of the input ends
 the conversation.
 
+The first turn waits for all servers. With the variable AGENT_DEFAULT_WAITS, Codex waits only as long as its configuration says.
+
 Agents ask for outside hosts, so this program refuses to run where there is more than loopback.
 """
 

@@ -64,8 +64,28 @@ pub struct Agent {
 impl Agent {
     /// Begins a conversation in the folder `work`, with the entries that are configured in `home` and these further ones.
     pub async fn start(client: Client, home: &Path, work: &Path, entries: &Value) -> Self {
-        let log = home.join("agent.log");
+        Self::start_with_variables(client, home, work, entries, &[]).await
+    }
+
+    /// Codex waits for the entries in `home` only as long as it does for a person.
+    pub async fn start_codex_with_default_waits(home: &Path, work: &Path) -> Self {
+        let variables = [("AGENT_DEFAULT_WAITS", "1")];
+        Self::start_with_variables(Client::Codex, home, work, &json!({}), &variables).await
+    }
+
+    async fn start_with_variables(
+        client: Client,
+        home: &Path,
+        work: &Path,
+        entries: &Value,
+        variables: &[(&str, &str)],
+    ) -> Self {
+        // Windows share their home.
+        let log = home
+            .join(work.file_name().expect("a folder's name"))
+            .with_extension("log");
         let mut process = Command::new("python3")
+            .envs(variables.iter().copied())
             .arg("-B")
             .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/clients/agents/main.py"))
             .arg(client.name())

@@ -14,13 +14,26 @@ use crate::servers::{Paths, Servers};
 
 /// The entry that `troupe client add` writes.
 pub const ENTRY: &str = "troupe";
+/// The home folder in which the day begins with that entry.
+const CONNECTED_HOME: &str = "through";
 
-pub struct Day {
-    pub client: Client,
-    /// Has an entry for each server.
+/// One window, opened twice: with and without Troupe.
+pub struct Window {
+    /// Has an entry for each of its servers.
     pub direct: Agent,
     /// Has only Troupe's entry.
     pub through: Agent,
+    /// The working directory of both.
+    pub project: PathBuf,
+    /// Whether `direct` has all servers, so that the lists of tools can be compared.
+    has_all_servers: bool,
+}
+
+pub struct Day {
+    pub client: Client,
+    /// The window that makes the calls.
+    pub window: Window,
+    other_window: Option<Window>,
     pub cluster: Cluster,
     pub paths: Paths,
     /// The proxy's address.
@@ -64,12 +77,17 @@ impl Day {
             }
         }
         let direct = Agent::start(client, &direct_home, &paths.work, &entries.into()).await;
-        let home = new_folder(folder.path(), "through");
+        let home = new_folder(folder.path(), CONNECTED_HOME);
         let through = connect(client, &home, &paths.work, &url, &key).await;
         Some(Self {
             client,
-            direct,
-            through,
+            window: Window {
+                direct,
+                through,
+                project: paths.work.clone(),
+                has_all_servers: true,
+            },
+            other_window: None,
             cluster,
             paths,
             url,
@@ -95,7 +113,7 @@ impl Day {
 
     /// Replaces the agent that uses Troupe with a new one.
     pub async fn connect_again(&mut self) {
-        self.through = connect(
+        self.window.through = connect(
             self.client,
             &self.new_home(),
             &self.paths.work,
@@ -105,13 +123,52 @@ impl Day {
         .await;
     }
 
+    /// Opens a window in a new project folder, and switches to it. To start quickly, its direct agent has only
+    /// these servers.
+    pub async fn open_second_window(&mut self, servers: &[&str]) {
+        let project = new_folder(self.folder.path(), "second-project");
+        let direct_home = new_folder(self.folder.path(), "second-direct");
+        let mut entries = json!({});
+        for server in &self.servers.all {
+            if servers.contains(&server.name) {
+                entries[server.name] = server.entry(&direct_home);
+            }
+        }
+        let home = self.folder.path().join(CONNECTED_HOME);
+        let direct = Agent::start(self.client, &direct_home, &project, &entries).await;
+        let through = Agent::start(self.client, &home, &project, &json!({})).await;
+        if through.latest.tools != self.window.through.latest.tools {
+            self.differs("the second window has other tools than the first");
+        }
+        self.other_window = Some(Window {
+            direct,
+            through,
+            project,
+            has_all_servers: false,
+        });
+        self.switch_windows();
+    }
+
+    pub fn switch_windows(&mut self) {
+        let other = self.other_window.as_mut().expect("two windows are open");
+        std::mem::swap(&mut self.window, other);
+    }
+
+    /// Call this from the first window.
+    pub async fn close_second_window(&mut self) {
+        let mut other = self.other_window.take().expect("two windows are open");
+        tokio::join!(other.direct.finish(), other.through.finish());
+    }
+
     /// Both models make this call, and must get the same result and the same tools. The direct result must contain `expected`,
     /// so that two equal failures do not pass.
     pub async fn both(&mut self, server: &str, tool: &str, arguments: Value, expected: &str) {
         let direct = self.call_directly(server, tool, &arguments, expected).await;
         let through = self.call_through(server, tool, &arguments).await;
         self.compare(&format!("{server} {tool} {arguments}"), &direct, &through);
-        self.compare_tools();
+        if self.window.has_all_servers {
+            self.compare_tools();
+        }
     }
 
     /// The result must contain `expected`.
@@ -122,7 +179,7 @@ impl Day {
         arguments: &Value,
         expected: &str,
     ) -> Value {
-        let result = self.direct.call(server, tool, arguments).await;
+        let result = self.window.direct.call(server, tool, arguments).await;
         assert!(
             text(&result).contains(expected),
             "{}: even directly, {server} {tool} {arguments} lacks {expected:?}: {result}",
@@ -132,7 +189,8 @@ impl Day {
     }
 
     pub async fn call_through(&mut self, server: &str, tool: &str, arguments: &Value) -> Value {
-        self.through
+        self.window
+            .through
             .call(ENTRY, &format!("{server}__{tool}"), arguments)
             .await
     }
@@ -147,12 +205,12 @@ impl Day {
 
     /// Compares the tools in the latest requests. Each tool is reported once.
     pub fn compare_tools(&mut self) {
-        let tools = json!(self.through.latest.tools).to_string();
+        let tools = json!(self.window.through.latest.tools).to_string();
         let mut through: Map<String, Value> =
             serde_json::from_str(&self.with_direct_names(&tools)).expect("only names have changed");
         // Troupe's own tools belong to no server, so they have kept the entry's name.
         through.retain(|name, _| !name.contains(ENTRY));
-        let direct = self.direct.latest.tools.clone();
+        let direct = self.window.direct.latest.tools.clone();
         for name in direct.keys().chain(through.keys()) {
             if direct.get(name) == through.get(name) || !self.differing_tools.insert(name.clone()) {
                 continue;
@@ -172,6 +230,11 @@ impl Day {
         }
     }
 
+    /// The result must tell the model that the server's process has lost its state.
+    pub fn expect_lost_state_notice(&mut self, what: &str, result: &Value) {
+        self.expect(what, &text(result), "state");
+    }
+
     /// Records a difference. The day goes on, so that one run shows them all.
     pub fn differs(&mut self, difference: &str) {
         let line = format!("{}: {difference}", self.job);
@@ -180,7 +243,7 @@ impl Day {
     }
 
     pub async fn end(mut self) {
-        tokio::join!(self.direct.finish(), self.through.finish());
+        tokio::join!(self.window.direct.finish(), self.window.through.finish());
         self.expect_no_alarm().await;
         assert!(self.differences.is_empty(), "\n{}", self.differences.join("\n"));
     }
@@ -239,6 +302,12 @@ fn new_folder(parent: &Path, name: &str) -> PathBuf {
 
 /// Connects a client as a person does on a machine without a node, and starts it.
 async fn connect(client: Client, home: &Path, work: &Path, url: &str, key: &str) -> Agent {
+    add_client(client, home, url, key).await;
+    Agent::start(client, home, work, &json!({})).await
+}
+
+/// Writes Troupe's entry into the client's configuration in `home`.
+pub async fn add_client(client: Client, home: &Path, url: &str, key: &str) {
     let added = Command::new(binary::path())
         .args(["client", "add", client.name(), "--node", url, "--key", key])
         .env_clear()
@@ -246,5 +315,4 @@ async fn connect(client: Client, home: &Path, work: &Path, url: &str, key: &str)
         .output();
     let added = added.await.expect("troupe runs");
     assert!(added.status.success(), "{added:?}");
-    Agent::start(client, home, work, &json!({})).await
 }

@@ -1,5 +1,6 @@
 //! What the agents do. A job names itself, and then makes its calls with [`Day::both`] wherever it can.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use serde_json::{Value, json};
@@ -10,6 +11,7 @@ use troupe_tests::workplace::run;
 
 use crate::agent::{Agent, Client, text};
 use crate::day::{Day, ENTRY};
+use crate::windows::{go_on_browsing, replace_state};
 
 const STILL_RUNNING: &str = "still running";
 
@@ -17,10 +19,11 @@ const STILL_RUNNING: &str = "still running";
 pub async fn read_the_instructions(day: &mut Day) {
     day.job("instructions");
     day.compare_tools();
-    let direct = day.direct.latest.instructions.clone();
+    let direct = day.window.direct.latest.instructions.clone();
     let servers: Vec<&String> = direct.keys().collect();
     assert_eq!(servers, ["everything", "hiring", "legal", "project", "travel"]);
     let joined = day
+        .window
         .through
         .latest
         .instructions
@@ -38,7 +41,7 @@ pub async fn read_the_instructions(day: &mut Day) {
         day.expect("the conversation", &joined, first_line);
         day.expect("the conversation", &joined, "find_tools");
         let query = json!({ "query": server });
-        let found = text(&day.through.call(ENTRY, "find_tools", &query).await);
+        let found = text(&day.window.through.call(ENTRY, "find_tools", &query).await);
         if let Some(missing) = instructions.lines().find(|line| !found.contains(line)) {
             day.differs(&format!("find_tools {query} lacks {missing:?}: {found:?}"));
         }
@@ -292,7 +295,8 @@ async fn read_result(day: &mut Day, early: &Value) -> String {
     let id = after.and_then(|(_, rest)| rest.split_once('"'));
     let (id, _) = id.unwrap_or_else(|| panic!("no ID for read_result in {early}"));
     text(
-        &day.through
+        &day.window
+            .through
             .call(ENTRY, "read_result", &json!({ "result": id }))
             .await,
     )
@@ -314,7 +318,7 @@ pub async fn use_a_virtual_server(day: &mut Day) {
     let mut agent = Agent::start(day.client, &day.new_home(), &day.paths.work, &entries).await;
     let joined = agent.latest.instructions.get("desk").cloned().unwrap_or_default();
     for server in ["project", "travel"] {
-        let instructions = day.direct.latest.instructions[server].clone();
+        let instructions = day.window.direct.latest.instructions[server].clone();
         day.expect("the conversation", &joined, &instructions);
     }
     let arguments = json!({ "number": 7 });
@@ -329,19 +333,27 @@ pub async fn use_a_virtual_server(day: &mut Day) {
     agent.finish().await;
 }
 
-/// The conversation goes on while each node is down, and after it is back.
+/// The conversations of both windows go on while each node is down, and after it is back.
 pub async fn work_during_a_rolling_restart(day: &mut Day) {
     day.job("rolling restart");
+    day.both("project", "checkout", json!({ "name": "main" }), "left nothing")
+        .await;
+    let mut restarted = BTreeSet::new();
     for node in 0..day.cluster.nodes.len() {
         day.cluster.nodes[node].stop(SETTLED_WITHIN).await;
-        go_on_working(day, &format!("node {node} down")).await;
+        restarted.extend(go_on_working(day, &format!("node {node} down")).await);
         day.cluster.nodes[node].start_again().await;
         day.cluster.wait_settled().await;
-        go_on_working(day, &format!("node {node} back")).await;
+        restarted.extend(go_on_working(day, &format!("node {node} back")).await);
+    }
+    // No process outlives its node, so each must have given a notice.
+    if restarted != BTreeSet::from(["project", "first browser", "second browser"]) {
+        day.differs(&format!("only {restarted:?} have lost their state"));
     }
 }
 
-async fn go_on_working(day: &mut Day, moment: &str) {
+/// Returns the processes that have lost their state since the last step.
+async fn go_on_working(day: &mut Day, moment: &str) -> Vec<&'static str> {
     let plan = day.paths.work.join("plan.md");
     day.both("cart3", "add", json!({ "item": moment }), "pen, ink")
         .await;
@@ -349,16 +361,37 @@ async fn go_on_working(day: &mut Day, moment: &str) {
         .await;
     day.both("memory", "search_nodes", json!({ "query": "tea" }), "Zoë")
         .await;
-    day.both("project", "edit", json!({ "text": moment }), "saved")
-        .await;
     day.both("travel", "section", json!({ "number": 1 }), "Section 1")
         .await;
+    let mut restarted = Vec::new();
+    if replace_state(day, "project", "checkout", moment).await {
+        restarted.push("project");
+    }
+    for browser in ["first browser", "second browser"] {
+        if go_on_browsing(day, &format!("{browser} with {moment}")).await {
+            restarted.push(browser);
+        }
+        day.switch_windows();
+    }
+    restarted
+}
+
+/// A call without progress takes longer than a minute.
+pub async fn wait_for_a_silent_call(day: &mut Day) {
+    day.job("silent call");
+    let arguments = json!({ "seconds": 75 });
+    let (direct, through) = tokio::join!(
+        day.window.direct.call("browser", "wait", &arguments),
+        day.window.through.call(ENTRY, "browser__wait", &arguments)
+    );
+    day.expect("the direct result", &text(&direct), "waited");
+    day.compare("browser wait", &direct, &through);
 }
 
 /// Some clients list the tools only once, so the first list after a restart must have them all.
 pub async fn begin_while_a_server_starts(day: &mut Day) {
     day.job("slow start");
-    day.through.finish().await;
+    day.window.through.finish().await;
     let stopping = day.cluster.nodes.iter_mut().map(|node| node.stop(SETTLED_WITHIN));
     futures::future::join_all(stopping).await;
     fs::write(&day.paths.hold_start, "").expect("the file is written");
@@ -368,13 +401,14 @@ pub async fn begin_while_a_server_starts(day: &mut Day) {
     day.connect_again().await;
     day.compare_tools();
     let joined = day
+        .window
         .through
         .latest
         .instructions
         .get(ENTRY)
         .cloned()
         .unwrap_or_default();
-    let instructions = day.direct.latest.instructions["project"].clone();
+    let instructions = day.window.direct.latest.instructions["project"].clone();
     day.expect("the conversation", &joined, &instructions);
     fs::remove_file(&day.paths.hold_start).expect("the file is removed");
     day.both("project", "edit", json!({ "text": "thursday" }), "saved")
@@ -385,6 +419,12 @@ pub async fn begin_while_a_server_starts(day: &mut Day) {
 pub async fn choose_the_newer_generation(day: &mut Day) {
     day.job("newer generation");
     set_generation(day, "project", "modern").await;
+    // The change has replaced the process that this window has called.
+    let edited = day
+        .call_through("project", "edit", &json!({ "text": "friday" }))
+        .await;
+    day.expect("project edit", &text(&edited), "saved");
+    day.expect_lost_state_notice("project edit", &edited);
     match day.client {
         Client::ClaudeCode => day.both("project", "delete", json!({}), "deleted").await,
         Client::Codex => day.both("project", "delete", json!({}), "cancel").await,

@@ -8,10 +8,12 @@
 //! - [`servers`]: the servers, and how they are added
 //! - [`day`]: the cluster, one agent that uses it and one that does not, and their differences
 //! - [`jobs`]: what the agents do
+//! - [`windows`]: what they do in two windows
 //! - [`failover`]: a node dies, with servers as their READMEs add them
 //! - [`faults`]: real faults, their warnings and their remedies
 //! - [`import`]: a client's configuration is imported into the sandbox
 //! - [`sign_in`]: agents sign in and renew their tokens without the internet
+//! - [`slow_server`]: Codex begins while a server starts
 
 mod agent;
 mod day;
@@ -21,6 +23,8 @@ mod import;
 mod jobs;
 mod servers;
 mod sign_in;
+mod slow_server;
+mod windows;
 
 use troupe_tests::network::isolated;
 
@@ -48,7 +52,10 @@ async fn whole_day(client: Client) {
     short_day(&mut day).await;
     jobs::answer_a_late_question(&mut day).await;
     jobs::use_a_virtual_server(&mut day).await;
+    jobs::wait_for_a_silent_call(&mut day).await;
+    windows::work_in_two_windows(&mut day).await;
     jobs::work_during_a_rolling_restart(&mut day).await;
+    day.close_second_window().await;
     jobs::begin_while_a_server_starts(&mut day).await;
     jobs::choose_the_newer_generation(&mut day).await;
     day.end().await;
@@ -61,6 +68,8 @@ fn a_short_day_of_claude_code() {
             return;
         };
         short_day(&mut day).await;
+        windows::work_in_two_windows(&mut day).await;
+        windows::close_the_second_window(&mut day).await;
         day.end().await;
     });
 }

@@ -35,6 +35,16 @@ impl Paths {
             hold_call: folder.join("hold-call"),
         }
     }
+
+    /// The command of the server `project`; `None` if a part is not set up.
+    pub fn project_command(&self) -> Option<CommandLine> {
+        let mut line = parts::python_server("day/project.py")?;
+        line.extend([&self.hold_start, &self.hold_call].map(|path| path.display().to_string()));
+        Some(parts::as_script(
+            &self.hold_start.with_file_name("project.sh"),
+            &line,
+        ))
+    }
 }
 
 enum Transport {
@@ -125,9 +135,9 @@ impl Servers {
         let cart4 = listeners.start(parts::fastmcp(4, "day/cart.py")?);
         let everything = listeners.start(parts::everything_http()?);
         let handbooks = listeners.start(parts::script("day/handbooks")?);
-        let mut project = parts::python_server("day/project.py")?;
-        project.extend([&paths.hold_start, &paths.hold_call].map(|path| path.display().to_string()));
-        let project = parts::as_script(&paths.hold_start.with_file_name("project.sh"), &project);
+        // Without its argument, the filesystem server works in the client's roots.
+        let mut folders = parts::filesystem(&paths.work)?;
+        folders.pop();
         let memory = Server {
             name: "memory",
             transport: Transport::Command {
@@ -141,10 +151,16 @@ impl Servers {
             Server::command("files", parts::filesystem(&paths.work)?, SHARED_FILES),
             Server::command(
                 "project",
-                project,
+                paths.project_command()?,
                 &["--answer-within", "test=2s", "--answer-within", "deploy=2s"],
             ),
             Server::command("shop", parts::fastmcp(4, "day/shop.py")?, &["--stateless"]),
+            Server::command(
+                "browser",
+                parts::python_server("day/browser.py")?,
+                &["--sharing", "per_session"],
+            ),
+            Server::command("folders", folders, &["--sharing", "per_session", "--stateless"]),
             Server::url("cart3", cart3, "mcp"),
             Server::url("cart4", cart4, "mcp"),
             Server::url("everything", everything, "mcp"),

@@ -19,6 +19,7 @@ HOLD_CALL = Path(sys.argv[2])
 
 server = MCPServer("project", instructions="Run the test after each edit.", log_level="CRITICAL")
 source = ""
+branch = "nothing"
 
 
 class Confirmation(BaseModel):
@@ -45,6 +46,15 @@ def edit(text: str) -> str:
     global source
     source = text
     return "saved"
+
+
+@server.tool()
+def checkout(name: str) -> str:
+    """Changes the branch, and names the former one."""
+    global branch
+    previous = branch
+    branch = name
+    return f"left {previous}"
 
 
 @server.tool(annotations=ToolAnnotations(read_only_hint=True))
