@@ -60,6 +60,18 @@ impl ServerSource for RegisteredServers {
         entry.is_some_and(|entry| entry.operation.sharing_chosen == Some(false))
     }
 
+    fn has_session_per_window(&self, name: &ServerName) -> bool {
+        let view = self.0.load();
+        let entry = view.entry(name.as_str());
+        entry.is_some_and(|entry| entry.operation.has_session_per_window())
+    }
+
+    fn has_agent_defaults(&self, name: &ServerName) -> bool {
+        let view = self.0.load();
+        let entry = view.entry(name.as_str());
+        entry.is_some_and(|entry| entry.operation.has_agent_defaults)
+    }
+
     fn accounts(&self, name: &ServerName) -> Accounts {
         let view = self.0.load();
         let entry = view.entry(name.as_str());

@@ -32,7 +32,7 @@ pub struct Operation {
     /// User who registered the server.
     #[serde(default)]
     pub owner: String,
-    /// Call timeout in milliseconds. Default: the node's.
+    /// Call timeout in milliseconds. Default: the node's, but see `has_agent_defaults`.
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds. Default: the node's, with additional time to install packages.
     pub start_timeout_ms: Option<u64>,
@@ -42,6 +42,11 @@ pub struct Operation {
     /// Whether someone has set `sharing`. If false, each user has a separate session at a URL that issues session IDs.
     /// Absent for servers that were registered with release 0.3 or an earlier one, or beside such nodes.
     pub sharing_chosen: Option<bool>,
+    /// Whether the server has the defaults for agents: calls of MCP clients time out after ten minutes, and each window of
+    /// `troupe connect` has a separate session at a URL that issues session IDs. A timeout or sharing that someone has set
+    /// takes precedence. False for servers that release 0.5 or an earlier one stored.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_agent_defaults: bool,
     /// Names of the client's HTTP headers that the server gets, in lower case.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pass_headers: Vec<String>,
@@ -118,6 +123,16 @@ impl Operation {
         self.is_process() && !self.process_per_capabilities && self.sharing != Sharing::PerSession
     }
 
+    /// Whether each window gets its own session if the server issues session IDs, although nobody has chosen a sharing.
+    pub fn has_session_per_window(&self) -> bool {
+        let has_url = matches!(
+            self.transport,
+            Some(Transport::StreamableHttp { .. } | Transport::Sse { .. })
+        );
+        let has_default_sharing = self.sharing.is_shared() && self.sharing_chosen == Some(false);
+        self.has_agent_defaults && has_url && has_default_sharing
+    }
+
     /// The call timeout in this entry, if any: that of the tool, or that of the server.
     pub fn call_time_max(&self, tool: Option<&str>) -> Option<Duration> {
         let of_tool = tool.and_then(|tool| self.tool_timeouts_ms.get(tool));
@@ -162,8 +177,8 @@ pub enum Sharing {
     Shared,
     /// Each principal has a separate connection. For servers that keep private data between calls.
     PerPrincipal,
-    /// Each MCP session has a separate connection. Clients without sessions (2026-07-28, the API) have one per
-    /// principal.
+    /// Each window of `troupe connect` and each MCP session has a separate connection or process. Clients with neither,
+    /// such as the chat and the API, share that of their principal.
     PerSession,
 }
 

@@ -73,6 +73,16 @@ pub trait ServerSource: Send + Sync + 'static {
         false
     }
 
+    /// Whether each window gets its own session by default, if this server issues session IDs.
+    fn has_session_per_window(&self, _name: &ServerName) -> bool {
+        false
+    }
+
+    /// Whether this server was registered with the defaults for agents, such as their longer timeout.
+    fn has_agent_defaults(&self, _name: &ServerName) -> bool {
+        false
+    }
+
     /// Whose account at this server is used for calls.
     fn accounts(&self, _name: &ServerName) -> Accounts {
         Accounts::Shared

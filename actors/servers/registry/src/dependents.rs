@@ -281,6 +281,7 @@ pub(crate) fn summary_of(reason: DeletionReason, record: &ServerRecord) -> SoftD
     SoftDeleted {
         folder: has_folder.then(|| operation.folder_of(&record.name).to_owned()),
         registered_at: Some(record.created_at),
+        has_agent_defaults: operation.has_agent_defaults,
         origins: BTreeMap::from([(record.name.to_string(), origin_of(record))]),
         ..SoftDeleted::new(reason, record.name.as_str())
     }

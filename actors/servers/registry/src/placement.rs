@@ -108,8 +108,9 @@ fn checked_on(on: &str) -> Result<Option<String>, RegistryError> {
 }
 
 /// Sets what follows from the transport and the stored server. A new process stays with its files; one that release 0.3 stored keeps failing over.
-/// One that release 0.4 stored keeps its generation.
+/// One that release 0.4 stored keeps its generation, and one that release 0.5 stored keeps its defaults.
 pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operation>) {
+    operation.has_agent_defaults = stored.is_none_or(|stored| stored.has_agent_defaults);
     if let Some(stored) = stored {
         operation.data_path.clone_from(&stored.data_path);
         operation.folder.clone_from(&stored.folder);

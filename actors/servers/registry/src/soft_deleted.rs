@@ -53,6 +53,9 @@ pub struct SoftDeleted {
     /// The server's folder, which stays on the nodes that have it.
     pub folder: Option<String>,
     pub registered_at: Option<Timestamp>,
+    /// That of the server, because no setup file states it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_agent_defaults: bool,
     /// For each server, the origin for which the accounts were given.
     pub(crate) origins: BTreeMap<String, String>,
     pub user: Option<User>,
@@ -71,6 +74,7 @@ impl SoftDeleted {
             secrets: 0,
             folder: None,
             registered_at: None,
+            has_agent_defaults: false,
             origins: BTreeMap::new(),
             user: None,
         }

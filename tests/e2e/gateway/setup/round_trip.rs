@@ -216,6 +216,7 @@ async fn chosen_sharing_and_passed_headers_survive() {
     assert_round_trip(&from, &to).await;
     let plain = to.api.get("/api/v1/servers/plain").await.ok();
     assert_eq!(plain["operation"]["sharing_chosen"], false);
+    assert_eq!(plain["operation"]["has_agent_defaults"], true);
     let chosen = to.api.get("/api/v1/servers/chosen").await.ok();
     assert_eq!(chosen["operation"]["sharing_chosen"], true);
     assert_eq!(chosen["operation"]["pass_headers"], json!(["x-tenant"]));

@@ -210,6 +210,7 @@ impl RegistryDraft {
             }
             let displaced = summary_of(DeletionReason::Superseded, &record);
             record.created_at = registered_at;
+            record.operation.has_agent_defaults = offer.has_agent_defaults;
             if offer.folder.is_some() {
                 self.dependents
                     .soft_delete(displaced, Vec::new())

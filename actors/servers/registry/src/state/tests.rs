@@ -273,3 +273,39 @@ fn sharing_counts_as_chosen_once_a_change_names_it() {
         assert_eq!(state.get(&name("x")).unwrap().operation.sharing_chosen, expected);
     }
 }
+
+#[test]
+fn a_new_url_has_a_session_per_window_until_its_sharing_is_chosen() {
+    let mut state = RegistryState::default();
+    let mut new = registration("x", "local/x", "1.0.0");
+    new.operation.transport = Some(Transport::StreamableHttp {
+        url: "https://a.example/mcp".to_owned(),
+        headers: BTreeMap::new(),
+    });
+    let change = state.register(new, at(1));
+    apply(&mut state, change);
+    for (sharing, expected) in [(None, true), (Some(Sharing::Shared), false)] {
+        let patch = ServerPatch {
+            sharing,
+            ..ServerPatch::default()
+        };
+        let change = state.update(&name("x"), &patch, None, at(2));
+        apply(&mut state, change);
+        let operation = &state.get(&name("x")).unwrap().operation;
+        assert_eq!(operation.has_session_per_window(), expected);
+        assert!(operation.has_agent_defaults);
+    }
+}
+
+#[test]
+fn neither_an_edit_nor_an_upgrade_gives_a_stored_server_the_defaults_for_agents() {
+    let mut state = RegistryState::default();
+    let stored = new_record(registration("x", "local/x", "1.0.0"), at(1));
+    state.apply(updated(stored, at(1)));
+    let entry = state.get(&name("x")).unwrap().entry().unwrap();
+    let edit = state.update(&name("x"), &ServerPatch::default(), None, at(2));
+    let upgrade = state.install(&Installation::of_server(&entry, entry.revision), at(2));
+    for change in [edit, upgrade] {
+        assert!(!change.unwrap().puts[0].operation.has_agent_defaults);
+    }
+}

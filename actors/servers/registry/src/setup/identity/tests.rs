@@ -131,3 +131,43 @@ async fn a_restored_account_waits_for_its_origin() {
         [ACCOUNT]
     );
 }
+
+/// Makes a server one that release 0.5 has stored.
+fn clear_agent_defaults(draft: &mut RegistryDraft, server: &str) {
+    let mut record = ServerRecord::clone(draft.state.get(&name(server)).unwrap());
+    record.operation.has_agent_defaults = false;
+    draft.take(server, updated(record, clock::now())).unwrap();
+}
+
+#[tokio::test]
+async fn a_server_keeps_its_defaults_through_apply_rename_and_restore() {
+    for is_new in [true, false] {
+        let folder = tempfile::tempdir().unwrap();
+        let store = with_account(&folder).await;
+        if !is_new {
+            apply(&store, |draft| clear_agent_defaults(draft, "old")).await;
+        }
+        let assert_kept = |draft: &RegistryDraft| {
+            let operation = draft.entries().next().unwrap().operation;
+            assert_eq!(operation.has_agent_defaults, is_new);
+            assert_eq!(operation.has_session_per_window(), is_new);
+        };
+        apply(&store, |draft| {
+            let exported = draft.export(draft.entries().next().unwrap());
+            draft.put("old", &exported, "admin").unwrap();
+            assert!(draft.batch.changes.is_empty());
+            draft.rename(&name("old"), &name("new")).unwrap();
+            put(draft, "new", "a.example");
+            assert_kept(draft);
+        })
+        .await;
+        apply(&store, |draft| draft.remove(&name("new")).unwrap()).await;
+        apply(&store, |draft| {
+            let offer = draft.offers().unwrap().pop().unwrap();
+            put(draft, "new", "a.example");
+            draft.restore(&offer).unwrap();
+            assert_kept(draft);
+        })
+        .await;
+    }
+}
