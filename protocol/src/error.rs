@@ -199,7 +199,7 @@ codes! {
         "Before you repeat the call, check whether it took effect. Skip this check if the error message says that the request can be repeated safely.";
     UpstreamTimeout = 3003, 504, "server timeout",
         "The MCP server did not respond in time. Troupe cancelled the call. The call may have taken effect.",
-        "Before you repeat the call, check whether it took effect. To allow more time, run `troupe server set NAME --call-timeout 5m`, or use `--tool-timeout TOOL=5m` for one tool. In the API, these are the server's call_timeout_ms and tool_timeouts_ms. For calls that report progress, raise upstream.call_duration_ms_max in cluster.toml.";
+        "Before you repeat the call, check whether it took effect. To allow more time, run `troupe server set NAME --call-timeout 20m`, or use `--tool-timeout TOOL=20m` for one tool. In the API, these are the server's call_timeout_ms and tool_timeouts_ms. For calls that report progress, raise upstream.call_duration_ms_max in cluster.toml.";
     UpstreamOverloaded = 3004, 429, "server overloaded",
         "The MCP server has reached its limit of concurrent calls.",
         "Retry later.";

@@ -202,12 +202,15 @@ impl UpstreamSettings {
     }
 }
 
+/// The default of the setting `upstream.call_timeout_ms`.
+pub(in crate::upstream) const CALL_TIMEOUT_MS_DEFAULT: u64 = 60_000;
+
 impl Default for UpstreamSettings {
     fn default() -> Self {
         Self {
             message_bytes_max: troupe_protocol::jsonrpc::MESSAGE_BYTES_MAX,
             calls_in_flight_max: 1_024,
-            call_timeout_ms: 60_000,
+            call_timeout_ms: CALL_TIMEOUT_MS_DEFAULT,
             call_duration_ms_max: 3_600_000,
             start_timeout_ms: 60_000,
             probe_timeout_ms: 3_000,
