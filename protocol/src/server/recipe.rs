@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::manifest::ServerJson;
+use super::operation::Sharing;
 use super::sandbox::Sandbox;
 use crate::time::Timestamp;
 
@@ -15,6 +16,8 @@ pub const BUILTIN_CATALOG: &str = "builtin";
 pub const META_RECIPE: &str = "troupe.registry/recipe";
 /// The key of the time of a recipe's test. Not a field of the recipe, because release 0.4 refuses unknown ones.
 const META_TESTED_AT: &str = "troupe.registry/tested-at";
+/// The key of the sharing that a recipe chooses. Not a field of the recipe, because release 0.5 refuses unknown ones.
+const META_SHARING: &str = "troupe.registry/sharing";
 
 /// How a well-known server is installed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -51,6 +54,12 @@ impl ServerJson {
     pub fn tested_at(&self) -> Option<Timestamp> {
         self.recipe()?;
         serde_json::from_str(self.meta.get(META_TESTED_AT)?.as_str()).ok()
+    }
+
+    /// The sharing that a recipe chooses for a new server.
+    pub fn recipe_sharing(&self) -> Option<Sharing> {
+        self.recipe()?;
+        serde_json::from_str(self.meta.get(META_SHARING)?.as_str()).ok()
     }
 
     /// The recipe, if this is an entry of the built-in catalogue.

@@ -4,7 +4,8 @@
 # telemetry and update checks: the fixed variables and arguments turn them off.
 # `tested-at` is the date as of which the libraries are resolved: set it to the day of that test.
 
-# The browsers run without Chromium's own sandbox, which cannot start inside Troupe's.
+# The browsers run without Chromium's own sandbox, which cannot start inside Troupe's. Each window of an agent gets its own browser.
+# A person's browsers share a home folder, so they need --isolated: Chromium locks a stored profile.
 - name: com.microsoft/playwright
   title: Playwright
   description: Opens web pages in Chromium, clicks and fills in forms. The nodes need Chromium.
@@ -33,6 +34,7 @@
         allow_read: [/proc]
         allow_hosts: ["*"]
       inputs: { executable-path: read }
+    troupe.registry/sharing: per_session
     troupe.registry/advertised-tools: [
       { name: browser_click }, { name: browser_close }, { name: browser_console_messages }, { name: browser_drag },
       { name: browser_drop }, { name: browser_emulate_media }, { name: browser_evaluate }, { name: browser_file_upload },
@@ -75,6 +77,7 @@
         allow_read: [/proc]
         allow_hosts: ["*"]
       inputs: { executablePath: read }
+    troupe.registry/sharing: per_session
     troupe.registry/advertised-tools: [
       { name: click }, { name: close_page }, { name: drag }, { name: emulate }, { name: evaluate_script }, { name: fill },
       { name: fill_form }, { name: get_console_message }, { name: get_css_styles }, { name: get_network_request },

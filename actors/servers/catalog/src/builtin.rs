@@ -86,6 +86,7 @@ pub(super) fn in_memory(texts: &[&str], is_builtin: bool) -> io::Result<CatalogC
 
 #[cfg(test)]
 mod tests {
+    use troupe_protocol::server::Sharing;
     use troupe_registry::install;
 
     use super::*;
@@ -104,6 +105,8 @@ mod tests {
             assert_eq!(entry.versions.len(), 1, "{name}");
             assert!(!recipe.category.is_empty(), "{name}");
             assert!(!manifest.advertised_tool_names().is_empty(), "{name}");
+            let sharing = (recipe.category == "Browsers").then_some(Sharing::PerSession);
+            assert_eq!(manifest.recipe_sharing(), sharing, "{name}");
             for input in recipe.inputs.keys() {
                 assert!(
                     setup.inputs.iter().any(|known| known.name == *input),

@@ -129,6 +129,10 @@ impl Installation {
             manifest: manifest.clone(),
             replaces_revision: None,
         };
+        if let Some(sharing) = manifest.recipe_sharing() {
+            installation.operation.sharing = sharing;
+            installation.operation.sharing_chosen = Some(true);
+        }
         let corrections = Corrections::of_request(request, &distribution)?;
         let mut installed =
             installation.fill(&distribution, BTreeMap::new(), &request.values, &corrections)?;

@@ -307,3 +307,17 @@ fn only_an_administrator_sets_the_variables_of_npm_and_uv() {
         install(&manifest, json!({ "values": { name: "ours" } })).unwrap();
     }
 }
+
+#[test]
+fn a_recipe_chooses_the_sharing_of_a_new_server_but_not_of_an_upgraded_one() {
+    let mut new = json!(with_recipe("2.0.0", &[]));
+    new["_meta"]["troupe.registry/sharing"] = json!("per_session");
+    let new: ServerJson = from_value(new).unwrap();
+    let operation = install(&new, json!({})).unwrap().operation;
+    assert_eq!(json!(operation.sharing), "per_session");
+    assert_eq!(operation.sharing_chosen, Some(true));
+
+    let installed = install(&with_recipe("1.0.0", &[]), json!({})).unwrap();
+    let upgraded = upgrade(&installed, &new, json!({})).unwrap().installation;
+    assert!(upgraded.operation.sharing.is_shared());
+}
