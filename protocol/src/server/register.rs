@@ -61,13 +61,14 @@ pub struct NewServer {
     /// Labels that group servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<String>,
-    /// Call timeout in milliseconds.
+    /// Call timeout in milliseconds. Default: ten minutes for MCP clients and one for other callers, unless the node's
+    /// `upstream.call_timeout_ms` is changed.
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds: from the start of the process or the first request to the first response. Default:
     /// the node's, and additional time while `npx`, `uvx`, `docker` or another package tool installs the server.
     pub start_timeout_ms: Option<u64>,
-    /// Callers that share one connection or process. Default: all, but each user has a separate session at a URL that
-    /// issues session IDs.
+    /// Callers that share one connection or process. Default: all, but each user and each window of `troupe connect` has a
+    /// separate session at a URL that issues session IDs.
     pub sharing: Option<Sharing>,
     /// Accounts at the server that calls use. Default: `personal` if a value refers to `${secret:mine/NAME}`, otherwise
     /// `shared`.

@@ -37,7 +37,7 @@ export const registry = {
 export const SHARING: Record<Sharing, string> = {
   shared: "Shared by everyone",
   per_principal: "One per caller",
-  per_session: "One per session",
+  per_session: "One per window or session",
 };
 
 /** Descriptions of the generation of MCP in which a server is called. */

@@ -17,6 +17,8 @@ async fn a_shared_process_that_asks_for_roots_is_named_until_sharing_is_chosen()
     line.extend(filesystem.iter().map(String::as_str));
     let notes = node.cli(&line).await.stderr;
     assert!(notes.contains("--sharing per_session"), "{notes}");
+    assert!(notes.contains("each window of `troupe connect`"), "{notes}");
+    assert!(notes.contains("with neither shares its user's"), "{notes}");
     let advises = async || node.cli(&["status"]).await.ok().contains("--sharing per_session");
     eventually("the advice", PATIENCE, async || advises().await.then_some(())).await;
     node.cli(&["server", "set", "files", "--sharing", "shared"])

@@ -198,6 +198,9 @@
         <div>
           <label class="label" for="{id}-sharing">{transport?.type === "stdio" ? "Process sharing" : "Connection sharing"}</label>
           <select id="{id}-sharing" class="field" bind:value={sharing}>{#if server && sharingOf(server) === ""}<option value="">Default</option>{/if}{#each Object.entries(SHARING) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+          {#if sharing === "per_session"}
+            <p class="text-muted mt-1 text-sm">Each window of <code>troupe connect</code> and each MCP session gets its own. A client with neither shares its user's.</p>
+          {/if}
         </div>
       {/if}
       {#if isAdmin && transport && transport.type !== "openapi" && transport.type !== "grpc"}

@@ -56,7 +56,7 @@ pub struct SetArgs {
     /// Remove a permission of the sandbox: a path, a host, or a name of --install-env; can be repeated.
     #[arg(long, value_name = "PATH|HOST", help_heading = headings::SANDBOX)]
     disallow: Vec<String>,
-    /// Timeout of tool calls, such as 30s; 0 selects upstream.call_timeout_ms in cluster.toml.
+    /// Timeout of tool calls, such as 30s; 0 selects the default (see upstream.call_timeout_ms in cluster.toml).
     #[arg(long, visible_alias = "call-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     call_timeout_ms: Option<u64>,
     /// Timeout of calls to one tool, such as search=10m; 0 selects the server's timeout
@@ -70,7 +70,8 @@ pub struct SetArgs {
     #[arg(long, visible_alias = "start-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     start_timeout_ms: Option<u64>,
     /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
-    /// the same user or key; per_session: calls in the same MCP session.
+    /// the same user or key; per_session: calls in the same window of `troupe connect` or the same MCP session. A client
+    /// with neither shares its user's connection or process.
     #[arg(long, value_name = "MODE", value_parser = sharing, help_heading = headings::SHARING)]
     sharing: Option<Sharing>,
     /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account

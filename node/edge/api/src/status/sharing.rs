@@ -21,12 +21,14 @@ pub(crate) struct SharingNote {
 const ONE_PROCESS: SharingNote = SharingNote {
     effect: "all clients and users share the process, and what it keeps open. It gets neither a client's roots nor its \
              working folder",
-    advice: "for a process per client, set --sharing per_session",
+    advice: "to give each window of `troupe connect` and each MCP session its own process, set --sharing per_session \
+             (a client with neither shares its user's)",
 };
 const TWO_PROCESSES: SharingNote = SharingNote {
     effect: "all users share the process, and what it keeps open. It has tasks of MCP 2026-07-28, so older clients that \
              answer questions share a second process",
-    advice: "for one process, set --sharing shared; for a process per client, --sharing per_session",
+    advice: "for one process, set --sharing shared; to give each window of `troupe connect` and each MCP session its \
+             own, --sharing per_session (a client with neither shares its user's)",
 };
 const NEEDS_MODERN: SharingNote = SharingNote {
     effect: "a call has failed because the shared process uses the legacy generation of MCP",
@@ -38,7 +40,8 @@ const HAS_TASKS: SharingNote = SharingNote {
 };
 const NO_ROOTS: SharingNote = SharingNote {
     effect: "the process asks for the client's roots, but gets none: all clients and users share it",
-    advice: "to pass the roots of clients with sessions, set --sharing per_session; to keep one process, --sharing shared",
+    advice: "to give each window of `troupe connect` and each MCP session its own process with its roots, set \
+             --sharing per_session (a client with neither shares its user's, without roots); to keep one process, --sharing shared",
 };
 const ONE_SESSION: SharingNote = SharingNote {
     effect: "all users share one session, and what the server keeps in it",
@@ -47,6 +50,10 @@ const ONE_SESSION: SharingNote = SharingNote {
 const OWN_SESSIONS: SharingNote = SharingNote {
     effect: "each user gets a separate session",
     advice: "to share one session, set --sharing shared",
+};
+const WINDOW_SESSIONS: SharingNote = SharingNote {
+    effect: "each user gets a separate session, and so does each window of `troupe connect`",
+    advice: "for one session per user, set --sharing per_principal; to share one session, --sharing shared",
 };
 
 pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -> Option<SharingNote> {
@@ -58,7 +65,13 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
     }
     let is_new = operation.sharing_chosen.is_some();
     if !operation.is_process() {
-        let note = if is_new { OWN_SESSIONS } else { ONE_SESSION };
+        let note = if operation.has_session_per_window() {
+            WINDOW_SESSIONS
+        } else if is_new {
+            OWN_SESSIONS
+        } else {
+            ONE_SESSION
+        };
         return state.upstreams.issues_session_ids(name).then_some(note);
     }
     let info = state.upstreams.info(name);
