@@ -197,6 +197,19 @@ pub struct Principal {
     /// What the caller has read, for rules with `after`. A conversation sets it; for other calls, the gate looks it up.
     #[schema(ignore)]
     pub earlier_reads: Option<Vec<EarlierRead>>,
+    /// The window that makes this MCP request.
+    #[schema(ignore)]
+    pub window: Option<WindowId>,
+}
+
+/// One window of an agent, which is one run of `troupe connect`: a digest of its name and its credentials.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct WindowId(pub u64);
+
+impl fmt::Display for WindowId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
 }
 
 /// The [identity](Principal::identity) of a principal, to be compared without an allocation.
@@ -271,6 +284,7 @@ impl Principal {
             via: None,
             client_headers: BTreeMap::new(),
             earlier_reads: None,
+            window: None,
         }
     }
 

@@ -164,6 +164,10 @@ pub mod method {
     pub const ELICITATION_CREATE: &str = "elicitation/create";
     pub const NOTIFICATION_CANCELLED: &str = "notifications/cancelled";
     pub const NOTIFICATION_ROOTS_CHANGED: &str = "notifications/roots/list_changed";
+    /// Troupe's own: the heartbeat of a [window](super::header::WINDOW).
+    pub const NOTIFICATION_WINDOW_OPEN: &str = "notifications/troupe/window_open";
+    /// Troupe's own: the end of a window.
+    pub const NOTIFICATION_WINDOW_CLOSED: &str = "notifications/troupe/window_closed";
     pub const NOTIFICATION_PROGRESS: &str = "notifications/progress";
     pub const NOTIFICATION_MESSAGE: &str = "notifications/message";
     pub const NOTIFICATION_TOOLS_CHANGED: &str = "notifications/tools/list_changed";

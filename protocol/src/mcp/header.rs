@@ -24,6 +24,10 @@ pub const PARAM_PREFIX: &str = "mcp-param-";
 pub const LAST_EVENT_ID: &str = "last-event-id";
 /// Troupe's own: with the value `legacy`, a modern request reaches a server with a URL in the legacy generation, if it has both.
 pub const URL_GENERATION: &str = "troupe-url-generation";
+/// Troupe's own: the random name of the agent's window that sends the request.
+pub const WINDOW: &str = "troupe-window";
+/// Troupe's own, in the response to a window's heartbeat: the time until the next one.
+pub const WINDOW_HEARTBEAT_MS: &str = "troupe-window-heartbeat-ms";
 
 const ENCODED_PREFIX: &str = "=?base64?";
 const ENCODED_SUFFIX: &str = "?=";

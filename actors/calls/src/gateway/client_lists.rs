@@ -2,7 +2,8 @@
 //! show user interfaces.
 //!
 //! A server of a session-based revision receives the client's capabilities once per connection, so these clients read the lists over their
-//! own connection. A process for all clients has received all capabilities, and has one list.
+//! own connection. A process for all clients has received all capabilities, and has one list. A connection that a client has
+//! called may also have unlocked tools for it.
 
 use std::sync::Arc;
 
@@ -10,17 +11,21 @@ use troupe_connections::upstream::{ConnectionOwner, FOR_LISTS, OnBehalfOf, Upstr
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, Profile};
-use troupe_protocol::server::Transport;
 use troupe_runtime::Deadline;
 
 use super::ClientRequest;
 use super::listings::ListReader;
+use crate::sessions::session::Session;
 
 /// The client for which lists are read.
 #[derive(Clone)]
 pub(super) struct ListClient {
     pub principal: Arc<Principal>,
     pub profile: Profile,
+    pub session: Option<Arc<Session>>,
+    /// See [`super::McpClient`].
+    pub era: Era,
+    pub url_era: Era,
 }
 
 impl ListClient {
@@ -32,6 +37,17 @@ impl ListClient {
         Self {
             principal: request.client.principal.clone(),
             profile,
+            session: request.session.clone(),
+            era: request.client.era,
+            url_era: request.client.url_era,
+        }
+    }
+
+    pub fn on_behalf_of(&self) -> OnBehalfOf<'_> {
+        OnBehalfOf {
+            profile: self.profile,
+            session: self.session.as_deref().map(|session| session.id.as_str()),
+            ..OnBehalfOf::principal(&self.principal)
         }
     }
 }
@@ -45,42 +61,46 @@ impl ListReader {
         client: &ListClient,
         deadline: Deadline,
     ) -> Option<Arc<Vec<Descriptor>>> {
-        if upstream.era() == Era::Modern {
-            return None;
+        let server = upstream.name();
+        let entry = self.registry.view().get(server.as_str())?;
+        let operation = &entry.operation;
+        let mut era = upstream.era();
+        // Only the modern list says which tools have tasks.
+        if era == Era::Modern && !upstream.info().has_task_extension() {
+            era = if operation.is_process() {
+                client.era
+            } else {
+                client.url_era
+            };
         }
-        if client.profile.is_none() && !self.upstreams.has_session_of_all(upstream.name()) {
-            return None;
-        }
-        let server = upstream.name().clone();
-        let operation = {
-            let view = self.registry.view();
-            view.get(server.as_str())?.operation.clone()
-        };
-        let mut on_behalf_of = OnBehalfOf {
-            profile: client.profile,
-            owner: ConnectionOwner::Principal(&client.principal),
-            session: None,
-        };
-        let is_process = matches!(operation.transport, Some(Transport::Stdio { .. }));
-        // The process that answers the calls of these clients may have added tools since its start.
-        let has_dedicated = self.upstreams.has_dedicated(upstream, &on_behalf_of);
-        if client.profile.is_none() && !has_dedicated {
-            return None;
-        }
-        let is_shared = operation.sharing.is_shared() && operation.accounts.are_shared();
-        if is_process
-            && !has_dedicated
-            && !(operation.process_per_capabilities && operation.sharing.is_shared())
-        {
-            return None;
-        }
-        if is_shared && !has_dedicated {
-            // A list must not open a session for each user at each server.
-            on_behalf_of.owner = ConnectionOwner::Identity(FOR_LISTS);
+        let mut on_behalf_of = client.on_behalf_of();
+        if !self.upstreams.has_dedicated(upstream, &on_behalf_of, era) {
+            let has_process_per_profile = operation.process_per_capabilities && operation.sharing.is_shared();
+            if upstream.era() == Era::Modern
+                || upstream.is_of_account()
+                || self.upstreams.list_is_private(server, kind)
+                || client.profile.is_none()
+                || (operation.is_process() && !has_process_per_profile)
+            {
+                return None;
+            }
+            // A list must not open a session for each window or user at each server.
+            on_behalf_of.window = None;
+            on_behalf_of.session = None;
+            if operation.sharing.is_shared() {
+                on_behalf_of.owner = ConnectionOwner::Identity(FOR_LISTS);
+            }
         }
         let own = async {
             let upstreams = &self.upstreams;
-            let own = upstreams.for_clients(upstream.clone(), &on_behalf_of, deadline);
+            let mut upstream = upstream.clone();
+            if era == Era::Legacy {
+                upstream = upstreams
+                    .eras()
+                    .in_older_era(upstream, &on_behalf_of, deadline)
+                    .await?;
+            }
+            let own = upstreams.for_clients(upstream, &on_behalf_of, deadline);
             own.await?.list(kind, deadline).await
         };
         let own: Result<_, UpstreamError> = own.await;

@@ -49,7 +49,9 @@ impl ServerConnector {
                 return Ok(upstream);
             }
             let on_behalf_of = OnBehalfOf {
-                profile: exchange::profile_of(client, None, false),
+                profile: request
+                    .window_profile()
+                    .unwrap_or_else(|| exchange::profile_of(client, None, false)),
                 ..OnBehalfOf::principal(principal)
             };
             let older = pin!(

@@ -18,8 +18,8 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_connections::upstream::{
-    CallOptions, CallTimeout, CallerId, ConnectionOwner, Envelope, OnBehalfOf, Params, QuestionsTo,
-    ServerQuestion, UpstreamHandle,
+    CallOptions, CallTimeout, CallerId, Envelope, OnBehalfOf, Params, QuestionsTo, ServerQuestion,
+    UpstreamHandle,
 };
 use troupe_outbound::ResultUse;
 use troupe_outbound::ScriptHost;
@@ -107,8 +107,9 @@ impl Exchange<'_> {
 
 fn caller_id(client: &McpClient, session: Option<&Session>) -> CallerId {
     match session {
-        Some(session) => CallerId::of_session(session.id.as_str()),
-        None => CallerId::of_principal(&client.principal),
+        // A window outlasts its sessions.
+        Some(session) if client.principal.window.is_none() => CallerId::of_session(session.id.as_str()),
+        _ => CallerId::of_principal(&client.principal),
     }
 }
 
@@ -150,7 +151,9 @@ impl RequestExchanger {
         }
         let script = self.scripts.script_host(server, &request);
         let is_long = self.long_calls.answers_early(server, &request);
+        let timeout = self.timeout_of(server, &request, timeout);
         let is_notice_declared = request.is_notice_declared();
+        let window_profile = request.window_profile();
         let ClientRequest {
             endpoint,
             client,
@@ -193,16 +196,12 @@ impl RequestExchanger {
             Era::Modern => Profile::NONE,
         };
         let on_behalf_of = OnBehalfOf {
-            profile,
-            owner: ConnectionOwner::Principal(&client.principal),
+            profile: window_profile.unwrap_or(profile),
             session: session.as_deref().map(|session| session.id.as_str()),
+            ..OnBehalfOf::principal(&client.principal)
         };
         let upstreams = &self.upstreams;
-        // A caller without an account is listed what everyone is.
-        let is_for_everyone = account_link::is_list(&method)
-            && upstreams.accounts().has_personal_accounts(server)
-            && !upstream.is_of_account();
-        if !is_for_everyone {
+        if !self.is_common_list(&upstream, &method, &on_behalf_of) {
             let source = source_of(&endpoint);
             let mut call = CallContext::with_envelope(&source, &client.principal, server, &method, envelope);
             call.began = Some(began);
@@ -220,7 +219,7 @@ impl RequestExchanger {
             task_tool: None,
             notifications: notifications.as_ref(),
             profile,
-            timeout: self.timeout_of(server, &method, params.as_deref(), timeout),
+            timeout,
             caller: caller_id(&client, session.as_deref()),
             log_level: session.as_deref().and_then(Session::wanted_log_level),
             began,
@@ -247,15 +246,33 @@ impl RequestExchanger {
     fn timeout_of(
         &self,
         server: &ServerName,
-        method: &str,
-        params: Option<&RawValue>,
+        request: &ClientRequest,
         given: Option<Duration>,
     ) -> CallTimeout {
+        let method = request.method.as_str();
+        let params = request.params.as_deref();
         let timeouts = self.upstreams.timeouts();
         match given {
             Some(_) => timeouts.call_timeout_of(given),
+            None if request.is_of_mcp_client() => timeouts.mcp_client_timeout(server, method, params),
             None => timeouts.request_timeout(server, method, params),
         }
+    }
+
+    /// Whether the request is for a list that needs no connection of the caller's own.
+    fn is_common_list(&self, upstream: &UpstreamHandle, method: &str, caller: &OnBehalfOf<'_>) -> bool {
+        let server = upstream.name();
+        if !account_link::is_list(method) {
+            return false;
+        }
+        if self.upstreams.accounts().has_personal_accounts(server) {
+            return !upstream.is_of_account();
+        }
+        // A window's process starts with its first call, unless the list may depend on its capabilities or its person.
+        let is_common = |kind| self.upstreams.starts_with_common_list(server, kind, caller);
+        caller.profile.is_none()
+            && super::permitted::kind_of(method).is_some_and(is_common)
+            && !self.upstreams.has_dedicated(upstream, caller, upstream.era())
     }
 
     /// Makes a request in the way that the eras of client and server need.

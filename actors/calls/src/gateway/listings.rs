@@ -353,13 +353,18 @@ impl ListReader {
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
         let deadline = Deadline::within(LIST_TIME_MAX);
         let upstreams = &self.upstreams;
-        if let Some(ListClient { principal, .. }) = whose
+        if let Some(client) = whose
             && let Some(items) = upstreams
                 .accounts()
-                .list_of_account(server, principal, kind, deadline)
+                .list_of_account(server, &client.principal, kind, deadline)
                 .await?
         {
-            return Ok(items);
+            let of_account = upstreams
+                .accounts()
+                .get_as(server, &client.on_behalf_of(), deadline)
+                .await?;
+            let own = self.own_list(&of_account, kind, client, deadline).await;
+            return Ok(own.unwrap_or(items));
         }
         let upstream = upstreams.get(server, deadline).await?;
         let items = upstream.list(kind, deadline).await?;
@@ -369,13 +374,21 @@ impl ListReader {
         if upstreams.accounts().has_personal_accounts(server) {
             return Ok(items);
         }
-        if upstreams.list_is_private(server, kind) {
-            let own = OnBehalfOf::principal(&client.principal);
-            let own = upstreams.for_clients(upstream, &own, deadline).await?;
+        if let Some(own) = self.own_list(&upstream, kind, client, deadline).await {
+            return Ok(own);
+        }
+        if upstreams.list_is_private(server, kind)
+            && !upstreams.starts_with_common_list(server, kind, &client.on_behalf_of())
+        {
+            // The list depends on the person, so one connection reads it for all of the person's windows.
+            let person = OnBehalfOf {
+                window: None,
+                ..OnBehalfOf::principal(&client.principal)
+            };
+            let own = upstreams.for_clients(upstream, &person, deadline).await?;
             return own.list(kind, deadline).await;
         }
-        let own = self.own_list(&upstream, kind, client, deadline).await;
-        Ok(own.unwrap_or(items))
+        Ok(items)
     }
 
     /// Whether an error means that the answer is delayed, and not that the server has failed or refuses the caller.

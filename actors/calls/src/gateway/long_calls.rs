@@ -74,10 +74,9 @@ impl LongCallReader {
         }
     }
 
-    /// Whether the request is a long call of an MCP client. Scripts and the REST API, which has no session, wait for the end.
+    /// Whether the request is a long call of an MCP client. Scripts and the REST API wait for the end.
     pub(super) fn answers_early(&self, server: &ServerName, request: &ClientRequest) -> bool {
-        let is_of_client =
-            request.in_script.is_none() && (request.client.era == Era::Modern || request.session.is_some());
+        let is_of_client = request.is_of_mcp_client();
         if !is_of_client || request.method != method::TOOLS_CALL || !self.has_long_calls(server.as_str()) {
             return false;
         }

@@ -73,15 +73,15 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{
-    CallOptions, CallTimeout, Envelope, ParamHeaders, Params, UpstreamsHandle,
+    CallOptions, CallTimeout, Envelope, ParamHeaders, Params, UpstreamsHandle, WindowEvent,
 };
 use troupe_outbound::UpstreamError;
 use troupe_policy::early;
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Identity, Principal};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
-use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, method};
+use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, Profile, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
 use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
@@ -155,6 +155,16 @@ impl ClientRequest {
         Envelope::of(self.params.as_ref())
     }
 
+    /// The capabilities that choose the connection to a legacy server, if they are not those of the request.
+    fn window_profile(&self) -> Option<Profile> {
+        self.in_script.as_ref()?.window_profile
+    }
+
+    /// Whether an MCP client has sent the request, rather than a script or the REST API, which has no session.
+    fn is_of_mcp_client(&self) -> bool {
+        self.in_script.is_none() && (self.client.era == Era::Modern || self.session.is_some())
+    }
+
     /// Whether the client's list of tools declares Troupe's notice in closed output schemas. A server's own list does not. A modern
     /// client's list expires within a minute, but a session may have its list from an earlier release.
     fn is_notice_declared(&self) -> bool {
@@ -218,6 +228,10 @@ impl Gateway {
         Self {
             parts: Arc::new_cyclic(|gateway| assembly::assemble(&services, gateway)).into(),
         }
+    }
+
+    pub fn upstreams(&self) -> &UpstreamsHandle {
+        &self.parts.upstreams
     }
 
     pub fn directory(&self) -> &ServerDirectory {
@@ -360,6 +374,17 @@ impl Gateway {
         }));
     }
 
+    /// Applies an event of the principal's window in the background: a closing window does not wait for the answer.
+    pub fn report_window(&self, principal: &Arc<Principal>, event: WindowEvent) {
+        if principal.window.is_none() {
+            return;
+        }
+        let upstreams = self.parts.upstreams.clone();
+        let principal = Arc::clone(principal);
+        let reporting = async move { upstreams.report_window(&principal, event).await };
+        self.parts.sessions.finish(Box::pin(reporting));
+    }
+
     /// Ends a session at its client's wish, with the connections to servers that only this session uses.
     ///
     /// # Errors
@@ -426,8 +451,11 @@ impl Gateway {
 
     /// The session of this name, if it is this owner's and on this node. One that another node had until now gets its
     /// subscriptions here, too.
-    pub async fn session(&self, id: &str, owner: &(impl PartialEq<str> + ?Sized)) -> Option<Arc<Session>> {
-        let found = self.parts.sessions.find(id, owner).await?;
+    pub async fn session(&self, id: &str, owner: &Principal) -> Option<Arc<Session>> {
+        let found = self.parts.sessions.find(id, &Identity(owner)).await?;
+        if let Some(window) = owner.window {
+            found.session.window.get_or_init(|| window);
+        }
         if found.is_resumed {
             self.parts.subscriptions.subscribe_again(&found.session);
         }

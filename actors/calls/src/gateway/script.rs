@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
-use serde_json::value::to_raw_value;
+use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 use troupe_connections::upstream::UpstreamHandle;
 use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
@@ -15,7 +15,7 @@ use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::content_reference;
 use troupe_protocol::error::Coded;
 use troupe_protocol::jsonrpc::{RawReply, edit};
-use troupe_protocol::mcp::{ClientCapabilities, Era, method, names};
+use troupe_protocol::mcp::{ClientCapabilities, Era, Profile, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::OpaqueArc;
 use troupe_runtime::clock;
@@ -33,6 +33,8 @@ const NEEDS_INPUT: &str = "the tool requests user input, which a script cannot g
 /// What the gateway learns about one call of a script on the way to its server.
 #[derive(Debug, Default)]
 pub struct CallInScript {
+    /// The capabilities of the window that runs the script. They choose the connection, which has the window's state.
+    pub(super) window_profile: Option<Profile>,
     is_wrapped: AtomicBool,
     is_read_only: AtomicBool,
     may_have_changed: AtomicBool,
@@ -56,6 +58,7 @@ struct ClientHost {
     gateway: Gateway,
     /// The request from which those of the calls are made.
     request: ClientRequest,
+    window_profile: Option<Profile>,
     /// The names of the tools that have turned out to be read-only. Only their calls run at the same time.
     reads: Mutex<HashSet<String>>,
     results_bytes: AtomicUsize,
@@ -84,9 +87,15 @@ impl ScriptHosts {
         if matches!(request.endpoint, McpEndpoint::Server(_)) {
             request.endpoint = McpEndpoint::Aggregate;
         }
+        let mut window_profile = None;
         // A modern client answers a question by repeating its request, which would repeat the script's changes. So it is not asked.
         if request.client.era == Era::Modern {
-            request.client.capabilities = ClientCapabilities::default();
+            let client = &mut request.client;
+            window_profile = client.principal.window.map(|_| Profile::of(&client.capabilities));
+            // Another node finds the window's connection by its extensions.
+            let extensions = window_profile.unwrap_or_default().without_abilities();
+            let capabilities = RawValue::from_string(extensions.to_capabilities());
+            client.capabilities = capabilities.map(ClientCapabilities::new).unwrap_or_default();
             request.notifications = None;
         }
         Some(Arc::new(ClientHost {
@@ -94,6 +103,7 @@ impl ScriptHosts {
                 parts: OpaqueArc::upgrade(&self.gateway)?,
             },
             request,
+            window_profile,
             reads: Mutex::default(),
             results_bytes: AtomicUsize::new(0),
         }))
@@ -141,7 +151,10 @@ impl ClientHost {
                 may_have_changed: false,
             };
         }
-        let learnt = Arc::new(CallInScript::default());
+        let learnt = Arc::new(CallInScript {
+            window_profile: self.window_profile,
+            ..CallInScript::default()
+        });
         let request = ClientRequest {
             method: method::TOOLS_CALL.into(),
             params: to_raw_value(&json!({ "name": call.name, "arguments": call.arguments }))

@@ -3,8 +3,8 @@
 //! It is shared: the table keeps it, and each request and stream that belongs to it holds it while it runs.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,6 +15,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{ConnectionOwner, OnBehalfOf, ResourceWatch};
+use troupe_protocol::access::WindowId;
 use troupe_protocol::cluster::Address;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, LogLevel, Profile, ProtocolVersion};
@@ -63,6 +64,8 @@ pub struct Session {
     pub(crate) profile: Profile,
     /// Whether all lists of tools that the client has got declare Troupe's notice in closed output schemas.
     pub(crate) is_notice_declared: bool,
+    /// The window of its client, once a request on this node has named it.
+    pub(crate) window: OnceLock<WindowId>,
     /// Whether the session ends with its stream, and cannot move to another node.
     is_bound: bool,
     last_used_ms: AtomicU64,
@@ -117,6 +120,7 @@ impl Session {
             profile: Profile::of(&settled.client_capabilities),
             settled,
             is_notice_declared: true,
+            window: OnceLock::new(),
             is_bound: false,
             last_used_ms: now_ms.into(),
             is_confirmed: false.into(),
@@ -145,6 +149,7 @@ impl Session {
             profile: self.profile,
             owner: ConnectionOwner::Identity(&self.settled.owner),
             session: Some(self.id.as_str()),
+            window: self.window.get().copied(),
         }
     }
 

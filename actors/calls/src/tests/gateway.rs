@@ -23,6 +23,7 @@ use troupe_protocol::virtual_server::VirtualDetail;
 mod call_tool;
 mod merged;
 mod processes;
+mod timeouts;
 
 use crate::sessions::sessions;
 use crate::translation::merge;
@@ -55,6 +56,16 @@ impl ServerSource for Fakes {
     fn sharing(&self, name: &ServerName) -> Sharing {
         let entry = self.0.view().get(name.as_str());
         entry.map(|entry| entry.operation.sharing).unwrap_or_default()
+    }
+
+    fn has_agent_defaults(&self, name: &ServerName) -> bool {
+        let entry = self.0.view().get(name.as_str());
+        entry.is_some_and(|entry| entry.operation.has_agent_defaults)
+    }
+
+    fn call_timeout(&self, name: &ServerName, tool: &dyn Fn() -> Option<String>) -> Option<Duration> {
+        let entry = self.0.view().get(name.as_str())?;
+        entry.operation.call_time_max(tool().as_deref())
     }
 
     fn changes(&self) -> BoxStream<'static, ServerChange> {

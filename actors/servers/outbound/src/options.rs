@@ -128,6 +128,11 @@ fn session_sharing(operation: &Operation) -> Option<Sharing> {
 }
 
 impl ConnectOptions {
+    /// Whether an administrator has declared that the server keeps nothing between calls.
+    pub fn is_stateless(&self) -> bool {
+        !self.may_save_late
+    }
+
     pub fn of(operation: &Operation) -> Self {
         Self {
             has_one_process: operation.has_one_process(),

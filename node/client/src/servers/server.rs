@@ -158,7 +158,8 @@ pub struct AddArgs {
     wait: WaitArgs,
     #[command(flatten)]
     process: process::ProcessArgs,
-    /// Timeout of tool calls, such as 30s [default: upstream.call_timeout_ms in cluster.toml].
+    /// Timeout of tool calls, such as 30s [default: 10m for MCP clients and 60s for other callers, unless
+    /// upstream.call_timeout_ms in cluster.toml is changed].
     #[arg(long, visible_alias = "call-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     call_timeout_ms: Option<u64>,
     /// Timeout of calls to one tool, such as search=10m; can be repeated [default:
@@ -172,10 +173,11 @@ pub struct AddArgs {
     #[arg(long, visible_alias = "start-timeout", value_name = "DURATION", value_parser = milliseconds::<u64>, help_heading = headings::TIMEOUTS)]
     start_timeout_ms: Option<u64>,
     /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
-    /// the same user or key; per_session: calls in the same MCP session [default: shared, but each user has a separate
-    /// session at a URL that issues session IDs].
+    /// the same user or key; per_session: calls in the same window of `troupe connect` or the same MCP session [default:
+    /// shared, but each user and each window has a separate session at a URL that issues session IDs].
     ///
-    /// Clients of MCP 2026-07-28 have no sessions: per_session gives them one connection for each user. Only its user
+    /// With per_session, a client with neither a window nor a session shares its user's connection or process. Such
+    /// clients are the chat, the REST API, and clients of MCP 2026-07-28 that connect by URL. Only its user
     /// can read the log of a separate connection, with `troupe account log`.
     #[arg(long, value_name = "MODE", value_parser = sharing, help_heading = headings::SHARING)]
     sharing: Option<Sharing>,
@@ -487,6 +489,7 @@ pub(super) async fn note_consequences(client: &Client, names: &[String], output:
         }
         output.note(&format!("{}: {note}", crate::access::listed(&servers)));
     }
+    crate::tool_count::note_many_tools(client, output).await;
     has_unconfined
 }
 

@@ -18,6 +18,7 @@ const PROTOCOL_VERSION: HeaderName = HeaderName::from_static(header::PROTOCOL_VE
 const SESSION_ID: HeaderName = HeaderName::from_static(header::SESSION_ID);
 const METHOD: HeaderName = HeaderName::from_static(header::METHOD);
 const NAME: HeaderName = HeaderName::from_static(header::NAME);
+const WINDOW: HeaderName = HeaderName::from_static(header::WINDOW);
 
 /// The headers that describe MCP requests. Missing, repeated and unreadable headers are distinguished.
 #[derive(Debug, Clone, Copy)]
@@ -30,6 +31,8 @@ pub struct McpHeaders<'a> {
     pub method: Option<&'a str>,
     /// `Mcp-Name`
     pub name: Option<&'a str>,
+    /// `Troupe-Window`
+    pub window: Option<&'a str>,
 }
 
 impl<'a> McpHeaders<'a> {
@@ -43,6 +46,7 @@ impl<'a> McpHeaders<'a> {
             session_id: only(headers, SESSION_ID)?,
             method: only(headers, METHOD)?,
             name: only(headers, NAME)?,
+            window: only(headers, WINDOW)?,
         })
     }
 

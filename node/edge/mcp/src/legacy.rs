@@ -17,7 +17,8 @@ use troupe_calls::{
     CallInSession, ClientRequest, GatewayRefusal, GatewayResponse, McpClient, NewSession, Notice,
     ServerIntroduction, Session,
 };
-use troupe_protocol::access::{Identity, Principal};
+use troupe_connections::upstream::WindowEvent;
+use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, method};
 use troupe_runtime::{boxed, trace};
@@ -72,11 +73,7 @@ pub(super) async fn session_of(context: &MessageContext<'_>) -> Result<Arc<Sessi
         // Clients try GET to find out which transport an address has.
         (None, None) => return Err(RequestFault::no_session().normal_step()),
     };
-    let session = context
-        .state
-        .gateway
-        .session(id, &Identity(&context.principal))
-        .await;
+    let session = context.state.gateway.session(id, &context.principal).await;
     let session = session.filter(|session| session.settled.endpoint == context.endpoint);
     let session = session.ok_or_else(|| {
         if context.state.sessions.is_elsewhere(id) {
@@ -276,7 +273,11 @@ pub(super) fn take_notification(context: &MessageContext<'_>, session: &Arc<Sess
         // The node itself has initialised the server.
         method::INITIALIZED | method::NOTIFICATION_PROGRESS => {}
         // Clients that share a server have different roots, so the client is asked for its roots during the call.
-        method::NOTIFICATION_ROOTS_CHANGED => context.state.gateway.roots_changed(session),
+        method::NOTIFICATION_ROOTS_CHANGED => {
+            let gateway = &context.state.gateway;
+            gateway.roots_changed(session);
+            gateway.report_window(&context.principal, WindowEvent::RootsChanged);
+        }
         method::NOTIFICATION_CANCELLED => {
             let params = message.params;
             if let Some(request_id) = params.and_then(|params| edit::member(params, "requestId")) {

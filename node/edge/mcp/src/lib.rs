@@ -221,12 +221,19 @@ impl<'a> MessageContext<'a> {
     fn new(
         state: &'a McpState,
         endpoint: McpEndpoint,
-        caller: Caller,
+        mut caller: Caller,
         headers: McpHeaders<'a>,
         accepts: AcceptedFormats,
     ) -> Result<Self, RequestFault> {
         let admitted = state.gateway.directory().admit(&caller.principal, &endpoint);
         admitted.map_err(|refusal| RequestFault::refused(&refusal))?;
+        if let Some(name) = headers.window {
+            let window = state
+                .gateway
+                .upstreams()
+                .window_named(&caller.principal, name.as_bytes());
+            Arc::make_mut(&mut caller.principal).window = window;
+        }
         Ok(Self {
             state,
             endpoint,

@@ -9,7 +9,7 @@ use troupe_calls::{
     ClientRequest, ClientSubscription, GatewayResponse, McpClient, Notice, NoticeFeed, SUBSCRIPTIONS_MAX,
     ServerIntroduction,
 };
-use troupe_connections::upstream::Params;
+use troupe_connections::upstream::{Params, WindowEvent};
 use troupe_edge::sse::frame;
 use troupe_protocol::jsonrpc::{Kind, Message, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, meta, method};
@@ -31,8 +31,7 @@ pub(super) async fn receive(
     headers: &HeaderMap,
 ) -> Result<Response, RequestFault> {
     match message.kind {
-        // The revision defines none for this transport, so unknown ones are ignored.
-        Kind::Notification => return Ok(accepted()),
+        Kind::Notification => return Ok(take_notification(context, message)),
         Kind::Response => {
             return Err(RequestFault::invalid_request(
                 "clients with protocol version 2026-07-28 must not send responses",
@@ -59,6 +58,27 @@ pub(super) async fn receive(
             Ok(call(context, message, params, meta, headers, capabilities).await)
         }
     }
+}
+
+/// The revision defines no notification for this transport, so only those of windows have an effect.
+fn take_notification(context: &MessageContext<'_>, message: &Message<'_>) -> Response {
+    let gateway = &context.state.gateway;
+    let mut response = accepted();
+    let event = match message.method() {
+        method::NOTIFICATION_WINDOW_OPEN => {
+            let interval = gateway.upstreams().window_heartbeat_interval();
+            let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
+            response
+                .headers_mut()
+                .insert(header::WINDOW_HEARTBEAT_MS, interval_ms.into());
+            WindowEvent::Heartbeat
+        }
+        method::NOTIFICATION_WINDOW_CLOSED => WindowEvent::Closed,
+        method::NOTIFICATION_ROOTS_CHANGED => WindowEvent::RootsChanged,
+        _ => return response,
+    };
+    gateway.report_window(&context.principal, event);
+    response
 }
 
 /// The era in which the client wants to reach servers with a URL.

@@ -328,5 +328,6 @@ fn digest(
         request.subject(),
         arguments,
     ]);
-    hex::encode(Sha256::digest(parts.to_string()))
+    let window = request.principal.window.map(|window| window.to_string());
+    hex::encode(Sha256::digest(format!("{parts}{}", window.unwrap_or_default())))
 }

@@ -43,8 +43,8 @@ impl ServerLogs {
         let mut logs = self.private.lock();
         let known = logs.iter().position(|log| log.0 == *server && log.1 == *identity);
         let log = known.map_or_else(Arc::default, |at| logs.remove(at).2);
-        if let ConnectionIdentity::Principal(owner) = identity {
-            log.set_owner(|| owner.clone());
+        if let Some(owner) = identity.person() {
+            log.set_owner(|| owner.to_owned());
         }
         let has_ended = |log: &Arc<LogRing>| Arc::strong_count(log) == 1;
         let ended = logs.iter().filter(|(.., log)| has_ended(log)).count();

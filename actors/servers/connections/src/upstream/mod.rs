@@ -4,7 +4,7 @@
 //! - `call`: from the caller, through [`UpstreamsHandle`], to a connection; `transport`: from there to the server
 //! - `parts`: the handle's other jobs, such as logins and lists
 //! - `placed`: the detour to servers that run on one node of the cluster, such as child processes
-//! - `session`: people's MCP sessions at servers with a URL, which outlive their connections
+//! - `session`: callers' MCP sessions at servers with a URL, which outlive their connections; windows; the notice of lost state
 //! - `long`: calls that continue without their caller
 //! - `to_client`: the server's questions and updates; `credentials`: secrets and accounts
 //! - `lifecycle`: the actors that connect; `messages`: their messages
@@ -48,7 +48,7 @@ pub use call::retry::is_idempotent;
 pub use credentials::account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_of_owner};
 pub use messages::{CallOptions, UpstreamEvent};
 pub use params::{Envelope, Params};
-pub use session::StoredSessions;
+pub use session::{StoredSessions, WindowEvent};
 pub use to_client::questions::{QuestionsTo, ServerQuestion};
 pub use to_client::watch::{ResourceWatch, WatchError};
 pub use transport::endpoint::UpstreamSettings;

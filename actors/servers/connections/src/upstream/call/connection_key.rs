@@ -1,7 +1,7 @@
 //! Identifies who shares a connection to a server: the capabilities of the clients, and their identity. Pure.
 //!
 //! Most servers have one shared connection, and a legacy HTTP server has one more for each set of client capabilities
-//! ([`Profile`]). If the server's entry requires it ([`Sharing`]), each principal or session has its own connection,
+//! ([`Profile`]). If the server's entry requires it ([`Sharing`]), each principal, window or session has its own connection,
 //! so that the server keeps no state for several of them.
 //!
 //! The key is sent with each call to the node that runs a process, so a principal has one process, whichever node
@@ -12,7 +12,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, WindowId};
 use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::Sharing;
 
@@ -27,6 +27,7 @@ pub struct OnBehalfOf<'a> {
     pub owner: ConnectionOwner<'a>,
     /// The MCP session, if there is one.
     pub session: Option<&'a str>,
+    pub window: Option<WindowId>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -58,6 +59,7 @@ impl<'a> OnBehalfOf<'a> {
             profile: Profile::NONE,
             owner: ConnectionOwner::Principal(principal),
             session: None,
+            window: principal.window,
         }
     }
 }
@@ -69,18 +71,39 @@ pub(in crate::upstream) enum ConnectionIdentity {
     #[default]
     Everybody,
     Principal(String),
-    /// One session, by the digest of its id, which is a secret.
+    /// One client: an MCP session by the digest of its id, which is a secret, or a window as `WINDOW/PRINCIPAL`.
     Session(String),
 }
 
 impl ConnectionIdentity {
-    /// The identity that decides which connection this caller uses. Without a session, it is the principal: modern
-    /// clients have no sessions.
+    /// The identity that decides which connection this caller uses. A client with neither a window nor a session cannot be told from
+    /// the others of its principal.
     pub fn of(sharing: Sharing, caller: &OnBehalfOf<'_>) -> Self {
-        match (sharing, caller.session) {
-            (Sharing::Shared, _) => Self::Everybody,
-            (Sharing::PerSession, Some(session)) => Self::of_session(session),
-            (Sharing::PerPrincipal | Sharing::PerSession, _) => Self::Principal(caller.owner.identity()),
+        match (sharing, caller.window, caller.session) {
+            (Sharing::Shared, ..) => Self::Everybody,
+            (Sharing::PerSession, Some(window), _) => Self::of_window(window, &caller.owner.identity()),
+            (Sharing::PerSession, None, Some(session)) => Self::of_session(session),
+            (Sharing::PerPrincipal | Sharing::PerSession, ..) => Self::Principal(caller.owner.identity()),
+        }
+    }
+
+    /// The identity of a window of the principal with this identity.
+    pub fn of_window(window: WindowId, person: &str) -> Self {
+        Self::Session(format!("{window}/{person}"))
+    }
+
+    pub fn window(&self) -> Option<WindowId> {
+        let Self::Session(client) = self else { return None };
+        let (window, _) = client.split_once('/')?;
+        u64::from_str_radix(window, 16).ok().map(WindowId)
+    }
+
+    /// The identity of the principal whose home, account and node the connection uses.
+    pub fn person(&self) -> Option<&str> {
+        match self {
+            Self::Everybody => None,
+            Self::Principal(person) => Some(person),
+            Self::Session(client) => client.split_once('/').map(|(_, person)| person),
         }
     }
 
@@ -91,16 +114,21 @@ impl ConnectionIdentity {
 
     /// What stands for one principal or session in addresses, which appear in errors and traces.
     pub fn digest(&self) -> Option<String> {
-        match self {
-            Self::Everybody => None,
-            Self::Principal(principal) => Some(digest(principal)),
-            Self::Session(digest) => Some(digest.clone()),
+        match (self.person(), self) {
+            (Some(person), _) => Some(digest(person)),
+            (None, Self::Session(digest)) => Some(digest.clone()),
+            (None, _) => None,
         }
     }
 
     /// How the name of its private home ends.
     pub fn home_owner(&self) -> String {
         self.digest().unwrap_or_else(|| "shared".to_owned())
+    }
+
+    /// Whether its home outlives its process. That of an MCP session does not.
+    pub fn keeps_home(&self) -> bool {
+        self.is_shared() || self.person().is_some()
     }
 
     pub fn is_shared(&self) -> bool {
@@ -115,6 +143,9 @@ impl ConnectionIdentity {
 
 impl fmt::Display for ConnectionIdentity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(window) = self.window() {
+            return write!(f, "window {window}");
+        }
         match self {
             Self::Everybody => f.write_str("everybody"),
             Self::Principal(principal) => write!(f, "principal {principal}"),
@@ -197,13 +228,22 @@ impl ConnectionKey {
         !self.is_legacy && self.identity.is_shared()
     }
 
+    /// The part of [`Self::path_suffix`] that names the capabilities and the generation.
+    pub fn profile_suffix(&self) -> String {
+        if !self.profile.is_none() {
+            format!("@{}", self.profile)
+        } else if self.is_legacy {
+            "@legacy".to_owned()
+        } else {
+            String::new()
+        }
+    }
+
     /// The suffix of the connection's actor path; empty for the shared connection.
     pub fn path_suffix(&self) -> String {
-        let mut suffix = String::new();
-        if !self.profile.is_none() {
-            suffix.push_str(&format!("@{}", self.profile));
-        } else if self.is_legacy {
-            suffix.push_str("@legacy");
+        let mut suffix = self.profile_suffix();
+        if let Some(window) = self.identity.window() {
+            return format!("{suffix}@window-{window}");
         }
         match &self.identity {
             ConnectionIdentity::Everybody => {}
@@ -231,6 +271,7 @@ mod tests {
             profile: Profile::NONE,
             owner: ConnectionOwner::Identity(owner),
             session,
+            window: None,
         }
     }
 
@@ -247,6 +288,21 @@ mod tests {
         let own = Sharing::PerSession;
         assert_ne!(of(own, "ann", Some("1")), of(own, "ann", Some("2")));
         assert_ne!(of(own, "ann", None), of(own, "bob", None));
+    }
+
+    #[test]
+    fn a_window_has_its_own_connection_in_the_home_of_its_person() {
+        let person = ConnectionIdentity::Principal("name:a/b".to_owned());
+        let first = ConnectionIdentity::of_window(WindowId(1), "name:a/b");
+        assert_ne!(first, ConnectionIdentity::of_window(WindowId(2), "name:a/b"));
+        assert_eq!(first.window(), Some(WindowId(1)));
+        assert_eq!(first.home_owner(), person.home_owner());
+        assert!(first.keeps_home());
+        assert!(!ConnectionIdentity::of_session("1").keeps_home());
+        assert_eq!(
+            ConnectionKey::of_identity(first).path_suffix(),
+            "@window-0000000000000001"
+        );
     }
 
     #[test]

@@ -28,6 +28,7 @@ use crate::upstream::logs::ServerLogs;
 use crate::upstream::long::RunnersMessage;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent};
 use crate::upstream::placed::{self, DrainState, FinishingServers, RemoteServer, RemoteStatuses};
+use crate::upstream::session::OpenWindows;
 use crate::upstream::session::route::SessionRouter;
 use crate::upstream::to_client::of_session::OpenSessions;
 use crate::upstream::to_client::watch::ResourceWatches;
@@ -85,6 +86,7 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     pub starter: Mailbox<StarterMessage>,
     pub runners: Mailbox<RunnersMessage>,
     pub open_sessions: OnceLock<OpenSessions>,
+    pub open_windows: Arc<OpenWindows>,
     pub stored_instructions: OnceLock<StoredInstructions>,
 }
 

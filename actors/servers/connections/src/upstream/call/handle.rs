@@ -11,13 +11,13 @@ use troupe_outbound::{BuiltinServer, UpstreamError};
 use troupe_policy::{CallGate, CallSource};
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::{ActorPath, NodeId};
-use troupe_protocol::mcp::{Era, ListKind, Profile};
-use troupe_protocol::server::{Audience, ServerName, Sharing};
+use troupe_protocol::mcp::ListKind;
+use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System, boxed, boxed_future};
 
 use super::calls::CallTable;
-use super::connection_key::{ConnectionIdentity, ConnectionKey, OnBehalfOf};
+use super::connection_key::{ConnectionIdentity, OnBehalfOf};
 use super::connection_pool::UpstreamConnectionPool;
 use crate::upstream::credentials::account::{AccountBearers, RejectedAccounts, TokenExchanges};
 use crate::upstream::lifecycle::starter::ConnectionStarter;
@@ -26,6 +26,7 @@ use crate::upstream::long::LongCallRunners;
 use crate::upstream::messages::UpstreamEvent;
 use crate::upstream::placed::address_of;
 use crate::upstream::placed::{self, FinishingServers, PlacedServer, RemoteStatuses, UpstreamsHost};
+use crate::upstream::session::serve_window_reports;
 use crate::upstream::to_client::watch::{ResourceWatch, WatchError};
 use crate::upstream::transport::builtin::BuiltinConnection;
 use crate::upstream::transport::endpoint::UpstreamSettings;
@@ -45,6 +46,7 @@ pub(crate) mod preparation;
 mod requests;
 mod screened;
 mod server;
+mod sharing;
 pub(crate) mod trials;
 
 pub(in crate::upstream) use error_message::cause_of_unsent;
@@ -152,9 +154,11 @@ impl UpstreamsHandle {
             starter: starter.clone(),
             runners: runners.clone(),
             open_sessions: OnceLock::new(),
+            open_windows: Arc::default(),
             stored_instructions: OnceLock::new(),
         });
         UpstreamsHost::register(&connection_pool);
+        serve_window_reports(&connection_pool);
         let of_starter = connection_pool.clone();
         let child = ChildSpec::actor(starter, move || ConnectionStarter::new(of_starter.clone()));
         let of_runners = connection_pool.clone();
@@ -272,106 +276,6 @@ impl UpstreamsHandle {
     ) -> Result<UpstreamHandle, UpstreamError> {
         let upstream = self.accounts().get_as(name, on_behalf_of, deadline).await?;
         self.for_clients(upstream, on_behalf_of, deadline).await
-    }
-
-    /// Returns the handle for this caller. A legacy server learns the capabilities of its clients from the handshake,
-    /// so it has one connection per set of capabilities, unless it is one process for all. A server whose callers do not
-    /// share a connection has one per principal or session.
-    ///
-    /// # Errors
-    /// As [`Self::get`]; [`UpstreamError::ConnectionsFull`].
-    pub async fn for_clients(
-        &self,
-        mut upstream: UpstreamHandle,
-        on_behalf_of: &OnBehalfOf<'_>,
-        deadline: Deadline,
-    ) -> Result<UpstreamHandle, UpstreamError> {
-        let mut connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
-        if connection_key.is_shared() || self.eras().is_for_one_era(&upstream) {
-            return Ok(upstream);
-        }
-        if upstream.connection_key().is_shared()
-            && self.connection_pool.personal().is_personal(upstream.name())
-        {
-            let server = upstream.name().clone();
-            upstream = self.accounts().get_as(&server, on_behalf_of, deadline).await?;
-            connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
-        }
-        if *upstream.connection_key() == connection_key {
-            return Ok(upstream);
-        }
-        let pool = &self.connection_pool;
-        let target = match &upstream.target {
-            CallTarget::Builtin(_) => return Ok(upstream),
-            CallTarget::Placed(placed) if pool.is_placed(placed.name()) => {
-                CallTarget::Placed(placed.for_clients(connection_key))
-            }
-            CallTarget::Placed(_) | CallTarget::Live { .. } => {
-                boxed(|| CallTarget::open(pool, upstream.name(), connection_key, deadline)).await?
-            }
-        };
-        Ok(UpstreamHandle { target })
-    }
-
-    /// Whether the server is a process that all callers share.
-    pub fn is_shared_process(&self, name: &ServerName) -> bool {
-        let pool = &self.connection_pool;
-        pool.is_placed(name)
-            && !pool.personal().is_personal(name)
-            && pool.servers.sharing(name) == Sharing::Shared
-    }
-
-    /// Whether these clients have a connection of their own on this node, or a session on any node.
-    pub fn has_dedicated(&self, upstream: &UpstreamHandle, on_behalf_of: &OnBehalfOf<'_>) -> bool {
-        let pool = &self.connection_pool;
-        let key = self.key_for(upstream, on_behalf_of, upstream.era());
-        !key.is_shared()
-            && (pool.find(upstream.name(), &key).is_some()
-                || pool.sessions().has_stored_session(upstream.name(), &key))
-    }
-
-    /// The key of these clients' connection in this era. `upstream` is their handle so far.
-    pub(in crate::upstream) fn key_for(
-        &self,
-        upstream: &UpstreamHandle,
-        on_behalf_of: &OnBehalfOf<'_>,
-        era: Era,
-    ) -> ConnectionKey {
-        let pool = &self.connection_pool;
-        let name = upstream.name();
-        let mut sharing = pool.servers.sharing(name);
-        if era == Era::Modern {
-            // Servers of 2026-07-28 receive the client's capabilities with each request.
-            return ConnectionKey::of_identity(ConnectionIdentity::of(sharing, on_behalf_of));
-        }
-        // A server that issues session IDs may keep state for each.
-        if sharing == Sharing::Shared
-            && pool.sessions().has_legacy_sessions(name)
-            && pool.servers.has_default_sharing(name)
-        {
-            sharing = Sharing::PerPrincipal;
-        }
-        let identity = ConnectionIdentity::of(sharing, on_behalf_of);
-        let is_beside_modern = upstream.connection_key().is_legacy || upstream.era() == Era::Modern;
-        let mut profile = on_behalf_of.profile;
-        if identity.is_one_client() {
-            profile = profile.of_one_client();
-        } else if !profile.is_none() && !is_beside_modern && pool.servers.has_one_process(name) {
-            profile = Profile::NONE;
-        } else if !profile.is_none() && pool.is_placed(name) {
-            // Servers replace the folders that the administrator set by the roots of a client, for all users of the process.
-            profile = profile.without_roots();
-        }
-        ConnectionKey {
-            profile,
-            identity,
-            is_legacy: is_beside_modern || !profile.is_none() || pool.sessions().has_session_of_all(name),
-        }
-    }
-
-    /// Whether all callers share one session at the server, beside the one in which each node reads the common lists.
-    pub fn has_session_of_all(&self, name: &ServerName) -> bool {
-        self.connection_pool.sessions().has_session_of_all(name)
     }
 
     /// Whether the server has issued a session ID on one of this node's connections.

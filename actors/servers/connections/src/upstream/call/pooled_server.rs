@@ -36,7 +36,7 @@ use crate::upstream::credentials::account::AccountKey;
 use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::messages::UpstreamMessage;
 use crate::upstream::placed::{self, UpstreamNews};
-use crate::upstream::session::SessionUse;
+use crate::upstream::session::{OpenWindows, SessionUse};
 use crate::upstream::session::{is_of_all_callers, is_of_person};
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::dormant::is_recorded;
@@ -124,6 +124,7 @@ pub(in crate::upstream) struct PooledServer {
     pub circuit: CircuitBreaker,
     retries: RetryBudget,
     pub session: SessionUse,
+    open_windows: Arc<OpenWindows>,
     pub config: ServerConfig,
     pub phase: AtomicPhase,
     pub placement: ServerPlacement,
@@ -176,6 +177,7 @@ impl PooledServer {
                 connection_key.clone(),
                 settings.stored_sessions.clone(),
             ),
+            open_windows: Arc::clone(&connection_pool.open_windows),
             config: ServerConfig::new(&*connection_pool.servers, &name, transport),
             phase: AtomicPhase::default(),
             placement: ServerPlacement::new(connection_pool, placed::address_of(&name, identity)),
@@ -260,9 +262,9 @@ impl PooledServer {
         }
     }
 
-    /// Publishes the change of a list or a resource. The clients of a placed session may be on any node.
+    /// Publishes the change of a list or a resource. The clients of a placed session, or of their own process, may be on any node.
     pub fn share_change(&self, news: &UpstreamNews) {
-        if self.is_placed_session() {
+        if self.is_placed_session() || (self.connection_key.identity.is_one_client() && self.is_placed()) {
             news.publish(&self.name, &self.placement.news);
         } else {
             self.share_news(news);

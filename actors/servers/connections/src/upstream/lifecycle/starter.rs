@@ -144,7 +144,7 @@ impl ConnectionStarter {
         if !is_shared && longest_idle.activity.is_used_by(&open_sessions) {
             tracing::warn!(
                 server = %name,
-                "the idle connection of an open MCP session was closed to make room; raise \
+                "the idle connection of an open MCP session or window was closed to make room; raise \
                  upstream.connections_per_server_max"
             );
         }
@@ -491,8 +491,8 @@ impl Actor for ConnectionStarter {
         ctx.spawn_untraced("store lists", keep_lists(connection_pool));
         let locks = self.connection_pool.settings.package_locks.clone();
         ctx.spawn_untraced("remove package locks", package_locks::remove_outdated(locks));
-        let sessions = self.connection_pool.settings.stored_sessions.clone();
-        ctx.spawn_untraced("remove unused sessions", session::remove_unused(sessions));
+        let connection_pool = self.connection_pool.clone();
+        ctx.spawn_untraced("remove unused sessions", session::remove_unused(connection_pool));
         self.follow_all().await;
         self.end_idle(ctx);
         Ok(())

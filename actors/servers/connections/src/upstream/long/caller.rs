@@ -187,14 +187,23 @@ impl LongCallClient<'_> {
         registered_at: Option<Timestamp>,
         id: Option<LongCallId>,
     ) -> Result<Waiter, UpstreamError> {
-        let waiter = self.results.begin(&self.request, registered_at, id).await?;
+        // The windows of a person join each other's calls, unless each has its own state at the server.
+        let mut principal = self.request.principal.clone();
+        if !self.connection_key.identity.is_one_client() {
+            principal.window = None;
+        }
+        let request = CallContext {
+            principal: &principal,
+            ..self.request
+        };
+        let waiter = self.results.begin(&request, registered_at, id).await?;
         if waiter.outdated().is_none() || !self.upstream.long().is_read_only(&self.request.subject()).await {
             return Ok(waiter);
         }
         drop(waiter);
         let read = CallContext {
             annotations: ToolAnnotations::READ,
-            ..self.request
+            ..request
         };
         self.results.begin(&read, registered_at, id).await
     }

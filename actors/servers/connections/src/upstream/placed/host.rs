@@ -553,9 +553,9 @@ fn connection_key_of(question: &UpstreamRequest) -> ConnectionKey {
     }
 }
 
-/// The capabilities of a request's client. The key of a process for all clients has none.
+/// The capabilities of a request's client. The key of a process for all clients has none, and a window's script has fewer than its key.
 fn profile_of(connection_key: &ConnectionKey, client: &ClientCapabilities) -> Profile {
-    if connection_key.profile.is_none() {
+    if connection_key.profile.is_none() || connection_key.identity.window().is_some() {
         Profile::of(client)
     } else {
         connection_key.profile

@@ -1,15 +1,38 @@
-//! The session in which a client last called a tool, and whether another one has replaced it. Pure.
+//! The session or process in which a client last called a tool, and whether another one has replaced it. Pure.
 
 use serde::{Deserialize, Serialize};
+use troupe_protocol::access::WindowId;
 
-use crate::upstream::call::connection_key::ConnectionIdentity;
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::{ConnectionIdentity, OnBehalfOf};
+
+/// A client whose requests say that they are its own. Only its own calls decide whether it has lost state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::upstream) enum NamedClient {
+    Window(WindowId),
+    Session(CallerId),
+}
+
+impl NamedClient {
+    pub fn of(caller: &OnBehalfOf<'_>) -> Option<Self> {
+        let of_session = || Some(Self::Session(CallerId::of_session(caller.session?)));
+        caller.window.map(Self::Window).or_else(of_session)
+    }
+
+    pub fn caller(self) -> CallerId {
+        match self {
+            Self::Window(window) => CallerId::of_window(window),
+            Self::Session(caller) => caller,
+        }
+    }
+}
 
 /// A client's call of a tool in a session.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct LastUse {
-    /// A digest of the caller and its capabilities.
+    /// A [`NamedClient`], or a digest of any other caller and its capabilities.
     pub client: u64,
-    /// The suffix of the connection's path.
+    /// The suffix of the connection's path. For a named client it lacks the identity, which a change of the sharing replaces.
     pub connection: String,
     pub session_id: String,
     /// The last request for a restart of the server before the session was opened.
@@ -24,7 +47,8 @@ impl LastUse {
             && (earlier.connection == self.connection || earlier.restarted_at_ms < self.restarted_at_ms)
     }
 
-    /// Whether the client must be told of a new session. `earlier` are the uses of its person's clients, the latest last.
+    /// Whether the client must be told of a new session. `earlier` are a named client's own uses, and otherwise those of its
+    /// person's clients, the latest last.
     pub fn needs_notice(&self, identity: &ConnectionIdentity, earlier: &[Self]) -> bool {
         let mut own = earlier
             .iter()
@@ -33,7 +57,7 @@ impl LastUse {
         if own.peek().is_some() {
             return own.any(|used| self.replaces(used));
         }
-        // A new client may continue the work of its person's last one.
+        // Without a window, a new client may be a script that connects for each call, and continues in its person's session.
         let Some(latest) = earlier.last() else {
             return false;
         };

@@ -1,22 +1,29 @@
-//! A person's MCP session at a server with a URL, in which the server may keep state, such as a cart or a browser.
+//! The MCP session of a person or a window at a server with a URL, in which the server may keep state, such as a cart or a browser.
 //!
 //! All nodes send the person's requests to one node, which has the connection. The session is stored with its first tool call, so
 //! the next connection resumes it: on another node after a move, or after an idle time. If a client's tool call ran in another session
 //! than its call before, the result says so. A node without a majority connects by itself. With the sharing `shared`, all of this holds
 //! for the session of all callers, which is not the one that each node has for health checks.
 //!
+//! A process keeps state, too. It cannot be resumed, but the windows and MCP sessions that have called it are told of its end.
+//!
 //! # Layout
 //! - `route`: which node has the connection
 //! - `usage`: what a connection does with its session
 //! - `last_use`: whether a client's session was replaced
 //! - `store`: the replicated records
+//! - `windows`: which windows are open
 
 mod last_use;
 pub(crate) mod route;
 mod store;
 mod usage;
+mod windows;
 
+pub(super) use last_use::NamedClient;
 pub(super) use route::{is_of_all_callers, is_of_person};
 pub use store::StoredSessions;
 pub(super) use store::{ResumableSession, remove_unused};
-pub(super) use usage::{SessionEnd, SessionUse};
+pub(super) use usage::{CallInSession, SessionEnd, SessionUse};
+pub use windows::WindowEvent;
+pub(super) use windows::{OpenWindows, serve_window_reports};

@@ -15,9 +15,9 @@ use crate::upstream::call::handle::CallTarget;
 use crate::upstream::call::lists::FOR_LISTS;
 use crate::upstream::placed::{self, PlacedServer};
 
-/// Whether a connection is that of a person or program. A session in which only lists are read keeps no state.
+/// Whether a connection is that of a person, a program or a window. A session in which only lists are read keeps no state.
 pub(in crate::upstream) fn is_of_person(key: &ConnectionKey) -> bool {
-    matches!(&key.identity, ConnectionIdentity::Principal(identity) if identity != FOR_LISTS)
+    key.identity.person().is_some_and(|person| person != FOR_LISTS)
 }
 
 /// Whether a connection is for everybody, but is not the one that Troupe itself uses on each node.
@@ -75,7 +75,7 @@ impl SessionRouter<'_> {
     }
 
     /// Where the connection with this key belongs, if it has a placed session; `None` if this node connects by itself. A client's
-    /// own session is on one node already.
+    /// MCP session is on one node already.
     pub(in crate::upstream) fn locate_session(
         self,
         name: &ServerName,
@@ -87,12 +87,6 @@ impl SessionRouter<'_> {
             && !self.pool.personal().is_personal(name)
             && self.places_sessions();
         is_placed.then(|| self.pool.cluster.locate(&placed::address_of(name, &key.identity)))
-    }
-
-    /// Whether these clients have called tools in a session that can be resumed.
-    pub(in crate::upstream) fn has_stored_session(self, name: &ServerName, key: &ConnectionKey) -> bool {
-        let sessions = self.pool.settings.stored_sessions.as_ref();
-        !key.is_shared() && sessions.is_some_and(|sessions| sessions.contains(name, key))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The sessions in which people have called tools, and the last one of each of their clients. Replicated (tree `server_sessions`).
 
+use std::collections::HashSet;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,18 +10,22 @@ use troupe_cluster::ClusterHandle;
 use troupe_protocol::cluster::{ClusterFormat, FormatError};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_runtime::Deadline;
 use troupe_runtime::clock;
+use troupe_runtime::{Deadline, OpaqueArc};
 use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
-use super::last_use::LastUse;
-use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey, ConnectionOwner};
+use super::last_use::{LastUse, NamedClient};
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::{ConnectionKey, ConnectionOwner};
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use troupe_outbound::sources::ServerSource;
 
 /// How long an unused session is resumed. After that, the next call begins a new one without a notice.
 const UNUSED_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
+/// How long the records of an MCP session stay if it is not among the open ones. It may have begun since these were listed.
+const ENDED_RETENTION_MS: i64 = 3_600_000;
 const REMOVE_UNUSED_INTERVAL: Duration = Duration::from_secs(3_600);
 /// Short, because the answer of a call waits for the write.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,6 +33,12 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 const INSTRUCTIONS_BYTES_MAX: usize = 4 * 1024;
 /// Records of one person's clients at one server. The oldest makes room, and its client then counts as a new one.
 const USES_OF_PERSON_MAX: usize = 64;
+/// Records of windows that have vanished, and may only be asleep. The oldest are removed early.
+const RECORDS_OF_SILENT_WINDOWS_MAX: usize = 100_000;
+const REMOVALS_PER_WRITE_MAX: usize = 256;
+/// The beginnings of the keys of named clients. No folder of a server has such a name.
+const WINDOWS: &str = "@window";
+const SESSIONS: &str = "@session";
 
 /// A session that has ended must not go on.
 const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::OfIdentity("/owner"), Audit::None);
@@ -43,10 +54,11 @@ pub(in crate::upstream) struct ResumableSession {
 }
 
 /// The record of a session under `FOLDER/CONNECTION`, or of a client's last use of one under `FOLDER/uses/PERSON/CLIENT+CONNECTION`.
-/// A server keeps the name of its folder when it is renamed.
+/// A server keeps the name of its folder when it is renamed. The keys of a named client begin with `@window/ID/` or `@session/ID/`,
+/// and have no person, so that its end finds them all.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct SessionRecord {
-    /// The identity of the person, for an erasure; empty for the session of one client or of all callers.
+    /// The identity of the person, for an erasure; empty for the session of an MCP session or of all callers.
     owner: String,
     /// Tells the server from others of its name.
     registered_at_ms: i64,
@@ -112,7 +124,11 @@ impl StoredSessions {
     }
 
     fn record_key(&self, server: &ServerName, connection: &ConnectionKey) -> String {
-        format!("{}/{}", self.servers.folder(server), connection.path_suffix())
+        let folder = self.servers.folder(server);
+        match connection.identity.window().map(NamedClient::Window) {
+            Some(window) => format!("{}{folder}/{}", prefix_of(window), connection.profile_suffix()),
+            None => format!("{folder}/{}", connection.path_suffix()),
+        }
     }
 
     fn registered_at_ms(&self, server: &ServerName) -> i64 {
@@ -132,7 +148,7 @@ impl StoredSessions {
             && self.cluster.membership().format() >= ClusterFormat::V5
     }
 
-    pub(super) fn contains(&self, server: &ServerName, connection: &ConnectionKey) -> bool {
+    pub(in crate::upstream) fn contains(&self, server: &ServerName, connection: &ConnectionKey) -> bool {
         self.tree
             .contains(&self.record_key(server, connection))
             .unwrap_or(false)
@@ -165,10 +181,7 @@ impl StoredSessions {
             .info
             .instructions
             .take_if(|text| text.len() > INSTRUCTIONS_BYTES_MAX);
-        let owner = match &connection.identity {
-            ConnectionIdentity::Principal(identity) => identity.as_str(),
-            ConnectionIdentity::Everybody | ConnectionIdentity::Session(_) => "",
-        };
+        let owner = connection.identity.person().unwrap_or_default();
         let mut batch = RecordBatch::default();
         self.put_into(&mut batch, server, &key, owner, &serde_json::to_string(&session)?)?;
         self.write(batch).await
@@ -191,15 +204,39 @@ impl StoredSessions {
         Ok(self.tree.put_into(batch, key, &record)?)
     }
 
-    fn uses_prefix(&self, server: &ServerName, person: &str) -> String {
+    fn uses_prefix(&self, server: &ServerName, person: &str, named: Option<NamedClient>) -> String {
+        if let Some(client) = named {
+            return self.own_uses_prefix(server, client);
+        }
         let person = ConnectionOwner::Identity(person).digest();
         format!("{}/uses/{person}/", self.servers.folder(server))
     }
 
-    /// The last uses of a person's clients, the latest last. One that cannot be read counts as absent.
-    pub(super) fn last_uses(&self, server: &ServerName, person: &str) -> Vec<LastUse> {
+    fn own_uses_prefix(&self, server: &ServerName, client: NamedClient) -> String {
+        format!("{}{}/uses/", prefix_of(client), self.servers.folder(server))
+    }
+
+    /// Whether the client has called a tool over such a connection.
+    pub(in crate::upstream) fn has_use(
+        &self,
+        server: &ServerName,
+        client: NamedClient,
+        connection: &ConnectionKey,
+    ) -> bool {
+        let prefix = self.own_uses_prefix(server, client);
+        let key = use_key(&prefix, client.caller().0, &connection.profile_suffix());
+        self.tree.contains(&key).unwrap_or(false)
+    }
+
+    /// The last uses of a named client, or else of the person's other clients, the latest last. One that cannot be read counts as absent.
+    pub(super) fn last_uses(
+        &self,
+        server: &ServerName,
+        person: &str,
+        named: Option<NamedClient>,
+    ) -> Vec<LastUse> {
         let registered_at_ms = self.registered_at_ms(server);
-        let records = self.tree.scan_prefix(&self.uses_prefix(server, person));
+        let records = self.tree.scan_prefix(&self.uses_prefix(server, person, named));
         let mut records: Vec<_> = records.flatten().collect();
         records.retain(|(_, record)| record.registered_at_ms == registered_at_ms);
         records.sort_by_key(|(_, record)| record.stored_at_ms);
@@ -214,12 +251,13 @@ impl StoredSessions {
         &self,
         server: &ServerName,
         person: &str,
+        named: Option<NamedClient>,
         used: &LastUse,
     ) -> Result<(), SessionStoreError> {
-        let prefix = self.uses_prefix(server, person);
-        let key_of = |used: &LastUse| format!("{prefix}{:016x}{}", used.client, used.connection);
+        let prefix = self.uses_prefix(server, person, named);
+        let key_of = |used: &LastUse| use_key(&prefix, used.client, &used.connection);
         let key = key_of(used);
-        let mut earlier = self.last_uses(server, person);
+        let mut earlier = self.last_uses(server, person, named);
         earlier.retain(|earlier| key_of(earlier) != key);
         let mut batch = RecordBatch::default();
         for (age, earlier) in earlier.iter().rev().enumerate() {
@@ -246,6 +284,47 @@ impl StoredSessions {
         self.write(batch).await
     }
 
+    /// Removes the records of a client that has ended. Those that stay are removed later, as unused.
+    pub(in crate::upstream) async fn remove_client(&self, client: NamedClient) {
+        let records = self.tree.scan_prefix(&prefix_of(client));
+        let keys: Vec<String> = records.flatten().map(|(key, _)| key).collect();
+        for keys in keys.chunks(REMOVALS_PER_WRITE_MAX) {
+            let mut batch = RecordBatch::default();
+            for key in keys {
+                self.tree.remove_into(&mut batch, key);
+            }
+            if let Err(error) = self.write(batch).await {
+                return tracing::debug!(%error, "cannot remove the records of a client that has ended");
+            }
+        }
+    }
+
+    /// The batches that remove unused records. `open` are the open windows and MCP sessions.
+    fn removals(&self, open: &HashSet<CallerId>) -> Vec<RecordBatch> {
+        let mut unused = Vec::new();
+        let mut of_silent_windows = Vec::new();
+        for (key, record) in self.tree.scan_versioned("").flatten() {
+            let age_ms = clock::unix_ms() - record.value.stored_at_ms;
+            match retention(&key, age_ms, open) {
+                Retention::Keep => {}
+                Retention::KeepIfRoom => of_silent_windows.push((age_ms, key, record.version)),
+                Retention::Remove => unused.push((age_ms, key, record.version)),
+            }
+        }
+        of_silent_windows.sort_by_key(|(age_ms, ..)| *age_ms);
+        unused.extend(of_silent_windows.into_iter().skip(RECORDS_OF_SILENT_WINDOWS_MAX));
+        let mut batches = Vec::new();
+        for records in unused.chunks(REMOVALS_PER_WRITE_MAX) {
+            let mut batch = RecordBatch::default();
+            for (_, key, version) in records {
+                self.tree.guard_into(&mut batch, key, Some(*version));
+                self.tree.remove_into(&mut batch, key);
+            }
+            batches.push(batch);
+        }
+        batches
+    }
+
     async fn write(&self, batch: RecordBatch) -> Result<(), SessionStoreError> {
         self.cluster
             .membership()
@@ -262,21 +341,19 @@ impl StoredSessions {
 }
 
 /// Removes the records of unused sessions from time to time, on the leader.
-pub(in crate::upstream) async fn remove_unused(sessions: Option<Arc<StoredSessions>>) {
-    let Some(sessions) = sessions else { return };
+pub(in crate::upstream) async fn remove_unused(pool: OpaqueArc<UpstreamConnectionPool>) {
+    let Some(sessions) = &pool.settings.stored_sessions else {
+        return;
+    };
     loop {
         tokio::time::sleep(REMOVE_UNUSED_INTERVAL).await;
         if !sessions.cluster.leads() {
             continue;
         }
-        let records = sessions.tree.scan_versioned("").flatten();
-        let unused: Vec<_> = records
-            .filter(|(_, record)| clock::unix_ms() - record.value.stored_at_ms > UNUSED_RETENTION_MS)
-            .collect();
-        for (key, record) in unused {
-            let mut batch = RecordBatch::default();
-            sessions.tree.guard_into(&mut batch, &key, Some(record.version));
-            sessions.tree.remove_into(&mut batch, &key);
+        let open = pool.sessions().open_sessions();
+        let scanned = Arc::clone(sessions);
+        let removals = troupe_runtime::blocking(move || scanned.removals(&open)).await;
+        for batch in removals.unwrap_or_default() {
             if let Err(error) = sessions.write(batch).await {
                 tracing::debug!(%error, "cannot remove an unused session");
                 break;
@@ -285,6 +362,60 @@ pub(in crate::upstream) async fn remove_unused(sessions: Option<Arc<StoredSessio
     }
 }
 
+#[derive(Debug, PartialEq, Eq)]
+enum Retention {
+    Keep,
+    KeepIfRoom,
+    Remove,
+}
+
+fn retention(key: &str, age_ms: i64, open: &HashSet<CallerId>) -> Retention {
+    let mut segments = key.split('/');
+    let kind = segments.next();
+    let id = segments.next().and_then(|id| u64::from_str_radix(id, 16).ok());
+    let is_open = id.is_some_and(|id| open.contains(&CallerId(id)));
+    match kind {
+        Some(WINDOWS | SESSIONS) if is_open => Retention::Keep,
+        _ if age_ms > UNUSED_RETENTION_MS => Retention::Remove,
+        Some(SESSIONS) if age_ms > ENDED_RETENTION_MS => Retention::Remove,
+        Some(WINDOWS) => Retention::KeepIfRoom,
+        _ => Retention::Keep,
+    }
+}
+
+fn prefix_of(client: NamedClient) -> String {
+    let kind = match client {
+        NamedClient::Window(_) => WINDOWS,
+        NamedClient::Session(_) => SESSIONS,
+    };
+    format!("{kind}/{:016x}/", client.caller().0)
+}
+
+fn use_key(prefix: &str, client: u64, connection: &str) -> String {
+    format!("{prefix}{client:016x}{connection}")
+}
+
 fn purpose(key: &str) -> String {
     format!("server session {key}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use troupe_protocol::access::WindowId;
+
+    #[test]
+    fn a_silent_window_keeps_its_records_for_a_week_and_an_open_one_for_good() {
+        let window = NamedClient::Window(WindowId(1));
+        let session = NamedClient::Session(CallerId(2));
+        let of = |client, days: i64, open: &[CallerId]| {
+            let key = format!("{}shop/uses/", prefix_of(client));
+            retention(&key, days * 24 * 3_600_000, &open.iter().copied().collect())
+        };
+        assert_eq!(of(window, 30, &[window.caller()]), Retention::Keep);
+        assert_eq!(of(window, 6, &[]), Retention::KeepIfRoom);
+        assert_eq!(of(window, 8, &[]), Retention::Remove);
+        assert_eq!(of(session, 30, &[session.caller()]), Retention::Keep);
+        assert_eq!(of(session, 1, &[window.caller()]), Retention::Remove);
+    }
 }

@@ -1,4 +1,5 @@
-//! What a connection does with its MCP session: resumes it, stores it, notices a new one, and leaves or ends it.
+//! What a connection does with its MCP session: resumes it, stores it, notices a new one, and leaves or ends it. Of these, a process
+//! only notices that it is new to a client.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -14,11 +15,12 @@ use tokio::time::Instant;
 use troupe_policy::guards::with_notice;
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::wants_input;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::boxed;
 
-use super::last_use::LastUse;
+use super::last_use::{LastUse, NamedClient};
 use super::route::is_of_all_callers;
 use super::store::{ResumableSession, StoredSessions};
 use crate::upstream::call::calls::CallerId;
@@ -30,6 +32,8 @@ use crate::upstream::transport::endpoint::ResolvedEndpoint;
 
 const NEW_SESSION_NOTICE: &str = "The earlier session at this server has ended, and Troupe has opened a new one. Whatever the server \
                                   kept for the earlier session is gone.";
+const NEW_PROCESS_NOTICE: &str = "The earlier process of this server has ended, and Troupe has started a new one. Whatever state \
+                                  that process kept in memory, such as an open page or a login, is gone.";
 /// A session in use is stored again after this time, so that it does not count as unused.
 const STORE_AGAIN_AFTER: Duration = Duration::from_secs(24 * 3_600);
 /// Pause after a failed attempt to store a session, because a call waits for each.
@@ -46,7 +50,7 @@ pub(in crate::upstream) enum SessionEnd {
     Interrupted,
 }
 
-/// Whether Troupe learns of a client's end.
+/// Whether Troupe learns of a client's end. A silent window may only be asleep, so it counts as a client without a session.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum ClientKind {
     WithSession,
@@ -54,12 +58,12 @@ enum ClientKind {
     WithoutSession,
 }
 
-/// A tool call in a session.
+/// A tool call in a session, or at a process that may keep state.
 pub(in crate::upstream) struct CallInSession {
     kind: ClientKind,
+    named: Option<NamedClient>,
     /// See [`LastUse`].
     client: u64,
-    restarted_at_ms: i64,
     principal: Option<Arc<Principal>>,
     /// From when on its caller has an early answer, and may never read the result.
     answered_early_at: Option<Instant>,
@@ -80,7 +84,7 @@ struct UseState {
     /// The ID of the session in which the last tool call ran.
     last_id: Option<Vec<u8>>,
     last_client: ClientKind,
-    /// Whether the session was replaced, and no caller has certainly read that.
+    /// Whether the session was replaced, and no caller without a window has certainly read that.
     needs_notice: bool,
     /// Whether the session with that ID is stored.
     is_stored: bool,
@@ -92,6 +96,30 @@ struct UseState {
     end: Option<SessionEnd>,
     /// Spares the calls of these clients the store.
     clients: HashMap<u64, KnownClient>,
+}
+
+impl UseState {
+    /// Records the session of a call. Returns whether the caller is told because the call before it, of any client, ran in another.
+    fn note_session(&mut self, id: &[u8], call: &CallInSession, is_read: bool) -> bool {
+        self.last_client = call.kind;
+        let is_replaced = self.last_id.as_ref().is_some_and(|last| last != id);
+        if is_replaced || self.last_id.is_none() {
+            self.last_id = Some(id.to_vec());
+            self.is_stored = false;
+            self.store_at = None;
+        }
+        self.needs_notice |= is_replaced;
+        let has_notice = self.needs_notice && call.named.is_none();
+        if has_notice && is_read {
+            self.needs_notice = false;
+        }
+        has_notice
+    }
+
+    fn is_known_to(&self, client: u64, id: &[u8]) -> bool {
+        let known = self.clients.get(&client);
+        known.is_some_and(|known| known.session_id == id && Instant::now() < known.store_at)
+    }
 }
 
 /// The last session of which a client knows.
@@ -160,6 +188,8 @@ impl SessionUse {
         &self,
         endpoint: &ResolvedEndpoint,
     ) -> Option<ResumableSession> {
+        let restarted_at_ms = self.store.as_ref()?.restarted_at_ms(&self.name);
+        self.state.lock().restarted_at_ms = restarted_at_ms;
         let (ResolvedEndpoint::StreamableHttp { url, .. } | ResolvedEndpoint::Sse { url, .. }) = endpoint
         else {
             return None;
@@ -176,12 +206,10 @@ impl SessionUse {
                 .map_or(0, |bearer| bearer.lineage())
                 .to_be_bytes(),
         );
-        let restarted_at_ms = sessions.restarted_at_ms(&self.name);
         digest.update(restarted_at_ms.to_be_bytes());
         let stored = sessions.get(&self.name, &self.connection_key);
         let mut state = self.state.lock();
         state.endpoint_digest = hex::encode(digest.finalize());
-        state.restarted_at_ms = restarted_at_ms;
         let stored = stored.unwrap_or_else(|error| {
             tracing::debug!(server = %self.name, %error, "cannot read the stored session at a server");
             // No session has this ID, so the next call reports the loss.
@@ -193,115 +221,128 @@ impl SessionUse {
         (stored.endpoint_digest == state.endpoint_digest).then_some(stored)
     }
 
+    /// `None` at a process for a client with neither a window nor a session: nothing says that it has called before.
     pub(in crate::upstream) fn begin_call_in_session(
         &self,
         envelope: Envelope<'_>,
         options: &CallOptions,
-    ) -> CallInSession {
-        // Clients without sessions that share a key differ only in their capabilities.
-        let mut client = DefaultHasher::new();
-        (options.caller().map(|caller| caller.0), options.client.as_str()).hash(&mut client);
-        let mut call = CallInSession {
-            kind: ClientKind::WithoutSession,
-            client: client.finish(),
-            restarted_at_ms: self.state.lock().restarted_at_ms,
-            principal: options.principal.clone(),
-            answered_early_at: None,
+        is_process: bool,
+    ) -> Option<CallInSession> {
+        let principal = options.principal.as_deref();
+        let is_of_session = |caller: &CallerId| {
+            principal.is_some_and(|principal| *caller != CallerId::of_principal(principal))
         };
-        let Some(sessions) = self.stored_sessions() else {
-            return call;
+        let session = options.caller.filter(is_of_session);
+        let named = match principal.and_then(|principal| principal.window) {
+            Some(window) => Some(NamedClient::Window(window)),
+            None if is_process => Some(NamedClient::Session(session?)),
+            None => None,
         };
-        if let Some(principal) = &options.principal
-            && options
-                .caller
-                .is_some_and(|caller| caller != CallerId::of_principal(principal))
-        {
-            call.kind = ClientKind::WithSession;
-        }
+        let client = if let Some(named) = named {
+            named.caller().0
+        } else {
+            // Clients without sessions that share a key differ only in their capabilities.
+            let mut client = DefaultHasher::new();
+            (options.caller().map(|caller| caller.0), options.client.as_str()).hash(&mut client);
+            client.finish()
+        };
         let tool = || envelope.name().map(Cow::into_owned);
-        let answer_within = sessions.servers.answer_within(&self.name, &tool);
-        call.answered_early_at = answer_within.map(|within| Instant::now() + within);
-        call
+        let store = self.store.as_ref();
+        let answer_within = store.and_then(|store| store.servers.answer_within(&self.name, &tool));
+        Some(CallInSession {
+            kind: session.map_or(ClientKind::WithoutSession, |_| ClientKind::WithSession),
+            named,
+            client,
+            principal: options.principal.clone(),
+            answered_early_at: answer_within.map(|within| Instant::now() + within),
+        })
     }
 
-    /// Stores the session of a tool call. Returns the reply, with a notice if the call before it ran in another session: that
-    /// over this connection, or that of its client.
+    /// Stores the session of a tool call that this connection has answered. Returns the reply, with a notice if its client's call
+    /// before it ran in another session or process.
     pub(in crate::upstream) async fn after_call_in_session(
         &self,
-        connection: Option<Arc<Connection>>,
+        connection: &Connection,
         call: CallInSession,
         reply: RawReply,
     ) -> RawReply {
-        let Some(connection) = connection else {
+        let is_process = connection.is_process();
+        if !is_process && !connection.info.process.has_session_id {
             return reply;
-        };
+        }
         let header = connection.http_link().and_then(|link| link.session_id());
-        // An event stream is its own session, which cannot be resumed.
-        let stream_id;
+        // A process or an event stream is its own session, which cannot be resumed.
         let id = match &header {
             Some(header) => header.as_bytes(),
-            None => {
-                stream_id = format!("stream {}", connection.connection_context.connection);
-                stream_id.as_bytes()
-            }
+            None => connection.connection_context.random_id.as_bytes(),
         };
-        let is_read = call.answered_early_at.is_none_or(|at| Instant::now() < at);
-        let mut has_notice;
-        let is_known_to_client;
-        let to_store;
-        {
-            let mut state = self.state.lock();
-            state.last_client = call.kind;
-            let is_replaced = state.last_id.as_ref().is_some_and(|last| last != id);
-            has_notice = is_replaced || state.needs_notice;
-            state.needs_notice = has_notice && !is_read;
-            is_known_to_client = state
-                .clients
-                .get(&call.client)
-                .is_some_and(|known| known.session_id == id && Instant::now() < known.store_at);
-            if is_replaced || state.last_id.is_none() {
-                state.last_id = Some(id.to_vec());
-                state.is_stored = false;
-                state.store_at = None;
+        let mut is_read = call.answered_early_at.is_none_or(|at| Instant::now() < at);
+        let mut has_notice = false;
+        if !is_process {
+            has_notice = self.state.lock().note_session(id, &call, is_read);
+            if let Some(session) = self.session_to_store(id, header.is_some(), &connection.info) {
+                boxed(|| self.store_session(session)).await;
             }
-            let is_due =
-                self.stored_sessions().is_some() && state.store_at.is_none_or(|at| at <= Instant::now());
-            to_store = is_due.then(|| {
-                state.store_at = Some(Instant::now() + RETRY_AFTER);
-                ResumableSession {
-                    id: String::from_utf8_lossy(id).into_owned(),
-                    endpoint_digest: if header.is_some() {
-                        state.endpoint_digest.clone()
-                    } else {
-                        String::new()
-                    },
-                    info: UpstreamInfo::clone(&connection.info),
-                }
-            });
         }
-        if let Some(session) = to_store {
-            boxed(|| self.store_session(session)).await;
+        if !self.state.lock().is_known_to(call.client, id) {
+            // A request for input has no place for a notice.
+            is_read &= !matches!(&reply, RawReply::Result(result) if wants_input(result));
+            has_notice |= boxed(|| self.note_use(&call, id, is_read, is_process)).await;
         }
-        if !is_known_to_client {
-            has_notice |= boxed(|| self.note_use(&call, id, is_read)).await;
+        if !has_notice {
+            return reply;
         }
-        if has_notice {
-            return with_notice(reply, NEW_SESSION_NOTICE.to_owned());
+        let notice = if is_process {
+            NEW_PROCESS_NOTICE
+        } else {
+            NEW_SESSION_NOTICE
+        };
+        with_notice(reply, notice.to_owned())
+    }
+
+    /// The session with this ID, if it is time to store it.
+    fn session_to_store(
+        &self,
+        id: &[u8],
+        is_resumable: bool,
+        info: &UpstreamInfo,
+    ) -> Option<ResumableSession> {
+        self.stored_sessions()?;
+        let mut state = self.state.lock();
+        if state.store_at.is_some_and(|at| Instant::now() < at) {
+            return None;
         }
-        reply
+        state.store_at = Some(Instant::now() + RETRY_AFTER);
+        Some(ResumableSession {
+            id: String::from_utf8_lossy(id).into_owned(),
+            endpoint_digest: if is_resumable {
+                state.endpoint_digest.clone()
+            } else {
+                String::new()
+            },
+            info: info.clone(),
+        })
     }
 
     /// Records that a client has used the session with this ID. Returns whether it must be told that the session is new. If it may
     /// not read that, nothing is recorded, so that its next result says so again.
-    async fn note_use(&self, call: &CallInSession, id: &[u8], is_read: bool) -> bool {
+    async fn note_use(&self, call: &CallInSession, id: &[u8], is_read: bool, is_process: bool) -> bool {
         let used = LastUse {
             client: call.client,
-            connection: self.connection_key.path_suffix(),
+            connection: match call.named {
+                Some(_) => self.connection_key.profile_suffix(),
+                None => self.connection_key.path_suffix(),
+            },
             session_id: String::from_utf8_lossy(id).into_owned(),
-            restarted_at_ms: call.restarted_at_ms,
+            restarted_at_ms: self.state.lock().restarted_at_ms,
         };
         let person = call.principal.as_deref().map(Principal::identity);
-        let stored = self.stored_sessions().zip(person.as_deref());
+        let sessions = if is_process {
+            self.store.as_deref()
+        } else {
+            self.stored_sessions()
+        };
+        let stored = sessions.zip(person.as_deref());
         let has_changed = {
             let state = self.state.lock();
             let known = state.clients.get(&call.client);
@@ -309,7 +350,7 @@ impl SessionUse {
         };
         let has_notice = has_changed.unwrap_or_else(|| {
             stored.is_some_and(|(sessions, person)| {
-                let earlier = sessions.last_uses(&self.name, person);
+                let earlier = sessions.last_uses(&self.name, person, call.named);
                 used.needs_notice(&self.connection_key.identity, &earlier)
             })
         });
@@ -319,7 +360,7 @@ impl SessionUse {
         // Before the write, which the client's other calls then do not repeat.
         self.remember(call.client, id, STORE_AGAIN_AFTER);
         if let Some((sessions, person)) = stored
-            && let Err(error) = sessions.put_use(&self.name, person, &used).await
+            && let Err(error) = sessions.put_use(&self.name, person, call.named, &used).await
         {
             tracing::debug!(server = %self.name, %error, "cannot store a client's use of a session");
             self.remember(call.client, id, RETRY_AFTER);

@@ -37,6 +37,7 @@ async fn call(
         profile: Profile::NONE,
         owner: ConnectionOwner::Principal(who),
         session,
+        window: None,
     };
     let upstream = bed
         .upstreams
@@ -198,6 +199,7 @@ async fn root_seen(bed: &Bed, session: &str, root: &str) -> String {
         profile,
         owner: ConnectionOwner::Principal(&who),
         session: Some(session),
+        window: None,
     };
     let server = name("rooted");
     let upstream = bed.upstreams.get_for(&server, &on_behalf_of, soon());

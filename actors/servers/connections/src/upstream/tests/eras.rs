@@ -41,6 +41,7 @@ pub async fn answer_to(bed: &Bed, server: &str, tool: &str, capabilities: serde_
         profile,
         owner: ConnectionOwner::Principal(&who),
         session: None,
+        window: None,
     };
     let upstreams = &bed.upstreams;
     let upstream = upstreams.get(&name(server), soon()).await.unwrap();

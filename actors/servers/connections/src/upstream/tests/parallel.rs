@@ -38,6 +38,7 @@ impl Client {
             profile: self.to.profile(),
             owner: ConnectionOwner::Identity("key"),
             session: Some(&self.session),
+            window: None,
         };
         let server = name(server);
         let upstream = bed.upstreams.get_for(&server, &on_behalf_of, soon());

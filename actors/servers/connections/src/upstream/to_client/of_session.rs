@@ -13,6 +13,7 @@ use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::ConnectionIdentity;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::StarterMessage;
+use crate::upstream::session::NamedClient;
 use crate::upstream::session::route::SessionRouter;
 
 /// Timeout for informing another node. Connections that it does not end then are closed when they have been idle.
@@ -52,6 +53,11 @@ impl SessionConnections<'_> {
     /// The session has ended: closes the connections and processes that only it used.
     pub async fn session_ended(self, session: &str) {
         self.announce_session_change(session, SessionNews::Ended).await;
+        if let Some(sessions) = &self.connection_pool.settings.stored_sessions {
+            sessions
+                .remove_client(NamedClient::Session(CallerId::of_session(session)))
+                .await;
+        }
     }
 
     async fn announce_session_change(self, session: &str, news: SessionNews) {
@@ -71,12 +77,13 @@ impl SessionConnections<'_> {
 }
 
 impl SessionRouter<'_> {
-    /// The open MCP sessions of the cluster.
+    /// The open MCP sessions and windows of the cluster.
     pub(in crate::upstream) fn open_sessions(self) -> HashSet<CallerId> {
-        let open_sessions = self.pool.open_sessions.get();
-        open_sessions
-            .map(|open_sessions| open_sessions())
-            .unwrap_or_default()
+        let list_sessions = self.pool.open_sessions.get();
+        let mut open = list_sessions.map(|list| list()).unwrap_or_default();
+        let silence_max = Duration::from_millis(self.pool.settings.connection_idle_ms_max);
+        open.extend(self.pool.open_windows.heard_within(silence_max));
+        open
     }
 
     /// Applies a change of the session with this identity on all nodes.

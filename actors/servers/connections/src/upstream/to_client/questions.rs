@@ -322,7 +322,7 @@ impl ServerQuestion {
             UndeliveredReason::SlowCaller => self.refused("too many requests are waiting for the client"),
             UndeliveredReason::SeveralCallers => self.refused(&format!(
                     "several clients have running calls, and the request does not name its call. To give \
-                     each client its own process, run `troupe server set {name} --sharing per_session`; for one per user, \
+                     each window or MCP session its own process, run `troupe server set {name} --sharing per_session`; for one per user, \
                      `--sharing per_principal`. With `--generation modern`, a server of MCP 2026-07-28 names the call"
                 )),
         };

@@ -50,6 +50,8 @@ pub(crate) type OnNotice = Arc<dyn Fn(ConnectionNotice) + Send + Sync>;
 pub(in crate::upstream) struct ConnectionContext {
     /// The id of this connection among all connections of the node.
     pub connection: u64,
+    /// Tells this connection from those of other nodes, and from those before a restart.
+    pub random_id: String,
     pub calls: Arc<CallTable>,
     pub log: Arc<LogRing>,
     /// The capabilities of the clients that use the connection.
@@ -86,6 +88,7 @@ impl ConnectionContext {
         let connection = NEXT.fetch_add(1, Ordering::Relaxed);
         Arc::new(Self {
             connection,
+            random_id: format!("{:032x}", fastrand::u128(..)),
             calls,
             log,
             profile,

@@ -328,6 +328,7 @@ pub async fn first_use(state: &ApiState, identity: &str, server: &ServerName) {
         profile: Profile::NONE,
         owner: ConnectionOwner::Identity(identity),
         session: None,
+        window: None,
     };
     let deadline = state.work_deadline().earlier(Deadline::within(TRIAL_TIMEOUT));
     let listed = async {

@@ -5,7 +5,8 @@
 //! are delivered only if all these calls have the same caller. A message that may belong to another caller is
 //! delivered to neither.
 //!
-//! A server may still process an abandoned call. This withholds no messages from other clients of the same principal.
+//! A server may still process an abandoned call. This withholds no messages from other clients of the same principal,
+//! which may be one program that has connected again. Two windows are never that.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -15,7 +16,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::time::Instant;
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, WindowId};
 use troupe_protocol::jsonrpc::{Message, RawMessage, edit};
 use troupe_protocol::mcp::{LogLevel, meta, method};
 use troupe_runtime::FastMap;
@@ -29,7 +30,7 @@ pub(super) const ABANDONED_FOR: Duration = Duration::from_secs(60);
 /// Maximum number of abandoned calls in the table; the oldest is removed first.
 const ABANDONED_MAX: usize = 256;
 
-/// Identifies a caller: an MCP session, or a principal without a session. The same on all nodes.
+/// Identifies a caller: a window, an MCP session, or a principal with neither. The same on all nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct CallerId(pub u64);
 
@@ -38,7 +39,15 @@ impl CallerId {
         Self::digest(("session", id))
     }
 
+    pub fn of_window(window: WindowId) -> Self {
+        Self(window.0)
+    }
+
+    /// The principal's window, if it has one.
     pub fn of_principal(principal: &Principal) -> Self {
+        if let Some(window) = principal.window {
+            return Self::of_window(window);
+        }
         let account = principal.account.as_ref().map(|account| &account.id);
         Self::digest((&principal.key_id, account, &principal.name))
     }
@@ -130,7 +139,7 @@ impl AbandonedCalls {
     }
 }
 
-/// Whether both are the same principal.
+/// Whether both are the same principal, in the same window or in none.
 pub(super) fn are_same(one: Option<&Principal>, other: Option<&Principal>) -> bool {
     let Some(one) = one else {
         return false;
@@ -138,7 +147,10 @@ pub(super) fn are_same(one: Option<&Principal>, other: Option<&Principal>) -> bo
     let Some(other) = other else {
         return false;
     };
-    one.name == other.name && one.key_id == other.key_id && account_of(one) == account_of(other)
+    one.name == other.name
+        && one.key_id == other.key_id
+        && account_of(one) == account_of(other)
+        && one.window == other.window
 }
 
 fn account_of(principal: &Principal) -> Option<&str> {

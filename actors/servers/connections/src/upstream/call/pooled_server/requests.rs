@@ -2,7 +2,7 @@
 //!
 //! Each layer is named after what it adds:
 //! - `request_filtered`: removes invalid tools from lists, and merges the log levels of all clients
-//! - `request_traced`: records the request as a step of the caller's trace
+//! - `request_traced`: records the request as a step of the caller's trace, and tells the caller of lost state
 //! - `call_with_retries`: repeats a lost call, if that is harmless
 //! - `call_with_circuit_breaker`: rejects the call while the circuit is open, and ends it when it is cancelled or
 //!   times out
@@ -11,7 +11,7 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -41,6 +41,7 @@ use crate::upstream::failure::TransportFailure;
 use crate::upstream::messages::{CallOptions, UpstreamMessage};
 use crate::upstream::params::Envelope;
 use crate::upstream::refusals;
+use crate::upstream::session::CallInSession;
 use crate::upstream::transport::connection::{Connection, TransportCall};
 use crate::upstream::transport::dormant::is_recorded;
 use crate::upstream::transport::http::{self, MirroredArgument, ParamHeaders};
@@ -61,15 +62,7 @@ impl PooledServer {
         if options.principal.is_none() && matches!(method, method::PING | method::DISCOVER) {
             return boxed(|| busy::probe(self, method, envelope.params, options)).await;
         }
-        let in_session = (method == method::TOOLS_CALL && self.has_session())
-            .then(|| self.session.begin_call_in_session(envelope, &options));
         let reply = self.request_traced(method, envelope, options).await?;
-        if let Some(call) = in_session {
-            return Ok(self
-                .session
-                .after_call_in_session(self.connection(), call, reply)
-                .await);
-        }
         match &reply {
             RawReply::Result(page) if method == method::TOOLS_LIST && lists::has_annotations(page) => {
                 let is_strict = self
@@ -82,7 +75,7 @@ impl PooledServer {
         }
     }
 
-    /// Makes a request as a step of the caller's trace. Returns the reply as the server wrote it.
+    /// Makes a request as a step of the caller's trace. Returns the reply as the server wrote it, apart from a notice of lost state.
     pub(in crate::upstream) async fn request_traced(
         self: &Arc<Self>,
         method: &str,
@@ -92,7 +85,9 @@ impl PooledServer {
         self.activity.touch();
         let name = envelope.subject(method);
         let token = envelope.progress_token().map(RawValue::to_owned);
+        let in_session = self.begin_call_in_session(method, envelope, &options);
         let outgoing = OutgoingRequest {
+            answered_over: in_session.as_ref().map(|_| OnceLock::new()),
             method,
             name: name.as_deref(),
             params: envelope.params,
@@ -125,6 +120,9 @@ impl PooledServer {
         if let Some(caller) = outgoing.caller
             && (!self.connection_key.is_shared() || self.config.is_process())
         {
+            if let Some(window) = call.principal.as_ref().and_then(|principal| principal.window) {
+                self.open_windows.touch(window);
+            }
             self.activity.note_caller(caller);
         }
         // Pinned and borrowed: a future passed by value is stored in both async frames.
@@ -146,7 +144,35 @@ impl PooledServer {
             self.mailbox
                 .count_call(reply.as_ref().map_or(true, is_server_error));
         }
+        if let Some(call) = in_session
+            && let Some(connection) = outgoing.answered_over.as_ref().and_then(OnceLock::get)
+        {
+            return Ok(self.session.after_call_in_session(connection, call, reply?).await);
+        }
         reply
+    }
+
+    /// `None` if the server keeps nothing of this request that its caller could lose.
+    fn begin_call_in_session(
+        &self,
+        method: &str,
+        envelope: Envelope<'_>,
+        options: &CallOptions,
+    ) -> Option<CallInSession> {
+        if method != method::TOOLS_CALL {
+            return None;
+        }
+        let is_process = self.config.is_process();
+        let may_keep_state = if is_process {
+            !self.config.options.lock().is_stateless()
+        } else {
+            // A dedicated connection may be opened by this call.
+            self.has_session() || self.handshake.info.load().is_none()
+        };
+        if !may_keep_state {
+            return None;
+        }
+        self.session.begin_call_in_session(envelope, options, is_process)
     }
 
     /// Makes a call, and repeats it if it is lost and a second execution is harmless.
@@ -278,14 +304,7 @@ impl PooledServer {
                 giving.await;
             }
             let mirrors = self.mirrors(&connection, method, outgoing.deadline).await;
-            if method == method::TOOLS_CALL
-                && let Some(tool) = name
-                && let Some(fault) = self.lists.fault_of(tool)
-            {
-                let error = UpstreamError::Protocol {
-                    server: self.name.clone(),
-                    reason: format!("tool {tool} cannot be called over HTTP, because {fault}"),
-                };
+            if let Some(error) = self.fault_of_tool(outgoing) {
                 return (CallOutcome::Nothing, Err(error));
             }
             let mirrors = mirrors
@@ -335,7 +354,12 @@ impl PooledServer {
                     // If they cannot be read, the server returns the same error again.
                     let _ = boxed(|| self.list(ListKind::Tools, outgoing.deadline)).await;
                 }
-                Ok(reply) => return (CallOutcome::Works, Ok(reply)),
+                Ok(reply) => {
+                    if let Some(answered_over) = &outgoing.answered_over {
+                        answered_over.get_or_init(|| Arc::clone(&connection));
+                    }
+                    return (CallOutcome::Works, Ok(reply));
+                }
                 Err(TransportFailure::NotSent(_)) if connection.connection_context.is_gone() => {}
                 Err(failure) => {
                     if failure.is_unauthorized()
@@ -357,6 +381,16 @@ impl PooledServer {
                 }
             }
         }
+    }
+
+    /// Why the tool's schema forbids this call over HTTP.
+    fn fault_of_tool(&self, outgoing: &OutgoingRequest<'_>) -> Option<UpstreamError> {
+        let tool = outgoing.name.filter(|_| outgoing.method == method::TOOLS_CALL)?;
+        let fault = self.lists.fault_of(tool)?;
+        Some(UpstreamError::Protocol {
+            server: self.name.clone(),
+            reason: format!("tool {tool} cannot be called over HTTP, because {fault}"),
+        })
     }
 
     /// What the server's headers say about the caller. Lists are shared, so they never depend on a client's headers.
@@ -489,6 +523,8 @@ struct OutgoingRequest<'a> {
     deadline: Deadline,
     /// See [`CallOptions::precedes_move`].
     precedes_move: bool,
+    /// Gets the connection that has answered, which may have ended since.
+    answered_over: Option<OnceLock<Arc<Connection>>>,
 }
 
 /// Cancels the request at the server when the caller stops waiting: by timeout, cancellation or drop.

@@ -68,10 +68,7 @@ impl AccountKey {
         identity: &ConnectionIdentity,
         server: &ServerName,
     ) -> Option<Self> {
-        match identity {
-            ConnectionIdentity::Principal(identity) => Self::new(identity, server),
-            ConnectionIdentity::Everybody | ConnectionIdentity::Session(_) => None,
-        }
+        Self::new(identity.person()?, server)
     }
 
     /// The identity of the account's connections.

@@ -60,7 +60,7 @@ pub(super) async fn spawn(
     let folder = files.of(dependencies.calls.server());
     let kept = dependencies.options.file_persistence;
     let home = match (kept, &dependencies.identity) {
-        (FilePersistence::All { registered_at }, user) if !user.is_one_client() => {
+        (FilePersistence::All { registered_at }, user) if user.keeps_home() => {
             let user = user.home_owner();
             Some(folder.join(format!("homes/{}-{user}", registered_at.unix_ms())))
         }

@@ -1,0 +1,163 @@
+//! The windows that are open in the cluster. A window has no node and no record of its own: the node that gets its heartbeat or its
+//! end tells all others. State is **cached**: a restarted node learns of a window with its next call or heartbeat.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use futures::future::join_all;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use tokio::time::Instant;
+use troupe_cluster::{Rpc, ServiceError};
+use troupe_protocol::access::{Principal, WindowId};
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_runtime::{Deadline, OpaqueArc, boxed_future};
+
+use super::last_use::NamedClient;
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::ConnectionIdentity;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::handle::UpstreamsHandle;
+use crate::upstream::to_client::of_session::SessionNews;
+
+const RPC: Rpc<WindowReport, ()> = Rpc::new("window_event");
+/// A node that misses a window's end closes its connections when they have been idle.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Further windows work, but lose their processes when these are idle.
+const OPEN_WINDOWS_MAX: usize = 100_000;
+/// A window counts as gone when it has missed this many heartbeats.
+const HEARTBEATS_PER_IDLE_TIME: u32 = 4;
+
+/// What a window reports about itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WindowEvent {
+    Heartbeat,
+    RootsChanged,
+    Closed,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct WindowReport {
+    window: WindowId,
+    /// The identity of its principal.
+    person: String,
+    event: WindowEvent,
+}
+
+/// When this node last heard of each window.
+#[derive(Default)]
+pub(in crate::upstream) struct OpenWindows(Mutex<HashMap<WindowId, Instant>>);
+
+impl OpenWindows {
+    pub fn touch(&self, window: WindowId) {
+        let mut heard_at = self.0.lock();
+        if heard_at.len() < OPEN_WINDOWS_MAX || heard_at.contains_key(&window) {
+            heard_at.insert(window, Instant::now());
+        }
+    }
+
+    /// The windows that were heard of within this time. Forgets the others.
+    pub fn heard_within(&self, silence_max: Duration) -> Vec<CallerId> {
+        let mut heard_at = self.0.lock();
+        heard_at.retain(|_, at| at.elapsed() <= silence_max);
+        heard_at.keys().copied().map(CallerId::of_window).collect()
+    }
+}
+
+impl UpstreamsHandle {
+    /// The window that has this name under the principal's credentials; `None` until all members know windows.
+    pub fn window_named(&self, principal: &Principal, name: &[u8]) -> Option<WindowId> {
+        if name.is_empty() || self.connection_pool.cluster.membership().format() < ClusterFormat::V6 {
+            return None;
+        }
+        let key = principal.key_id.map(|id| id.to_string()).unwrap_or_default();
+        let mut digest = Sha256::new_with_prefix(format!("{}\n{key}\n", principal.identity()));
+        digest.update(name);
+        Some(WindowId(u64::from_be_bytes(*digest.finalize().first_chunk()?)))
+    }
+
+    /// How often an open window must send a heartbeat.
+    pub fn window_heartbeat_interval(&self) -> Duration {
+        Duration::from_millis(self.connection_pool.settings.connection_idle_ms_max) / HEARTBEATS_PER_IDLE_TIME
+    }
+
+    /// Applies an event of the principal's window on all nodes.
+    #[boxed_future]
+    pub async fn report_window(&self, principal: &Principal, event: WindowEvent) {
+        let Some(window) = principal.window else { return };
+        let pool = &self.connection_pool;
+        let person = principal.identity();
+        let report = WindowReport {
+            window,
+            person,
+            event,
+        };
+        apply(pool, &report);
+        let cluster = &pool.cluster;
+        let membership = cluster.membership();
+        let deadline = Deadline::within(REPORT_TIMEOUT);
+        let mut reports = Vec::new();
+        for node in membership.members.keys() {
+            if *node != cluster.node_id() && membership.is_alive(*node) {
+                reports.push(cluster.ask_node(*node, RPC, &report, deadline));
+            }
+        }
+        join_all(reports).await;
+        if event == WindowEvent::Closed
+            && let Some(sessions) = &pool.settings.stored_sessions
+        {
+            sessions.remove_client(NamedClient::Window(window)).await;
+        }
+    }
+}
+
+/// Takes the reports of other nodes.
+pub(in crate::upstream) fn serve_window_reports(pool: &OpaqueArc<UpstreamConnectionPool>) {
+    let weak = pool.downgrade();
+    pool.cluster.serve(RPC, move |report, _| {
+        let applied = weak.upgrade().map(|pool| apply(&pool, &report));
+        async move { applied.ok_or_else(ServiceError::stopping) }
+    });
+}
+
+fn apply(pool: &UpstreamConnectionPool, report: &WindowReport) {
+    let news = match report.event {
+        WindowEvent::Heartbeat => return pool.open_windows.touch(report.window),
+        WindowEvent::RootsChanged => SessionNews::RootsChanged,
+        WindowEvent::Closed => {
+            pool.open_windows.0.lock().remove(&report.window);
+            SessionNews::Ended
+        }
+    };
+    let identity = ConnectionIdentity::of_window(report.window, &report.person);
+    pool.sessions().session_changed(&identity, news);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use troupe_cluster::pinned::Pinned;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_silent_window_is_forgotten_until_it_is_heard_again() {
+        let silence_max = Duration::from_secs(600);
+        let windows = OpenWindows::default();
+        windows.touch(WindowId(1));
+        windows.touch(WindowId(2));
+        tokio::time::advance(silence_max).await;
+        windows.touch(WindowId(2));
+        tokio::time::advance(Duration::from_secs(1)).await;
+        assert_eq!(
+            windows.heard_within(silence_max),
+            [CallerId::of_window(WindowId(2))]
+        );
+        windows.touch(WindowId(1));
+        assert_eq!(windows.heard_within(silence_max).len(), 2);
+    }
+
+    #[test]
+    fn messages_are_pinned() {
+        Pinned::new("windows").with::<WindowReport>("report").check();
+    }
+}
