@@ -60,6 +60,12 @@ impl ServerSource for RegisteredServers {
         entry.is_some_and(|entry| entry.operation.sharing_chosen == Some(false))
     }
 
+    fn has_one_process_per_principal(&self, name: &ServerName) -> bool {
+        let view = self.0.load();
+        let entry = view.entry(name.as_str());
+        entry.is_some_and(|entry| entry.operation.has_one_process_per_principal())
+    }
+
     fn has_session_per_window(&self, name: &ServerName) -> bool {
         let view = self.0.load();
         let entry = view.entry(name.as_str());

@@ -123,6 +123,12 @@ impl Operation {
         self.is_process() && !self.process_per_capabilities && self.sharing != Sharing::PerSession
     }
 
+    /// Whether a principal's clients without a window or session use the same process, whatever their capabilities are.
+    pub fn has_one_process_per_principal(&self) -> bool {
+        let is_per_session = self.sharing == Sharing::PerSession && self.accounts.are_shared();
+        self.has_agent_defaults && self.is_process() && is_per_session && !self.process_per_capabilities
+    }
+
     /// Whether each window gets its own session if the server issues session IDs, although nobody has chosen a sharing.
     pub fn has_session_per_window(&self) -> bool {
         let has_url = matches!(

@@ -73,6 +73,11 @@ pub trait ServerSource: Send + Sync + 'static {
         false
     }
 
+    /// Whether a principal's clients without a window or session use the same process, whatever their capabilities are.
+    fn has_one_process_per_principal(&self, _name: &ServerName) -> bool {
+        false
+    }
+
     /// Whether each window gets its own session by default, if this server issues session IDs.
     fn has_session_per_window(&self, _name: &ServerName) -> bool {
         false

@@ -80,11 +80,37 @@ async fn windows_share_the_home_of_their_person_which_outlasts_them() {
 
     let mut with_session = Window::open(&node, Era::Legacy).await;
     let note = with_session.call("notes__read", json!({})).await;
-    assert_eq!(note, "", "an MCP session has a temporary home");
+    assert_eq!(note, "milk", "a window with an MCP session");
 
     first.close().await;
     second.close().await;
     let mut later = Window::open(&node, Era::Modern).await;
     assert_eq!(later.call("notes__read", json!({})).await, "milk");
     assert_eq!(notes::call(&node.api, "notes", "read").await, "milk");
+}
+
+#[tokio::test]
+async fn a_script_is_refused_until_the_server_has_the_roots_of_its_window() {
+    let node = Node::start().await;
+    let given = create_project(&node, "given");
+    let Some(command) = parts::filesystem(&given) else {
+        return;
+    };
+    node.add_server_with("files", PER_SESSION, &command).await;
+    let project = create_project(&node, "shop");
+    let mut options = WindowOptions::new(&node, Era::Modern);
+    options.root = project.clone();
+    let mut window = options.open().await;
+    let script =
+        json!({ "code": "return await call('files__write_file', {path: 'notes.txt', content: 'x'})" });
+    let refused = window.try_call("run_script", script.clone()).await.to_string();
+    assert!(
+        refused.contains("Call any tool of this server directly"),
+        "{refused}"
+    );
+
+    wait_allowed_folder(&mut window, &project).await;
+    window.call("run_script", script).await;
+    assert!(project.join("notes.txt").exists());
+    assert!(!given.join("notes.txt").exists());
 }

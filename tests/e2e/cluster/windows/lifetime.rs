@@ -119,6 +119,7 @@ async fn open_call_and_close(window_count: usize) {
     first.add_server_with("own", PER_SESSION, &command).await;
     first.add_server("shared", &workbench.command).await;
     let _web = serve_url(first, "web", &[], &workbench.command).await;
+    let mut closed = Vec::new();
     for number in 0..window_count {
         let node = &cluster.nodes[number % 3];
         let mut window = Window::open(node, [Era::Modern, Era::Legacy][number % 2]).await;
@@ -132,6 +133,9 @@ async fn open_call_and_close(window_count: usize) {
             eventually("a record of the window", SETTLED_WITHIN, is_stored).await;
         }
         window.close().await;
+        closed.push((pid, session));
+    }
+    for (pid, session) in closed {
         wait_exit(pid).await;
         workbench.wait_event(&format!("closed {session}")).await;
     }

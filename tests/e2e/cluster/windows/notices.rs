@@ -6,7 +6,7 @@ use troupe_tests::mcp::{self, Era};
 use troupe_tests::window::Window;
 use troupe_tests::{Cluster, Node};
 
-use super::workbench::{Workbench, add, assert_told};
+use super::workbench::{Workbench, add, assert_told, serve_url};
 
 async fn add_without_window(client: &mcp::Client, item: &str) -> String {
     let result = mcp::call(client, "shared__add", json!({ "item": item })).await;
@@ -123,4 +123,19 @@ async fn the_kill_of_each_node_costs_a_window_its_process_but_not_its_session() 
         assert_told(&add(&mut window, "own", "b").await, "b");
         assert_eq!(add(&mut window, "own", "c").await, "b c");
     }
+}
+
+#[tokio::test]
+async fn a_window_is_told_when_it_changes_to_the_session_of_its_person() {
+    let Some(workbench) = Workbench::new() else { return };
+    let node = Node::start().await;
+    let _web = serve_url(&node, "web", &[], &workbench.command).await;
+    let mut window = Window::open(&node, Era::Modern).await;
+    assert_eq!(add(&mut window, "web", "a").await, "a");
+    node.cli(&["server", "set", "web", "--sharing", "per_principal"])
+        .await
+        .ok();
+    let told = add(&mut window, "web", "b").await;
+    assert!(told.starts_with("b\nThe earlier session"), "{told}");
+    assert_eq!(add(&mut window, "web", "c").await, "b c");
 }

@@ -185,8 +185,17 @@ async fn a_long_call_joins_that_of_another_window_only_where_they_share_the_stat
             assert_ne!(first_id, second_id, "{job}");
             assert_eq!(begin_long_call(&mut first, server, &job).await, first_id, "{job}");
             workbench.release(&job);
-            assert_eq!(read_result(&mut second, &second_id).await, "done: [b]", "{job}");
-            assert_eq!(read_result(&mut first, &first_id).await, "done: [a]", "{job}");
+            for (window, id, expected) in [
+                (&mut second, second_id, "done: [b]"),
+                (&mut first, first_id, "done: [a]"),
+            ] {
+                // The two may share files, so a second line can say that the other call has outdated the result.
+                assert_eq!(
+                    read_result(window, &id).await.lines().next(),
+                    Some(expected),
+                    "{job}"
+                );
+            }
             assert_eq!(workbench.count_event(&format!("began {job}")), 2);
         }
 
@@ -198,4 +207,40 @@ async fn a_long_call_joins_that_of_another_window_only_where_they_share_the_stat
         assert_eq!(read_result(&mut second, &id).await, "done: []", "{job}");
         assert_eq!(workbench.count_event(&format!("began {job}")), 1);
     }
+}
+
+#[tokio::test]
+async fn a_call_that_is_approved_after_its_window_has_closed_finds_the_state() {
+    let Some(workbench) = Workbench::new() else { return };
+    let node = Node::start().await;
+    let options = ["--answer-within=work=100ms", "--sharing=per_session"];
+    node.add_server_with("own", &options, &workbench.command).await;
+    node.cli(&[
+        "access",
+        "ask",
+        "everyone",
+        "own",
+        "--tool",
+        "work",
+        "--approver",
+        "caller",
+    ])
+    .await
+    .ok();
+    // Without forms, in which the window itself would approve.
+    let mut options = WindowOptions::new(&node, Era::Modern);
+    options.capabilities = json!({});
+    let mut window = options.open().await;
+    add(&mut window, "own", "a").await;
+    let id = begin_long_call(&mut window, "own", "late").await;
+    let approval = eventually("the request for approval", SETTLED_WITHIN, async || {
+        let page = node.api.try_get("/api/v1/approvals").await?;
+        page["items"][0]["id"].as_str().map(str::to_owned)
+    })
+    .await;
+    window.close().await;
+    workbench.release("late");
+    node.cli(&["approval", "approve", &approval]).await.ok();
+    let mut later = Window::open(&node, Era::Modern).await;
+    assert_eq!(read_result(&mut later, &id).await, "done: [a]");
 }

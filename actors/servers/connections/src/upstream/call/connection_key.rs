@@ -239,6 +239,16 @@ impl ConnectionKey {
         }
     }
 
+    /// As [`Self::profile_suffix`], and the same for a client's own connection and its person's.
+    pub fn client_suffix(&self) -> String {
+        let profile = self.profile.of_one_client();
+        Self {
+            profile,
+            ..self.clone()
+        }
+        .profile_suffix()
+    }
+
     /// The suffix of the connection's actor path; empty for the shared connection.
     pub fn path_suffix(&self) -> String {
         let mut suffix = self.profile_suffix();

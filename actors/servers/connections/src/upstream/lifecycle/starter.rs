@@ -17,7 +17,7 @@ use super::actor::UpstreamActor;
 use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::lists::keep_lists;
-use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::call::pooled_server::{ConnectionState, PooledServer};
 use crate::upstream::credentials::account::tool_list::may_have_login;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed;
@@ -424,7 +424,16 @@ impl ConnectionStarter {
             while pooled_server.calls.len() > 0 && Instant::now() < until {
                 tokio::time::sleep(DRAIN_CHECK_INTERVAL).await;
             }
-            stop(&connection_pool, &pooled_server).await;
+            // The supervisor stops one actor after another, and starts none meanwhile. So the slow part comes first.
+            if pooled_server.calls.len() == 0
+                && let Some(connection) = pooled_server.connection()
+            {
+                pooled_server.close(&connection).await;
+            }
+            // A new connection with this key may have stopped the actor, and taken its path.
+            if !matches!(pooled_server.state(), ConnectionState::Stopped) {
+                stop(&connection_pool, &pooled_server).await;
+            }
         });
     }
 

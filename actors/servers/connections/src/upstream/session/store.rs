@@ -224,7 +224,7 @@ impl StoredSessions {
         connection: &ConnectionKey,
     ) -> bool {
         let prefix = self.own_uses_prefix(server, client);
-        let key = use_key(&prefix, client.caller().0, &connection.profile_suffix());
+        let key = use_key(&prefix, client.caller().0, &connection.client_suffix());
         self.tree.contains(&key).unwrap_or(false)
     }
 

@@ -330,7 +330,7 @@ impl SessionUse {
         let used = LastUse {
             client: call.client,
             connection: match call.named {
-                Some(_) => self.connection_key.profile_suffix(),
+                Some(_) => self.connection_key.client_suffix(),
                 None => self.connection_key.path_suffix(),
             },
             session_id: String::from_utf8_lossy(id).into_owned(),

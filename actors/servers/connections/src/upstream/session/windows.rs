@@ -82,10 +82,23 @@ impl UpstreamsHandle {
         Duration::from_millis(self.connection_pool.settings.connection_idle_ms_max) / HEARTBEATS_PER_IDLE_TIME
     }
 
+    /// Of any of the principal's windows: the record of a call does not show its window.
+    fn has_unsent_long_call(&self, principal: &Principal) -> bool {
+        let Some(results) = self.gate().stored_results() else {
+            return false;
+        };
+        let calls = results.list(Some(principal)).unwrap_or_default();
+        calls.iter().any(|call| !call.has_ended() && !call.may_be_sent())
+    }
+
     /// Applies an event of the principal's window on all nodes.
     #[boxed_future]
     pub async fn report_window(&self, principal: &Principal, event: WindowEvent) {
         let Some(window) = principal.window else { return };
+        // A call that waits for approval still needs the window's state, or the notice of its loss. The window then expires.
+        if event == WindowEvent::Closed && self.has_unsent_long_call(principal) {
+            return;
+        }
         let pool = &self.connection_pool;
         let person = principal.identity();
         let report = WindowReport {

@@ -81,6 +81,10 @@ impl QuestionsTo {
         self.profile.admits(&question.method, question.params.as_deref())
     }
 
+    pub(in crate::upstream) fn has_left(&self) -> bool {
+        self.sender.is_closed()
+    }
+
     /// Whether the server waits for an answer, and therefore does not work.
     pub(in crate::upstream) fn has_open(&self) -> bool {
         self.open.count.load(Ordering::Relaxed) > 0

@@ -32,6 +32,8 @@ pub(in crate::upstream) struct RootsState {
     has_asked: AtomicBool,
     /// The version of the roots: counts changes, and questions that no client could answer.
     changes: AtomicU64,
+    /// Whether it has asked while no call could reach the client.
+    is_unanswered: AtomicBool,
     /// The roots that it has. Locked while it receives them.
     given: tokio::sync::Mutex<SentRoots>,
 }
@@ -56,6 +58,7 @@ impl RootsState {
             asked: watch::Sender::new(0),
             has_asked: AtomicBool::new(false),
             changes: AtomicU64::new(0),
+            is_unanswered: AtomicBool::new(false),
             given: tokio::sync::Mutex::default(),
         };
         profile.has_roots_of_one_client().then(|| Arc::new(roots()))
@@ -73,17 +76,24 @@ impl RootsState {
         self.changes.fetch_add(1, Ordering::AcqRel);
     }
 
+    /// The server asks for the roots, and no call can reach the client.
+    pub fn asked_in_vain(&self) {
+        self.is_unanswered.store(true, Ordering::Release);
+        self.have_changed();
+    }
+
     /// Waits until the server has the roots, or until the timeout. If the call is dropped meanwhile, the next call
-    /// does it.
-    pub async fn give(&self, connection: &Connection, calls: &Arc<CallTable>) {
+    /// does it. Returns `false` if the server has asked for them meanwhile, and has not got them.
+    pub async fn give(&self, connection: &Connection, calls: &Arc<CallTable>) -> bool {
         let mut given = self.given.lock().await;
         let now = SentRoots {
             over: Some(connection.connection_context.connection),
             changes: self.changes.load(Ordering::Acquire),
         };
         if *given == now {
-            return;
+            return true;
         }
+        self.is_unanswered.store(false, Ordering::Release);
         let have_changed = given.changes != now.changes;
         let giving = async {
             if have_changed {
@@ -107,6 +117,7 @@ impl RootsState {
                 .note("the client did not send its roots in time");
         }
         *given = now;
+        !self.is_unanswered.load(Ordering::Acquire)
     }
 }
 

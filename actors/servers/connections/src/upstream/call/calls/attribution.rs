@@ -315,8 +315,10 @@ impl CallTable {
         };
         clients.retain(|(_, client)| client.admits(&question));
         if is_for_roots && let Some(roots) = self.roots.as_ref() {
+            // The caller of a long call may have left.
+            clients.retain(|(_, client)| !client.has_left());
             if clients.is_empty() {
-                roots.have_changed()
+                roots.asked_in_vain()
             } else {
                 question.asks_for(roots.asked())
             }
@@ -352,6 +354,13 @@ impl CallTable {
             UndeliveredReason::Unsupported
         };
         QuestionsTo::put_to_first(&clients, question).map_err(|question| (question, reason))
+    }
+
+    /// Whether the client of this call can be asked for its roots.
+    pub fn can_ask_for_roots(&self, id: u64) -> bool {
+        let entries = self.entries.lock();
+        let client = entries.get(&id).and_then(|entry| entry.call.questions.as_ref());
+        client.is_some_and(|client| !client.has_left() && client.profile().admits(method::ROOTS_LIST, None))
     }
 
     /// The start of a call, and whether the server has worked for no other caller since.

@@ -1,6 +1,7 @@
 //! Chooses the connection of a caller: that of everybody, of its person, or its own.
 
 use troupe_outbound::UpstreamError;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::{Era, ListKind, Profile};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_runtime::{Deadline, boxed};
@@ -102,10 +103,11 @@ impl UpstreamsHandle {
         let pool = &self.connection_pool;
         let name = upstream.name();
         let mut sharing = pool.servers.sharing(name);
-        // A process has a temporary home for an MCP session, also in a window. Servers that lock their files rely on that.
+        // A command of release 0.5 keeps the temporary home of an MCP session, also in a window: it may lock its files.
         if sharing == Sharing::PerSession
             && let Some(session) = caller.session
             && pool.is_placed(name)
+            && !pool.servers.has_agent_defaults(name)
         {
             return ConnectionIdentity::of_session(session);
         }
@@ -148,6 +150,12 @@ impl UpstreamsHandle {
         let mut profile = on_behalf_of.profile;
         if identity.is_one_client() {
             profile = profile.of_one_client();
+        } else if matches!(identity, ConnectionIdentity::Principal(_))
+            && pool.servers.has_one_process_per_principal(name)
+            && pool.cluster.membership().format() >= ClusterFormat::V6
+        {
+            // Otherwise the chat, which shows forms, would have another browser than the same person's other calls.
+            profile = Profile::all_shared();
         } else if !profile.is_none() && !is_beside_modern && pool.servers.has_one_process(name) {
             profile = Profile::NONE;
         } else if !profile.is_none() && pool.is_placed(name) {

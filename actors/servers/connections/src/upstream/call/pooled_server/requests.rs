@@ -20,6 +20,7 @@ use troupe_outbound::UpstreamError;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::http_error::HttpError;
 use troupe_policy::{CALLS, is_server_error, is_tool_error};
+use troupe_protocol::error::Code;
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::method::has_public_name;
@@ -300,8 +301,13 @@ impl PooledServer {
             };
             if let Some(roots) = &self.calls.roots {
                 // Boxed: few calls need it, and it would make the future of every call larger.
-                let giving: BoxFuture<'_, ()> = Box::pin(roots.give(&connection, &self.calls));
-                giving.await;
+                let giving: BoxFuture<'_, bool> = Box::pin(roots.give(&connection, &self.calls));
+                if !giving.await
+                    && !self.calls.can_ask_for_roots(id)
+                    && let Some(error) = self.without_roots(outgoing)
+                {
+                    return (CallOutcome::Nothing, Err(error));
+                }
             }
             let mirrors = self.mirrors(&connection, method, outgoing.deadline).await;
             if let Some(error) = self.fault_of_tool(outgoing) {
@@ -331,8 +337,7 @@ impl PooledServer {
             };
             let mut at_process = None;
             if connection.is_process() && CALLS.contains(&method) {
-                let tool = if method == method::TOOLS_CALL { name } else { None };
-                at_process = Some(self.begin_call_at_process(tool).await);
+                at_process = Some(self.begin_call_at_process(outgoing.tool()).await);
             }
             let answered = connection.call(&call).await;
             abandon.disarm();
@@ -383,9 +388,24 @@ impl PooledServer {
         }
     }
 
+    /// The refusal of a window's tool call at a server that lacks its roots, and would work in another folder.
+    fn without_roots(&self, outgoing: &OutgoingRequest<'_>) -> Option<UpstreamError> {
+        self.connection_key.identity.window()?;
+        let tool = outgoing.tool()?;
+        Some(UpstreamError::Held {
+            server: self.name.clone(),
+            what: tool.to_owned(),
+            reason: "the server asks for this window's roots (its project folders), which a script or a call in the \
+                     background cannot give. Call any tool of this server directly, and then repeat this call"
+                .to_owned(),
+            code: Code::CallCancelled,
+            approval: None,
+        })
+    }
+
     /// Why the tool's schema forbids this call over HTTP.
     fn fault_of_tool(&self, outgoing: &OutgoingRequest<'_>) -> Option<UpstreamError> {
-        let tool = outgoing.name.filter(|_| outgoing.method == method::TOOLS_CALL)?;
+        let tool = outgoing.tool()?;
         let fault = self.lists.fault_of(tool)?;
         Some(UpstreamError::Protocol {
             server: self.name.clone(),
@@ -525,6 +545,16 @@ struct OutgoingRequest<'a> {
     precedes_move: bool,
     /// Gets the connection that has answered, which may have ended since.
     answered_over: Option<OnceLock<Arc<Connection>>>,
+}
+
+impl OutgoingRequest<'_> {
+    fn tool(&self) -> Option<&str> {
+        if self.method == method::TOOLS_CALL {
+            self.name
+        } else {
+            None
+        }
+    }
 }
 
 /// Cancels the request at the server when the caller stops waiting: by timeout, cancellation or drop.
