@@ -269,7 +269,10 @@ impl RequestExchanger {
             return !upstream.is_of_account();
         }
         // A window's process starts with its first call, unless the list may depend on its capabilities or its person.
-        let is_common = |kind| self.upstreams.starts_with_common_list(server, kind, caller);
+        let is_common = |kind| {
+            let is_private = self.upstreams.list_is_private(server, kind);
+            self.upstreams.starts_with_common_list(server, is_private, caller)
+        };
         caller.profile.is_none()
             && super::permitted::kind_of(method).is_some_and(is_common)
             && !self.upstreams.has_dedicated(upstream, caller, upstream.era())

@@ -377,9 +377,8 @@ impl ListReader {
         if let Some(own) = self.own_list(&upstream, kind, client, deadline).await {
             return Ok(own);
         }
-        if upstreams.list_is_private(server, kind)
-            && !upstreams.starts_with_common_list(server, kind, &client.on_behalf_of())
-        {
+        let is_private = upstreams.list_is_private(server, kind);
+        if is_private && !upstreams.starts_with_common_list(server, is_private, &client.on_behalf_of()) {
             // The list depends on the person, so one connection reads it for all of the person's windows.
             let person = OnBehalfOf {
                 window: None,

@@ -306,9 +306,9 @@ impl StoredSessions {
         for (key, record) in self.tree.scan_versioned("").flatten() {
             let age_ms = clock::unix_ms() - record.value.stored_at_ms;
             match retention(&key, age_ms, open) {
-                Retention::Keep => {}
-                Retention::KeepIfRoom => of_silent_windows.push((age_ms, key, record.version)),
-                Retention::Remove => unused.push((age_ms, key, record.version)),
+                RecordRetention::Keep => {}
+                RecordRetention::KeepIfRoom => of_silent_windows.push((age_ms, key, record.version)),
+                RecordRetention::Remove => unused.push((age_ms, key, record.version)),
             }
         }
         of_silent_windows.sort_by_key(|(age_ms, ..)| *age_ms);
@@ -363,23 +363,23 @@ pub(in crate::upstream) async fn remove_unused(pool: OpaqueArc<UpstreamConnectio
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Retention {
+enum RecordRetention {
     Keep,
     KeepIfRoom,
     Remove,
 }
 
-fn retention(key: &str, age_ms: i64, open: &HashSet<CallerId>) -> Retention {
+fn retention(key: &str, age_ms: i64, open: &HashSet<CallerId>) -> RecordRetention {
     let mut segments = key.split('/');
     let kind = segments.next();
     let id = segments.next().and_then(|id| u64::from_str_radix(id, 16).ok());
     let is_open = id.is_some_and(|id| open.contains(&CallerId(id)));
     match kind {
-        Some(WINDOWS | SESSIONS) if is_open => Retention::Keep,
-        _ if age_ms > UNUSED_RETENTION_MS => Retention::Remove,
-        Some(SESSIONS) if age_ms > ENDED_RETENTION_MS => Retention::Remove,
-        Some(WINDOWS) => Retention::KeepIfRoom,
-        _ => Retention::Keep,
+        Some(WINDOWS | SESSIONS) if is_open => RecordRetention::Keep,
+        _ if age_ms > UNUSED_RETENTION_MS => RecordRetention::Remove,
+        Some(SESSIONS) if age_ms > ENDED_RETENTION_MS => RecordRetention::Remove,
+        Some(WINDOWS) => RecordRetention::KeepIfRoom,
+        _ => RecordRetention::Keep,
     }
 }
 
@@ -412,10 +412,10 @@ mod tests {
             let key = format!("{}shop/uses/", prefix_of(client));
             retention(&key, days * 24 * 3_600_000, &open.iter().copied().collect())
         };
-        assert_eq!(of(window, 30, &[window.caller()]), Retention::Keep);
-        assert_eq!(of(window, 6, &[]), Retention::KeepIfRoom);
-        assert_eq!(of(window, 8, &[]), Retention::Remove);
-        assert_eq!(of(session, 30, &[session.caller()]), Retention::Keep);
-        assert_eq!(of(session, 1, &[window.caller()]), Retention::Remove);
+        assert_eq!(of(window, 30, &[window.caller()]), RecordRetention::Keep);
+        assert_eq!(of(window, 6, &[]), RecordRetention::KeepIfRoom);
+        assert_eq!(of(window, 8, &[]), RecordRetention::Remove);
+        assert_eq!(of(session, 30, &[session.caller()]), RecordRetention::Keep);
+        assert_eq!(of(session, 1, &[window.caller()]), RecordRetention::Remove);
     }
 }

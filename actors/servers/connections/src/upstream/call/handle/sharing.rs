@@ -2,7 +2,7 @@
 
 use troupe_outbound::UpstreamError;
 use troupe_protocol::cluster::ClusterFormat;
-use troupe_protocol::mcp::{Era, ListKind, Profile};
+use troupe_protocol::mcp::{Era, Profile};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_runtime::{Deadline, boxed};
 
@@ -63,7 +63,7 @@ impl UpstreamsHandle {
     pub fn starts_with_common_list(
         &self,
         name: &ServerName,
-        kind: ListKind,
+        is_private: bool,
         caller: &OnBehalfOf<'_>,
     ) -> bool {
         let pool = &self.connection_pool;
@@ -71,7 +71,7 @@ impl UpstreamsHandle {
         caller.window.is_some()
             && pool.is_placed(name)
             && pool.servers.sharing(name) == Sharing::PerSession
-            && !(self.list_is_private(name, kind) && has_home())
+            && !(is_private && has_home())
     }
 
     /// Whether these clients have a connection of their own in this era: on this node, or one on any node that they have called.

@@ -96,7 +96,12 @@ impl UpstreamLists<'_> {
             }
         }
         let shared = stored.get(&shared_key).await?;
-        if shared.is_private && !pool.servers.sharing(server).is_shared() {
+        if shared.is_private
+            && !pool.servers.sharing(server).is_shared()
+            && !self
+                .upstreams
+                .starts_with_common_list(server, shared.is_private, caller)
+        {
             return stored.get(&own_key).await;
         }
         Some(shared)
