@@ -76,7 +76,7 @@ impl RequestAttempt {
         let mut quirks = self.learnt_quirks.quirks;
         quirks.simple_schemas |= !self.takes_json_schema;
         // Until the endpoint has refused a function.
-        quirks.declares_null = !self.takes_json_schema && quirks.free_objects == FreeObjects::Described;
+        quirks.has_template = !self.takes_json_schema && quirks.free_objects == FreeObjects::Described;
         quirks
     }
 

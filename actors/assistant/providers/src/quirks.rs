@@ -29,9 +29,9 @@ pub struct ProviderQuirks {
     pub(super) reasoning: ReasoningReplay,
     /// Whether a person's message may only follow a reply, as many chat templates demand.
     pub(super) alternates: bool,
-    /// Whether rewritten schemas say which arguments accept `null`. It follows from the others.
+    /// Whether rewritten schemas are for a chat template and a grammar. It follows from the others.
     #[serde(skip)]
-    pub(super) declares_null: bool,
+    pub(super) has_template: bool,
 }
 
 /// Which replies are sent back with reasoning, in Chat Completions.

@@ -171,10 +171,10 @@ impl FunctionTool {
         };
         let parameters = if quirks.simple_schemas || !parameters::is_plain_object(&self.parameters) {
             let mut rewritten = parameters::accepted_everywhere(&self.parameters, quirks.free_objects);
-            if quirks.declares_null
+            if quirks.has_template
                 && let Some(rewritten) = &mut rewritten
             {
-                parameters::declare_null(rewritten, &self.parameters);
+                parameters::adapt_to_templates(rewritten, &self.parameters);
             }
             rewritten
         } else {

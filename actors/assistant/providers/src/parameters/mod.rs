@@ -14,18 +14,21 @@
 //!
 //! # Layout
 //! - here: the rewriting; `reading`: what a schema says; `names`: names that are accepted; `hints`: restrictions in words
+//! - `templates`: what self-hosted models need in addition
 //! - `arguments`: the arguments of a call as the tool's own schema has them
 
 mod arguments;
 mod hints;
 mod names;
 mod reading;
+mod templates;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 pub(super) use arguments::restored;
 pub(crate) use names::accepted_name;
+pub(super) use templates::adapt_to_templates;
 
 use reading::{Alternative, SchemaMembers, SchemaReader, SchemaType, merge, merge_alternatives};
 
@@ -76,26 +79,6 @@ pub(super) fn accepted_everywhere(schema: &Value, free_objects: FreeObjects) -> 
         (None, FreeObjects::Described) if accepts_further(&members) => Some(free_object()),
         (None, FreeObjects::Described) => Some(json!({ "type": "object", "properties": {} })),
         (None, FreeObjects::AsText) => None,
-    }
-}
-
-/// Adds `null` to the rewritten arguments for which it means something else than no value. A grammar allows only what is declared.
-pub(super) fn declare_null(rewritten: &mut Value, schema: &Value) {
-    let reader = SchemaReader { root: schema };
-    let members = whole(reader);
-    for (accepted, own) in names::of_properties(&members) {
-        let original = &members["properties"][own];
-        if !reader.accepts_null(original) || original.get("default") == Some(&Value::Null) {
-            continue;
-        }
-        let Some(property) = rewritten["properties"].get_mut(&accepted) else {
-            continue;
-        };
-        let null_type = json!({ "type": "null" });
-        match property.get_mut("anyOf").and_then(Value::as_array_mut) {
-            Some(alternatives) => alternatives.push(null_type),
-            None => *property = json!({ "anyOf": [property.take(), null_type] }),
-        }
     }
 }
 

@@ -284,10 +284,38 @@ fn null_is_declared_where_it_is_not_the_default() {
         "limit": { "type": ["integer", "null"], "default": null },
     } });
     let mut rewritten = written(&schema);
-    declare_null(&mut rewritten, &schema);
+    adapt_to_templates(&mut rewritten, &schema);
     assert_eq!(
         rewritten["properties"]["assignee"],
-        json!({ "anyOf": [{ "type": "string" }, { "type": "null" }] })
+        json!({ "type": "string", "description": "(or null)", "anyOf": [{ "type": "string" }, { "type": "null" }] })
     );
     assert_eq!(rewritten["properties"]["limit"], json!({ "type": "integer" }));
+}
+
+#[test]
+fn a_template_finds_a_type_and_the_description_of_each_argument() {
+    let labels = json!({ "type": "array", "items": { "type": ["string", "integer"] } });
+    let schema = json!({ "type": "object", "properties": {
+        "labels": { "description": "Labels", "anyOf": [labels, { "type": "string", "enum": ["all"] }, { "type": "null" }] },
+    } });
+    let mut rewritten = written(&schema);
+    adapt_to_templates(&mut rewritten, &schema);
+    let labels = &rewritten["properties"]["labels"];
+    assert_eq!(labels["type"], "array");
+    assert_eq!(
+        labels["description"],
+        r#"Labels (or string among ["all"], or null)"#
+    );
+    assert_eq!(
+        labels["items"],
+        json!({ "type": "string", "description": "(or integer)" })
+    );
+    // The grammar has every form.
+    let forms = labels["anyOf"].as_array().unwrap();
+    let types: Vec<&Value> = forms.iter().map(|form| &form["type"]).collect();
+    assert_eq!(types, ["array", "string", "null"]);
+    assert_eq!(
+        forms[0]["items"]["anyOf"],
+        json!([{ "type": "string" }, { "type": "integer" }])
+    );
 }
