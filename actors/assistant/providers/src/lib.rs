@@ -140,10 +140,15 @@ impl EndpointSettings {
         }
     }
 
-    /// Servers that people run themselves make a grammar of a schema, or drop keywords without an error.
+    /// Whether this is a server that people run themselves, such as Ollama or llama.cpp, as far as its URL and API tell.
+    pub fn is_self_hosted(&self) -> bool {
+        let is_local = self.base_url.scheme() == "http" || is_on_this_machine(&self.base_url);
+        is_local && self.service().api == ModelApi::ChatCompletions
+    }
+
+    /// Self-hosted servers make a grammar of a schema, or drop keywords without an error.
     fn takes_json_schema(&self) -> bool {
-        let is_self_hosted = self.base_url.scheme() == "http" || is_on_this_machine(&self.base_url);
-        self.service().api != ModelApi::ChatCompletions || !is_self_hosted
+        !self.is_self_hosted()
     }
 
     /// Identifies the model in stored replies. A digest, because the URL may carry credentials.

@@ -48,7 +48,7 @@ fn question(request: &Value) -> String {
 }
 
 fn result(request: &Value, number: usize) -> String {
-    // The first result has the descriptions.
+    // The first result is that of the search for tools.
     texts(request, "tool").remove(number + 1)
 }
 
@@ -56,19 +56,8 @@ fn repeats_the_last_result(request: &Value) -> Step {
     Step::Writes(texts(request, "tool").pop().unwrap())
 }
 
-fn describes(names: &[&str]) -> Step {
-    calls("describe_tools", json!({ "names": names }))
-}
-
-fn listed_call(name: &str, arguments: Value) -> (&'static str, Value) {
-    (
-        "call_tool",
-        Value::from_iter([("name", name.into()), ("arguments", arguments)]),
-    )
-}
-
-fn calls_listed(name: &str, arguments: Value) -> Step {
-    Step::Calls(vec![listed_call(name, arguments)])
+fn finds(names: &[&str]) -> Step {
+    calls("find_tools", json!({ "query": names.join(" ") }))
 }
 
 fn queries(sql: &str) -> Step {
@@ -77,12 +66,12 @@ fn queries(sql: &str) -> Step {
 
 pub fn shipping_costs() -> Vec<Step> {
     vec![
-        describes(&["files__list_directory", "files__read_text_file"]),
-        calls_listed("files__list_directory", json!({ "path": "." })),
+        finds(&["files__list_directory", "files__read_text_file"]),
+        calls("files__list_directory", json!({ "path": "." })),
         Step::Reads(|request| {
             let listing = result(request, 0);
             let path = word(&listing, |word| word.ends_with(".csv"));
-            calls_listed("files__read_text_file", json!({ "path": path }))
+            calls("files__read_text_file", json!({ "path": path }))
         }),
         Step::Reads(|request| {
             let file = result(request, 1);
@@ -116,23 +105,24 @@ fn late_orders(request: &Value) -> String {
 
 pub fn tracking() -> Vec<Step> {
     vec![
-        describes(&[
+        finds(&[
             "shipping__list_orders",
             "shipping__get_report",
             "shipping__track_order",
             "shipping__book_pickup",
             "troupe__wait",
+            "troupe__run_script",
         ]),
         Step::Reads(|request| {
             let depot = json!({ "depot": depot(request) });
             Step::Calls(vec![
-                listed_call("shipping__list_orders", depot.clone()),
-                listed_call("shipping__get_report", depot),
+                ("shipping__list_orders", depot.clone()),
+                ("shipping__get_report", depot),
             ])
         }),
         Step::Reads(|request| {
             let orders = result(request, 0);
-            calls_listed(
+            calls(
                 "shipping__track_order",
                 json!({ "order": word(&orders, is_order) }),
             )
@@ -157,7 +147,7 @@ return {{ late: parcels.filter((parcel) => parcel.status !== "{on_time}").map((p
         }),
         Step::Reads(|request| {
             let parcels: u32 = word_after(&result(request, 3), "parcels").parse().unwrap();
-            calls_listed(
+            calls(
                 "shipping__book_pickup",
                 json!({ "depot": depot(request), "parcels": parcels }),
             )
@@ -179,12 +169,12 @@ fn schema(request: &Value) -> [String; 3] {
 }
 
 fn reads_database(query: &str) -> Step {
-    calls_listed("sqlite__read_query", json!({ "query": query }))
+    calls("sqlite__read_query", json!({ "query": query }))
 }
 
 pub fn price_correction() -> Vec<Step> {
     vec![
-        describes(&["sqlite__read_query", "sqlite__write_query"]),
+        finds(&["sqlite__read_query", "sqlite__write_query"]),
         reads_database("SELECT sql FROM sqlite_master WHERE type = 'table'"),
         Step::Reads(|request| {
             let [table, key, price] = schema(request);
@@ -212,7 +202,7 @@ pub fn price_correction() -> Vec<Step> {
                 // The result also names its sources, with their numbers of rows.
                 if article.ends_with(|letter: char| letter.is_ascii_digit()) && !article.contains('_') {
                     let query = format!("UPDATE {table} SET {price} = {listed} WHERE {key} = '{article}'");
-                    updates.push(listed_call("sqlite__write_query", json!({ "query": query })));
+                    updates.push(("sqlite__write_query", json!({ "query": query })));
                 }
             }
             Step::Calls(updates)
@@ -230,12 +220,16 @@ fn folder(request: &Value) -> String {
 
 pub fn invoice_totals() -> Vec<Step> {
     vec![
-        describes(&["files__list_directory", "files__read_text_file"]),
-        Step::Reads(|request| calls_listed("files__list_directory", json!({ "path": folder(request) }))),
+        finds(&[
+            "files__list_directory",
+            "files__read_text_file",
+            "troupe__run_script",
+        ]),
+        Step::Reads(|request| calls("files__list_directory", json!({ "path": folder(request) }))),
         Step::Reads(|request| {
             let listing = result(request, 0);
             let path = format!("{}/{}", folder(request), word_after(&listing, "FILE"));
-            calls_listed("files__read_text_file", json!({ "path": path }))
+            calls("files__read_text_file", json!({ "path": path }))
         }),
         Step::Reads(|request| {
             let listing = result(request, 0);
@@ -260,7 +254,7 @@ return Object.entries(totals).map(([supplier, total]) => `${{supplier}} ${{total
 
 pub fn totals_by_region() -> Vec<Step> {
     vec![
-        describes(&["sqlite__read_query"]),
+        finds(&["sqlite__read_query"]),
         Step::Reads(|request| {
             reads_database(&format!(
                 "SELECT * FROM {}",
@@ -285,7 +279,7 @@ pub fn totals_by_region() -> Vec<Step> {
 /// The question has all names. The script reads pages and changes single tickets, as the API of a help desk would require.
 pub fn ticket_closing() -> Vec<Step> {
     vec![
-        describes(&["sqlite__read_query", "sqlite__write_query"]),
+        finds(&["sqlite__read_query", "sqlite__write_query", "troupe__run_script"]),
         runs(
             r#"const query = "SELECT id FROM tickets WHERE status = 'solved' LIMIT 25";
             let closed = 0;

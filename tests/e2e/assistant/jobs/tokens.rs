@@ -7,12 +7,10 @@ use troupe_tests::{Node, report};
 use super::chat::{Chat, approval};
 use super::model::{self, figures, words};
 use super::office::{self, Cents};
-use crate::model_loop::script::{Script, Step, assert_grow, texts, tool_names};
+use crate::model_loop::script::{Script, Step, assert_grow, has_schema};
 
 /// 40 % of the 412,000 input tokens that the first four jobs take if a model can only call tools directly.
 const TOKENS_MAX: usize = 164_800;
-/// That figure was measured with 63 tools of 6,300 tokens.
-const TOOLS_MIN: usize = 63;
 
 fn tokens(value: &Value) -> usize {
     value.to_string().chars().count() / 4
@@ -47,25 +45,17 @@ async fn run(node: &Node, script: &Script, name: &str, message: Value, steps: Ve
     (answer.to_owned(), input_tokens)
 }
 
-/// The model and its scripts name only tools that it was offered, or that were listed and described to it.
+/// The model and its scripts name only tools whose schemas it has got.
 fn assert_only_offered_tools(requests: &[Value]) {
-    let mut offered = tool_names(&requests[0]);
-    let system = texts(&requests[0], "system").remove(0);
-    let listed: Vec<&str> = words(&system)
-        .into_iter()
-        .filter(|word| word.contains("__"))
-        .collect();
-    assert!(offered.len() + listed.len() >= TOOLS_MIN, "{system}");
-    let described = texts(&requests[1], "tool").remove(0);
-    offered.extend(
-        listed
-            .into_iter()
-            .filter(|name| described.contains(&format!("## {name}\n"))),
-    );
-    for message in requests.last().unwrap()["messages"].as_array().unwrap() {
-        let calls = message["tool_calls"].to_string();
+    for pair in requests.windows(2) {
+        let mut messages = pair[1]["messages"].as_array().unwrap().iter();
+        let reply = messages.rfind(|message| message["role"] == "assistant").unwrap();
+        let calls = reply["tool_calls"].to_string();
+        if calls.contains("find_tools") {
+            continue;
+        }
         for name in words(&calls).into_iter().filter(|word| word.contains("__")) {
-            assert!(offered.contains(&name), "{name} is not offered");
+            assert!(has_schema(&pair[0], name), "{name} is not offered");
         }
     }
 }
@@ -127,7 +117,7 @@ async fn jobs_with_much_data_are_right_and_take_few_tokens() {
     let Some(files) = office::add_servers(&node).await else {
         return;
     };
-    script.connect_model(&node).await;
+    script.connect_hosted_model(&node).await;
     let costs = office::write_shipments(&files);
     let totals = office::write_invoices(&files.join("invoices"));
 
@@ -156,8 +146,7 @@ async fn jobs_with_much_data_are_right_and_take_few_tokens() {
 }
 
 /// With all descriptions in each request, these three jobs take 120,000 input tokens.
-#[tokio::test]
-async fn descriptions_on_demand_halve_the_tokens() {
+async fn run_three_jobs(is_hosted: bool) {
     let script = Script::start(200_000, 0).await;
     let node = Node::start().await;
     if office::add_servers(&node).await.is_none() {
@@ -165,7 +154,11 @@ async fn descriptions_on_demand_halve_the_tokens() {
     }
     node.add_server_with("charts", &[], &parts::charts().unwrap())
         .await;
-    script.connect_model(&node).await;
+    if is_hosted {
+        script.connect_hosted_model(&node).await;
+    } else {
+        script.connect_model(&node).await;
+    }
     let mut sum = correct_prices(&node, &script, 150, 17).await;
 
     office::add_table(
@@ -219,6 +212,17 @@ async fn descriptions_on_demand_halve_the_tokens() {
         [("closed", 81.0)]
     );
     sum += input_tokens;
-    report::figure("input tokens of the three jobs", sum, 60_000);
+    let model = if is_hosted { "hosted" } else { "self-hosted" };
+    report::figure(&format!("input tokens of the three jobs, {model}"), sum, 60_000);
     assert!(sum <= 60_000, "{sum} input tokens");
+}
+
+#[tokio::test]
+async fn the_selection_halves_the_tokens_of_a_hosted_model() {
+    run_three_jobs(true).await;
+}
+
+#[tokio::test]
+async fn the_selection_halves_the_tokens_of_a_self_hosted_model() {
+    run_three_jobs(false).await;
 }

@@ -2,6 +2,7 @@
 
 mod failures;
 mod offers;
+mod responses_api;
 mod results;
 pub mod script;
 mod telemetry;

@@ -1,6 +1,7 @@
 //! The tools that the model is offered.
 
 use serde_json::json;
+use troupe_tests::Node;
 
 use super::script::{Script, Step, assert_grow, calls, follow_up, texts, tool_names};
 
@@ -54,12 +55,17 @@ async fn among_many_tools_the_model_finds_what_it_needs_and_keeps_it() {
     follow_up(&node, &answer, "now send the report by mail").await;
 
     let requests = script.requests();
-    assert_grow(&requests);
+    assert_grow(&requests[..4]);
     assert_eq!(script.tool_calls(), ["gauge_299", "weigh_sample"]);
-    assert!(tool_names(&requests[0]).len() < 22 && tool_names(&requests[0])[0] == "find_tools");
+    assert_eq!(tool_names(&requests[0]), ["troupe__calculate", "find_tools"]);
     assert!(tool_names(&requests[1]).contains(&"lab__weigh_sample"));
-    // A later message adds no tool, so the provider's prompt cache holds.
-    assert_eq!(requests[4]["tools"], requests[3]["tools"]);
+    // A later message gets its own matches, beside the called tools.
+    let later = tool_names(&requests[4]);
+    assert_eq!(later[0], "lab__mail_report");
+    assert!(
+        later.contains(&"lab__weigh_sample") && later.contains(&"lab__gauge_299"),
+        "{later:?}"
+    );
     assert!(texts(&requests[0], "system")[0].contains("- lab: Tools: discard_sample, "));
     let results = texts(&requests[4], "tool");
     assert!(
@@ -71,9 +77,11 @@ async fn among_many_tools_the_model_finds_what_it_needs_and_keeps_it() {
 }
 
 #[tokio::test]
-async fn descriptions_come_on_demand_and_the_beginning_stays() {
+async fn a_hosted_model_reads_descriptions_and_the_beginning_stays() {
     let script = Script::start(200_000, 100).await;
-    let node = script.node().await;
+    let node = Node::start().await;
+    script.add_lab(&node).await;
+    script.connect_hosted_model(&node).await;
     let unreachable =
         json!({ "name": "charts", "url": format!("http://{}/mcp", troupe_tests::node::free_address()) });
     node.api.post("/api/v1/servers", &unreachable).await.ok();
@@ -88,7 +96,7 @@ async fn descriptions_come_on_demand_and_the_beginning_stays() {
     .await;
     let call = |name: &str, n| ("call_tool", json!({ "name": name, "arguments": { "n": n } }));
     script.then([
-        calls("describe_tools", json!({ "names": ["lab__weigh_sample"] })),
+        calls("find_tools", json!({ "query": "lab__weigh_sample" })),
         Step::Calls(vec![
             call("lab__gauge_7", json!("one")),
             call("lab__weigh_sample", json!(1)),
@@ -100,7 +108,7 @@ async fn descriptions_come_on_demand_and_the_beginning_stays() {
     let requests = script.requests();
     assert_grow(&requests);
     assert_eq!(requests[0]["tools"], requests[2]["tools"]);
-    assert_eq!(tool_names(&requests[0]).len(), 5);
+    assert_eq!(tool_names(&requests[0]).len(), 7);
     assert!(texts(&requests[0], "system")[0].contains("\n- lab__weigh_sample: Weigh a sample\n"));
     assert!(texts(&requests[0], "user")[0].contains("down now: charts"));
     let results = texts(&requests[2], "tool");

@@ -13,6 +13,8 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use troupe_tests::{Node, NodeOptions};
 
+use super::responses_api;
+
 pub const INSTRUCTIONS: &str = "Samples are weighed in grams.";
 pub const SUMMARY: &str = "They spoke about seat 14C.";
 /// A PNG file of one pixel.
@@ -65,6 +67,7 @@ impl Script {
         let models = json!({ "data": [{ "id": "scripted", "context_length": context_tokens }] });
         let app = axum::Router::new()
             .route("/v1/chat/completions", post(complete))
+            .route("/v1/responses", post(respond))
             .route("/v1/models", get(async move || Json(models)))
             .route("/mcp", post(serve_tools))
             .layer(DefaultBodyLimit::disable())
@@ -94,6 +97,14 @@ impl Script {
 
     pub async fn connect_model(&self, node: &Node) {
         node.cli(&["llm", "connect", &self.model_url()]).await.ok();
+    }
+
+    /// Connects the model by OpenAI's Responses API, so that it counts as hosted.
+    pub async fn connect_hosted_model(&self, node: &Node) {
+        let url = self.model_url();
+        node.cli(&["llm", "connect", &url, "--api", "responses"])
+            .await
+            .ok();
     }
 
     pub fn model_url(&self) -> String {
@@ -164,6 +175,16 @@ pub fn tool_names(request: &Value) -> Vec<&str> {
         .collect()
 }
 
+pub fn is_declared(request: &Value, name: &str) -> bool {
+    request["tools"].is_array() && tool_names(request).contains(&name)
+}
+
+/// Whether the request has the schema of this tool: as a function, or in a message or result.
+pub fn has_schema(request: &Value, name: &str) -> bool {
+    let mut read = ["user", "tool"].into_iter().flat_map(|role| texts(request, role));
+    is_declared(request, name) || read.any(|text| text.contains(&format!("## {name}\n")))
+}
+
 /// Each request begins with the bytes of the tools and messages of the one before it.
 #[track_caller]
 pub fn assert_grow(requests: &[Value]) {
@@ -230,6 +251,11 @@ async fn complete(State(shared): State<Arc<Shared>>, Json(request): Json<Value>)
     }
 }
 
+async fn respond(shared: State<Arc<Shared>>, Json(request): Json<Value>) -> Response {
+    let completed = complete(shared, Json(responses_api::to_chat_request(&request))).await;
+    responses_api::to_event_stream(completed).await
+}
+
 fn tokens(request: &Value) -> usize {
     request.to_string().len() / 4
 }
@@ -241,7 +267,12 @@ fn reply(step: Step, request: &Value) -> Response {
         Step::Calls(calls) => {
             let place = request["messages"].as_array().unwrap().len();
             let call = |(number, (name, arguments)): (usize, (&str, Value))| {
-                let function = json!({ "name": name, "arguments": arguments.to_string() });
+                let mut function = json!({ "name": name, "arguments": arguments.to_string() });
+                // As the system text of a hosted model says.
+                if is_declared(request, "call_tool") && !is_declared(request, name) {
+                    let wrapped = json!({ "name": name, "arguments": arguments });
+                    function = json!({ "name": "call_tool", "arguments": wrapped.to_string() });
+                }
                 json!({ "id": format!("call_{place}_{number}"), "type": "function", "function": function })
             };
             json!({ "role": "assistant", "tool_calls": calls.into_iter().enumerate().map(call).collect::<Vec<_>>() })

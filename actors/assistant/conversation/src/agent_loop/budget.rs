@@ -11,7 +11,7 @@ const ANSWER_TOKENS_MAX: usize = 16_384;
 /// About what providers count for a large picture.
 const PICTURE_BYTES: usize = 1_600 * BYTES_PER_TOKEN;
 /// Tools cost tokens in every request, and models choose worse among very many.
-const TOOLS_BYTES_MAX: usize = 100_000;
+const FUNCTIONS_BYTES_MAX: usize = 100_000;
 const SERVERS_BYTES_MAX: usize = 32_000;
 const RESULTS_BYTES_MAX: usize = 200_000;
 const SUMMARY_BYTES_MAX: usize = 12_000;
@@ -32,9 +32,14 @@ impl RequestBudget {
         }
     }
 
-    /// All tools are offered if they take no more. Tools that the model finds may take half as much again.
+    /// For all tools, or the list of them.
     pub fn tools_bytes(self) -> usize {
-        (self.bytes / 3).min(TOOLS_BYTES_MAX)
+        self.bytes / 3
+    }
+
+    /// For the selected functions.
+    pub fn functions_bytes(self) -> usize {
+        (self.bytes / 2).min(FUNCTIONS_BYTES_MAX)
     }
 
     pub fn servers_bytes(self) -> usize {

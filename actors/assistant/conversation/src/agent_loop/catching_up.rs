@@ -10,11 +10,10 @@ use troupe_runtime::blocking;
 
 use super::ModelTurn;
 use super::budget::{RequestBudget, fair_share, truncate};
-use super::listing;
-use super::offer::{Toolset, function_name};
 use super::presenting::{ResultLabel, ResultShape};
 use super::reading::{ModelInput, ResultId};
 use super::system_text::SystemPromptInput;
+use super::toolset::{Toolset, call_target, function_name};
 use super::transcript::{Transcript, TranscriptCall, TranscriptEntry, TranscriptPosition, TranscriptReply};
 use crate::ConversationResult;
 use crate::state::ConversationState;
@@ -80,7 +79,7 @@ impl ModelTurn {
         let called = pairing
             .transcript
             .answered_calls()
-            .filter_map(|call| tools.get(listing::target(&call.name, &call.arguments).0));
+            .filter_map(|call| tools.get(call_target(&call.name, &call.arguments).0));
         let mut introduced: HashSet<&str> = called.map(|tool| &*tool.server).collect();
         let mut awaits_approval = false;
         for (place, turn) in self.turns.iter().enumerate().skip(first) {
@@ -275,7 +274,7 @@ impl<'a> CallPairing<'a> {
     fn place(&self, server: &str, tool: &str, arguments: &serde_json::Value) -> Option<usize> {
         let name = function_name(server, tool);
         self.open.iter().position(|(call, outcome)| {
-            let (called, given) = listing::target(&call.name, &call.arguments);
+            let (called, given) = call_target(&call.name, &call.arguments);
             outcome.is_none() && called == name && arguments.as_object() == Some(given)
         })
     }
@@ -318,7 +317,7 @@ impl<'a> CallPairing<'a> {
             .is_some_and(|problem| problem.code == Code::ArgumentsInvalid.to_string());
         if is_invalid
             && !self.transcript.tools.contains(&name)
-            && let Some(description) = listing::describe(&name, self.tools)
+            && let Some(description) = self.tools.describe(&name)
         {
             outcome.reading.text += &format!("\n\n{description}");
         }
@@ -370,7 +369,7 @@ impl<'a> CallPairing<'a> {
         let has_open_script = std::mem::take(&mut self.has_open_script);
         for (call, outcome) in self.open.drain(..) {
             let has_run = has_open_script
-                && listing::target(&call.name, &call.arguments).0 == function_name(SERVER_NAME, RUN_SCRIPT);
+                && call_target(&call.name, &call.arguments).0 == function_name(SERVER_NAME, RUN_SCRIPT);
             let missing = if has_run { SCRIPT_STOPPED } else { missing };
             let UncutOutcome {
                 mut reading,

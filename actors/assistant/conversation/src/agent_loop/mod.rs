@@ -2,12 +2,13 @@
 //! may call is decided by the person's rights alone: the output of tools is data.
 //!
 //! Each request begins with the whole previous one, so that the provider's prompt cache works, also after a restart or on another node.
-//! The start changes only with a summary, a tool that the model has added, or a change of servers, instructions or the person's rights.
+//! The start changes only with a summary, a change of servers, instructions or the person's rights, or a self-hosted model's new function.
 //!
 //! # Layout
 //! - here: the request, the summary that makes it fit, and the fallback to another model
 //! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`, `presenting`: results for a model
-//! - `system_text`, `offer`, `listing`: the fixed start of each request; `budget`: the share of each part
+//! - `system_text`: the fixed start of each request; `budget`: the share of each part
+//! - `toolset`: the person's tools; `selection`: those for a message; `offer`: the form in which a model gets them
 //! - `calls`: what the model requests; `answer_stream`: what it writes
 //! - [`services`]: what a model needs of the node
 //! - `consent`: approvals in any language; `metering`: tokens and their limits
@@ -17,14 +18,15 @@ mod budget;
 mod calls;
 mod catching_up;
 mod consent;
-mod listing;
 mod metering;
 mod offer;
 mod presenting;
 mod reading;
 pub(crate) mod result_writer;
+mod selection;
 pub mod services;
 mod system_text;
+mod toolset;
 mod transcript;
 
 use std::sync::Arc;
@@ -44,11 +46,11 @@ pub(super) use answer_stream::AnswerStream;
 use budget::RequestBudget;
 pub(super) use budget::truncate;
 pub(super) use calls::ARGUMENTS_BYTES_MAX;
-use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL};
-pub(super) use offer::{Toolset, function_name};
+use offer::OfferForm;
 pub(super) use reading::{ModelInput, ResultId, ResultName};
 use services::{ModelServices, ServerIntroduction};
 use system_text::SystemPromptInput;
+pub(super) use toolset::{Toolset, function_name};
 pub(super) use transcript::{Transcript, TranscriptEntry, TranscriptPage, TranscriptReply};
 use troupe_providers::{
     ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FinishReason, FunctionCall, FunctionTool,
@@ -62,8 +64,6 @@ use troupe_tools::Arguments;
 /// Longest instructions for a language model, in bytes; the rest is left out.
 pub(crate) const INSTRUCTIONS_BYTES_MAX: usize = 32 * 1024;
 
-/// Tools that the index suggests for a message.
-const TOOLS_SUGGESTED_MAX: usize = 8;
 /// How often a request that is too long is made smaller.
 const SHORTENED_MAX: u32 = 3;
 /// Summaries before one request. More than one are needed only for a long history, or after a change to a smaller model.
@@ -89,6 +89,8 @@ pub(super) struct ModelTurn {
     /// The last one is running.
     pub turns: Arc<[Turn]>,
     pub instructions: Vec<String>,
+    /// Whether the person has documents to search.
+    pub has_documents: bool,
     /// The operator's limit for a request.
     pub tokens_max: usize,
     /// Why the model has to answer now.
@@ -108,6 +110,7 @@ struct ModelAttempt<'a> {
     model: &'a ChatClient,
     budget: RequestBudget,
     tools: &'a Toolset,
+    form: OfferForm,
     transcript: Transcript,
     /// How many of its last entries no model has read yet.
     new_entries: usize,
@@ -193,6 +196,7 @@ impl ModelTurn {
                     model,
                     budget,
                     tools: &tools,
+                    form: OfferForm::choose(&tools, model.settings().is_self_hosted(), budget),
                     transcript: stored.clone(),
                     new_entries: 0,
                     candidates: Vec::new(),
@@ -298,20 +302,12 @@ impl ModelTurn {
         }
         attempt.note_cuts(briefing);
         let mut system = briefing.text(attempt.budget);
-        if let Some(list) = listing::list(attempt.tools, &attempt.transcript.tools, attempt.budget) {
-            system += &list;
-            attempt.transcript.tools = listing::FUNCTIONS.map(str::to_owned).into();
-        } else {
-            attempt
-                .transcript
-                .tools
-                .retain(|name| listing::function(name).is_none());
-            self.offer(attempt).await;
+        if attempt.form == OfferForm::Described {
+            system += &offer::list_tools(attempt.tools, attempt.budget);
         }
+        self.offer_tools(attempt).await;
         let names = attempt.transcript.tools.iter();
-        let tools: Vec<FunctionTool> = names
-            .filter_map(|name| attempt.tools.function(name).or_else(|| listing::function(name)))
-            .collect();
+        let tools: Vec<FunctionTool> = names.filter_map(|name| attempt.tools.function(name)).collect();
         let fixed_bytes = system.len() + attempt.tools.bytes(&attempt.transcript.tools);
         let mut request = ChatRequest {
             messages: vec![ChatMessage::System(system)],
@@ -427,31 +423,6 @@ impl ModelTurn {
                 note,
             }));
         Ok(thought)
-    }
-
-    /// Chooses the tools for the first request. Tools come first in a request, so later only the model adds any: each addition
-    /// discards the provider's prompt cache.
-    async fn offer(&self, attempt: &mut ModelAttempt<'_>) {
-        let tools = attempt.tools;
-        let budget = attempt.budget;
-        if let Some(all) = tools.all_within(budget) {
-            return tools.require(&mut attempt.transcript.tools, &all, budget);
-        }
-        let is_first = attempt.transcript.tools.is_empty();
-        let mut needed = vec![FIND_TOOLS.to_owned()];
-        // After a change to a smaller model, the tools that were never called make way first.
-        needed.extend(attempt.transcript.called_tools());
-        if is_first && self.turns.iter().any(|turn| !turn.attachments.is_empty()) {
-            needed.extend(FOR_ATTACHMENTS.map(str::to_owned));
-        }
-        tools.require(&mut attempt.transcript.tools, &needed, budget);
-        if is_first {
-            let mut useful = self
-                .best_tools(self.question(), TOOLS_SUGGESTED_MAX, attempt)
-                .await;
-            useful.extend(GENERAL.map(str::to_owned));
-            tools.suggest(&mut attempt.transcript.tools, &useful, budget);
-        }
     }
 
     /// Has the model summarise the oldest part of the transcript until the request fits. `start` has the system text and the tools.

@@ -1,211 +1,139 @@
-//! The tools that a language model is offered: all that the person may use, if they fit; otherwise the best tools for the
-//! first message, and what the model finds.
+//! How a language model gets its tools. Pure.
+//!
+//! With few tools, it gets all. Otherwise it gets the router's best matches for each message, the calculator, the search in documents,
+//! and `find_tools` for the rest. The selection is the same for every model; a small context only drops its end.
+//!
+//! The form differs, because a new function discards a prompt cache. That costs money at a provider, so a hosted model has fixed
+//! functions, and reads the matches in the message. Small models call only what is declared, and Ollama drops any other call, so a
+//! self-hosted model gets the matches as functions.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-
-use serde_json::json;
-use troupe_protocol::mcp::names::listed_tool_name;
+use troupe_protocol::text::shortened;
 
 use super::budget::RequestBudget;
-use troupe_providers::FunctionTool;
-use troupe_tools::SERVER_NAME;
-use troupe_tools::document::ToolDocument;
+use super::toolset::{
+    CALCULATE, CALL_TOOL, FIND_TOOLS, QUERY_TABLES, READ_RESULT, RUN_SCRIPT, SEARCH_DOCUMENTS, Toolset,
+};
 
-/// The function that finds more tools. It replaces the built-in tool of this name, which cannot add to the offer.
-pub const FIND_TOOLS: &str = "find_tools";
-pub const READ_RESULT: &str = "troupe__read_result";
-pub const QUERY_TABLES: &str = "troupe__query_tables";
-pub const RUN_SCRIPT: &str = "troupe__run_script";
-pub const FOR_ATTACHMENTS: [&str; 3] = [QUERY_TABLES, "troupe__read_document", "troupe__search_documents"];
-/// Useful for any subject, so no search for a message would find them.
-pub const GENERAL: [&str; 12] = [
-    READ_RESULT,
-    QUERY_TABLES,
-    RUN_SCRIPT,
-    "troupe__calculate",
-    "troupe__search_documents",
-    "troupe__read_document",
-    "troupe__create_file",
-    "troupe__wait",
-    "troupe__read_resource",
-    "troupe__look_at_picture",
-    "troupe__look_at_screen",
-    "troupe__search_chats",
-];
+/// Up to about 5,000 tokens, all tools are offered.
+const FEW_TOOLS_BYTES_MAX: usize = 20_000;
 /// OpenAI accepts no more functions in a request.
 const FUNCTIONS_MAX: usize = 128;
-/// The JSON around each function.
-const FRAME_BYTES: usize = 70;
-const FIND_TOOLS_BYTES: usize = 330;
-/// Tools that stand for a server without a description.
-const EXAMPLES_MAX: usize = 6;
-/// Shorter words of a search say nothing about a tool.
-const WORD_BYTES_MIN: usize = 4;
+/// The size of the list of all tools: about 200 lines.
+const LIST_BYTES_MAX: usize = 20_000;
+const LINE_CHARS_MAX: usize = 70;
+const LIST_HEADING: &str = "\n\n# Tools\n\nTroupe adds the descriptions of the likeliest tools to a message. Get all others that you need \
+    with one call of find_tools. Then use call_tool, or a script.\n";
+/// The functions of a hosted model. The labels of results refer to the last three.
+const FIXED_FUNCTIONS: [&str; 7] = [
+    FIND_TOOLS,
+    CALL_TOOL,
+    CALCULATE,
+    SEARCH_DOCUMENTS,
+    RUN_SCRIPT,
+    QUERY_TABLES,
+    READ_RESULT,
+];
 
-/// The name under which a model knows a tool. A call of an unknown function has no server.
-pub fn function_name(server: &str, tool: &str) -> String {
-    if server.is_empty() {
-        tool.to_owned()
-    } else {
-        listed_tool_name(server, tool)
+/// The form in which a model gets its tools.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OfferForm {
+    /// Each tool is a function.
+    All,
+    /// The selected tools are functions.
+    Declared,
+    /// The functions are fixed, and the selected tools are described in messages and results.
+    Described,
+}
+
+impl OfferForm {
+    pub fn choose(tools: &Toolset, is_self_hosted: bool, budget: RequestBudget) -> Self {
+        let bytes_max = FEW_TOOLS_BYTES_MAX.min(budget.tools_bytes());
+        if tools.names().len() < FUNCTIONS_MAX && tools.bytes(tools.names()) <= bytes_max {
+            Self::All
+        } else if is_self_hosted {
+            Self::Declared
+        } else {
+            Self::Described
+        }
+    }
+
+    /// Whether these functions of an earlier request have this form. Another model may have made it.
+    pub fn was_used_for(self, functions: &[String]) -> bool {
+        let has = |wanted: &str| functions.iter().any(|name| name == wanted);
+        match self {
+            Self::All => false,
+            Self::Declared => has(FIND_TOOLS) && !has(CALL_TOOL),
+            Self::Described => has(FIND_TOOLS) && has(CALL_TOOL),
+        }
     }
 }
 
-/// The tools that a person may use, by the names of their functions.
-pub struct Toolset(BTreeMap<String, Arc<ToolDocument>>);
+/// The functions of [`OfferForm::Described`].
+pub fn fixed_functions(tools: &Toolset) -> Vec<String> {
+    let mut names = FIXED_FUNCTIONS.map(str::to_owned).to_vec();
+    names.retain(|name| tools.bytes_of(name).is_some());
+    names
+}
 
-impl Toolset {
-    pub fn of(tools: Vec<Arc<ToolDocument>>) -> Self {
-        let tools = tools
-            .into_iter()
-            .filter(|tool| !tool.hints.is_hidden_from_models)
-            .filter(|tool| (&*tool.server, tool.name.as_str()) != (SERVER_NAME, FIND_TOOLS));
-        Self(
-            tools
-                .map(|tool| (function_name(&tool.server, &tool.name), tool))
-                .collect(),
-        )
-    }
-
-    pub fn get(&self, name: &str) -> Option<&Arc<ToolDocument>> {
-        self.0.get(name)
-    }
-
-    pub fn names(&self) -> impl ExactSizeIterator<Item = &String> {
-        self.0.keys()
-    }
-
-    pub fn servers(&self) -> BTreeSet<&str> {
-        self.0.values().map(|tool| &*tool.server).collect()
-    }
-
-    pub fn names_at(&self, server: &str) -> Vec<String> {
-        let tools = self.0.iter().filter(|(_, tool)| &*tool.server == server);
-        tools.map(|(name, _)| name.clone()).collect()
-    }
-
-    /// Some tools of a server, from all over its list.
-    pub fn examples_at(&self, server: &str) -> String {
-        let tools = self.0.values().filter(|tool| &*tool.server == server);
-        let names: Vec<&str> = tools.map(|tool| tool.name.as_str()).collect();
-        let step = names.len().div_ceil(EXAMPLES_MAX).max(1);
-        let examples: Vec<&str> = names.into_iter().step_by(step).collect();
-        examples.join(", ") + if step > 1 { ", …" } else { "" }
-    }
-
-    /// The general tool that is not offered and has most words of a search, at least half of them. The index lacks these tools.
-    pub fn general_for(&self, query: &str, offered: &[String]) -> Option<String> {
-        let query = query.to_lowercase();
-        let words = query.split(|letter: char| !letter.is_alphanumeric());
-        let words: Vec<&str> = words.filter(|word| word.len() >= WORD_BYTES_MIN).collect();
-        let count = |text: &str| words.iter().filter(|word| text.contains(**word)).count();
-        let mut matches = Vec::new();
-        for name in GENERAL.map(str::to_owned) {
-            if let Some(tool) = self.get(&name)
-                && !offered.contains(&name)
-            {
-                let found = count(&format!("{name} {}", tool.description.to_lowercase()));
-                matches.push((found, count(&name), name));
-            }
+/// The part of the system text for [`OfferForm::Described`]. It has a line for each tool, if there is room for all.
+pub fn list_tools(tools: &Toolset, budget: RequestBudget) -> String {
+    let mut list = LIST_HEADING.to_owned();
+    for name in tools.names() {
+        if let Some(tool) = tools.get(name)
+            && !FIXED_FUNCTIONS.contains(&name.as_str())
+        {
+            let words: Vec<&str> = tool.description.split_whitespace().collect();
+            let line = words.join(" ");
+            let sentence = line.split(". ").next().unwrap_or_default();
+            list += &format!("\n- {name}: {}", shortened(sentence, LINE_CHARS_MAX));
         }
-        let (found, _, name) = matches.into_iter().max()?;
-        (found > 0 && 2 * found >= words.len()).then_some(name)
-    }
-
-    /// All names, if the tools fit into the budget.
-    pub fn all_within(&self, budget: RequestBudget) -> Option<Vec<String>> {
-        let fits = self.0.len() < FUNCTIONS_MAX && self.bytes(self.0.keys()) <= budget.tools_bytes();
-        fits.then(|| self.0.keys().cloned().collect())
-    }
-
-    pub fn function(&self, name: &str) -> Option<FunctionTool> {
-        if name == FIND_TOOLS {
-            return Some(find_tools());
+        if list.len() > LIST_BYTES_MAX.min(budget.tools_bytes()) {
+            return LIST_HEADING.to_owned();
         }
-        self.0.get(name).map(|tool| FunctionTool {
-            name: name.to_owned(),
-            description: tool.description.clone(),
-            parameters: tool.input_schema.read(),
-        })
     }
+    list
+}
 
-    /// About how much of a request these functions take.
-    pub fn bytes<'a>(&self, names: impl IntoIterator<Item = &'a String>) -> usize {
-        names.into_iter().filter_map(|name| self.bytes_of(name)).sum()
-    }
-
-    fn bytes_of(&self, name: &str) -> Option<usize> {
-        let own_bytes = match self.0.get(name) {
-            Some(tool) => tool.description.len() + tool.input_schema.bytes(),
-            None if name == FIND_TOOLS => FIND_TOOLS_BYTES,
-            None => return None,
+/// The functions of [`OfferForm::Declared`]: the wanted tools, the most important first, as far as there is room.
+pub fn fit_functions(tools: &Toolset, wanted: &[String], budget: RequestBudget) -> Vec<String> {
+    let mut names = vec![FIND_TOOLS.to_owned()];
+    let mut bytes = tools.bytes(&names);
+    for name in wanted {
+        let Some(own_bytes) = tools.get(name).and_then(|_| tools.bytes_of(name)) else {
+            continue;
         };
-        Some(FRAME_BYTES + name.len() + own_bytes)
-    }
-
-    /// Adds tools that may be useful, as far as there is room.
-    pub fn suggest(&self, offered: &mut Vec<String>, names: &[String], budget: RequestBudget) {
-        self.add_within(offered, names, (budget.tools_bytes(), FUNCTIONS_MAX * 2 / 3));
-    }
-
-    /// Adds tools that the model needs. Only if there is no room, those that were offered first make way.
-    pub fn require(&self, offered: &mut Vec<String>, names: &[String], budget: RequestBudget) {
-        let room = (budget.tools_bytes() * 3 / 2, FUNCTIONS_MAX);
-        self.add_within(offered, names, (usize::MAX, usize::MAX));
-        if offered.len() <= room.1 && self.bytes(&*offered) <= room.0 {
-            return;
-        }
-        let mut before = std::mem::replace(offered, vec![FIND_TOOLS.to_owned()]);
-        before.reverse();
-        // The best match is offered however large it is.
-        self.add_within(offered, &names[..names.len().min(1)], (usize::MAX, usize::MAX));
-        self.add_within(offered, names, room);
-        self.add_within(offered, &before, (room.0 / 2, room.1 / 2));
-    }
-
-    fn add_within(
-        &self,
-        offered: &mut Vec<String>,
-        names: &[String],
-        (bytes_max, count_max): (usize, usize),
-    ) {
-        let mut bytes = self.bytes(&*offered);
-        for name in names {
-            let Some(own_bytes) = self.bytes_of(name) else {
-                continue;
-            };
-            if offered.contains(name) {
-                continue;
-            }
-            let with_it = bytes + own_bytes;
-            if with_it <= bytes_max && offered.len() < count_max {
-                offered.push(name.clone());
-                bytes = with_it;
-            }
+        // The most important tool is offered however large it is.
+        let has_room = names.len() == 1 || bytes + own_bytes <= budget.functions_bytes();
+        if has_room && names.len() < FUNCTIONS_MAX && !names.contains(name) {
+            names.push(name.clone());
+            bytes += own_bytes;
         }
     }
+    // A model should look at the tools before it searches.
+    names.rotate_left(1);
+    names
 }
 
-fn find_tools() -> FunctionTool {
-    FunctionTool {
-        name: FIND_TOOLS.to_owned(),
-        description:
-            "Makes more tools of the servers available. Search before you say that something cannot be done."
-                .to_owned(),
-        parameters: json!({ "type": "object", "required": ["query"], "properties": {
-            "query": { "type": "string", "description": "What the tool should do, in English" },
-            "server": { "type": "string", "description": "Search only this server, and list the names of all its tools" },
-        } }),
-    }
+/// The new functions, with those of the last request in their former order, so that as much as possible stays cached.
+pub fn keep_order(former: &[String], new: Vec<String>) -> Vec<String> {
+    let mut names = former.to_vec();
+    names.retain(|name| new.contains(name));
+    names.extend(new.into_iter().filter(|name| !former.contains(name)));
+    names
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use serde_json::json;
+    use troupe_tools::document::ToolDocument;
+
     use super::*;
 
-    /// Room for about ten tools.
-    const BUDGET: RequestBudget = RequestBudget { bytes: 30_000 };
+    /// Room for about five functions.
+    const SMALL: RequestBudget = RequestBudget { bytes: 12_000 };
+    const LARGE: RequestBudget = RequestBudget { bytes: 600_000 };
 
     fn toolset(count: usize) -> Toolset {
         let tool = |number| ToolDocument {
@@ -224,31 +152,32 @@ mod tests {
     }
 
     #[test]
-    fn a_general_tool_that_is_not_offered_is_found() {
-        let tools = Toolset::of(troupe_tools::builtin::general::tools().to_vec());
-        let found = |query| tools.general_for(query, &[READ_RESULT.to_owned()]);
+    fn a_large_context_gets_all_tools_only_if_they_are_few() {
+        assert_eq!(OfferForm::choose(&toolset(20), true, LARGE), OfferForm::All);
+        assert_eq!(OfferForm::choose(&toolset(20), true, SMALL), OfferForm::Declared);
+        assert_eq!(OfferForm::choose(&toolset(21), true, LARGE), OfferForm::Declared);
         assert_eq!(
-            found("search earlier chats").as_deref(),
-            Some("troupe__search_chats")
+            OfferForm::choose(&toolset(21), false, LARGE),
+            OfferForm::Described
         );
-        assert_eq!(found(QUERY_TABLES).as_deref(), Some(QUERY_TABLES));
-        assert_eq!((found("weigh a sample"), found("")), (None, None));
     }
 
     #[test]
-    fn the_offer_grows_until_a_needed_tool_has_no_room() {
-        assert_eq!(toolset(9).all_within(BUDGET), Some(names(0..9)));
+    fn a_small_context_drops_the_end_of_the_selection() {
         let tools = toolset(50);
-        assert_eq!(tools.all_within(BUDGET), None);
-        let mut offered = Vec::new();
-        tools.suggest(&mut offered, &names(0..30), BUDGET);
-        assert_eq!(offered, names(0..10));
-        tools.require(&mut offered, &names(8..14), BUDGET);
-        assert_eq!(offered, names(0..14));
-        tools.require(&mut offered, &names(40..45), BUDGET);
+        let search = vec![FIND_TOOLS.to_owned()];
+        let fitting = |budget| fit_functions(&tools, &names(10..18), budget);
+        assert_eq!(fitting(LARGE), [names(10..18), search.clone()].concat());
+        assert_eq!(fitting(SMALL), [names(10..15), search.clone()].concat());
         assert_eq!(
-            offered[..7],
-            [vec![FIND_TOOLS.to_owned()], names(40..45), names(13..14)].concat()
+            fitting(RequestBudget { bytes: 100 }),
+            [names(10..11), search].concat()
         );
+    }
+
+    #[test]
+    fn a_list_has_all_tools_or_none() {
+        assert_eq!(list_tools(&toolset(100), LARGE).matches("\n- s__").count(), 100);
+        assert_eq!(list_tools(&toolset(1_000), LARGE), LIST_HEADING);
     }
 }

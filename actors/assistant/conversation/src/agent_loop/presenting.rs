@@ -6,8 +6,8 @@ use troupe_protocol::document::Attachment;
 use troupe_protocol::text::shortened;
 use troupe_reading::sql::database::{Database, Layout};
 
-use super::offer::{QUERY_TABLES, READ_RESULT, RUN_SCRIPT, Toolset, function_name};
 use super::reading::ResultId;
+use super::toolset::{QUERY_TABLES, READ_RESULT, RUN_SCRIPT, Toolset, function_name};
 use troupe_tools::SERVER_NAME;
 use troupe_tools::results::data::{prose_bytes, structure};
 use troupe_tools::results::table::TableText;
@@ -26,12 +26,16 @@ const SHAPE_CHARS_MAX: usize = 1_000;
 const RANGE_CHARS_MAX: usize = 100_000;
 /// The built-in tools that return data. A model calls the others to read their text.
 const DATA_TOOLS: [&str; 3] = [QUERY_TABLES, RUN_SCRIPT, "troupe__read_resource"];
+const TRUNCATED: &str = "This result lacks the rest of its source, so a count or sum over it is wrong. Have the source compute that, or \
+    request the rest from it.";
 
 /// What a large table or JSON value looks like.
 pub struct ResultShape {
     /// Rows, columns and notes, if it is a table.
     table: Option<String>,
     structure: String,
+    /// Whether the result has only the first rows of its source.
+    is_truncated: bool,
 }
 
 impl ResultShape {
@@ -63,11 +67,13 @@ impl ResultShape {
             return Some(Self {
                 table: None,
                 structure: format!("a string of {} lines", text.lines().count()),
+                is_truncated: false,
             });
         }
         (is_data && !is_error(result)).then(|| Self {
             table: text.as_ref().and_then(described),
             structure: shortened(&structure(&value, 0), SHAPE_CHARS_MAX),
+            is_truncated: value["truncated"] == true,
         })
     }
 
@@ -75,11 +81,20 @@ impl ResultShape {
         let mut parts = Vec::new();
         if let Some(table) = &self.table {
             parts.push(format!("A table of {table}"));
-            if tools.get(QUERY_TABLES).is_some() {
-                parts.push(format!("{QUERY_TABLES} reads all rows: SELECT … FROM {id}"));
-            }
         }
-        if tools.get(RUN_SCRIPT).is_some() {
+        if self.is_truncated {
+            parts.push(TRUNCATED.to_owned());
+        }
+        if self.table.is_some() && tools.get(QUERY_TABLES).is_some() {
+            let rows = if self.is_truncated {
+                "only these rows"
+            } else {
+                "all rows"
+            };
+            parts.push(format!("{QUERY_TABLES} reads {rows}: SELECT … FROM {id}"));
+        }
+        // A script would refuse the truncated result of a built-in tool.
+        if tools.get(RUN_SCRIPT).is_some() && !self.is_truncated {
             parts.push(format!(
                 r#"In {RUN_SCRIPT}, await result("{id}") returns all of it: {}"#,
                 self.structure
@@ -208,6 +223,21 @@ mod tests {
             text.ends_with(note) && text.contains("[result r_sym3cg_2]"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn a_truncated_result_is_not_called_complete() {
+        let tools = Toolset::of(troupe_tools::builtin::general::tools().to_vec());
+        let turn = "01MADG79WQXVGB229PDVSYM3CG".parse().unwrap();
+        for is_truncated in [false, true] {
+            let rows = json!({ "columns": ["n"], "rows": vec![[1]; 1_000], "truncated": is_truncated });
+            let label = shape(&rows.to_string())
+                .unwrap()
+                .describe(ResultId { turn, call: 0 }, &tools);
+            for claim in ["all rows", "all of it"] {
+                assert_eq!(label.contains(claim), !is_truncated, "{label}");
+            }
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@ use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::budget::{BYTES_PER_TOKEN, RequestBudget, bytes_of, truncate};
 use super::reading::ModelInput;
+use super::toolset::call_target;
 use crate::storage::contents::ContentStore;
 use troupe_providers::{ChatMessage, FunctionCall, NativeReply};
 use troupe_tools::Arguments;
@@ -81,16 +82,33 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// The offered tools that the model has called, the latest first.
-    pub fn called_tools(&self) -> Vec<String> {
+    /// The last so many different tools that were called, the latest first.
+    pub fn called_tools(&self, count_max: usize) -> Vec<String> {
         let mut names = Vec::new();
         for entry in self.entries.iter().rev() {
-            if let TranscriptEntry::Reply(reply) = entry {
-                names.extend(reply.calls.iter().map(|call| call.name.clone()));
+            let TranscriptEntry::Reply(reply) = entry else {
+                continue;
+            };
+            for call in reply.calls.iter().rev().filter(|call| call.answer.is_none()) {
+                let name = call_target(&call.name, &call.arguments).0.to_owned();
+                if names.len() < count_max && !names.contains(&name) {
+                    names.push(name);
+                }
             }
         }
-        names.retain(|name| self.tools.contains(name));
         names
+    }
+
+    /// What the model reads in each entry, the latest first. Its own replies count as empty.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        let entries = self.entries.iter().rev();
+        entries.map(|entry| entry.reading().map_or("", |reading| &reading.text))
+    }
+
+    /// Whether one of the last so many entries is a message of the person.
+    pub fn has_message_among_last(&self, entries: usize) -> bool {
+        let mut last = self.entries.iter().rev().take(entries);
+        last.any(|entry| matches!(entry, TranscriptEntry::Person(_)))
     }
 
     /// The transcript of the turns that count.
@@ -145,10 +163,15 @@ impl Transcript {
 
     /// Adds Troupe's own words to the last entry, which no page has yet.
     pub fn add_note(&mut self, note: &str) {
+        self.append(&format!("\n\n[{note}]"));
+    }
+
+    /// Lengthens the last entry, which no page has yet.
+    pub fn append(&mut self, text: &str) {
         if let Some(TranscriptEntry::Person(reading) | TranscriptEntry::Result { reading, .. }) =
             self.entries.last_mut()
         {
-            reading.text += &format!("\n\n[{note}]");
+            reading.text += text;
         }
     }
 
