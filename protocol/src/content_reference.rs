@@ -39,6 +39,20 @@ impl ContentReference {
         serde_json::from_str(text).ok()
     }
 
+    /// The words that follow [`KEY`] in a text that is not itself a reference, however they are quoted.
+    pub fn ids_within(text: &str) -> Vec<&str> {
+        if Self::parse(text).is_some() {
+            return Vec::new();
+        }
+        let is_of_id = |letter: char| letter.is_alphanumeric() || letter == '_';
+        let rests = text.split(KEY).skip(1);
+        let words = rests.filter_map(|rest| {
+            rest.split(|letter| !is_of_id(letter))
+                .find(|word| !word.is_empty())
+        });
+        words.collect()
+    }
+
     fn is_in(value: &Value) -> bool {
         match value {
             Value::String(text) => Self::parse(text).is_some(),
@@ -87,6 +101,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn references_within_a_text_are_found() {
+        let whole = r#"{"$insert": "r_1", "as": "text"}"#;
+        let text = format!("Grüße {whole}, and {{ as: 'base64', $insert: 'r_2' }}. Use $insert.");
+        assert_eq!(ContentReference::ids_within(&text), ["r_1", "r_2"]);
+        assert_eq!(ContentReference::ids_within(r#"{"$insert": "r_1"}"#), ["r_1"]);
+        assert!(ContentReference::ids_within(whole).is_empty());
+    }
 
     #[test]
     fn only_a_complete_reference_is_refused() {

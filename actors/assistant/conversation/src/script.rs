@@ -190,8 +190,10 @@ impl StageHost {
         } else {
             schema::faults(&tool.input_schema.read(), &call.arguments)
         };
-        // Only a call of the turn extends its time limit, outlives its node, or gives the person a file.
+        // Only a call of the turn extends its time limit, outlives its node, gives the person a file, or has its texts checked for references.
+        let mut values = call.arguments.values();
         let needs_turn = has_references
+            || values.any(|value| !references::ids_within_texts(value).is_empty())
             || (&*tool.server == SERVER_NAME && [WAIT, CREATE_FILE].contains(&tool.name.as_str()))
             || self.tools.caller.is_long(&tool.server, &tool.name);
         let is_asked = || {

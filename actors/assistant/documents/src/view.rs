@@ -223,7 +223,7 @@ impl DocumentsView {
     }
 
     /// The present versions that the principal may read, latest first.
-    fn readable<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<DocumentEntry>> {
+    pub fn readable<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<DocumentEntry>> {
         let mut rights: HashMap<&'a CollectionName, CollectionRight> = HashMap::new();
         self.present().rev().filter(move |&entry| {
             let collection = &entry.record.collection;

@@ -27,12 +27,15 @@ pub(crate) struct ReceivedData {
     /// The person's messages that may have a URL.
     messages: Vec<String>,
     pub attachments: Vec<DocumentId>,
+    /// How many calls each turn has made.
+    pub call_counts: Vec<(TurnId, usize)>,
 }
 
 impl ReceivedData {
     pub fn in_turns<'a>(turns: impl Iterator<Item = &'a Turn>) -> Self {
         let mut received = Self::default();
         for turn in turns {
+            received.call_counts.push((turn.id, turn.calls.len()));
             received
                 .attachments
                 .extend(turn.attachments.iter().map(|attachment| attachment.id));

@@ -127,6 +127,10 @@ pub(crate) enum ReferenceError {
     Changed(String),
     #[error("inserting this content requires the right to call troupe/{0} without an approval")]
     NotPermitted(&'static str),
+    #[error(
+        r#"the reference to {0} is within a longer text or malformed, so the tool would not get the content. The whole argument must be {{"$insert": "{0}", "as": "text"}} or have "as": "base64"; join texts in a script"#
+    )]
+    WithinText(String),
     #[error("cannot insert {id}: {reason}")]
     Unreadable { id: String, reason: String },
 }
@@ -149,7 +153,7 @@ fn reading_tool(id: &str) -> (&'static str, &'static str) {
     }
 }
 
-/// Also the ID of a reference in quotes. That is refused, because the tool would get it instead of the content.
+/// Also the ID of a reference in quotes, which a model writes where the schema asks for a string.
 fn referenced_id(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(ContentReference::parse(text)?.id),
@@ -171,6 +175,19 @@ pub(crate) fn reads(value: &Value) -> Vec<&'static str> {
 
 pub(crate) fn are_in(arguments: &Value) -> bool {
     !reads(arguments).is_empty()
+}
+
+/// The IDs of the references that are malformed or only a part of a string. Nothing resolves them.
+pub(crate) fn ids_within_texts(value: &Value) -> Vec<String> {
+    match value {
+        Value::String(text) => {
+            let ids = ContentReference::ids_within(text).into_iter();
+            ids.map(str::to_owned).collect()
+        }
+        Value::Array(items) => items.iter().flat_map(ids_within_texts).collect(),
+        Value::Object(members) => members.values().flat_map(ids_within_texts).collect(),
+        _ => Vec::new(),
+    }
 }
 
 /// The values within this one that match.
@@ -205,7 +222,10 @@ pub(crate) async fn resolve(
         .into_iter()
         .zip(find(&mut readable, is_reference))
     {
-        let reference = ContentReference::deserialize(&*value)?;
+        let reference = match &*value {
+            Value::String(text) => serde_json::from_str(text)?,
+            object => ContentReference::deserialize(object)?,
+        };
         let content = read(&reference.id, tools).await?;
         bytes += content.size_bytes;
         if inserted.len() == REFERENCES_MAX || bytes > INSERTED_BYTES_MAX {

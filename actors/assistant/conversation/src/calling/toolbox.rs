@@ -30,7 +30,7 @@ const READ_BYTES_MAX: usize = 32 * 1024 * 1024;
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const RERANK_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Whether a person can see a document with this name, or any at all.
+/// Whether a person can see a document with this name or ID, or any at all.
 pub type DocumentLookup = Arc<dyn Fn(&Principal, Option<&str>) -> bool + Send + Sync>;
 /// The result of `troupe/calculate` for an expression.
 pub type Calculation = Arc<dyn Fn(String) -> BoxFuture<'static, serde_json::Value> + Send + Sync>;

@@ -10,10 +10,12 @@ use serde_json::Value;
 use troupe_protocol::api::FormReply;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{CallForm, Scope, Turn};
+use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Code;
 use troupe_protocol::error::Problem;
 use troupe_protocol::routing::Route;
 use troupe_runtime::clock;
+use troupe_tools::builtin::general::is_script;
 use troupe_tools::schema;
 
 use super::actor::{ConversationActor, CurrentTurn};
@@ -21,8 +23,8 @@ use super::forms::shows_forms;
 use super::steps::StepLog;
 use super::work::guarded;
 use crate::ConversationMessage;
-use crate::agent_loop::{AnswerStream, ModelTurn};
-use crate::calling::references;
+use crate::agent_loop::{AnswerStream, ModelTurn, ResultName};
+use crate::calling::references::{self, ReferenceError};
 use crate::calling::submission;
 use crate::calling::toolbox::TurnTools;
 use crate::state::ConversationState;
@@ -226,6 +228,7 @@ fn thinking(
         contents,
         turns,
         instructions: instructions.into_iter().flatten().collect(),
+        has_documents: tools.has_document(None),
         tokens_max,
         limit,
         notes: Default::default(),
@@ -296,6 +299,14 @@ pub(crate) async fn wait_for_servers(router: &RouterHandle) {
 /// The route with the contents of its references, which all checks must see. Notes in the call what is inserted, or why nothing is.
 async fn resolved_route(call: &mut PlannedCall, tools: &TurnTools) -> Route {
     let mut route = call.route.clone();
+    // The code of a script has references for its own calls.
+    if !is_script(&route.server, &route.tool) {
+        let mut ids = references::ids_within_texts(&route.arguments).into_iter();
+        if let Some(id) = ids.find(|id| content_exists(id, tools)) {
+            call.problem = Some(Problem::from(&ReferenceError::WithinText(id)));
+            return route;
+        }
+    }
     if !references::are_in(&route.arguments) {
         return route;
     }
@@ -320,4 +331,14 @@ async fn resolved_route(call: &mut PlannedCall, tools: &TurnTools) -> Route {
         }
     }
     route
+}
+
+/// Whether this is the ID of a result of the conversation, or of a document that the person can read. A text may well quote another.
+fn content_exists(id: &str, tools: &TurnTools) -> bool {
+    let Some(result) = ResultName::read(id) else {
+        return id.parse::<DocumentId>().is_ok() && tools.has_document(Some(id));
+    };
+    let received = tools.received.lock();
+    let mut turns = received.call_counts.iter();
+    turns.any(|(turn, calls)| result.is_in(*turn) && (result.call as usize) < *calls)
 }

@@ -142,9 +142,12 @@ impl std::fmt::Debug for DocumentsHandle {
 }
 
 impl DocumentsHandle {
-    /// Whether the principal can see a document with this name or path, or any at all.
+    /// Whether the principal can see a document with this name, path or ID, or any at all.
     pub fn has(&self, principal: &Principal, name: Option<&str>) -> bool {
         let view = self.view();
+        if let Some(Ok(id)) = name.map(str::parse::<DocumentId>) {
+            return view.readable(principal).any(|entry| entry.record.id == id);
+        }
         let mut visible = view.visible(principal);
         visible.any(|entry| {
             let names = [
