@@ -19,7 +19,7 @@ use crate::time::Timestamp;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UserInput {
-    /// The text, at most 32,768 bytes.
+    /// The text. Above 32,768 bytes, it becomes an attached file.
     pub text: String,
 }
 
@@ -36,7 +36,8 @@ pub struct ChatClientInfo {
     /// Whether the answer is read aloud. A language model is told so, and a request for approval is worded for listening.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_spoken: bool,
-    /// Whether the person spoke before the previous answer was read to its end. The message then approves no call.
+    /// Whether the person spoke before the previous answer was read to its end, or the message is too long to be a reply. It then
+    /// approves no call.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub interrupts_answer: bool,
 }

@@ -13,7 +13,7 @@ use crate::server::ServerName;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AskRequest {
-    /// The question.
+    /// The question. Above 32,768 bytes, it becomes an attached file.
     pub text: String,
     /// Conversation to continue. Default: a new conversation, which is not listed and expires a day after its last
     /// question.

@@ -48,25 +48,27 @@ pub fn split(text: &str) -> SplitMessage {
     }
 }
 
-/// The question in a text that exceeds the limit for questions: a short paragraph at the end or the beginning,
-/// otherwise the beginning.
+/// The question in a text that exceeds the limit for questions: a short paragraph at the end or the beginning, else such a line,
+/// else the beginning.
 pub fn main_question(text: &str, bytes_max: usize) -> &str {
-    let paragraphs = || text.split("\n\n").map(str::trim).filter(|part| !part.is_empty());
-    let is_short = |part: &&str| part.len() <= PARAGRAPH_BYTES_MAX.min(bytes_max);
-    let last = paragraphs().last().filter(is_short);
-    let asked = last.filter(|part| part.ends_with('?'));
-    asked
-        .or_else(|| paragraphs().next().filter(is_short))
-        .or(last)
-        .unwrap_or_else(|| beginning(text.trim_start(), bytes_max))
+    let text = text.trim();
+    let short_bytes_max = PARAGRAPH_BYTES_MAX.min(bytes_max);
+    short_end(text, "\n\n", short_bytes_max)
+        .or_else(|| short_end(text, "\n", short_bytes_max))
+        .unwrap_or(&text[..text.floor_char_boundary(bytes_max)])
 }
 
-fn beginning(text: &str, bytes_max: usize) -> &str {
-    let mut end = bytes_max.min(text.len());
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    &text[..end]
+/// The last part of a text if it is a short question, else the first or last part that is short.
+fn short_end<'a>(text: &'a str, separator: &str, bytes_max: usize) -> Option<&'a str> {
+    let parts = || {
+        text.split(separator)
+            .map(str::trim)
+            .filter(|part| !part.is_empty())
+    };
+    let is_short = |part: &&str| part.len() <= bytes_max;
+    let last = parts().last().filter(is_short);
+    let asked = last.filter(|part| part.ends_with('?'));
+    asked.or_else(|| parts().next().filter(is_short)).or(last)
 }
 
 fn without_marked(text: &str) -> (String, String) {
@@ -244,6 +246,7 @@ mod tests {
             main_question(&format!("{page}\n\nSum this up."), 4_000),
             "Sum this up."
         );
+        assert_eq!(main_question(&format!("Why?\n{page}"), 4_000), "Why?");
         assert_eq!(main_question(&"ö".repeat(3_000), 4_001).len(), 4_000);
     }
 }

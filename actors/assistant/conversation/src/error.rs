@@ -1,6 +1,6 @@
 //! What can go wrong with a conversation, apart from what its answers say.
 
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{AskError, StartChildError};
@@ -60,6 +60,8 @@ pub enum ConversationError {
         /// How many there may be.
         bytes_max: usize,
     },
+    #[error("the message is too long for a question, and cannot be attached as a file: {}", .0.detail)]
+    LongMessage(Box<Problem>),
     /// The owner has as many saved conversations as allowed.
     #[error(
         "you have {count} saved conversations; the limit is {conversations_max} (conversation.saved_max). \
@@ -124,6 +126,7 @@ impl Coded for ConversationError {
             Self::Ask(error) => error.code(),
             Self::DeadlineExceeded(_) => Code::DeadlineExceeded,
             Self::Elsewhere { code, .. } => *code,
+            Self::LongMessage(problem) => problem.code.parse().unwrap_or(Code::Internal),
         }
     }
 }

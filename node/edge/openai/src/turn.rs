@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
-use troupe_conversation::service::handle::TEXT_BYTES_MAX;
 use troupe_conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
 use troupe_documents::NewDocument;
 use troupe_edge::audited::AuditScope;
@@ -13,7 +12,7 @@ use troupe_protocol::{
     document::{ATTACHMENTS_MAX, Attachment, CollectionName},
     error::Code,
     id::{ConversationId, TurnId},
-    openai::{content::SentFile, context::main_question, question::ChatQuestion},
+    openai::{content::SentFile, question::ChatQuestion},
 };
 
 use super::{
@@ -21,9 +20,6 @@ use super::{
     models, thread,
 };
 use crate::state::OpenAiState;
-
-/// File name of a message that is too long for a question.
-const MESSAGE_NAME: &str = "message.txt";
 
 /// What a question continues, and whether its answer is kept for clients that name it later.
 #[derive(Debug, Clone, Copy, Default)]
@@ -71,7 +67,7 @@ impl RunningTurn {
         continuation: Continuation,
     ) -> HandlerResult<Self> {
         let selected = models::select(state, model)?;
-        let text = asked(&mut said);
+        let text = said.question.clone();
         let instructions = std::mem::take(&mut said.instructions);
         let attachments = attached(state, std::mem::take(&mut said.files), principal).await?;
         let mut earlier_files = std::mem::take(&mut said.earlier_files);
@@ -217,15 +213,6 @@ async fn withdrawn(state: &OpenAiState, principal: &Principal) {
     let policy = state.access.policy();
     let mut changes = policy.changes();
     let _ = changes.wait_for(|_| !policy.load().is_known(principal)).await;
-}
-
-/// The text that is asked. A longer message becomes an attached file, and its main question is asked about this file.
-fn asked(said: &mut ChatQuestion) -> String {
-    if said.question.len() <= TEXT_BYTES_MAX {
-        return said.question.clone();
-    }
-    said.files.push(SentFile::text(MESSAGE_NAME, &said.question));
-    main_question(&said.question, TEXT_BYTES_MAX).to_owned()
 }
 
 /// Stores the files of a question for a day, as documents of the caller. Equal files are stored once.

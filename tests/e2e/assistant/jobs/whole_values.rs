@@ -100,10 +100,32 @@ async fn rows_and_files_pass_whole() {
         vec![calls("studio__mail_file", json!({ "base64": quoted }))],
     )
     .await;
-    assert_read(&script, "a reference must be the object");
+    assert_read(&script, &sent(csv.as_bytes()));
+    a_reference_within_a_text_is_refused(&node, &script, &id).await;
 
     a_reference_is_refused_outside_a_chat(&node, &files, &quoted).await;
     a_reference_is_a_read(&node, &script, &id).await;
+}
+
+async fn a_reference_within_a_text_is_refused(node: &Node, script: &Script, document: &Value) {
+    fn mails_text(id: &Value) -> Step {
+        let body = format!("See {}, please.", json!({ "$insert": id, "as": "text" }));
+        calls(
+            "studio__send_mail",
+            json!({ "to": "board@example.com", "body": body }),
+        )
+    }
+    run(&node.api, script, vec![mails_text(document)]).await;
+    assert_read(script, "is within a longer text");
+    let reads = calls("files__read_text_file", json!({ "path": "all.csv" }));
+    let mails_result = Step::Reads(|request| mails_text(&json!(name_of(&texts(request, "tool")[0]))));
+    run(&node.api, script, vec![reads, mails_result]).await;
+    assert_read(script, "is within a longer text");
+    // A text may explain references.
+    for id in ["ID", "r_abcdef_0", "01MADG79WQXVGB229PDVSYM3CG"] {
+        run(&node.api, script, vec![mails_text(&json!(id))]).await;
+        assert_read(script, "Sent to");
+    }
 }
 
 async fn a_reference_is_refused_outside_a_chat(node: &Node, files: &Path, reference: &str) {
@@ -166,6 +188,11 @@ async fn a_script_exports_all_rows(node: &Node, script: &Script, files: &Path, e
     });
     run(&node.api, script, vec![cut, uses_it]).await;
     assert_read(script, "the result is incomplete");
+    let label = texts(&script.last_request(), "tool").remove(0);
+    assert!(
+        label.contains("lacks the rest") && !label.contains("all rows"),
+        "{label}"
+    );
 }
 
 fn message_with(subject: &str, id: &Value) -> Value {
@@ -331,4 +358,50 @@ async fn a_short_name_means_the_attached_document() {
             .await;
         assert_read(&script, "4711");
     }
+}
+
+#[tokio::test]
+async fn a_long_message_becomes_an_attachment_on_every_way_in() {
+    let script = Script::start(200_000, 0).await;
+    let node = Node::start().await;
+    script.connect_model(&node).await;
+    let message = format!(
+        "Why has it failed?\n\n{}The disk is full.",
+        "A line of the log.\n".repeat(3_000)
+    );
+    let assert_attached = || {
+        let read = texts(&script.last_request(), "user").remove(0);
+        assert!(read.starts_with("Why has it failed?\n\n<attachment>"), "{read}");
+        assert!(
+            read.contains("message.txt") && read.contains("A line of the log."),
+            "{read}"
+        );
+    };
+
+    script.restart([DONE]);
+    node.cli(&["ask", &message]).await.ok();
+    assert_attached();
+    script.restart([DONE]);
+    let request = json!({ "model": "troupe", "messages": [{ "role": "user", "content": message }] });
+    node.api.post("/v1/chat/completions", &request).await.ok();
+    assert_attached();
+    script.restart([DONE]);
+    let turn = Chat::open(&node.api).await.say(&message).await;
+    assert_attached();
+    let path = format!(
+        "/api/v1/documents/{}/file",
+        turn["attachments"][0]["id"].as_str().unwrap()
+    );
+    let file = node.api.request(Method::GET, &path).send().await.unwrap();
+    assert_eq!(file.text().await.unwrap(), message);
+
+    // A part of a form would not run.
+    let form = format!("troupe/calculate {}", json!({ "expression": message }));
+    assert_eq!(
+        node.api
+            .post("/api/v1/ask", &json!({ "text": form }))
+            .await
+            .status,
+        422
+    );
 }

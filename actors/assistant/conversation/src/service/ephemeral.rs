@@ -20,7 +20,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 
-use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
+use super::handle::ConversationsHandle;
+use super::handle::long_message::question_in;
 use super::placed::ConversationRequest;
 use super::turns_by_id::TurnPosition;
 use crate::error::ConversationError;
@@ -61,7 +62,7 @@ const SWEPT_MAX: usize = 1_000;
 /// A question outside saved conversations.
 #[derive(Debug, Clone)]
 pub struct NewTurn {
-    /// The question, at most 32,768 bytes.
+    /// The message.
     pub text: String,
     /// Instructions for a language model.
     pub instructions: Option<String>,
@@ -135,7 +136,7 @@ impl EphemeralConversations<'_> {
         {
             return self.begin_in(id, &turn, principal).await;
         }
-        check_length("text", turn.text.trim(), TEXT_BYTES_MAX)?;
+        question_in(&turn.text)?;
         let answered = turn
             .thread
             .as_ref()

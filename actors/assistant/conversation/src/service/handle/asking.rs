@@ -9,7 +9,8 @@ use troupe_protocol::conversation::{AskAnswer, ConversationEvent, Scope, Turn, T
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::id::{ConversationId, TurnId};
 
-use super::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
+use super::ConversationsHandle;
+use super::long_message::question_in;
 use crate::error::ConversationError;
 use crate::messages::MessageDetails;
 use crate::storage::record::EphemeralConversation;
@@ -60,7 +61,7 @@ impl ConversationsHandle {
         let id = match conversation_id {
             Some(id) => id,
             None => {
-                check_length("text", text.trim(), TEXT_BYTES_MAX)?;
+                question_in(text)?;
                 let single_question = EphemeralConversation::stored();
                 self.open_expiring(single_question, principal).await?
             }

@@ -4,6 +4,7 @@ mod asking;
 mod choosing;
 mod data_owner;
 mod instructions;
+pub(crate) mod long_message;
 mod parts;
 
 use std::sync::Arc;
@@ -49,8 +50,8 @@ pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 const KNOWN_TIMEOUT: Duration = Duration::from_millis(500);
 /// … and how often it is read.
 const KNOWN_POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Longest text of a message, in bytes.
-pub const TEXT_BYTES_MAX: usize = 32 * 1024;
+/// Longest text of a turn, in bytes. A longer message becomes an attachment.
+const TEXT_BYTES_MAX: usize = 32 * 1024;
 /// Longest title, in bytes.
 pub const TITLE_BYTES_MAX: usize = 200;
 
@@ -117,7 +118,7 @@ impl ConversationsHandle {
     /// Sends a message to a conversation. The answer comes as events.
     ///
     /// # Errors
-    /// When there is no such conversation, it is still answering, or the text is empty or too long.
+    /// When there is no such conversation, it is still answering, or the text is empty.
     pub async fn say(
         &self,
         id: ConversationId,
@@ -168,7 +169,7 @@ impl ConversationsHandle {
         principal: &Principal,
     ) -> Result<TurnId, ConversationError> {
         self.check_owner(id, principal).await?;
-        check_length("text", input.text.trim(), TEXT_BYTES_MAX)?;
+        let text = long_message::question_in(&input.text)?.to_owned();
         let time_zone = details
             .client
             .as_ref()
@@ -183,7 +184,11 @@ impl ConversationsHandle {
         details.instructions = instructions.map(|text| truncate(&text, INSTRUCTIONS_BYTES_MAX));
         let turn_id = TurnId::from_ulid(Ulid::generate());
         let correlation_id = correlation_id();
-        let text = input.text.trim().to_owned();
+        if let Some(attachment) = self.attach_long_message(id, &input.text, principal).await? {
+            details.attachments.push(attachment);
+            // A "yes" may be only a part of the message, so it must approve nothing.
+            details.client.get_or_insert_default().interrupts_answer = true;
+        }
         let principal = AsJson(principal.clone());
         let said = ConversationRequest::SayDetailed {
             turn_id,
