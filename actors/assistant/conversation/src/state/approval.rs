@@ -96,6 +96,25 @@ impl PausedTurn {
 }
 
 impl RunningTurn {
+    /// This message has approved a call of the paused turn, and so continues its answer.
+    pub(super) fn take_over_allowed_tools(
+        &mut self,
+        waiting: &PausedTurn,
+        call: &ProposedCall,
+        message: &str,
+    ) {
+        // After a pause of its own, the turn was continued by a button and not by its message.
+        if self.steps_before > 0 {
+            return;
+        }
+        let mut tools = waiting.paused.allowed_tools.clone();
+        if wording::is_allow_phrase(message) {
+            tools.push(format!("{}/{}", call.server, call.tool));
+        }
+        tools.retain(|tool| !self.allowed_tools.contains(tool));
+        self.allowed_tools.extend(tools);
+    }
+
     pub(super) fn note_replaced<'a>(&mut self, calls: impl IntoIterator<Item = &'a ProposedCall>) {
         for replaced in calls.into_iter().flat_map(|call| &call.replaces) {
             self.note(wording::of_replaced(replaced));
@@ -150,9 +169,12 @@ impl<'a> ChatApprovals<'a> {
         }
     }
 
-    /// What follows from a message that may decide on the calls that wait. `yes` and `no` are part of the API.
+    /// What follows from a message that may decide on the calls that wait. `yes`, `no` and `yes to all` are part of the API.
     pub(super) fn decision(self, text: &str, at: Timestamp) -> Option<Vec<TurnEffect>> {
         let waiting = self.state.waiting.as_ref()?;
+        if wording::is_allow_phrase(text) {
+            return Some(self.decided_by_message(waiting, true, at));
+        }
         let is_new = self
             .state
             .running
@@ -269,6 +291,12 @@ impl<'a> ChatApprovals<'a> {
         effects
     }
 
+    /// Whether the running turn has already made a change with the tool of this call.
+    fn has_changed_with(self, call: &ProposedCall) -> bool {
+        let mut made = self.state.turns.back().into_iter().flat_map(|turn| &turn.calls);
+        made.any(|made| made.may_change && made.server == call.server && made.tool == call.tool)
+    }
+
     fn ask(self, calls: Vec<ProposedCall>, at: Timestamp) -> [TurnEffect; 2] {
         let mut asking = self.state.running.clone().unwrap_or_default();
         if self
@@ -280,10 +308,13 @@ impl<'a> ChatApprovals<'a> {
             asking.undecided = None;
         }
         asking.note_replaced(&calls);
+        let may_continue = calls
+            .iter()
+            .any(|call| call.in_script || self.has_changed_with(call));
         let question = if self.state.turns.back().is_some_and(Turn::is_spoken) {
-            wording::of_spoken_approval(&calls)
+            wording::of_spoken_approval(&calls, may_continue)
         } else {
-            wording::of_approval(&calls)
+            wording::of_approval(&calls, may_continue)
         };
         let ending = TurnEnding::new(TurnStatus::ApprovalNeeded, question);
         let expires_ms = self.state.limits.approval_expires_after.as_millis() as i64;

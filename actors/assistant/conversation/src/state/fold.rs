@@ -98,9 +98,14 @@ impl ConversationState {
             return;
         };
         let mut running = self.running.as_mut();
-        if let Some((running, call)) = running.as_mut().zip(decided(&step, self.waiting.as_ref())) {
+        if let Some((running, waiting)) = running.as_mut().zip(self.waiting.as_ref())
+            && let Some(call) = decided(&step, waiting)
+        {
             running.undecided = None;
-            running.note_replaced(matches!(step, FlowStep::McpCallStarted { .. }).then_some(call));
+            if matches!(step, FlowStep::McpCallStarted { .. }) {
+                running.note_replaced([call]);
+                running.take_over_allowed_tools(waiting, call, &turn.question);
+            }
         }
         match step {
             FlowStep::DocumentsAttached { attachments } => turn.attachments = attachments,
@@ -354,7 +359,7 @@ impl CallOutcome {
 }
 
 /// The call that waited for an approval, if this step makes or refuses it.
-fn decided<'a>(step: &FlowStep, waiting: Option<&'a PausedTurn>) -> Option<&'a ProposedCall> {
+fn decided<'a>(step: &FlowStep, waiting: &'a PausedTurn) -> Option<&'a ProposedCall> {
     let decided = match step {
         FlowStep::McpCallStarted {
             server,
@@ -367,7 +372,7 @@ fn decided<'a>(step: &FlowStep, waiting: Option<&'a PausedTurn>) -> Option<&'a P
     };
     let is_it =
         |call: &&ProposedCall| call.needs_approval && (&call.server, &call.tool, &call.arguments) == decided;
-    waiting?.request.calls.iter().find(is_it)
+    waiting.request.calls.iter().find(is_it)
 }
 
 /// The same choice made again after an interruption is one choice.

@@ -11,6 +11,10 @@ use troupe_tools::results::values;
 const TITLE_CHARS_MAX: usize = 60;
 /// Size of the pieces in which an answer is streamed, in characters.
 const CHUNK_CHARS: usize = 120;
+/// The reply that approves the calls, and allows their tools for the rest of the answer. No model judges it.
+const ALLOW_PHRASE: &str = "yes to all";
+/// The like calls whose values are read out.
+const SPOKEN_CALLS_MAX: usize = 3;
 
 /// The answer after a failed call.
 pub fn of_failure(server: &str, tool: &str, problem: &Problem, may_have_had_effects: bool) -> String {
@@ -24,14 +28,64 @@ pub fn of_failure(server: &str, tool: &str, problem: &Problem, may_have_had_effe
     text
 }
 
+/// Whether a message is [`ALLOW_PHRASE`]. Speech recognition adds capitals and punctuation.
+pub fn is_allow_phrase(text: &str) -> bool {
+    let text = text.trim_end_matches(['.', '!']).to_lowercase();
+    let words = text.split([' ', ',']).filter(|word| !word.is_empty());
+    words.eq(ALLOW_PHRASE.split(' '))
+}
+
 /// The question for an approval. It shows all arguments, so that a missing part is noticed.
-pub fn of_approval(calls: &[ProposedCall]) -> String {
-    let opening = match calls {
-        [_] => "May I call this tool?",
-        _ => "May I call these tools?",
+pub fn of_approval(calls: &[ProposedCall], may_continue: bool) -> String {
+    let groups = group_like_calls(calls);
+    let opening = match (calls, groups.as_slice()) {
+        ([_], _) => "May I call this tool?".to_owned(),
+        (_, [_]) => format!("May I call this tool {} times?", calls.len()),
+        _ => format!("May I make these {} calls?", calls.len()),
     };
-    let calls: Vec<String> = calls.iter().map(proposed).collect();
-    format!("{opening}\n\n{}\n\nReply yes or no.", calls.join("\n"))
+    let listed: Vec<String> = calls.iter().map(proposed).collect();
+    let loop_note = loop_note(&groups, may_continue, "Reply");
+    format!(
+        "{opening}\n\n{}\n\nReply yes or no.{loop_note}",
+        listed.join("\n")
+    )
+}
+
+/// The calls that differ only in their values, in the order of the first of each group.
+fn group_like_calls(calls: &[ProposedCall]) -> Vec<Vec<&ProposedCall>> {
+    let is_like = |one: &ProposedCall, other: &ProposedCall| {
+        one.server == other.server
+            && one.tool == other.tool
+            && one.inserted == other.inserted
+            && warnings(one) == warnings(other)
+    };
+    let mut groups: Vec<Vec<&ProposedCall>> = Vec::new();
+    for call in calls {
+        match groups.iter_mut().find(|group| is_like(group[0], call)) {
+            Some(group) => group.push(call),
+            None => groups.push(vec![call]),
+        }
+    }
+    groups
+}
+
+/// What a question adds if its calls look like a loop. `verb` is how the person answers.
+fn loop_note(groups: &[Vec<&ProposedCall>], may_continue: bool, verb: &str) -> String {
+    let mut note = String::new();
+    if may_continue {
+        note += " More calls may follow.";
+    }
+    let mut calls = groups.iter().flatten();
+    let can_be_allowed = calls.any(|call| call.needs_approval && !call.is_asked_each_time);
+    if can_be_allowed && (may_continue || groups.iter().any(|group| group.len() > 1)) {
+        let tools = if groups.len() == 1 {
+            "this tool"
+        } else {
+            "these tools"
+        };
+        note += &format!(" {verb} “{ALLOW_PHRASE}” to allow {tools} for the rest of this answer.");
+    }
+    note
 }
 
 fn proposed(call: &ProposedCall) -> String {
@@ -77,18 +131,43 @@ fn warnings(call: &ProposedCall) -> String {
     text
 }
 
-/// The question for an approval as one sentence. A listener has no other way to learn the arguments, so it names all of them.
-pub fn of_spoken_approval(calls: &[ProposedCall]) -> String {
-    let mut actions = Vec::new();
-    for call in calls {
-        let mut action = format!("use {} on {}", values::label(&call.tool), call.server);
-        let arguments = spoken(&call.arguments, call);
-        if !arguments.is_empty() {
-            action += &format!(" with {arguments}");
-        }
-        actions.push(action + &warnings(call));
+/// The question for an approval as one sentence. A listener has no other way to learn the arguments, so it names all of them. Of many
+/// like calls, it names the count and the first values.
+pub fn of_spoken_approval(calls: &[ProposedCall], may_continue: bool) -> String {
+    let groups = group_like_calls(calls);
+    let actions = if groups.iter().any(|group| group.len() > SPOKEN_CALLS_MAX) {
+        // The calls of several groups may alternate.
+        let actions: Vec<String> = groups.iter().map(|group| spoken_group(group)).collect();
+        actions.join(", and also ")
+    } else {
+        let actions: Vec<String> = calls.iter().map(|call| spoken_group(&[call])).collect();
+        actions.join(", and then ")
+    };
+    let loop_note = loop_note(&groups, may_continue, "Say");
+    format!("May I {actions}? Please say yes or no.{loop_note}")
+}
+
+fn spoken_group(calls: &[&ProposedCall]) -> String {
+    let Some(first) = calls.first() else {
+        return String::new();
+    };
+    let mut action = format!("use {} on {}", values::label(&first.tool), first.server);
+    if calls.len() > 1 {
+        action += &format!(" {} times", calls.len());
     }
-    format!("May I {}? Please say yes or no.", actions.join(", and then "))
+    let named = calls.iter().take(SPOKEN_CALLS_MAX);
+    let mut arguments: Vec<String> = named.map(|call| spoken(&call.arguments, call)).collect();
+    arguments.retain(|text| !text.is_empty());
+    if !arguments.is_empty() {
+        action += &format!(" with {}", arguments.join(", then with "));
+    }
+    if calls.len() > SPOKEN_CALLS_MAX {
+        action += &format!(
+            ", and {} more that I do not read out",
+            calls.len() - SPOKEN_CALLS_MAX
+        );
+    }
+    action + &warnings(first)
 }
 
 fn spoken(value: &Value, call: &ProposedCall) -> String {
@@ -199,7 +278,7 @@ mod tests {
             ..ProposedCall::default()
         };
         assert_eq!(
-            of_approval(&[call]),
+            of_approval(&[call], false),
             "May I call this tool?\n\n- files/write_file\n  - path: a.txt\n  - content: `\"one\\ntwo\"`\n  - mode: `7`\n\n\
              Reply yes or no."
         );
@@ -208,6 +287,36 @@ mod tests {
             arguments: json!({ "content": long }),
             ..ProposedCall::default()
         };
-        assert!(of_approval(&[call]).contains(&format!("``{}``", json!(long))));
+        assert!(of_approval(&[call], false).contains(&format!("``{}``", json!(long))));
+    }
+
+    #[test]
+    fn like_calls_are_counted_and_one_with_a_warning_is_named() {
+        let close = |id: u32| ProposedCall {
+            server: "ops".to_owned(),
+            tool: "close_ticket".to_owned(),
+            arguments: json!({ "id": id }),
+            needs_approval: true,
+            ..ProposedCall::default()
+        };
+        let mut calls: Vec<ProposedCall> = (400..430).map(close).collect();
+        assert!(of_approval(&calls, false).starts_with("May I call this tool 30 times?"));
+        assert_eq!(
+            of_spoken_approval(&calls, true),
+            "May I use close ticket on ops 30 times with id 400, then with id 401, then with id 402, and 27 more that I do not read \
+             out? Please say yes or no. More calls may follow. Say “yes to all” to allow this tool for the rest of this answer."
+        );
+        calls[20].has_untyped_url = true;
+        assert!(of_spoken_approval(&calls, false).contains("with id 420 (you did not type this URL"));
+        calls[0].is_asked_each_time = true;
+        assert!(of_approval(&calls[..1], true).ends_with("More calls may follow."));
+    }
+
+    #[test]
+    fn only_the_exact_phrase_allows_a_tool() {
+        assert!(is_allow_phrase("yes to all") && is_allow_phrase("Yes, to all."));
+        for text in ["yes", "yes to all?", "yes to all but the last", "no to all"] {
+            assert!(!is_allow_phrase(text), "{text}");
+        }
     }
 }

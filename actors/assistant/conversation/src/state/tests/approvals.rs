@@ -155,3 +155,56 @@ fn a_remark_belongs_to_the_first_call_after_it() {
         assert_eq!(remarks, [Some("I will."), None]);
     }
 }
+
+fn sending(to: u32) -> PlannedCall {
+    let mut call = asking("send");
+    call.route.arguments = json!({ "to": to });
+    call
+}
+
+#[test]
+fn a_phrase_allows_a_tool_until_the_answer_ends() {
+    let mut played = paused(vec![sending(1)]);
+    assert_eq!(played.say("Yes to all."), [TurnEffect::Call { number: 0 }]);
+    played.answered("sent");
+    let mut played = played.crashed().with_model();
+    assert_eq!(
+        played.thought(calls_of(vec![sending(2)])),
+        [TurnEffect::Call { number: 1 }]
+    );
+    played.call_answered(1, "sent");
+    // Another tool still asks, and a plain yes for it keeps the permission.
+    assert_eq!(played.thought(calls_of(vec![asking("fax")])), []);
+    played.say("yes");
+    played.answered("faxed");
+    assert_eq!(
+        played.thought(calls_of(vec![sending(3)])),
+        [TurnEffect::Call { number: 1 }]
+    );
+    played.call_answered(1, "sent");
+    played.thought(done());
+
+    played.say("tell ann");
+    assert_eq!(played.thought(calls_of(vec![sending(4)])), []);
+}
+
+#[test]
+fn a_phrase_allows_no_tool_that_a_button_approves_later() {
+    let mut played = paused(vec![asking("fax")]);
+    played.say("yes to all");
+    played.answered("faxed");
+    played.thought(calls_of(vec![sending(1)]));
+    assert_eq!(played.decide(APPROVE), [TurnEffect::Call { number: 1 }]);
+    played.call_answered(1, "sent");
+    assert_eq!(played.thought(calls_of(vec![sending(2)])), []);
+}
+
+#[test]
+fn a_phrase_allows_nothing_after_the_request_has_expired() {
+    let mut played = paused(vec![sending(1)]);
+    played.now_ms = 601_000;
+    assert_eq!(played.say("yes to all"), []);
+    played.say("yes");
+    played.answered("sent");
+    assert_eq!(played.thought(calls_of(vec![sending(2)])), []);
+}
