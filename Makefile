@@ -102,8 +102,9 @@ test-planner: ## a real llama-server, and the language model in the node; needs 
 	    $(CARGO) test --workspace --features troupe-embedded-llm/engine --test planner -- --nocapture --test-threads=1
 
 test-clients: ## MCP client libraries and agent frameworks through a node; needs setup and test-rust once
-	tests/setup frameworks
+	tests/setup frameworks livekit
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test gateway -- --include-ignored clients:: frameworks:: matrix::
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test assistant -- --ignored voice::
 
 test-browser: ## browser tests in real Chromium; needs setup and test-rust once
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/browser/run
@@ -189,11 +190,11 @@ bench-homes: ## what copies of servers' files cost their callers and the network
 	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" \
 	    $(CARGO) test --workspace --test cluster -- --ignored --test-threads=1 homes::costs::
 
-bench-model: ## how many of ten questions a small real model answers from 80 tools, beside the last release; builds that release once
-	tests/setup npm pypi granite
+bench-model: ## how many of twenty questions a small real model answers from 90 tools, bare and beside the last release; builds that release once
+	tests/setup npm pypi models granite
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
 	$(CARGO) build --workspace --bins --test assistant
-	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture --test-threads=1 small_model::
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --include-ignored --nocapture --test-threads=1 small_model:: subjects::
 
 bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
 	$(CARGO) run --profile dist -- bench company

@@ -347,6 +347,15 @@ pub fn openai_realtime() -> Option<CommandLine> {
     openai_script("realtime.mjs")
 }
 
+/// A program with LiveKit Agents.
+pub fn livekit() -> Option<CommandLine> {
+    command(
+        "livekit",
+        "livekit/bin/python",
+        &["-B", &client("frameworks/livekit_session.py")],
+    )
+}
+
 /// The OpenAI provider of the AI SDK.
 pub fn openai_ai_sdk() -> Option<CommandLine> {
     fetched("openai", "openai/node_modules/@ai-sdk/openai/package.json")?;

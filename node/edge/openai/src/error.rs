@@ -84,6 +84,11 @@ impl OpenAiRefusal {
         }
     }
 
+    /// Whether tools may have been called before the error.
+    pub fn is_begun(&self) -> bool {
+        self.is_begun
+    }
+
     /// Adds an error code of OpenAI.
     pub fn coded(self, code: &'static str) -> Self {
         Self {

@@ -1,7 +1,7 @@
 //! `/v1`: the OpenAI API, for clients that support it. A question is a chat message; the answer comes from the router and the
 //! tool that it calls.
 //!
-//! - Passages that a program adds to the question, and a message above 32,768 bytes, become an attached file. Files come as `data:`
+//! - Passages that a program adds to the question become an attached file. Files come as `data:`
 //!   URLs, do not appear among the documents, and are deleted a day after the last question that includes them.
 //! - System and developer messages reach only a language model, after Troupe's own instructions.
 //! - `usage` sums all requests to the language model. Without one, four bytes count as one token.
@@ -13,7 +13,7 @@
 //! - [`responses`]: responses that continue each other, `/v1/responses`
 //! - [`realtime`]: conversations over a WebSocket, `/v1/realtime`
 //! - [`turn`]: a question in progress, for all endpoints; [`pieces`]: its events as a stream
-//! - [`housekeeping`]: requests that chat programs make by themselves
+//! - [`housekeeping`]: requests that chat programs make by themselves; [`plain_reply`]: a language model without tools
 //! - [`models`]: the list of models, `/v1/models`: `troupe`, each virtual server, the embedding model
 //! - [`audio`]: transcripts, `/v1/audio/transcriptions`; [`speech`]: `/v1/audio/speech`; [`voices`]: its models and voices
 //! - [`embeddings`][]: `/v1/embeddings`
@@ -28,6 +28,7 @@ mod error;
 mod housekeeping;
 mod models;
 mod pieces;
+mod plain_reply;
 mod realtime;
 mod responses;
 mod speech;

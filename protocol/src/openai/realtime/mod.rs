@@ -120,6 +120,9 @@ pub struct ResponseOptions {
     /// `["text"]` or `["audio"]`.
     #[serde(default)]
     pub output_modalities: Option<Vec<Modality>>,
+    /// Instructions for this response, in addition to those of the session.
+    #[serde(default)]
+    pub instructions: Option<String>,
     /// Returned with the answer.
     #[serde(default)]
     pub metadata: Option<Value>,

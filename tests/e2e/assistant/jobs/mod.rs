@@ -10,5 +10,7 @@ mod private_reads;
 mod regenerating;
 mod scripts;
 mod small_model;
+mod subjects;
 mod tokens;
+mod voice;
 mod whole_values;

@@ -14,12 +14,13 @@ mod transcript;
 use std::time::Duration;
 
 use troupe_protocol::{access::Principal, language_model::ModelUsage};
-use troupe_providers::{ChatMessage, ChatRequest, FinishReason, ToolChoice};
+use troupe_providers::ChatMessage;
 use troupe_runtime::Deadline;
 
 pub use request::{Housekeeping, Prompt};
 
 use crate::models::ModelSelection;
+use crate::plain_reply;
 use crate::state::OpenAiState;
 
 /// Timeout of the language model. Rules answer immediately, and chat programs do not wait for long.
@@ -59,30 +60,16 @@ async fn by_model(
         .in_order(selected.language_model.as_deref())
         .into_iter()
         .next()?;
-    let asked = ChatRequest {
-        messages: vec![
-            ChatMessage::System(request.prompt.instructions.clone()),
-            ChatMessage::User(request.prompt.text.clone()),
-        ],
-        tools: Vec::new(),
-        tool_choice: ToolChoice::None,
-    };
-    let deadline = Deadline::within(MODEL_TIME_MAX);
-    let meter = &state.meter;
-    meter.admit(principal, model.name(), deadline).await.ok()?;
-    let mut spent = Default::default();
-    let replied = model
-        .complete(&asked, &mut |_: &str| {}, &mut spent, deadline)
-        .await;
-    let usage = model.priced(spent);
-    if usage.tokens() > 0 {
-        meter.spent(principal, &usage).await;
-    }
-    match replied {
-        Ok(reply) => (reply.ending == FinishReason::Complete).then_some((reply.text, usage)),
-        Err(error) => {
-            tracing::debug!(%error, "the language model did not answer a background request; the phrasebook answered");
-            None
-        }
-    }
+    let messages = vec![
+        ChatMessage::System(request.prompt.instructions.clone()),
+        ChatMessage::User(request.prompt.text.clone()),
+    ];
+    plain_reply::request(
+        state,
+        &model,
+        messages,
+        principal,
+        Deadline::within(MODEL_TIME_MAX),
+    )
+    .await
 }

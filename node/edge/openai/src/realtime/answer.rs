@@ -28,6 +28,7 @@ use troupe_protocol::{
     },
 };
 
+use super::remark::WrittenRemark;
 use super::talk::new_id;
 use crate::stream::{is_closed, output_of, rest_of};
 
@@ -76,7 +77,7 @@ impl SpokenResponse {
     /// A response in this format, after this item.
     pub fn new(
         modality: Modality,
-        conversation_id: String,
+        conversation_id: Option<String>,
         metadata: Option<Value>,
         prompt_bytes: u64,
         before_id: Option<String>,
@@ -87,7 +88,7 @@ impl SpokenResponse {
             status: Status::InProgress,
             status_details: None,
             output: Vec::new(),
-            conversation_id: Some(conversation_id),
+            conversation_id,
             output_modalities: [modality],
             metadata,
             usage: None,
@@ -146,14 +147,25 @@ impl SpokenResponse {
             ConversationEvent::TurnEnded { turn } => {
                 self.model_usage.clone_from(&turn.usage);
                 let mut events = self.calls_of(turn);
-                events.extend(self.write(&rest_of(&turn.answer, &self.written)));
-                self.is_written = true;
-                self.sentences.extend(self.unsaid.finish());
-                events.extend(self.end_if_complete());
+                events.extend(self.write_last(&rest_of(&turn.answer, &self.written)));
                 events
             }
             ConversationEvent::SummaryChanged { .. } | ConversationEvent::Deleted => Vec::new(),
         }
+    }
+
+    /// The events for a remark, which is the whole response.
+    pub fn on_remark(&mut self, remark: WrittenRemark) -> Vec<EventBody> {
+        self.model_usage = remark.usage.map(Box::new);
+        self.write_last(&remark.text)
+    }
+
+    fn write_last(&mut self, text: &str) -> Vec<EventBody> {
+        let mut events = self.write(text);
+        self.is_written = true;
+        self.sentences.extend(self.unsaid.finish());
+        events.extend(self.end_if_complete());
+        events
     }
 
     /// The next sentence to synthesise; `None` while one is in progress, or until a sentence is complete.

@@ -13,9 +13,11 @@ use troupe_multimodal::speech::listener::SpeechEvent;
 use troupe_multimodal::speech::{Priority, SpeechError, Transcript};
 use troupe_protocol::openai::realtime::session::Modality;
 use troupe_protocol::{
+    access::Principal,
     conversation::ConversationEvent,
     error::Code,
     id::CorrelationId,
+    openai::question::ChatQuestion,
     openai::realtime::{
         ClientEvent, GivenItem, ResponseOptions,
         server::{AudioUsage, EventBody, RealtimeError, ServerEvent},
@@ -29,12 +31,13 @@ use troupe_runtime::trace::new_correlation_id;
 use super::answer::{SpokenResponse, StopReason};
 use super::audio_input::{AudioInput, hold, whole};
 use super::pending::PendingAnswer;
-use super::talk::{VoiceSession, new_id};
+use super::remark::{RemarkRequest, WrittenRemark};
+use super::talk::{ResponseInput, VoiceSession, new_id};
 use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::state::OpenAiState;
 use crate::turn::Continuation;
 use crate::turn::RunningTurn;
-use crate::voices;
+use crate::{models, voices};
 
 const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// A client that has sent nothing for this time, not even a pong, is disconnected.
@@ -57,9 +60,9 @@ pub struct RealtimeClient {
     /// The next response, which waits for all transcripts and for the current response.
     pending: PendingAnswer,
     answering: Option<RunningResponse>,
-    /// The turn of a response that was stopped, until its running change has ended.
-    interrupted: FuturesOrdered<BoxFuture<'static, ()>>,
-    /// Whether the person has not heard the end of the last answer.
+    /// The turn of a response that was stopped, until its running change has ended. Yields whether it may have made a call.
+    interrupted: FuturesOrdered<BoxFuture<'static, bool>>,
+    /// Whether the next message may reply to something else than the end of the last answer.
     is_answer_cut: bool,
     /// When the client last sent something.
     heard: Instant,
@@ -68,8 +71,9 @@ pub struct RealtimeClient {
 
 /// The response in progress. Dropping it cancels the turn.
 struct RunningResponse {
-    /// Present until the text is complete.
+    /// One of these is present until the text is complete.
     turn: Option<RunningTurn>,
+    remark: Option<BoxFuture<'static, WrittenRemark>>,
     trace: CorrelationId,
     spoken: SpokenResponse,
     /// The sentence that is being synthesised.
@@ -90,7 +94,10 @@ enum NextEvent {
     RightsChanged,
     Received(Option<Result<Message, axum::Error>>),
     Understood(TranscribedSpeech),
-    InterruptedTurnEnded,
+    InterruptedTurnEnded {
+        may_have_called: bool,
+    },
+    Remark(WrittenRemark),
     Turn(Box<HandlerResult<ConversationEvent>>),
     Said(Result<Vec<f32>, SpeechError>),
 }
@@ -126,8 +133,20 @@ impl RealtimeClient {
             let (code, reason) = troupe_edge::withdrawals::close_reason(&self.state, reason);
             let reason = Utf8Bytes::from_static(reason);
             let frame = CloseFrame { code, reason };
-            let _ = socket.send(Message::Close(Some(frame))).await;
+            self.send(&mut socket, Message::Close(Some(frame))).await;
         }
+        drop(socket);
+        self.hang_up().await;
+    }
+
+    /// Interrupts the turn as speech does, so that a running change ends. Without rights, or at the node's stop, the turn is cancelled.
+    async fn hang_up(mut self) {
+        self.audio_input = None;
+        self.understanding = FuturesOrdered::new();
+        if let Some(answering) = self.answering.take() {
+            self.stopped(answering, StopReason::Client).await;
+        }
+        while self.interrupted.next().await.is_some() {}
     }
 
     async fn converse(&mut self, socket: &mut WebSocket) -> CloseReason {
@@ -146,7 +165,7 @@ impl RealtimeClient {
                 Ok(()) = changes.changed() => NextEvent::RightsChanged,
                 received = socket.recv() => NextEvent::Received(received),
                 Some(understood) = self.understanding.next() => NextEvent::Understood(understood),
-                Some(()) = self.interrupted.next() => NextEvent::InterruptedTurnEnded,
+                Some(may_have_called) = self.interrupted.next() => NextEvent::InterruptedTurnEnded { may_have_called },
                 next = next_of(&mut self.answering) => next,
             };
             events = match next {
@@ -160,7 +179,14 @@ impl RealtimeClient {
                         "the key was revoked or has expired, or the user is deactivated",
                     ));
                 }
-                NextEvent::RightsChanged | NextEvent::InterruptedTurnEnded => Vec::new(),
+                NextEvent::RightsChanged => Vec::new(),
+                NextEvent::InterruptedTurnEnded { may_have_called } => {
+                    if !may_have_called {
+                        self.talk.answered.note_end_without_calls();
+                    }
+                    Vec::new()
+                }
+                NextEvent::Remark(remark) => self.on_remark(remark),
                 NextEvent::Ping => {
                     if self.send(socket, Message::Ping(Default::default())).await {
                         Vec::new()
@@ -388,10 +414,50 @@ impl RealtimeClient {
         }
     }
 
-    /// Starts the response to the last message.
+    /// Starts the response to the last message, or a remark if that message has counted.
     async fn answer(&mut self, options: ResponseOptions) -> HandlerResult<Vec<EventBody>> {
         let modality = self.talk.modality(&options)?;
-        let mut said = self.talk.said(&options)?;
+        let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
+        let input = self.talk.begin_response(&options)?;
+        // Only new words right after a request approve it.
+        self.is_answer_cut |= !matches!(input, ResponseInput::NewMessage(_));
+        let mut turn = None;
+        let mut remark = None;
+        let prompt_bytes;
+        match input {
+            ResponseInput::NewMessage(said) | ResponseInput::RepeatedMessage(said) => {
+                prompt_bytes = said.bytes;
+                turn = Some(self.begin_turn(said, modality, trace).await?);
+            }
+            ResponseInput::NoMessage(request) => {
+                prompt_bytes = request.instructions.len() as u64;
+                remark = Some(self.begin_remark(request)?);
+            }
+        }
+        let spoken = SpokenResponse::new(
+            modality,
+            self.talk.conversation_id().map(|id| id.to_string()),
+            options.metadata,
+            prompt_bytes,
+            self.talk.last_id(),
+        );
+        let events = spoken.opening();
+        self.answering = Some(RunningResponse {
+            turn,
+            remark,
+            trace,
+            spoken,
+            saying: None,
+        });
+        Ok(events)
+    }
+
+    async fn begin_turn(
+        &mut self,
+        mut said: ChatQuestion,
+        modality: Modality,
+        trace: CorrelationId,
+    ) -> HandlerResult<RunningTurn> {
         let messages = said.before.len() + 1;
         let continuation = Continuation {
             conversation: self.talk.continue_conversation(&mut said),
@@ -399,29 +465,36 @@ impl RealtimeClient {
             interrupts_answer: self.is_answer_cut,
             ..Continuation::default()
         };
-        let bytes = said.bytes;
         let model = &self.talk.session.model;
-        let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
         let begun = RunningTurn::begin_after(&self.state, &self.caller.principal, model, said, continuation);
-        let turn = traced(&self.state, "response.create", trace, begun).await?;
+        let begun = traced(&self.state, "response.create", trace, begun).await;
+        if begun.as_ref().is_err_and(|refusal| !refusal.is_begun()) {
+            self.talk.answered.note_end_without_calls();
+        }
+        let turn = begun?;
         self.talk.set_conversation(turn.conversation_id(), messages);
         self.is_answer_cut = false;
-        let conversation = turn.conversation_id().to_string();
-        let spoken = SpokenResponse::new(
-            modality,
-            conversation,
-            options.metadata,
-            bytes,
-            self.talk.last_id(),
-        );
-        let events = spoken.opening();
-        self.answering = Some(RunningResponse {
-            turn: Some(turn),
-            trace,
-            spoken,
-            saying: None,
-        });
-        Ok(events)
+        Ok(turn)
+    }
+
+    fn begin_remark(&self, request: RemarkRequest) -> HandlerResult<BoxFuture<'static, WrittenRemark>> {
+        let selected = models::select(&self.state, &self.talk.session.model)?;
+        let principal = Principal::clone(&self.caller.principal);
+        Ok(Box::pin(request.write(
+            self.state.clone(),
+            selected.language_model,
+            principal,
+        )))
+    }
+
+    fn on_remark(&mut self, remark: WrittenRemark) -> Vec<EventBody> {
+        let Some(mut answering) = self.answering.take() else {
+            return Vec::new();
+        };
+        answering.remark = None;
+        let events = answering.spoken.on_remark(remark);
+        self.keep(answering);
+        events
     }
 
     async fn cancel(&mut self, id: Option<&str>) -> HandlerResult<Vec<EventBody>> {
@@ -439,12 +512,9 @@ impl RealtimeClient {
 
     /// The events for a response that ends early. Its text becomes part of the conversation.
     async fn stopped(&mut self, mut answering: RunningResponse, why: StopReason) -> Vec<EventBody> {
-        if let Some(mut turn) = answering.turn.take() {
+        if let Some(turn) = answering.turn.take() {
             turn.interrupt().await;
-            self.interrupted.push_back(Box::pin(async move {
-                // The next turn knows the outcome.
-                let _ = turn.until_ended().await;
-            }));
+            self.interrupted.push_back(Box::pin(wait_for_end(turn)));
         }
         self.is_answer_cut = true;
         let events = answering.spoken.stop(why);
@@ -465,6 +535,9 @@ impl RealtimeClient {
                     .await;
             }
         };
+        if matches!(&event, ConversationEvent::TurnEnded { turn } if turn.calls.is_empty()) {
+            self.talk.answered.note_end_without_calls();
+        }
         if let ConversationEvent::TurnEnded { turn } = &event
             && let Some(written) = answering.turn.take()
             && let Err(refusal) = written.ended(turn).await
@@ -550,15 +623,31 @@ async fn traced<T, E>(
         .await
 }
 
+/// Waits for an interrupted turn, whose outcome the next turn knows. Returns whether it may have made a call.
+async fn wait_for_end(mut turn: RunningTurn) -> bool {
+    while let Ok(event) = turn.next().await {
+        if let ConversationEvent::TurnEnded { turn: ended } = event {
+            // It fails for a cancelled turn, which is expected here.
+            let _ = turn.ended(&ended).await;
+            return !ended.calls.is_empty();
+        }
+    }
+    true
+}
+
 /// The next event of a response. Cancel-safe.
 async fn next_of(answering: &mut Option<RunningResponse>) -> NextEvent {
-    let Some(RunningResponse { turn, saying, .. }) = answering else {
+    let Some(RunningResponse {
+        turn, remark, saying, ..
+    }) = answering
+    else {
         return pending().await;
     };
     let written = async {
-        match turn {
-            Some(turn) => turn.next().await,
-            None => pending().await,
+        match (turn, remark) {
+            (Some(turn), _) => NextEvent::Turn(Box::new(turn.next().await)),
+            (None, Some(remark)) => NextEvent::Remark(remark.await),
+            (None, None) => pending().await,
         }
     };
     let said = async {
@@ -568,7 +657,7 @@ async fn next_of(answering: &mut Option<RunningResponse>) -> NextEvent {
         }
     };
     tokio::select! {
-        event = written => NextEvent::Turn(Box::new(event)),
+        event = written => event,
         sound = said => NextEvent::Said(sound),
     }
 }

@@ -2,14 +2,16 @@
 //!
 //! # Layout
 //! - here: the route; [`client`]: one client, from the first event to the last
-//! - [`talk`]: settings and items of a session, pure
+//! - [`talk`]: settings and items of a session; [`answered`]: the messages that have counted. Pure
 //! - [`audio_input`]: the microphone; [`pending`]: the next response, pure
-//! - [`answer`]: a turn as events of a response, pure
+//! - [`answer`]: a turn as events of a response, pure; [`remark`]: a response without a new message
 
 mod answer;
+mod answered;
 mod audio_input;
 mod client;
 mod pending;
+mod remark;
 mod talk;
 
 use axum::{

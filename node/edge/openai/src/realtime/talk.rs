@@ -18,6 +18,8 @@ use troupe_protocol::{
     },
 };
 
+use super::answered::{AnsweredMessages, MessageKey};
+use super::remark::RemarkRequest;
 use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::voices;
 
@@ -32,6 +34,9 @@ const SPEED: std::ops::RangeInclusive<f32> = 0.25..=1.5;
 
 /// The name of the default voice.
 const USUAL_VOICE: &str = "heart";
+
+const AFTER_REMARK: &str = "After your last answer the person was silent, and you spoke again. The next message may reply to that \
+    instead. Your instructions for it were:";
 
 /// A unique ID.
 pub fn new_id(kind: &str) -> String {
@@ -60,10 +65,20 @@ pub struct VoiceSession {
     items: Vec<Item>,
     /// Size of all messages.
     held_bytes: usize,
-    /// The last item that was a question.
-    asked: Option<String>,
+    pub answered: AnsweredMessages,
+    /// The instructions of the last response, if that was a remark.
+    last_remark: Option<String>,
     /// Absent before the first question, and after the client has rewritten the history.
     conversation: Option<SessionConversation>,
+}
+
+/// What a response answers.
+#[derive(Debug)]
+pub enum ResponseInput {
+    NewMessage(ChatQuestion),
+    /// The last message, whose response has ended before any call.
+    RepeatedMessage(ChatQuestion),
+    NoMessage(RemarkRequest),
 }
 
 #[derive(Debug)]
@@ -110,7 +125,8 @@ impl VoiceSession {
             mute,
             items: Vec::new(),
             held_bytes: 0,
-            asked: None,
+            answered: AnsweredMessages::default(),
+            last_remark: None,
             conversation: None,
         }
     }
@@ -145,6 +161,7 @@ impl VoiceSession {
             ClientEvent::ItemDelete { item_id } => {
                 let place = self.place_of(&item_id)?;
                 self.held_bytes -= held_by(&self.items.remove(place));
+                self.answered.forget_deleted(|| message_keys(&self.items));
                 self.conversation = None;
                 Ok(vec![EventBody::ItemDeleted { item_id }])
             }
@@ -192,6 +209,10 @@ impl VoiceSession {
         self.conversation = Some(SessionConversation { id, model, messages });
     }
 
+    pub fn conversation_id(&self) -> Option<ConversationId> {
+        self.conversation.as_ref().map(|conversation| conversation.id)
+    }
+
     /// The conversation that a question continues. All that the person has said since the last question becomes part of this one.
     pub fn continue_conversation(&self, said: &mut ChatQuestion) -> Option<ConversationId> {
         let conversation = self
@@ -214,50 +235,62 @@ impl VoiceSession {
         })
     }
 
-    /// The question, which counts as asked from now on, and the messages before it.
-    pub fn said(&mut self, options: &ResponseOptions) -> HandlerResult<ChatQuestion> {
+    /// What the next response answers. All messages count as answered from now on.
+    pub fn begin_response(&mut self, options: &ResponseOptions) -> HandlerResult<ResponseInput> {
         if options.conversation.as_deref() == Some("none") || options.input.is_some() {
             let reason = "must be \"auto\", and `response.input` must be left out";
             return Err(OpenAiRefusal::at("response.conversation", reason));
         }
         // The answer will need memory, too.
         self.check_room_for(0)?;
+        let own_instructions = options.instructions.clone().unwrap_or_default();
         let mut before = Vec::new();
         let mut instructions = vec![self.session.instructions.clone()];
-        let mut question = None;
+        let mut last_message = None;
+        let mut ends_with_noise = false;
         for item in &self.items {
             let Item::Message { id, role, .. } = item else {
                 continue;
             };
             let text = text_of(item);
-            let by = match *role {
-                "user" => Speaker::User,
-                "assistant" => Speaker::Assistant,
-                _ => {
-                    instructions.push(text);
-                    continue;
+            match *role {
+                "user" if text.trim().is_empty() => ends_with_noise = true,
+                "user" => {
+                    ends_with_noise = false;
+                    last_message = Some((before.len(), MessageKey::new(id, &text)));
+                    before.push((Speaker::User, text));
                 }
-            };
-            let is_user = by == Speaker::User;
-            if text.trim().is_empty() {
-                // A noise does not repeat the last question, because that would repeat its calls.
-                question = question.filter(|(_, id)| !is_user || self.asked.as_ref() != Some(*id));
-                continue;
+                "assistant" if text.trim().is_empty() => {}
+                "assistant" => before.push((Speaker::Assistant, text)),
+                _ => instructions.push(text),
             }
-            if is_user {
-                question = Some((before.len(), id));
-            }
-            before.push((by, text));
         }
-        let Some((place, id)) = question else {
-            let reason = "requires a user message; add a message with `conversation.item.create`";
-            return Err(OpenAiRefusal::at("response", reason));
+        let is_new = last_message.is_some_and(|(_, key)| self.answered.is_new(key));
+        let is_repeated = own_instructions.trim().is_empty()
+            && !ends_with_noise
+            && last_message.is_some_and(|(_, key)| self.answered.may_repeat(key));
+        let question = if is_new || is_repeated { last_message } else { None };
+        self.answered
+            .note_response(&message_keys(&self.items), question.map(|(_, key)| key));
+        let Some((place, _)) = question else {
+            self.last_remark = Some(own_instructions.clone());
+            return Ok(ResponseInput::NoMessage(RemarkRequest {
+                session_instructions: joined(&instructions),
+                instructions: own_instructions,
+                history: before,
+            }));
         };
-        self.asked = Some(id.clone());
+        instructions.push(own_instructions);
+        // A remark is not among the turns of a conversation.
+        if let Some(remark) = self.last_remark.take()
+            && self.conversation.is_some()
+        {
+            instructions.push(format!("{AFTER_REMARK} {remark:?}"));
+        }
         let bytes = before.iter().map(|(_, text)| text.len() as u64).sum();
         let (_, question) = before.swap_remove(place);
         before.truncate(place);
-        Ok(ChatQuestion {
+        let said = ChatQuestion {
             before,
             question,
             instructions: joined(&instructions),
@@ -265,7 +298,12 @@ impl VoiceSession {
             earlier_files: Vec::new(),
             bytes,
             functions: 0,
-        })
+        };
+        if is_new {
+            Ok(ResponseInput::NewMessage(said))
+        } else {
+            Ok(ResponseInput::RepeatedMessage(said))
+        }
     }
 
     /// Adds a message after the named item, at the beginning (`root`), or at the end.
@@ -282,6 +320,17 @@ impl VoiceSession {
             .map(|before| self.items[before].id().to_owned());
         self.held_bytes += held_by(&item);
         self.items.insert(place, item.clone());
+        // A framework that connects again sends the history, whose messages have been answered.
+        if matches!(
+            item,
+            Item::Message {
+                role: "assistant",
+                ..
+            }
+        ) {
+            self.answered
+                .note_response(&message_keys(&self.items[..place]), None);
+        }
         Ok(added(item, previous_item_id))
     }
 
@@ -493,6 +542,16 @@ fn held_by(item: &Item) -> usize {
         .iter()
         .map(|part| PART_BYTES + length(&part.text) + length(&part.transcript));
     id.len() + parts.sum::<usize>()
+}
+
+/// The person's messages among these items.
+fn message_keys(items: &[Item]) -> Vec<MessageKey> {
+    let messages = items
+        .iter()
+        .filter(|item| matches!(item, Item::Message { role: "user", .. }));
+    messages
+        .map(|item| MessageKey::new(item.id(), &text_of(item)))
+        .collect()
 }
 
 /// The text of a message.

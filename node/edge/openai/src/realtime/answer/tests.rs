@@ -25,7 +25,7 @@ fn names(events: &[EventBody]) -> Vec<String> {
 fn spoken() -> SpokenResponse {
     SpokenResponse::new(
         Modality::Text,
-        "c".to_owned(),
+        Some("c".to_owned()),
         None,
         4,
         Some("item_question".to_owned()),
@@ -92,7 +92,7 @@ fn events_of_a_turn_have_the_order_that_clients_expect() {
 
 #[test]
 fn spoken_answers_are_synthesised_sentence_by_sentence() {
-    let mut spoken = SpokenResponse::new(Modality::Audio, "c".to_owned(), None, 4, None);
+    let mut spoken = SpokenResponse::new(Modality::Audio, Some("c".to_owned()), None, 4, None);
     let whole = turn("answered", "It is noon. In Paris.", json!([]));
     let first = ConversationEvent::AnswerChunk {
         turn_id: whole.id,
@@ -132,7 +132,7 @@ fn spoken_answers_are_synthesised_sentence_by_sentence() {
 
 #[test]
 fn interrupted_answers_keep_their_written_text() {
-    let mut spoken = SpokenResponse::new(Modality::Audio, "c".to_owned(), None, 4, None);
+    let mut spoken = SpokenResponse::new(Modality::Audio, Some("c".to_owned()), None, 4, None);
     let turn = turn("approval_needed", "I would pay it. Shall I?", json!([]));
     assert!(spoken.on(&ConversationEvent::TurnEnded { turn }).is_empty());
     spoken.next_sentence();

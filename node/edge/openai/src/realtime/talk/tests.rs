@@ -12,11 +12,30 @@ fn message(role: &str, text: &str) -> Value {
     json!({"type": "conversation.item.create", "item": {"type": "message", "id": text, "role": role, "content": content}})
 }
 
+/// The question of the next response; nothing for a remark.
+fn respond(talk: &mut VoiceSession, instructions: Option<&str>) -> Option<ChatQuestion> {
+    let options = ResponseOptions {
+        instructions: instructions.map(str::to_owned),
+        ..ResponseOptions::default()
+    };
+    match talk.begin_response(&options).unwrap() {
+        ResponseInput::NewMessage(said) | ResponseInput::RepeatedMessage(said) => Some(said),
+        ResponseInput::NoMessage(_) => None,
+    }
+}
+
+fn asked(talk: &mut VoiceSession) -> Option<String> {
+    respond(talk, None).map(|said| said.question)
+}
+
+fn delete(talk: &mut VoiceSession, id: &str) {
+    on(talk, json!({"type": "conversation.item.delete", "item_id": id})).unwrap();
+}
+
 #[test]
 fn the_last_message_of_the_person_is_the_question() {
     let mut talk = VoiceSession::new("troupe".to_owned(), None);
-    let nothing = talk.said(&ResponseOptions::default()).unwrap_err();
-    assert_eq!(nothing.body().error.param.as_deref(), Some("response"));
+    assert_eq!(asked(&mut talk), None);
     for (role, text) in [
         ("system", "brief"),
         ("user", "a"),
@@ -25,46 +44,59 @@ fn the_last_message_of_the_person_is_the_question() {
     ] {
         on(&mut talk, message(role, text)).unwrap();
     }
-    let said = talk.said(&ResponseOptions::default()).unwrap();
+    let said = respond(&mut talk, Some("in French")).unwrap();
     assert_eq!(said.question, "c");
+    assert_eq!(said.instructions, "brief\n\nin French");
     let before = [
         (Speaker::User, "a".to_owned()),
         (Speaker::Assistant, "b".to_owned()),
     ];
     assert_eq!(said.before, before);
-    on(
-        &mut talk,
-        json!({"type": "conversation.item.delete", "item_id": "c"}),
-    )
-    .unwrap();
-    assert_eq!(talk.said(&ResponseOptions::default()).unwrap().question, "a");
+    delete(&mut talk, "c");
+    assert_eq!(asked(&mut talk), None, "the message before it has its answer");
     assert_eq!(talk.last_id().as_deref(), Some("b"));
 }
 
 #[test]
 fn a_noise_does_not_repeat_the_question() {
     let mut talk = VoiceSession::new("troupe".to_owned(), None);
-    let asked = |talk: &mut VoiceSession| {
-        talk.said(&ResponseOptions::default())
-            .ok()
-            .map(|said| said.question)
-    };
     on(&mut talk, message("user", "cancel order 3")).unwrap();
     talk.add_sound("cough".to_owned()).unwrap();
     talk.understood("cough", "");
     let question = Some("cancel order 3".to_owned());
     assert_eq!(asked(&mut talk), question, "it was not asked yet");
+    talk.answered.note_end_without_calls();
     assert_eq!(asked(&mut talk), None);
     talk.add_sound("not understood".to_owned()).unwrap();
     assert_eq!(asked(&mut talk), None);
-    on(&mut talk, message("user", "and order 4")).unwrap();
+}
+
+#[test]
+fn a_message_is_answered_again_only_if_nothing_was_called_or_said_since() {
+    let mut talk = VoiceSession::new("troupe".to_owned(), None);
+    on(&mut talk, message("user", "order 4")).unwrap();
     for _ in 0..2 {
-        assert_eq!(
-            asked(&mut talk).as_deref(),
-            Some("and order 4"),
-            "who wants may ask again"
-        );
+        assert_eq!(asked(&mut talk).as_deref(), Some("order 4"));
+        talk.answered.note_end_without_calls();
     }
+    assert_eq!(respond(&mut talk, Some("Ask whether they are there.")), None);
+    assert_eq!(asked(&mut talk), None);
+
+    on(&mut talk, message("user", "yes")).unwrap();
+    assert_eq!(asked(&mut talk).as_deref(), Some("yes"));
+    assert_eq!(asked(&mut talk), None, "its response has made a call");
+    delete(&mut talk, "yes");
+    on(&mut talk, message("user", "yes")).unwrap();
+    assert_eq!(asked(&mut talk), None, "it is the same item");
+}
+
+#[test]
+fn the_history_of_a_new_connection_has_no_new_message() {
+    let mut talk = VoiceSession::new("troupe".to_owned(), None);
+    for (role, text) in [("user", "yes"), ("assistant", "Deleted. The next page, too?")] {
+        on(&mut talk, message(role, text)).unwrap();
+    }
+    assert_eq!(asked(&mut talk), None);
 }
 
 #[test]
