@@ -54,8 +54,8 @@ const LOADING_TIMEOUT: Duration = Duration::from_secs(60);
 pub const LOADING_PAUSE: Duration = Duration::from_secs(1);
 /// Services list a few hundred models, each with some 200 bytes.
 const LIST_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Most models that an error names.
-const MODELS_NAMED_MAX: usize = 20;
+/// Most models that an error names. People choose their model from this list, so it has room for all of a large provider.
+const MODELS_NAMED_MAX: usize = 120;
 
 pub fn providers() -> Vec<LanguageModelProvider> {
     let provider = |(name, title, url): (&str, &str, &str)| LanguageModelProvider {

@@ -75,7 +75,7 @@ pub struct ConnectModelArgs {
     /// Provider, or base URL of an OpenAI-compatible endpoint, such as http://127.0.0.1:11434/v1. Providers: ollama,
     /// lmstudio, llamacpp, vllm, openai, anthropic, google, mistral, groq, openrouter, deepseek, together, xai.
     url: Option<String>,
-    /// Name of the model. Optional if the endpoint offers only one model.
+    /// Name of the model. Without it, the command takes the only model of the endpoint, or lists its models.
     #[arg(long, short)]
     model: Option<String>,
     /// Name by which people choose the model [default: the name in --model].
