@@ -78,7 +78,7 @@ async fn a_self_hosted_model_gets_the_same_functions_in_a_small_context() {
         let script = Script::start(context_tokens, 0).await;
         script.connect_model(&node).await;
         let requests = chat_on_all_subjects(&node, &script).await;
-        first_functions.push(requests[0][0]["tools"].clone());
+        first_functions.push((requests[0][0]["tools"].clone(), texts(&requests[0][0], "system")));
         assert_eq!(requests[1].len(), 2, "the tool for Tokyo needs no search");
         assert_eq!(requests[2].len(), 2, "a later message gets its matches");
         for request in requests.iter().flatten() {

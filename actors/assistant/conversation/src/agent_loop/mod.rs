@@ -184,7 +184,7 @@ impl ModelTurn {
         let counts = |id| self.turns.iter().any(|turn| turn.id == id && !turn.is_replaced);
         let stored = Transcript::load(&self.contents, self.conversation, counts);
         let tools = Toolset::of(tools.tools().to_vec());
-        let briefing = self.briefing(&tools);
+        let mut briefing = self.briefing(&tools);
         let mut failures = Vec::new();
         for model in &self.models {
             let mut context_tokens = model.context_tokens();
@@ -192,11 +192,13 @@ impl ModelTurn {
             for shortened in 0..=SHORTENED_MAX {
                 // The first refusal corrects the context. What is too long again has more tokens than it seems.
                 let budget = RequestBudget::of(context_tokens, self.tokens_max, shortened.saturating_sub(1));
+                let form = OfferForm::choose(&tools, model.settings().is_self_hosted(), budget);
+                briefing.is_brief = form == OfferForm::Declared;
                 let mut attempt = ModelAttempt {
                     model,
                     budget,
                     tools: &tools,
-                    form: OfferForm::choose(&tools, model.settings().is_self_hosted(), budget),
+                    form,
                     transcript: stored.clone(),
                     new_entries: 0,
                     candidates: Vec::new(),
@@ -273,6 +275,7 @@ impl ModelTurn {
         SystemPromptInput {
             servers: tools.servers().into_iter().map(introduced).collect(),
             instructions: self.instructions.clone(),
+            is_brief: false,
         }
     }
 

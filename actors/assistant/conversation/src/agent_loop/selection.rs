@@ -70,7 +70,7 @@ impl ModelTurn {
             selection.extend(tools.general_named_in(text));
         }
         selection.extend(called.first().cloned());
-        selection.extend(tools.general_for(self.question()));
+        selection.extend(tools.general_for_message(self.question()));
         selection.extend(matches);
         selection.extend(called);
         selection.extend(self.find_earlier_matches().await);

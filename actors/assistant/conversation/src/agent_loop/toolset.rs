@@ -98,10 +98,8 @@ impl Toolset {
 
     /// The general tool that has most words of a search, more than half of them.
     pub fn general_for(&self, query: &str) -> Option<String> {
-        let query = query.to_lowercase();
-        let words = query.split(|letter: char| !letter.is_alphanumeric());
-        let words: Vec<&str> = words.filter(|word| word.len() >= WORD_BYTES_MIN).collect();
-        let count = |text: &str| words.iter().filter(|word| text.contains(**word)).count();
+        let words = long_words(query);
+        let count = |text: &str| words.iter().filter(|word| text.contains(*word)).count();
         let mut matches = Vec::new();
         for (name, tool) in self.general() {
             let found = count(&format!("{name} {}", tool.description.to_lowercase()));
@@ -109,6 +107,14 @@ impl Toolset {
         }
         let (found, _, name) = matches.into_iter().max()?;
         (2 * found > words.len()).then(|| name.clone())
+    }
+
+    /// The same for a person's message. Its filler words are in any description, so one word must be of the tool's name.
+    pub fn general_for_message(&self, message: &str) -> Option<String> {
+        let name = self.general_for(message)?;
+        let tool = self.get(&name)?;
+        let is_named = long_words(message).iter().any(|word| tool.name.contains(word));
+        is_named.then_some(name)
     }
 
     /// The general tools that a text names, as the notes on attachments and results do.
@@ -154,6 +160,14 @@ impl Toolset {
     }
 }
 
+fn long_words(text: &str) -> Vec<String> {
+    let words = text.split(|letter: char| !letter.is_alphanumeric());
+    words
+        .filter(|word| word.len() >= WORD_BYTES_MIN)
+        .map(str::to_lowercase)
+        .collect()
+}
+
 /// The functions that the loop itself provides.
 fn loop_function(name: &str) -> Option<FunctionTool> {
     let (description, parameters) = match name {
@@ -195,6 +209,11 @@ mod tests {
         );
         assert_eq!(found(QUERY_TABLES).as_deref(), Some(QUERY_TABLES));
         assert_eq!(found("list vacation"), None);
+        assert_eq!(tools.general_for_message("What is 6 * 7?"), None);
+        assert_eq!(
+            tools.general_for_message("What is on my screen?").as_deref(),
+            Some("troupe__look_at_screen")
+        );
         assert_eq!((found("weigh a sample"), found("")), (None, None));
         assert_eq!(
             tools.general_named_in("Wait, calculate, and then use query_tables or troupe__wait."),
