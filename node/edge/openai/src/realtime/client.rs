@@ -1,6 +1,8 @@
-//! One client of the Realtime API: its events, the response in progress, and speech recognition.
+//! One client of the Realtime API: its events and speech recognition. `responding` has the response in progress.
 
-use std::{future::pending, time::Duration};
+mod responding;
+
+use std::time::Duration;
 
 use axum::extract::ws::{CloseFrame, Message, Utf8Bytes, WebSocket, close_code};
 use futures::{StreamExt, future::BoxFuture, stream::FuturesOrdered};
@@ -11,15 +13,12 @@ use troupe_edge::body::BodyPermit;
 use troupe_edge::state::LiveClient;
 use troupe_multimodal::speech::listener::SpeechEvent;
 use troupe_multimodal::speech::{Priority, SpeechError, Transcript};
-use troupe_protocol::openai::realtime::session::Modality;
 use troupe_protocol::{
-    access::Principal,
     conversation::ConversationEvent,
     error::Code,
     id::CorrelationId,
-    openai::question::ChatQuestion,
     openai::realtime::{
-        ClientEvent, GivenItem, ResponseOptions,
+        ClientEvent, GivenItem,
         server::{AudioUsage, EventBody, RealtimeError, ServerEvent},
     },
     routing::ModelState,
@@ -28,16 +27,15 @@ use troupe_protocol::{
 use troupe_runtime::Ticker;
 use troupe_runtime::trace::new_correlation_id;
 
-use super::answer::{SpokenResponse, StopReason};
+use self::responding::{RunningResponse, next_of};
+use super::answer::StopReason;
 use super::audio_input::{AudioInput, hold, whole};
 use super::pending::PendingAnswer;
-use super::remark::{RemarkRequest, WrittenRemark};
-use super::talk::{ResponseInput, VoiceSession, new_id};
+use super::remark::WrittenRemark;
+use super::talk::{VoiceSession, new_id};
 use crate::error::{HandlerResult, OpenAiRefusal};
 use crate::state::OpenAiState;
-use crate::turn::Continuation;
-use crate::turn::RunningTurn;
-use crate::{models, voices};
+use crate::voices;
 
 const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// A client that has sent nothing for this time, not even a pong, is disconnected.
@@ -67,17 +65,6 @@ pub struct RealtimeClient {
     /// When the client last sent something.
     heard: Instant,
     _place: LiveClient,
-}
-
-/// The response in progress. Dropping it cancels the turn.
-struct RunningResponse {
-    /// One of these is present until the text is complete.
-    turn: Option<RunningTurn>,
-    remark: Option<BoxFuture<'static, WrittenRemark>>,
-    trace: CorrelationId,
-    spoken: SpokenResponse,
-    /// The sentence that is being synthesised.
-    saying: Option<BoxFuture<'static, Result<Vec<f32>, SpeechError>>>,
 }
 
 /// A recording of speech.
@@ -384,202 +371,6 @@ impl RealtimeClient {
         }]
     }
 
-    /// Starts what can start: the next sentence, or the requested response.
-    async fn go_on(&mut self) -> Vec<EventBody> {
-        if let Some(answering) = &mut self.answering {
-            if answering.saying.is_none()
-                && let Some(sentence) = answering.spoken.next_sentence()
-            {
-                let state = self.state.clone();
-                let trace = answering.trace;
-                let output = &self.talk.session.audio.output;
-                let voice = output.voice.parse().ok();
-                let speed = output.speed;
-                answering.saying = Some(Box::pin(async move {
-                    let saying = state.speech.say(sentence, voice, speed, Priority::Live);
-                    traced(&state, "speak", trace, saying).await
-                }));
-            }
-            return Vec::new();
-        }
-        if !self.interrupted.is_empty() {
-            return Vec::new();
-        }
-        match self.pending.take() {
-            None => Vec::new(),
-            Some(options) => match self.answer(options).await {
-                Ok(events) => events,
-                Err(refusal) => vec![refused(&refusal, None)],
-            },
-        }
-    }
-
-    /// Starts the response to the last message, or a remark if that message has counted.
-    async fn answer(&mut self, options: ResponseOptions) -> HandlerResult<Vec<EventBody>> {
-        let modality = self.talk.modality(&options)?;
-        let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
-        let input = self.talk.begin_response(&options)?;
-        // Only new words right after a request approve it.
-        self.is_answer_cut |= !matches!(input, ResponseInput::NewMessage(_));
-        let mut turn = None;
-        let mut remark = None;
-        let prompt_bytes;
-        match input {
-            ResponseInput::NewMessage(said) | ResponseInput::RepeatedMessage(said) => {
-                prompt_bytes = said.bytes;
-                turn = Some(self.begin_turn(said, modality, trace).await?);
-            }
-            ResponseInput::NoMessage(request) => {
-                prompt_bytes = request.instructions.len() as u64;
-                remark = Some(self.begin_remark(request)?);
-            }
-        }
-        let spoken = SpokenResponse::new(
-            modality,
-            self.talk.conversation_id().map(|id| id.to_string()),
-            options.metadata,
-            prompt_bytes,
-            self.talk.last_id(),
-        );
-        let events = spoken.opening();
-        self.answering = Some(RunningResponse {
-            turn,
-            remark,
-            trace,
-            spoken,
-            saying: None,
-        });
-        Ok(events)
-    }
-
-    async fn begin_turn(
-        &mut self,
-        mut said: ChatQuestion,
-        modality: Modality,
-        trace: CorrelationId,
-    ) -> HandlerResult<RunningTurn> {
-        let messages = said.before.len() + 1;
-        let continuation = Continuation {
-            conversation: self.talk.continue_conversation(&mut said),
-            is_spoken: modality == Modality::Audio,
-            interrupts_answer: self.is_answer_cut,
-            ..Continuation::default()
-        };
-        let model = &self.talk.session.model;
-        let begun = RunningTurn::begin_after(&self.state, &self.caller.principal, model, said, continuation);
-        let begun = traced(&self.state, "response.create", trace, begun).await;
-        if begun.as_ref().is_err_and(|refusal| !refusal.is_begun()) {
-            self.talk.answered.note_end_without_calls();
-        }
-        let turn = begun?;
-        self.talk.set_conversation(turn.conversation_id(), messages);
-        self.is_answer_cut = false;
-        Ok(turn)
-    }
-
-    fn begin_remark(&self, request: RemarkRequest) -> HandlerResult<BoxFuture<'static, WrittenRemark>> {
-        let selected = models::select(&self.state, &self.talk.session.model)?;
-        let principal = Principal::clone(&self.caller.principal);
-        Ok(Box::pin(request.write(
-            self.state.clone(),
-            selected.language_model,
-            principal,
-        )))
-    }
-
-    fn on_remark(&mut self, remark: WrittenRemark) -> Vec<EventBody> {
-        let Some(mut answering) = self.answering.take() else {
-            return Vec::new();
-        };
-        answering.remark = None;
-        let events = answering.spoken.on_remark(remark);
-        self.keep(answering);
-        events
-    }
-
-    async fn cancel(&mut self, id: Option<&str>) -> HandlerResult<Vec<EventBody>> {
-        let is_it = |answering: &mut RunningResponse| id.is_none_or(|id| id == answering.spoken.id());
-        match self.answering.take_if(is_it) {
-            Some(answering) => Ok(self.stopped(answering, StopReason::Client).await),
-            // The response that is about to start has no ID yet.
-            None if id.is_none() && self.pending.cancel() => Ok(Vec::new()),
-            None => Err(OpenAiRefusal::at(
-                "response_id",
-                "must be the ID of a response that is in progress",
-            )),
-        }
-    }
-
-    /// The events for a response that ends early. Its text becomes part of the conversation.
-    async fn stopped(&mut self, mut answering: RunningResponse, why: StopReason) -> Vec<EventBody> {
-        if let Some(turn) = answering.turn.take() {
-            turn.interrupt().await;
-            self.interrupted.push_back(Box::pin(wait_for_end(turn)));
-        }
-        self.is_answer_cut = true;
-        let events = answering.spoken.stop(why);
-        self.talk.take_in(answering.spoken.into_output());
-        events
-    }
-
-    async fn on_turn(&mut self, event: HandlerResult<ConversationEvent>) -> Vec<EventBody> {
-        let Some(mut answering) = self.answering.take() else {
-            return Vec::new();
-        };
-        let event = match event {
-            Ok(event) => event,
-            Err(refusal) => {
-                answering.turn = None;
-                return self
-                    .stopped(answering, StopReason::Failed(refusal.body().error))
-                    .await;
-            }
-        };
-        if matches!(&event, ConversationEvent::TurnEnded { turn } if turn.calls.is_empty()) {
-            self.talk.answered.note_end_without_calls();
-        }
-        if let ConversationEvent::TurnEnded { turn } = &event
-            && let Some(written) = answering.turn.take()
-            && let Err(refusal) = written.ended(turn).await
-        {
-            return self
-                .stopped(answering, StopReason::Failed(refusal.body().error))
-                .await;
-        }
-        let events = answering.spoken.on(&event);
-        self.keep(answering);
-        events
-    }
-
-    async fn said(&mut self, sound: Result<Vec<f32>, SpeechError>) -> Vec<EventBody> {
-        let Some(mut answering) = self.answering.take() else {
-            return Vec::new();
-        };
-        answering.saying = None;
-        let events = match sound {
-            Ok(sound) => answering.spoken.said(&sound),
-            Err(error) => {
-                return self
-                    .stopped(
-                        answering,
-                        StopReason::Failed(OpenAiRefusal::from(error).body().error),
-                    )
-                    .await;
-            }
-        };
-        self.keep(answering);
-        events
-    }
-
-    /// Continues a response, or stores its result.
-    fn keep(&mut self, answering: RunningResponse) {
-        if answering.spoken.is_over() {
-            self.talk.take_in(answering.spoken.into_output())
-        } else {
-            self.answering = Some(answering);
-        }
-    }
-
     /// Whether the client received all events in time.
     async fn tell(&mut self, socket: &mut WebSocket, events: Vec<EventBody>) -> bool {
         for what in events {
@@ -621,45 +412,6 @@ async fn traced<T, E>(
     system
         .trace(&state.edge_path, "websocket", title, trace, step, outcome_of)
         .await
-}
-
-/// Waits for an interrupted turn, whose outcome the next turn knows. Returns whether it may have made a call.
-async fn wait_for_end(mut turn: RunningTurn) -> bool {
-    while let Ok(event) = turn.next().await {
-        if let ConversationEvent::TurnEnded { turn: ended } = event {
-            // It fails for a cancelled turn, which is expected here.
-            let _ = turn.ended(&ended).await;
-            return !ended.calls.is_empty();
-        }
-    }
-    true
-}
-
-/// The next event of a response. Cancel-safe.
-async fn next_of(answering: &mut Option<RunningResponse>) -> NextEvent {
-    let Some(RunningResponse {
-        turn, remark, saying, ..
-    }) = answering
-    else {
-        return pending().await;
-    };
-    let written = async {
-        match (turn, remark) {
-            (Some(turn), _) => NextEvent::Turn(Box::new(turn.next().await)),
-            (None, Some(remark)) => NextEvent::Remark(remark.await),
-            (None, None) => pending().await,
-        }
-    };
-    let said = async {
-        match saying {
-            Some(saying) => saying.await,
-            None => pending().await,
-        }
-    };
-    tokio::select! {
-        event = written => event,
-        sound = said => NextEvent::Said(sound),
-    }
 }
 
 /// The audio of an item that has audio but no transcript.

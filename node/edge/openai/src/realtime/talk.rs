@@ -1,5 +1,7 @@
 //! Settings and items of a session. Pure.
 
+mod items;
+
 use serde_json::Value;
 use troupe_multimodal::speech::language::{Language, LanguageHint, NoLanguage};
 use troupe_protocol::id::ConversationId;
@@ -8,7 +10,7 @@ use troupe_protocol::{
     openai::{
         question::{ChatQuestion, Speaker, joined},
         realtime::{
-            ClientEvent, GivenItem, GivenPart, ResponseOptions,
+            ClientEvent, GivenItem, ResponseOptions,
             server::{EventBody, Item, Part, Status},
             session::{
                 Audio, AudioFormat, AudioInput, AudioOutput, Modality, SAMPLE_RATE_HZ, Session,
@@ -18,6 +20,7 @@ use troupe_protocol::{
     },
 };
 
+use self::items::{added, held_by, item_of, message_keys, text_of};
 use super::answered::{AnsweredMessages, MessageKey};
 use super::remark::RemarkRequest;
 use crate::error::{HandlerResult, OpenAiRefusal};
@@ -27,8 +30,6 @@ use crate::voices;
 const ITEMS_MAX: usize = 2_048;
 /// Maximum size of all messages.
 const MESSAGES_BYTES_MAX: usize = 1024 * 1024;
-/// Memory of a part of a message besides its text.
-const PART_BYTES: usize = size_of::<Part>();
 /// Speeds of speech.
 const SPEED: std::ops::RangeInclusive<f32> = 0.25..=1.5;
 
@@ -460,19 +461,6 @@ impl VoiceSession {
     }
 }
 
-fn added(item: Item, previous_item_id: Option<String>) -> Vec<EventBody> {
-    vec![
-        EventBody::ItemAdded {
-            item: item.clone(),
-            previous_item_id: previous_item_id.clone(),
-        },
-        EventBody::ItemDone {
-            item,
-            previous_item_id,
-        },
-    ]
-}
-
 fn pcm(param: &str, format: AudioFormat) -> HandlerResult<AudioFormat> {
     if format.kind == "audio/pcm" && format.rate == SAMPLE_RATE_HZ {
         Ok(format)
@@ -483,86 +471,6 @@ fn pcm(param: &str, format: AudioFormat) -> HandlerResult<AudioFormat> {
         );
         Err(OpenAiRefusal::at(param, reason))
     }
-}
-
-fn item_of(given: &GivenItem) -> HandlerResult<Item> {
-    if given.kind != "message" {
-        let reason = format!("must be \"message\", not {:?}", given.kind);
-        return Err(OpenAiRefusal::at("item.type", reason));
-    }
-    let role = match given.role.as_deref() {
-        Some("user") => "user",
-        Some("assistant") => "assistant",
-        Some("system") => "system",
-        _ => {
-            return Err(OpenAiRefusal::at(
-                "item.role",
-                "must be \"user\", \"assistant\" or \"system\"",
-            ));
-        }
-    };
-    let parts = given.content.iter().enumerate();
-    let content: Vec<Part> = parts
-        .map(|(place, part)| part_of(place, part))
-        .collect::<HandlerResult<_>>()?;
-    Ok(Item::Message {
-        id: given.id.clone().unwrap_or_else(|| new_id("item")),
-        object: "realtime.item",
-        status: Status::Completed,
-        role,
-        content,
-    })
-}
-
-fn part_of(place: usize, part: &GivenPart) -> HandlerResult<Part> {
-    let kind = match part.kind.as_str() {
-        "input_text" | "text" => "input_text",
-        "output_text" => "output_text",
-        "output_audio" => "output_audio",
-        "input_audio" if part.transcript.is_some() => "input_audio",
-        other => {
-            let reason = format!("has the unsupported type {other:?}; only text is supported");
-            return Err(OpenAiRefusal::at(format!("item.content[{place}]"), reason));
-        }
-    };
-    Ok(Part {
-        kind,
-        text: part.text.clone(),
-        transcript: part.transcript.clone(),
-    })
-}
-
-/// Size of a message with all of its texts. The router limits the size of calls.
-fn held_by(item: &Item) -> usize {
-    let Item::Message { id, content, .. } = item else {
-        return 0;
-    };
-    let length = |text: &Option<String>| text.as_ref().map_or(0, String::len);
-    let parts = content
-        .iter()
-        .map(|part| PART_BYTES + length(&part.text) + length(&part.transcript));
-    id.len() + parts.sum::<usize>()
-}
-
-/// The person's messages among these items.
-fn message_keys(items: &[Item]) -> Vec<MessageKey> {
-    let messages = items
-        .iter()
-        .filter(|item| matches!(item, Item::Message { role: "user", .. }));
-    messages
-        .map(|item| MessageKey::new(item.id(), &text_of(item)))
-        .collect()
-}
-
-/// The text of a message.
-fn text_of(item: &Item) -> String {
-    let Item::Message { content, .. } = item else {
-        return String::new();
-    };
-    let texts = content
-        .iter()
-        .filter_map(|part| part.text.as_deref().or(part.transcript.as_deref()));
-    texts.collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]

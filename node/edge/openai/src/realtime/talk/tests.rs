@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 use serde_json::{Value, json};
 
+use super::items::PART_BYTES;
 use super::*;
 
 fn on(talk: &mut VoiceSession, event: Value) -> HandlerResult<Vec<EventBody>> {
