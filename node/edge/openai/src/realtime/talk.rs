@@ -76,10 +76,10 @@ pub struct VoiceSession {
 /// What a response answers.
 #[derive(Debug)]
 pub enum ResponseInput {
-    NewMessage(ChatQuestion),
+    NewQuestion(ChatQuestion),
     /// The last message, whose response has ended before any call.
-    RepeatedMessage(ChatQuestion),
-    NoMessage(RemarkRequest),
+    RepeatedQuestion(ChatQuestion),
+    Remark(RemarkRequest),
 }
 
 #[derive(Debug)]
@@ -275,7 +275,7 @@ impl VoiceSession {
             .note_response(&message_keys(&self.items), question.map(|(_, key)| key));
         let Some((place, _)) = question else {
             self.last_remark = Some(own_instructions.clone());
-            return Ok(ResponseInput::NoMessage(RemarkRequest {
+            return Ok(ResponseInput::Remark(RemarkRequest {
                 session_instructions: joined(&instructions),
                 instructions: own_instructions,
                 history: before,
@@ -301,9 +301,9 @@ impl VoiceSession {
             functions: 0,
         };
         if is_new {
-            Ok(ResponseInput::NewMessage(said))
+            Ok(ResponseInput::NewQuestion(said))
         } else {
-            Ok(ResponseInput::RepeatedMessage(said))
+            Ok(ResponseInput::RepeatedQuestion(said))
         }
     }
 

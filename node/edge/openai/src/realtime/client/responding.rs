@@ -67,16 +67,16 @@ impl RealtimeClient {
         let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
         let input = self.talk.begin_response(&options)?;
         // Only new words right after a request approve it.
-        self.is_answer_cut |= !matches!(input, ResponseInput::NewMessage(_));
+        self.is_answer_cut |= !matches!(input, ResponseInput::NewQuestion(_));
         let mut turn = None;
         let mut remark = None;
         let prompt_bytes;
         match input {
-            ResponseInput::NewMessage(said) | ResponseInput::RepeatedMessage(said) => {
+            ResponseInput::NewQuestion(said) | ResponseInput::RepeatedQuestion(said) => {
                 prompt_bytes = said.bytes;
                 turn = Some(self.begin_turn(said, modality, trace).await?);
             }
-            ResponseInput::NoMessage(request) => {
+            ResponseInput::Remark(request) => {
                 prompt_bytes = request.instructions.len() as u64;
                 remark = Some(self.begin_remark(request)?);
             }

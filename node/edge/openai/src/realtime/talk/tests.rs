@@ -20,8 +20,8 @@ fn respond(talk: &mut VoiceSession, instructions: Option<&str>) -> Option<ChatQu
         ..ResponseOptions::default()
     };
     match talk.begin_response(&options).unwrap() {
-        ResponseInput::NewMessage(said) | ResponseInput::RepeatedMessage(said) => Some(said),
-        ResponseInput::NoMessage(_) => None,
+        ResponseInput::NewQuestion(said) | ResponseInput::RepeatedQuestion(said) => Some(said),
+        ResponseInput::Remark(_) => None,
     }
 }
 

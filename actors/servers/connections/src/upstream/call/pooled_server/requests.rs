@@ -282,7 +282,6 @@ impl PooledServer {
         outgoing: &OutgoingRequest<'_>,
     ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
         let method = outgoing.method;
-        let name = outgoing.name;
         let id_as_text = || AttributeValue::Text(id.to_string());
         self.system.traces().annotate("jsonrpc.request.id", id_as_text);
         let mut has_read_tools_again = false;
@@ -315,7 +314,7 @@ impl PooledServer {
             }
             let mirrors = mirrors
                 .as_ref()
-                .zip(name)
+                .zip(outgoing.name)
                 .and_then(|(of_tools, tool)| of_tools.get(tool));
             let abandon = AbandonOnDrop {
                 connection: Some(&connection),
@@ -326,7 +325,7 @@ impl PooledServer {
                 caller: caller.as_deref(),
                 id,
                 method,
-                name,
+                name: outgoing.name,
                 params: outgoing.params,
                 client: outgoing.client,
                 wants_progress: outgoing.wants_progress,
