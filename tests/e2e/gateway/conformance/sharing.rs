@@ -101,6 +101,12 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
         .cli(&["server", "set", "desk", "--sharing", "per_session"])
         .await
         .ok();
+    // The worker has called the shared process, whose state it no longer has.
+    let first_answer = said(&worker, "folder").await;
+    assert!(
+        first_answer.starts_with("file:///srv/shop\nThe earlier process"),
+        "{first_answer}"
+    );
     assert_eq!(said(&worker, "folder").await, "file:///srv/shop");
 }
 
