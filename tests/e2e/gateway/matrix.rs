@@ -518,6 +518,12 @@ async fn failures_at(node: &Node, server: &Server, fixture: Option<&Fixture>) ->
     }
     for entrance in ENTRANCES {
         for era in Era::BOTH {
+            // A former caller's cancelled call keeps a shared process's questions from another window for a minute.
+            if server.transport == Transport::Stdio
+                && matches!(entrance, Entrance::Connect | Entrance::ConnectToOne)
+            {
+                node.cli(&["server", "restart", server.name]).await.ok();
+            }
             match Cell::open(node, server, entrance, era).await {
                 Ok(cell) => {
                     failures.extend(cell.failures().await);

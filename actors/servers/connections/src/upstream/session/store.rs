@@ -286,6 +286,12 @@ impl StoredSessions {
 
     /// Removes the records of a client that has ended. Those that stay are removed later, as unused.
     pub(in crate::upstream) async fn remove_client(&self, client: NamedClient) {
+        // Another node may have stored the client's last call a moment ago.
+        if self.cluster.holds_lease()
+            && let Err(error) = self.tree.linearize(Deadline::within(WRITE_TIMEOUT)).await
+        {
+            tracing::debug!(%error, "cannot read the latest records of a client that has ended");
+        }
         let records = self.tree.scan_prefix(&prefix_of(client));
         let keys: Vec<String> = records.flatten().map(|(key, _)| key).collect();
         for keys in keys.chunks(REMOVALS_PER_WRITE_MAX) {
