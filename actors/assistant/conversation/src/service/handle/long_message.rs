@@ -31,6 +31,19 @@ pub(crate) fn question_in(message: &str) -> Result<&str, ConversationError> {
     Ok(message)
 }
 
+/// The file's text. A search in it would find the question as its own best answer. Any other first line may be a table's header.
+fn without_question(message: &str) -> &str {
+    let question = main_question(message, QUESTION_BYTES_MAX);
+    if !question.ends_with('?') {
+        return message;
+    }
+    let trimmed = message.trim();
+    let rest = trimmed
+        .strip_suffix(question)
+        .or_else(|| trimmed.strip_prefix(question));
+    rest.map_or(message, |rest| rest.trim_matches(['\r', '\n']))
+}
+
 impl ConversationsHandle {
     /// Stores a long message as a file, for as long as its conversation exists. Nothing for a message that is short enough.
     pub(super) async fn attach_long_message(
@@ -49,11 +62,29 @@ impl ConversationsHandle {
             name: FILE_NAME.to_owned(),
             other_name: FILE_NAME.to_owned(),
             media_type: "text/plain".to_owned(),
-            bytes: message.to_owned().into(),
+            bytes: without_question(message).to_owned().into(),
         };
         let stored = files.keep(file, id, principal).await;
         stored
             .map(Some)
             .map_err(|problem| ConversationError::LongMessage(Box::new(problem)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_lacks_a_question_but_keeps_a_header() {
+        let rows = "1,Ada\n".repeat(1_000);
+        let table = format!("id,name\n{}", rows.trim_end());
+        for message in [
+            format!("{table}\n\nWho is first?"),
+            format!("Who is first?\n\n{table}"),
+            table.clone(),
+        ] {
+            assert_eq!(without_question(&message), table);
+        }
     }
 }
