@@ -108,6 +108,13 @@ groups:
           severity: warning
         annotations:
           summary: "Calls to server {{ $labels.server }} fail; troupe status names the tool and the cause"
+      - alert: TroupeToolErrors
+        expr: max(troupe_warnings{code="calls_failing"}) > 0 unless max(troupe_server_failing) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A server answers only with errors or HTTP 429; troupe status names it and its message"
       - alert: TroupeCallWarning
         expr: max by (code) (troupe_warnings{code=~"calls_slow|callers_refused|calls_dropped"}) > 0
         for: 1m

@@ -208,7 +208,7 @@ pub struct NodeStatus {
     pub index: IndexProgress,
     /// Number of servers by status.
     pub servers: StatusCounts,
-    /// Those of `servers` that have the warning `calls_failing` and are not offline.
+    /// Those of `servers` whose calls fail or whose process keeps crashing, and that are not offline.
     #[serde(default)]
     pub servers_failing: StatusCounts,
     /// Number of enabled servers that are processes without a sandbox.

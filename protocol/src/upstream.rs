@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::ClearText;
+use crate::health::Crashes;
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
 use crate::sandbox::SandboxSupport;
@@ -177,6 +178,9 @@ pub struct ProcessInfo {
     /// Whether a call has failed because the process uses the legacy generation.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_modern_era: bool,
+    /// The crashes of the processes before this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub crashes: Option<Crashes>,
 }
 
 impl ProcessInfo {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { assertAccessible, assertAccessibleOnAllScreens, assertNoComplaints, DESKTOP, launch, loggedIn, PHONE, screenshot, visit } from "./support/browser.js";
+import { crashTwice } from "./support/faults.js";
 import { assertEventually, eventually, servers, TroupeNode } from "./support/node.js";
 
 const HEALTHY = ["calendar", "crm", "mail", "orders", "stock", "tickets", "time", "wiki"];
@@ -35,6 +36,7 @@ before(async () => {
     keys[name] = (await nodes[0].send("POST", "/api/v1/keys", { name, role })).key;
   }
   const [desk, batch, dashboard] = await Promise.all(nodes.map((node, index) => node.mcp(Object.values(keys)[index])));
+  await nodes[0].send("PUT", "/api/v1/servers/reports/tools/quarterly_report/expected-duration", { duration_ms: 500 });
   const slow = [1, 2, 3].map(() => dashboard("reports__quarterly_report"));
   for (const name of [...HEALTHY, "billing", "billing"]) await desk(`${name}__look_up`);
   for (let count = 0; count < 20; count++) await batch("billing__list_invoices", { all: true });
@@ -98,6 +100,7 @@ test("the first page names the failing server, its message, its client and the s
 
 test("the actor pages begin with the failing server, which is not green", async () => {
   const page = await asOperator(nodes[0]);
+  await crashTwice(nodes[0], "billing");
   const assertFailing = async (place) => {
     assert.match(await place.getByText("failing", { exact: true }).getAttribute("class"), /text-bad/);
     assert.equal(await place.locator(".text-ok").count(), 0);
@@ -118,6 +121,7 @@ test("the actor pages begin with the failing server, which is not green", async 
   await assertFailing(page.getByRole("group", { name: "Tree" }).locator("li li").first());
   await assertAccessibleOnAllScreens(page, "busy-tree");
   assertNoComplaints(page, "the actor of a failing server");
+  await nodes[0].cli("server", "restart", "billing");
 });
 
 test("no node keeps an argument or a secret that an error message quotes", async () => {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
+import { giveUpOn } from "./support/faults.js";
 import { longTest } from "./support/long.js";
 import { assertEventually, servers, TroupeNode } from "./support/node.js";
 
@@ -25,6 +26,8 @@ before(async () => {
   await node.addServer("billing", servers.troubled);
   const call = await node.mcp(node.key);
   for (let count = 0; count < 20; count++) await call("billing__list_invoices", { all: true });
+  await node.addServer("reports", servers.troubled);
+  await giveUpOn(node, "reports", 5);
   await node.send("PUT", "/api/v1/secrets/crm-token", { value: "former-value" });
   await node.send("POST", "/api/v1/servers", { name: "crm", url: `http://127.0.0.1:${crm.address().port}/mcp`, headers: { Authorization: `Bearer \${secret:crm-token}` } });
   await node.send("POST", "/api/v1/servers", { name: "wiki", command: join(node.folder, "deleted") });
@@ -42,8 +45,8 @@ const withRole = async (role) => loggedIn(browser, node, {}, (await node.send("P
 
 test("a user learns why a server is red, without its message and without options", async () => {
   const page = await withRole("user");
-  await visit(page, "/registry/servers/billing");
-  await page.getByText("Recent calls to this server have failed").waitFor();
+  await visit(page, "/registry/servers/reports");
+  await page.getByText("This server has failed lately").waitFor();
   assert.doesNotMatch(await page.locator("main").innerText(), /too many|--sharing/);
   await assertAccessibleOnAllScreens(page, "remedies-user");
   await visit(page, "/registry/catalog");
@@ -79,23 +82,27 @@ test("offline servers come before a failing tool, and each button leads to the e
   await visit(page, "/console");
   const dialog = page.getByRole("dialog");
   const assertTitles = (titles) => assertEventually(async () => assert.deepEqual(await warningsOf(page).getByRole("heading").allInnerTexts(), titles));
-  await assertTitles(["crm is offline", "wiki is offline", "billing: only errors from list_invoices"]);
+  const ofTools = ["reports: no answer from wait_and_read", "billing: only errors from list_invoices"];
+  await assertTitles(["crm is offline", "wiki is offline", ...ofTools]);
   assert.doesNotMatch((await warningsOf(page).allInnerTexts()).join(), / --|troupe /);
   await assertAccessibleOnAllScreens(page, "remedies-overview");
 
   await page.getByRole("button", { name: "Replace secret" }).click();
   await dialog.getByLabel("Value").fill("valid-token");
   await dialog.getByRole("button", { name: "Save" }).click();
-  await assertTitles(["wiki is offline", "billing: only errors from list_invoices"]);
+  await assertTitles(["wiki is offline", ...ofTools]);
   await page.getByRole("button", { name: "Edit command" }).click();
   await dialog.getByLabel("Command", { exact: true }).fill(servers.troubled.join(" "));
   await dialog.getByRole("button", { name: "Save" }).click();
-  await assertTitles(["billing: only errors from list_invoices"]);
+  await assertTitles(ofTools);
+  const call = await node.mcp(node.key);
+  await call("billing__list_invoices");
+  await assertTitles([ofTools[0]]);
   await page.getByRole("button", { name: "Restart" }).click();
   await dialog.getByRole("button", { name: "Restart" }).click();
-  await assertTitles(["billing passed its health check after a change"]);
-  await page.getByText("Waits for a successful call of list_invoices").waitFor();
-  await (await node.mcp(node.key))("billing__list_invoices");
+  await assertTitles(["reports passed its health check after a change"]);
+  await page.getByText("Waits for a successful call of wait_and_read").waitFor();
+  await call("reports__wait_and_read", { folder: node.folder, name: "release" });
   await page.getByText("No warnings.").waitFor();
   assertNoComplaints(page, "remedies");
 });

@@ -1,6 +1,6 @@
 //! An MCP server over HTTP (modern era) within the test's own process: it lives as long as the test wants, whatever
 //! becomes of the nodes. Its tools: `echo` (`text`; "fail" is an error), `wait` (`ms`), and `read` (`ms`), which says that it changes nothing.
-//! A call with `"held": true` waits for [`HttpUpstream::release`].
+//! A call with `"held": true` waits for [`HttpUpstream::release`], and one with `"status": "503 Down"` gets that HTTP status.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -102,10 +102,11 @@ async fn serve(stream: TcpStream, seen: Arc<Seen>) {
         if message["params"]["arguments"]["held"] == true {
             seen.released.notified().await;
         }
-        let (status, answer) = match () {
-            () if !request.is_post => ("405 Method Not Allowed", String::new()),
-            () if message["id"].is_null() => ("202 Accepted", String::new()),
-            () => ("200 OK", answer(&message, &seen.calls).await.to_string()),
+        let (status, answer) = match message["params"]["arguments"]["status"].as_str() {
+            Some(status) => (status, "Try again next month".to_owned()),
+            None if !request.is_post => ("405 Method Not Allowed", String::new()),
+            None if message["id"].is_null() => ("202 Accepted", String::new()),
+            None => ("200 OK", answer(&message, &seen.calls).await.to_string()),
         };
         let whole = format!(
             "HTTP/1.1 {status}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{answer}",

@@ -1,4 +1,7 @@
-"""An MCP server (2025-06-18, stdio) that passes every health check, while its tools fail, take long or wait."""
+"""An MCP server (2025-06-18, stdio) that passes every health check, while its tools fail, take long or wait.
+
+With CRASH_AFTER_S it ends by itself after that time, and with TOKEN=expired it lists no tools.
+"""
 import json
 import os
 import sys
@@ -7,6 +10,8 @@ import time
 from pathlib import Path
 
 TOOLS = ["look_up", "list_invoices", "quarterly_report", "log_in", "wait_and_read", "wait_and_write"]
+if os.environ.get("TOKEN") == "expired":
+    TOOLS = []
 printing = threading.Lock()
 
 
@@ -45,6 +50,10 @@ def answer(request: dict) -> None:
         print(json.dumps({"jsonrpc": "2.0", "id": request["id"], **reply}), flush=True)
 
 
+if "CRASH_AFTER_S" in os.environ:
+    crash = threading.Timer(float(os.environ["CRASH_AFTER_S"]), os._exit, [137])
+    crash.daemon = True
+    crash.start()
 for message in map(json.loads, sys.stdin):
     if "id" in message:
         threading.Thread(target=answer, args=[message], daemon=True).start()

@@ -41,6 +41,8 @@ warning_codes! {
     AccountNotProvisioned = "account_not_provisioned",
         "Users have signed in whom SCIM has not provisioned, so the identity provider cannot deactivate \
          them.";
+    AddressUnreachable = "address_unreachable",
+        "Other nodes cannot connect to the address of this node, so they cannot fetch its files.";
     AuditDeliveryBehind = "audit_delivery_behind",
         "Audit entries wait for their webhook or collector, which fails or is slow.";
     BackupFailed = "backup_failed",
@@ -50,7 +52,8 @@ warning_codes! {
     CallsDropped = "calls_dropped",
         "Troupe itself repeatedly fails to serve the requests of clients.";
     CallsFailing = "calls_failing",
-        "The calls of a server or tool fail repeatedly, or get no answer.";
+        "The calls of a server or tool fail repeatedly, or get no answer. Errors of tools and HTTP 429 have the \
+         severity `warning`, and all other failures have `error`.";
     CallsSlow = "calls_slow",
         "A tool takes much longer than usual.";
     CapacityAlmostUsed = "capacity_almost_used",
@@ -90,6 +93,9 @@ warning_codes! {
         "A server has a version that its catalogue marks as deprecated.";
     EventWebhookFailed = "event_webhook_failed",
         "The receiver at `console.webhook_url` did not accept the last event.";
+    FilesSetAside = "files_set_aside",
+        "The node has files of a server that the server no longer uses, such as its last changes before a \
+         failover.";
     GenerationNotChosen = "generation_not_chosen",
         "A call has failed, because a server without a chosen `--generation` runs with the legacy generation \
          of MCP.";
@@ -137,6 +143,8 @@ warning_codes! {
         "An actor is restarting, or has restarted several times.";
     ScimNotApplied = "scim_not_applied",
         "Changes that the identity provider sent by SCIM within the last day were not applied.";
+    SecretMissing = "secret_missing",
+        "A server still runs, but cannot start again, because one of its secrets is not set.";
     SecretSourceUnavailable = "secret_source_unavailable",
         "An external source of secrets is unavailable.";
     SecretsKeyAbsent = "secrets_key_absent",
@@ -145,6 +153,8 @@ warning_codes! {
         "A server cannot fail over, because it has local files, or its home folder is too large to copy.";
     ServerCopyOutdated = "server_copy_outdated",
         "The copy of a server's files is outdated, so the server could lose changes in a failover.";
+    ServerCrashing = "server_crashing",
+        "The process of a server keeps ending, although Troupe has not stopped it.";
     ServerFilesLocal = "server_files_local",
         "A server has local files, and answers without them when it moves to another node.";
     ServerMisplaced = "server_misplaced",
@@ -155,6 +165,8 @@ warning_codes! {
         "A server is disabled, because a secret was missing when its setup was applied.";
     ServersOffline = "servers_offline",
         "One or more servers fail their health checks.";
+    ServersUnbalanced = "servers_unbalanced",
+        "Some nodes run more servers than others, and `troupe node rebalance` can move some.";
     SettingsDiffer = "settings_differ",
         "Settings that should be equal on all nodes have different values.";
     SetupFinding = "setup_finding",
@@ -180,6 +192,10 @@ warning_codes! {
         "Two nodes refuse their link, because their timings in `[cluster]` differ.";
     ToolsHeld = "tools_held",
         "Tools are hidden until their changed definitions are reviewed.";
+    ToolsLost = "tools_lost",
+        "A server that had tools lists none now.";
+    TwoNodes = "two_nodes",
+        "The cluster has two nodes, and needs a third to survive the loss of one.";
     UnderReplicated = "under_replicated",
         "Fewer voters are up than the cluster should have.";
     Unencrypted = "unencrypted",

@@ -68,7 +68,7 @@ pub struct ServerPlace {
     pub name: String,
     /// Result of the server's health checks.
     pub status: HealthStatus,
-    /// Whether the server or one of its tools has the warning `calls_failing`.
+    /// Whether the server has the warning `calls_failing` or `server_crashing` with the severity `error`.
     #[serde(default)]
     pub is_failing: bool,
     /// The node that runs the server's process; none if several nodes connect to the server.

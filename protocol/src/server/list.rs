@@ -53,7 +53,7 @@ pub struct ServerSummary {
     pub enabled: bool,
     /// Status of the server.
     pub status: HealthStatus,
-    /// Whether the server or one of its tools has the warning `calls_failing`.
+    /// Whether the server has the warning `calls_failing` or `server_crashing` with the severity `error`.
     #[serde(default)]
     pub is_failing: bool,
     /// Round-trip time of the last health check in milliseconds.
@@ -136,7 +136,7 @@ pub struct ServerQuery {
     pub search: Option<String>,
     /// Only servers with this status.
     pub status: Option<HealthStatus>,
-    /// Only servers that are not offline and have the warning `calls_failing`; with `false`, only the others.
+    /// Only servers that are not offline and have `is_failing`; with `false`, only the others.
     pub failing: Option<bool>,
     /// Order: `name`, `title`, `status`, `latency`, `uptime`, `last_active` or `updated`; a leading `-` reverses the
     /// order. Default: by name, or by relevance for a search.

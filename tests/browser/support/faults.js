@@ -1,4 +1,4 @@
-// Four faults at once that no health check finds.
+// Faults that no health check finds.
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -8,6 +8,23 @@ const WAITING_CALLS = 12;
 
 async function repeat(times, call) {
   for (let count = 0; count < times; count++) await call();
+}
+
+/** Calls `wait_and_read` of a server with `troubled.py`, and cancels the calls once they wait there. */
+export async function giveUpOn(node, server, calls) {
+  const call = await node.mcp(node.key);
+  const folder = mkdtempSync(join(node.folder, "calls-"));
+  const waiting = Array.from({ length: calls }, (_, index) => call(`${server}__wait_and_read`, { folder, name: `${index}` }).catch(String));
+  await eventually("the calls at the server", 60_000, () => readdirSync(folder).length === calls);
+  await call.cancelAll();
+  await Promise.all(waiting);
+}
+
+/** Ends the process of a server with `troubled.py` twice, and returns when the server is failing. */
+export async function crashTwice(node, server) {
+  const call = await node.mcp(node.key);
+  await repeat(2, () => call(`${server}__wait_and_write`, { last_words: "out of memory" }).catch(String));
+  await eventually("the failing server", 60_000, async () => (await node.get(`/api/v1/servers/${server}`)).is_failing);
 }
 
 /**

@@ -169,15 +169,16 @@ async fn all_nodes_warn_of_a_failing_tool_until_a_person_or_a_success_ends_that(
         node.wait_online("shop").await;
     }
     let fail = async |node: &Node| {
-        let arguments = json!({ "arguments": { "text": "fail" } });
-        node.api
+        let arguments = json!({ "arguments": { "status": "500 Internal Server Error" } });
+        let answer = node
+            .api
             .post("/api/v1/servers/shop/tools/echo/call", &arguments)
-            .await
-            .ok();
+            .await;
+        assert!(answer.text.contains("HTTP 500"), "{answer:?}");
         node.call_tool("shop", "read", json!({})).await;
     };
 
-    for node in cluster.nodes.iter().cycle().take(20) {
+    for node in cluster.nodes.iter().cycle().take(5) {
         fail(node).await;
     }
     wait_event("Calls to shop/echo began to fail").await;
@@ -197,7 +198,7 @@ async fn all_nodes_warn_of_a_failing_tool_until_a_person_or_a_success_ends_that(
     delivered.lock().unwrap().clear();
 
     let leader = cluster.leader().await;
-    for _ in 0..20 {
+    for _ in 0..5 {
         fail(&cluster.nodes[leader]).await;
     }
     wait_event("Calls to shop/echo began to fail").await;

@@ -231,7 +231,7 @@ async fn failing_tool(company: &Company) {
     company.call(1, "books", "spoil").await;
     company.call(20, "books", "find").await;
     company
-        .expect("books: only errors from find", "is closed", "Restart")
+        .expect("books: only errors from find", "is closed", "Review calls")
         .await;
     company.restart_books("find").await;
 }

@@ -246,7 +246,32 @@ impl EventsActor {
         self.events
             .announce("cluster/offline/", offline, describe)
             .await?;
+        self.check_crashes().await?;
         self.check_calls().await
+    }
+
+    /// One event for the first crash of a series. The warning about further ones has its own events.
+    async fn check_crashes(&self) -> Result<(), WriteError> {
+        let registry = self.sources.registry.view();
+        let health = self.sources.health.view();
+        let series = |announced: &ObservedStates| {
+            let mut states = ObservedStates::new();
+            for entry in registry.entries() {
+                let crashes = health.get(&entry.name).and_then(|report| report.crashes);
+                let first_ms = crashes.map(|crashes| crashes.first_at.unix_ms().to_string());
+                // A new leader may not have heard the server's report yet.
+                let state = first_ms.or_else(|| announced.get(entry.name.as_str()).cloned());
+                states.extend(state.map(|state| (entry.name.to_string(), state)));
+            }
+            states
+        };
+        let describe = |server: &str, _: Option<&str>, after: Option<&str>| {
+            let text = format!(
+                "The process of {server} ended, although Troupe had not stopped it, and was started again."
+            );
+            after.map(|_| event(ClusterEventKind::Server, server, (Severity::Warning, text)))
+        };
+        self.events.announce("cluster/crashed/", series, describe).await
     }
 
     /// The state of a warning has its server, if any, and its topic.

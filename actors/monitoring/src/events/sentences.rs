@@ -156,6 +156,8 @@ pub fn topic_of(found: &Attention) -> String {
     match &found.warning.code {
         WarningCode::CallsFailing => format!("failed calls to {}", place_of(found)),
         WarningCode::CallsSlow => format!("the duration of {}", place_of(found)),
+        WarningCode::ServerCrashing => format!("the crashes of {}", place_of(found)),
+        WarningCode::ToolsLost => format!("the lost tools of {}", place_of(found)),
         _ => format!("requests that end with {}", found.warning.subject),
     }
 }

@@ -23,7 +23,7 @@ use super::offer::{ActiveServer, ActiveServers};
 use super::recent_calls::{AlertSubject, CallSample, CallsBySubject, SECOND_US, SubjectKind};
 use super::report::ReportPeriod;
 
-pub use self::failing::FailureAlert;
+pub use self::failing::{CRASHES_MIN, FailureAlert};
 pub use self::refused::RefusalAlert;
 pub use self::slow::{LatencyAlert, UsualDurations};
 
@@ -31,7 +31,7 @@ const RECENT_MINUTES: i64 = 5;
 const MINUTE_US: i64 = 60 * SECOND_US;
 const RECENT_US: i64 = RECENT_MINUTES * MINUTE_US;
 const DAY_US: i64 = 24 * HOUR_S * SECOND_US;
-const RETENTION_US: i64 = RETENTION_S * SECOND_US;
+pub const RETENTION_US: i64 = RETENTION_S * SECOND_US;
 
 /// Fewer failures or refusals are never a warning.
 const BAD_CALLS_MIN: u64 = 5;
@@ -147,6 +147,7 @@ impl HealthEvaluator<'_> {
             }
             let alert = match (subject.kind, offer) {
                 (SubjectKind::Refused, _) => self.of_client(&subject, &before),
+                (SubjectKind::Crashes | SubjectKind::LostTools, _) => before,
                 (_, None) if before.is_open() => Alert::ended(self.now_us),
                 (_, None) => Alert::ended(before.ended_us),
                 (SubjectKind::Tool, Some(offer)) => self.of_tool(&subject, &before, offer),

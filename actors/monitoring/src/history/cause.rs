@@ -11,6 +11,7 @@ use troupe_protocol::trace::TOOL_ERROR;
 const SEPARATOR: char = '\t';
 const HTTP: &str = "HTTP ";
 const THROTTLED: &str = "throttled by a limit";
+const DENIED_ARGUMENTS: &str = "access denied for these arguments";
 
 /// What a call that has reached its server, or has tried to, says about it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +23,8 @@ pub enum CallClass {
     Cancelled,
     /// The server could not serve the call.
     ServerFault,
+    /// The server works, but takes no more calls for now: HTTP 429.
+    OverQuota,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +39,7 @@ pub struct RowCause<'a> {
 pub fn encode(code: Option<Code>, cause: &CallCause) -> String {
     let mut text = match (code, cause.http_status) {
         (Some(code), _) if cause.is_throttled => format!("{code}: {THROTTLED}"),
+        (Some(code), _) if cause.is_denied_for_arguments => format!("{code}: {DENIED_ARGUMENTS}"),
         (Some(code), Some(status)) => format!("{code}: {HTTP}{status}"),
         (Some(code), None) => format!("{code}: {}", code.entry().title),
         (None, Some(status)) => format!("{HTTP}{status}{SEPARATOR}"),
@@ -84,8 +88,9 @@ impl<'a> RowCause<'a> {
         self.headline.rsplit_once(HTTP)?.1.parse().ok()
     }
 
-    pub fn is_throttled(self) -> bool {
-        self.headline.ends_with(THROTTLED)
+    /// Whether the refused caller is served soon, or with other arguments.
+    pub fn locks_nobody_out(self) -> bool {
+        self.headline.ends_with(THROTTLED) || self.headline.ends_with(DENIED_ARGUMENTS)
     }
 
     /// Whether the server does not accept the credentials, or asks for some.
@@ -98,6 +103,7 @@ impl<'a> RowCause<'a> {
         match (self.outcome, self.http_status()) {
             (CallRecordOutcome::Answered, _) => CallClass::Success,
             (CallRecordOutcome::Cancelled, _) => CallClass::Cancelled,
+            (_, Some(429)) => CallClass::OverQuota,
             (_, Some(401 | 500..)) => CallClass::ServerFault,
             // These statuses reject the content of one request.
             (CallRecordOutcome::ToolError, _) | (_, Some(400 | 413 | 422)) => CallClass::ToolError,
@@ -127,7 +133,7 @@ mod tests {
             &CallCause {
                 message: Some(message.to_owned()),
                 http_status,
-                is_throttled: false,
+                ..CallCause::default()
             },
         )
     }

@@ -12,6 +12,7 @@
 //! - `counting`: calls into rows; `report`: rows into totals; `recent_calls`: the last calls of each tool and client, in order
 //! - `cause`: why calls failed, and whom that accuses; `offer`: what else is known of a server
 //! - `alerts`: the health evaluator of health; `wording`, `remedy`: its warnings; `warnings`: the part of the handle that runs them
+//! - `server_state`: warnings about crashes, lost tools and missing secrets
 //! - `database`: the rows on disk; `key_uses`: when each API key was last used, and its former secrets
 //!
 //! State: local, and copied to all nodes (`history/` in the data folder); expected durations and alerts are replicated. The rows change
@@ -26,6 +27,7 @@ mod offer;
 mod recent_calls;
 mod remedy;
 mod report;
+mod server_state;
 #[cfg(test)]
 mod tests;
 mod warnings;

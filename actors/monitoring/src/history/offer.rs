@@ -1,9 +1,12 @@
 //! What the health evaluator knows of a server, apart from its calls.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use troupe_policy::OTHER;
 use troupe_protocol::access::SecretName;
+use troupe_protocol::health::Crashes;
+use troupe_protocol::time::Timestamp;
 
 /// A server that is in service.
 #[derive(Debug, Clone, Default)]
@@ -13,9 +16,9 @@ pub struct ActiveServer {
     pub since_us: i64,
     /// Empty if they are unknown.
     pub tools: BTreeSet<String>,
-    /// Whether its calls are meant to outlast their callers' patience.
-    pub has_long_calls: bool,
     pub has_personal_accounts: bool,
+    /// With personal accounts: the user of each key that has one, by their names.
+    pub users_of_keys: Arc<BTreeMap<String, String>>,
     /// Whether a guard holds back tools whose definitions have changed.
     pub has_held_tools: bool,
     /// The secret that holds its credentials, if that is certain.
@@ -28,6 +31,10 @@ pub struct ActiveServer {
     pub checked_us: i64,
     /// The end of the last outage that its health checks have seen; 0 without one.
     pub outage_ended_us: i64,
+    pub crashes: Option<Crashes>,
+    /// How its last process ended, as every user may read it.
+    pub crash_reason: Option<String>,
+    pub tools_lost_at: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -39,6 +46,14 @@ pub enum ServerKind {
 }
 
 impl ActiveServer {
+    /// Whose account a client uses.
+    pub(super) fn person_of<'a>(&'a self, client: &'a str) -> &'a str {
+        match self.users_of_keys.get(client) {
+            Some(user) => user,
+            None => client.strip_prefix("oauth:").unwrap_or(client),
+        }
+    }
+
     pub(super) fn has_tool(&self, tool: &str) -> bool {
         !["", OTHER].contains(&tool) && (self.tools.is_empty() || self.tools.contains(tool))
     }

@@ -32,6 +32,9 @@ pub enum SubjectKind {
     Server,
     Slow,
     Refused,
+    /// These two come from health checks, and are stored only when a person dismisses them.
+    Crashes,
+    LostTools,
 }
 
 /// What can have a warning.
@@ -143,7 +146,7 @@ fn parts(series: &Series) -> Vec<Series> {
     };
     let mut of_tool = series.clone();
     match series.fault() {
-        Some(Fault::Caller) if series.cause().is_throttled() => return Vec::new(),
+        Some(Fault::Caller) if series.cause().locks_nobody_out() => return Vec::new(),
         Some(Fault::Caller | Fault::Troupe) => return vec![of_client],
         Some(Fault::Server) => {
             (of_client.outcome, of_client.error) = (CallRecordOutcome::Answered, String::new())
@@ -222,6 +225,7 @@ impl CallsBySubject {
                 &subject.name,
             )),
             SubjectKind::Refused => own(&AlertSubject::new(SubjectKind::Refused, "", &subject.name)),
+            SubjectKind::Crashes | SubjectKind::LostTools => Vec::new(),
             SubjectKind::Server => self
                 .0
                 .range(AlertSubject::new(SubjectKind::Tool, &subject.scope, "")..)

@@ -8,7 +8,7 @@ use troupe_protocol::error::Code;
 
 use super::offer::{ActiveServer, ServerKind};
 
-/// For failed calls or health checks. Errors of tools and cancellations have no code.
+/// For failed calls or health checks. Cancellations have no code.
 pub fn for_server(
     server: &str,
     offer: &ActiveServer,
@@ -85,12 +85,16 @@ pub fn for_server(
             Remedy::new(RemedyAction::RestartServer, "Restart", advice)
         }
         (_, ServerKind::Url) => check_service("if others run it, tell them"),
-        (_, ServerKind::Builtin) => Remedy::new(
-            RemedyAction::OpenServer,
-            "Review calls",
-            format!("see `troupe call list --server {server}`"),
-        ),
+        (_, ServerKind::Builtin) => review_calls(server),
     }
+}
+
+/// For errors of tools: only their messages say whether the requests or the server's credentials are wrong.
+pub fn review_calls(server: &str) -> Remedy {
+    let advice = format!(
+        "see `troupe call list --server {server}`, and correct the requests or the server's settings"
+    );
+    Remedy::new(RemedyAction::OpenServer, "Review calls", advice)
 }
 
 fn check_service(hint: &str) -> Remedy {
@@ -100,7 +104,7 @@ fn check_service(hint: &str) -> Remedy {
     )
 }
 
-fn set_secret(label: &str, secret: &SecretName) -> Remedy {
+pub fn set_secret(label: &str, secret: &SecretName) -> Remedy {
     if secret.source_reference().is_some() {
         return Remedy::manual(label, format!("store a valid value of {secret} at its source"));
     }

@@ -69,13 +69,17 @@ impl HistoryHandle {
             .collect())
     }
 
-    /// The servers that have a warning about failed calls, of their own or of a tool. None if the disk fails, which is a warning itself.
+    /// The servers that do not serve their calls, or keep crashing. Errors of tools do not count. None if the disk fails, which is a warning itself.
     pub async fn failing_servers(&self) -> BTreeSet<String> {
         let warnings = self.warnings().await.unwrap_or_default().into_iter();
         warnings
             .filter(|found| {
-                found.warning.code == WarningCode::CallsFailing && found.warning.severity > Severity::Info
+                matches!(
+                    found.warning.code,
+                    WarningCode::CallsFailing | WarningCode::ServerCrashing
+                )
             })
+            .filter(|found| found.warning.severity == Severity::Error)
             .map(|found| found.warning.subject)
             .collect()
     }
@@ -222,6 +226,7 @@ impl HistoryHandle {
                 &alerts,
                 judge.offers,
                 self.0.error_messages.are_shown_to(Role::Operator),
+                now_us,
             ),
             stored,
             alerts,

@@ -18,10 +18,10 @@ use super::alerts::{AlertState, Alerts, FailureAlert, LatencyAlert, RefusalAlert
 use super::cause::{CallClass, RowCause};
 use super::offer::{ActiveServer, ActiveServers, ServerKind};
 use super::recent_calls::{AlertSubject, CallSample, SubjectKind, median_ms, ranked, total};
-use super::remedy;
+use super::{remedy, server_state};
 
 const NAMES_MAX: usize = 5;
-const REASON_CHARS_MAX: usize = 300;
+pub(super) const REASON_CHARS_MAX: usize = 300;
 const HEALTH_CHECK: &str = "the next health check";
 
 /// The open alerts that one warning covers.
@@ -33,7 +33,12 @@ pub struct GroupWarning {
     pub subjects: Vec<AlertSubject>,
 }
 
-pub fn warnings(alerts: &Alerts, offers: &ActiveServers, shows_messages: bool) -> Vec<GroupWarning> {
+pub fn warnings(
+    alerts: &Alerts,
+    offers: &ActiveServers,
+    shows_messages: bool,
+    now_us: i64,
+) -> Vec<GroupWarning> {
     let mut failures: BTreeMap<_, Vec<(&AlertSubject, &FailureAlert)>> = BTreeMap::new();
     let mut refusals: BTreeMap<_, Vec<(&AlertSubject, &RefusalAlert)>> = BTreeMap::new();
     let mut warnings = Vec::new();
@@ -63,14 +68,18 @@ pub fn warnings(alerts: &Alerts, offers: &ActiveServers, shows_messages: bool) -
         group.sort_by_key(|(_, refused)| Reverse(refused.refused));
         warnings.push(of_refused(&group));
     }
+    for (server, offer) in offers {
+        let found = server_state::warnings(server, offer, alerts, &warnings, now_us);
+        warnings.extend(found);
+    }
     warnings.sort_by_key(|found| found.attention.warning.harm_order());
     warnings
 }
 
-/// Equal for failures with one cause. The messages of one fault of a server can differ.
+/// Equal for failures with one cause. The messages of one fault of a server can differ, and all errors of its tools are one warning.
 fn cause_key(cause: RowCause<'_>) -> (CallClass, &str) {
     match cause.class() {
-        CallClass::ToolError => (CallClass::ToolError, cause.message),
+        class @ (CallClass::ToolError | CallClass::OverQuota) => (class, ""),
         class => (class, cause.headline),
     }
 }
@@ -135,7 +144,10 @@ fn of_failing(
     group: &AlertGroup<'_, FailureAlert>,
     shows_messages: bool,
 ) -> GroupWarning {
-    let cause = group[0].1.main_cause();
+    let latest = group
+        .iter()
+        .max_by_key(|(_, failing)| failing.calls.last().map(|call| call.at_us));
+    let cause = latest.unwrap_or(&group[0]).1.main_cause();
     let failures: Vec<CallSample> = group.iter().flat_map(|(_, failing)| failing.failures()).collect();
     let tools = ranked(&failures, |call| call.series.tool.clone());
     let tool = match group {
@@ -156,18 +168,7 @@ fn of_failing(
         )
         .with_severity(Severity::Info)
     } else {
-        let (scope, title) = match cause.class() {
-            CallClass::ServerFault => (WarningScope::Server, format!("{server} cannot serve {names}")),
-            CallClass::Cancelled => (WarningScope::Tool, format!("{server}: no answer from {names}")),
-            _ => (WarningScope::Tool, format!("{server}: only errors from {names}")),
-        };
-        // In a tool's error, a status such as 404 is about the request, and not about the server's URL.
-        let status = cause
-            .http_status()
-            .filter(|status| scope == WarningScope::Server || *status == 429);
-        Warning::new(WarningCode::CallsFailing, scope, title, reason)
-            .with_severity(Severity::Error)
-            .with_remedy(remedy::for_server(server, offer, cause.code(), status))
+        failure_warning(server, offer, cause, &names, reason)
     };
     warning.waits_for = Some(if is_changed && warning.severity > Severity::Info {
         HEALTH_CHECK.to_owned()
@@ -197,6 +198,45 @@ fn of_failing(
     subjects.sort();
     subjects.dedup();
     GroupWarning { attention, subjects }
+}
+
+/// Red is for a server that does not serve. One that answers with errors works, and a restart would lose its callers' state.
+fn failure_warning(
+    server: &str,
+    offer: &ActiveServer,
+    cause: RowCause<'_>,
+    tools: &str,
+    reason: String,
+) -> Warning {
+    let (scope, severity, title) = match cause.class() {
+        CallClass::ServerFault => (
+            WarningScope::Server,
+            Severity::Error,
+            format!("{server} cannot serve {tools}"),
+        ),
+        CallClass::Cancelled => (
+            WarningScope::Tool,
+            Severity::Error,
+            format!("{server}: no answer from {tools}"),
+        ),
+        CallClass::OverQuota => (
+            WarningScope::Server,
+            Severity::Warning,
+            format!("{server} takes no more calls"),
+        ),
+        CallClass::ToolError | CallClass::Success => (
+            WarningScope::Tool,
+            Severity::Warning,
+            format!("{server}: only errors from {tools}"),
+        ),
+    };
+    let remedy = match cause.class() {
+        CallClass::ToolError => remedy::review_calls(server),
+        _ => remedy::for_server(server, offer, cause.code(), cause.http_status()),
+    };
+    Warning::new(WarningCode::CallsFailing, scope, title, reason)
+        .with_severity(severity)
+        .with_remedy(remedy)
 }
 
 fn describe_tool(tool: &str) -> String {
@@ -378,7 +418,7 @@ fn time(at_us: i64) -> Timestamp {
     Timestamp::from_unix_ms(at_us / 1_000)
 }
 
-fn with_id(key: &str, warning: Warning) -> Attention {
+pub(super) fn with_id(key: &str, warning: Warning) -> Attention {
     // FNV-1a, which is the same in every release.
     let hash = key.bytes().fold(0x811c_9dc5_u32, |hash, byte| {
         (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)

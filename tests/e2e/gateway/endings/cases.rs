@@ -17,6 +17,8 @@ pub const BODY_BYTES_MAX: usize = 4_096;
 #[derive(Clone, Copy)]
 pub enum Warns {
     OfServer(&'static str),
+    /// Yellow, and its server is not failing.
+    OfTool(&'static str),
     OfClient,
     Never,
 }
@@ -212,7 +214,7 @@ fn of_servers() -> Vec<Case> {
             client: "a",
             cause: None,
             says: Some("isError"),
-            warns: OfServer("failing"),
+            warns: Warns::OfTool("failing"),
             request: |api| rest(api, "failing", "echo", json!({ "text": "fail" })),
         },
         Case::new("b", Code::UpstreamUnreachable, OfServer("closed"), |api| {

@@ -3,6 +3,7 @@
 mod cases;
 mod causes;
 mod codes;
+mod verdicts;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,7 +45,7 @@ fn every_error_code_has_a_case_or_a_reason() {
     }
     for case in cases.iter().filter(|case| case.cause.is_some()) {
         let expected = match case.warns {
-            Warns::OfServer(_) => Some(Fault::Server),
+            Warns::OfServer(_) | Warns::OfTool(_) => Some(Fault::Server),
             Warns::OfClient => Some(Fault::Caller),
             Warns::Never => None,
         };
@@ -152,6 +153,7 @@ async fn provoke(node: &Node, api: &Api, case: &Case) {
     .await;
     match case.warns {
         Warns::OfServer(server) => wait_failing(node, server).await,
+        Warns::OfTool(server) => wait_warning(node, "calls_failing", server, None).await,
         Warns::OfClient => wait_warning(node, "callers_refused", error, Some(case.client)).await,
         Warns::Never => {}
     }

@@ -78,7 +78,7 @@
 
 <Attention server={server.name} />
 {#if !session.may("operator") && statusOf(server) === "failing"}
-  <p class="panel p-4 text-sm">Recent calls to this server have failed, although some of its tools may work. Operators can see the cause.</p>
+  <p class="panel p-4 text-sm">This server has failed lately, although some of its tools may work. Operators can see the cause.</p>
 {/if}
 {#if server.last_error && server.status !== "online" && !hasOutageWarning}
   <div class="bg-bad-soft border-bad/40 rounded-xl border p-4 text-sm">

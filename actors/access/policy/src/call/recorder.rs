@@ -129,6 +129,8 @@ pub struct CallCause {
     pub http_status: Option<u16>,
     /// Whether a limit has refused the call, and admits calls again soon.
     pub is_throttled: bool,
+    /// Whether the rules deny only these arguments, and let the caller use the tool with others.
+    pub is_denied_for_arguments: bool,
 }
 
 /// The end of a request of which the gate has no open record. Callers choose none of its names.

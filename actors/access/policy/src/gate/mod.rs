@@ -30,8 +30,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{Principal, ToolAnnotations};
-use troupe_protocol::error::Coded;
-use troupe_protocol::error::Problem;
+use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_runtime::Deadline;
 
@@ -246,7 +245,13 @@ impl CallGate {
         };
         let decision = match self.judge(policy, &caller, context, tool) {
             Ok(decision) => decision,
-            Err(denial) => return refuse(denial.rule, denial.decider, CallRefused::Denied(denial.reason)),
+            Err(denial) => {
+                if let Some(mut record) = record(denial.rule) {
+                    record.decided_by(denial.decider);
+                    record.deny(denial.is_for_arguments);
+                }
+                return Err(CallRefused::Denied(denial.reason));
+            }
         };
         let rule = decision.rule;
         if let Some(needed) = holding::needed(policy, &caller, &decision, context, tool) {
@@ -323,6 +328,9 @@ impl CallGate {
             .explainer()
             .decider(decision, caller, context.server.as_str(), &action);
         let mut denial = AccessDenied::of(policy, decision, decider);
+        denial.is_for_arguments = action
+            .with_any_arguments()
+            .is_some_and(|any| policy.decide(caller, context.server.as_str(), &any).allowed);
         if let Some(read) = decision
             .rule
             .and_then(|rule| caller.read_for(&policy.rule(rule)?.definition))
@@ -352,9 +360,13 @@ impl CallGate {
             }
             refused
         };
-        let decision = self
-            .judge(&policy, &caller, context, tool)
-            .map_err(|denial| refuse(denial.rule, denial.decider, CallRefused::Denied(denial.reason)))?;
+        let decision = self.judge(&policy, &caller, context, tool).map_err(|denial| {
+            if let Some(record) = self.open_refused(context, denial.rule, Code::AccessDenied, denial.decider)
+            {
+                record.deny(denial.is_for_arguments);
+            }
+            CallRefused::Denied(denial.reason)
+        })?;
         let limits = if context.counted_as().is_some() {
             self.limits.get()
         } else {

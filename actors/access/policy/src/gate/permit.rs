@@ -139,7 +139,10 @@ impl CallPermit {
         if reply.as_ref().is_err_and(UpstreamError::is_too_many_requests)
             && let Some(call) = &mut record.call
         {
-            call.cause.message = Some(TOO_MANY_REQUESTS.to_owned());
+            call.cause.message = Some(match call.cause.message.take() {
+                Some(message) => format!("{TOO_MANY_REQUESTS}: “{message}”"),
+                None => TOO_MANY_REQUESTS.to_owned(),
+            });
         }
         record.end(match reply {
             Ok(reply) if is_server_error(reply) => CallOutcome::ServerError,
@@ -253,6 +256,14 @@ impl OpenRecord {
             call.cause.is_throttled = limited.after <= THROTTLED_FOR_MAX;
         }
         self.end(CallOutcome::Refused(refused.code()));
+    }
+
+    /// The access rules deny the call.
+    pub fn deny(mut self, is_for_arguments: bool) {
+        if let Some(call) = &mut self.call {
+            call.cause.is_denied_for_arguments = is_for_arguments;
+        }
+        self.end(CallOutcome::Refused(Code::AccessDenied));
     }
 
     pub fn end(mut self, outcome: CallOutcome) {

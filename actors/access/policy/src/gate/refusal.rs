@@ -33,6 +33,8 @@ pub struct AccessDenied {
     pub reason: String,
     /// For the record of calls.
     pub decider: Option<Box<Decider>>,
+    /// Whether the caller may use the tool with other arguments.
+    pub is_for_arguments: bool,
 }
 
 impl Coded for CallRefused {
@@ -80,6 +82,7 @@ impl AccessDenied {
             rule: decision.rule,
             reason,
             decider,
+            is_for_arguments: false,
         }
     }
 
@@ -89,6 +92,7 @@ impl AccessDenied {
             rule: None,
             reason,
             decider: Some(Decider::boxed(DeciderKind::Node, "", cause)),
+            is_for_arguments: false,
         }
     }
 }

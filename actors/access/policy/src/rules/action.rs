@@ -45,6 +45,15 @@ impl<'a> Action<'a> {
         self
     }
 
+    /// The same call with any arguments; `None` unless the action calls a tool.
+    pub(crate) fn with_any_arguments(mut self) -> Option<Self> {
+        let Self::Tool { arguments, .. } = &mut self else {
+            return None;
+        };
+        *arguments = Arguments::Any;
+        Some(self)
+    }
+
     /// The action as rules and scopes judge it at this server. A script itself only reads: each of its calls is judged by itself.
     pub(super) fn judged_at(mut self, server: &str) -> Self {
         if let Self::Tool {

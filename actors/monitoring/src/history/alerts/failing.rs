@@ -4,8 +4,11 @@
 //! | --- | --- | --- |
 //! | faults of the server | 5 in a row | one response |
 //! | | 5 among the last 20 calls, within five minutes | a whole list of recent calls without one |
-//! | errors of a tool | 20 in a row, or 5 in a row from 3 callers | one success |
+//! | errors of tools | 20 in a row, at one tool or at the whole server | one success |
+//! | HTTP 429 | 5 in a row | one other response |
 //! | cancellations | 5 in a row, while the tool answers no caller | one response |
+//!
+//! With personal accounts, errors and HTTP 429 must meet more than one person, because they may be those of one account.
 
 use std::borrow::Cow;
 
@@ -22,10 +25,8 @@ use crate::history::counting::RECENT_CALLS_MAX;
 use crate::history::offer::ServerKind;
 use crate::history::recent_calls::{AlertSubject, CallSample, SECOND_US, SubjectKind, ranked, total};
 
-/// Fewer callers may all have made a mistake.
-const CALLERS_MIN: usize = 3;
-/// One call may have run by chance when its process ended.
-const CRASHES_MIN: u64 = 2;
+/// One crash may be chance, and one call may have run by chance when its process ended.
+pub const CRASHES_MIN: u64 = 2;
 /// Failures in a row count once there was no success for so long, because the next success may still be at another node.
 const SETTLED_US: i64 = 10 * SECOND_US;
 
@@ -72,12 +73,12 @@ impl HealthEvaluator<'_> {
             .seen(tool, before, offer.since_us, |call| is_relevant(call, offer))
             .recent_calls;
         let run = faults_in_a_row(&recent_calls)
-            .or_else(|| errors_in_a_row(&recent_calls, offer))
+            .or_else(|| rejections_in_a_row(&recent_calls, offer))
             .or_else(|| unanswered_calls(&recent_calls));
         self.of_failures(tool, before, offer, &recent_calls, run)
     }
 
-    /// A server answers for its faults that no warning of a tool explains, or has explained.
+    /// A server answers for its failures that no warning of a tool explains, or has explained.
     pub(super) fn of_server(
         &self,
         server: &AlertSubject,
@@ -95,19 +96,16 @@ impl HealthEvaluator<'_> {
         };
         let counts = |call: &CallSample| is_relevant(call, offer) && !is_explained(call);
         let recent_calls = self.seen(server, before, offer.since_us, counts).recent_calls;
-        let failed_tools = ranked(&of_class(&recent_calls, CallClass::ServerFault), |call| {
-            call.series.tool.clone()
-        });
-        if !before.is_open() && matches!(failed_tools.as_slice(), [(tool, _)] if offer.has_tool(tool)) {
+        let is_of_one_tool = |calls: &[CallSample]| {
+            let tools = ranked(calls, |call| call.series.tool.clone());
+            !before.is_open() && matches!(tools.as_slice(), [(tool, _)] if offer.has_tool(tool))
+        };
+        let rejections = rejections_in_a_row(&recent_calls, offer).filter(|run| !is_of_one_tool(run));
+        if rejections.is_none() && is_of_one_tool(&of_class(&recent_calls, CallClass::ServerFault)) {
             return before.with(AlertState::Calm);
         }
-        self.of_failures(
-            server,
-            before,
-            offer,
-            &recent_calls,
-            faults_in_a_row(&recent_calls),
-        )
+        let run = faults_in_a_row(&recent_calls).or(rejections);
+        self.of_failures(server, before, offer, &recent_calls, run)
     }
 
     fn of_failures(
@@ -146,7 +144,14 @@ impl HealthEvaluator<'_> {
         if let Some(since_us) = before.since_us().or(failures.first().map(|call| call.at_us)) {
             failing.since_us = since_us;
         }
-        failing.cause = self.cause_of(subject, offer, &failures, open);
+        // A few faults among the errors of a tool are too few to accuse the server.
+        let rejections = those(&failures, is_response);
+        let causes = if rejections.is_empty() {
+            &failures
+        } else {
+            &rejections
+        };
+        failing.cause = self.cause_of(subject, offer, causes, open);
         // After a remedy, one success or a quiet day is enough.
         let is_confirmed = last_success.is_some_and(|call| call.at_us > offer.changed_us)
             || self.now_us - offer.changed_us >= DAY_US;
@@ -234,7 +239,10 @@ fn is_relevant(call: &CallSample, offer: &ActiveServer) -> bool {
 }
 
 fn is_response(call: &CallSample) -> bool {
-    matches!(call.class(), CallClass::Success | CallClass::ToolError)
+    matches!(
+        call.class(),
+        CallClass::Success | CallClass::ToolError | CallClass::OverQuota
+    )
 }
 
 fn of_class(calls: &[CallSample], class: CallClass) -> Vec<CallSample> {
@@ -250,14 +258,20 @@ fn faults_in_a_row(recent_calls: &[CallSample]) -> Option<Vec<CallSample>> {
     (total(&faults) >= BAD_CALLS_MIN).then_some(faults)
 }
 
-fn errors_in_a_row(recent_calls: &[CallSample], offer: &ActiveServer) -> Option<Vec<CallSample>> {
+/// A run of HTTP 429, or of errors of tools.
+fn rejections_in_a_row(recent_calls: &[CallSample], offer: &ActiveServer) -> Option<Vec<CallSample>> {
+    let concerns_all = |calls: &[CallSample]| {
+        let people = ranked(calls, |call| offer.person_of(&call.series.client).to_owned());
+        total(calls) >= BAD_CALLS_MIN && (people.len() > 1 || !offer.has_personal_accounts)
+    };
+    let is_served = |call: &CallSample| matches!(call.class(), CallClass::Success | CallClass::ToolError);
+    let over_quota = of_class(since_last(recent_calls, is_served), CallClass::OverQuota);
+    if concerns_all(&over_quota) {
+        return Some(over_quota);
+    }
     let run = since_last(recent_calls, |call| !call.is_bad());
-    let errors = of_class(run, CallClass::ToolError);
-    let callers = ranked(&errors, |call| call.series.client.clone()).len();
-    // With personal accounts, the errors of one caller may be those of one login.
-    let is_long = run.len() >= RECENT_CALLS_MAX && (callers > 1 || !offer.has_personal_accounts);
-    let accuses_tool = total(&errors) >= BAD_CALLS_MIN && (is_long || callers >= CALLERS_MIN);
-    accuses_tool.then(|| run.to_vec())
+    let is_long = run.len() >= RECENT_CALLS_MAX;
+    (is_long && concerns_all(&of_class(run, CallClass::ToolError))).then(|| run.to_vec())
 }
 
 /// A caller that waits less than responses take, or gives up right after another has got one, is only impatient.

@@ -1,4 +1,5 @@
 //! When a tool is slow: the median of its answers in five minutes, and its last answer, took three times as long as usual.
+//! A tool without a usual duration is not slow.
 //!
 //! The warning ends with one answer at the usual speed. If it keeps coming back, it needs a whole list of recent calls of them.
 
@@ -18,8 +19,6 @@ const SLOW_CALLS_MIN: u64 = 3;
 const SLOW_FACTOR: u64 = 3;
 /// A quicker call is never slow.
 pub const SLOW_MS_MIN: u64 = 1_000;
-/// For a tool without a usual duration.
-const SLOW_MS_DEFAULT: u64 = 5_000;
 const USUAL_CALLS_MIN: u64 = 20;
 /// A warning that has come back at once so often no longer ends with one quick call.
 const RELAPSES_MAX: u8 = 2;
@@ -27,7 +26,7 @@ const RELAPSES_MAX: u8 = 2;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LatencyAlert {
     pub since_us: i64,
-    /// As at the start, so that the slow calls do not become usual.
+    /// As at the start, so that the slow calls do not become usual. Absent only in records of release 0.5.
     pub usual_ms: Option<u64>,
     /// The slow calls of the list of recent calls.
     pub calls: Vec<CallSample>,
@@ -61,15 +60,10 @@ impl HealthEvaluator<'_> {
         let minutes = seen.last_minutes(self.now_us);
         let usual_ms = match ((self.expected_ms)(&tool.scope, &tool.name), &before.state) {
             (Some(expected_ms), _) => Some(u64::from(expected_ms)),
-            (None, AlertState::Slow(slow)) if slow.usual_ms.is_some() || minutes.is_empty() => slow.usual_ms,
-            // A tool that was never quicker gets its usual duration later, with a call.
+            (None, AlertState::Slow(slow)) => slow.usual_ms,
             (None, _) => self.usual.of(&tool.scope, &tool.name).map(|ms| ms as u64),
         };
-        let slow_ms = match usual_ms {
-            Some(usual_ms) => SLOW_MS_MIN.max(usual_ms * SLOW_FACTOR),
-            None if offer.has_long_calls => u64::MAX,
-            None => SLOW_MS_DEFAULT,
-        };
+        let slow_ms = usual_ms.map_or(u64::MAX, |usual_ms| SLOW_MS_MIN.max(usual_ms * SLOW_FACTOR));
         let is_slow = |call: &CallSample| call.duration_ms >= slow_ms;
         let calls = those(&seen.recent_calls, is_slow);
         let is_last_slow = seen.recent_calls.last().is_some_and(is_slow);

@@ -5,7 +5,9 @@ use troupe_protocol::api::{Severity, WarningScope};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::Attention;
 use troupe_protocol::error::Code;
+use troupe_protocol::health::Crashes;
 use troupe_protocol::id::NodeId;
+use troupe_protocol::time::Timestamp;
 
 use super::*;
 use crate::history::counting::{DurationHistogram, HistoryRow, RECENT_CALLS_MAX, Series};
@@ -92,8 +94,8 @@ impl Cluster {
         durations.count(Duration::from_millis(duration_ms));
     }
 
-    /// `.` is a success, `s` a slow one, `e` an error of the tool, `x` HTTP 503, `u` HTTP 401, `o` an open circuit, and `c` a caller
-    /// who gives up after 20 s. A digit is an error of the tool for that client.
+    /// `.` is a success, `s` a slow one, `e` an error of the tool, `x` HTTP 503, `u` HTTP 401, `q` HTTP 429, `o` an open circuit, and `c`
+    /// a caller who gives up after 20 s. A digit is an error of the tool for that client.
     fn calls(&mut self, tool: &str, pattern: &str) -> &mut Self {
         let open_circuit = format!("{}: circuit open", Code::CircuitOpen);
         for letter in pattern.chars() {
@@ -101,6 +103,7 @@ impl Cluster {
                 'e' | '0'..='9' => (CallRecordOutcome::ToolError, "disk full", 5),
                 'x' => (CallRecordOutcome::Lost, "T3001: HTTP 503\tmaintenance", 5),
                 'u' => (CallRecordOutcome::Lost, "T3001: HTTP 401", 5),
+                'q' => (CallRecordOutcome::ToolError, "HTTP 429\tquota used up", 5),
                 'o' => (CallRecordOutcome::Lost, open_circuit.as_str(), 0),
                 'c' => (CallRecordOutcome::Cancelled, "", 20_000),
                 's' => (CallRecordOutcome::Answered, "", 7_000),
@@ -166,7 +169,7 @@ impl Cluster {
                     .extend(alert.map(|alert| (AlertSubject::of_key(&subject.key()).unwrap(), read(alert))));
             }
         }
-        wording::warnings(&alerts, &self.offers, true)
+        wording::warnings(&alerts, &self.offers, true, self.now_us)
     }
 
     fn warnings(&mut self) -> Vec<Attention> {
@@ -231,29 +234,92 @@ fn mistakes_of_agents_are_no_warning() {
         "1111122222",
         "111.222.333.111",
         &"eeee.".repeat(10),
-        "123",
+        "...11223",
+        "qqqqeqqqq.q",
     ] {
         let mut cluster = Cluster::new();
-        cluster.calls("read", calls).calls("write", calls);
+        cluster
+            .calls("read", calls)
+            .calls("look_up", ".")
+            .calls("write", calls);
         for seconds in [0, 60, DAY_S] {
             assert_eq!(cluster.wait(seconds).text(), "", "{calls}");
         }
     }
 }
 
+fn only_warning(cluster: &mut Cluster) -> (Severity, String) {
+    let warnings = cluster.wait(10).warnings();
+    assert_eq!(warnings.len(), 1, "{warnings:?}");
+    let warning = &warnings[0].warning;
+    (warning.severity, warning.remedy.clone().unwrap().label)
+}
+
 #[test]
-fn errors_accuse_a_tool_if_nobody_gets_anything_else() {
-    for calls in [&"e".repeat(20), "...11223"] {
+fn twenty_errors_in_a_row_are_yellow_also_with_a_few_faults_among_them() {
+    for calls in ["e".repeat(20), "e".repeat(16) + "xxxx"] {
         let mut cluster = Cluster::new();
-        let warnings = cluster.calls("read", calls).wait(10).warnings();
-        assert_eq!(warnings[0].warning.scope, WarningScope::Tool);
-        assert!(
-            cluster
-                .text()
-                .starts_with("shop: only errors from read: the server returned an error: “disk full”")
+        cluster.offer().kind = ServerKind::Process;
+        cluster.calls("read", &calls);
+        assert_eq!(
+            only_warning(&mut cluster),
+            (Severity::Warning, "Review calls".to_owned())
         );
+        assert_eq!(cluster.warnings()[0].warning.scope, WarningScope::Tool);
+        let text = cluster.text();
+        assert!(text.starts_with("shop: only errors from read: the server returned an error: “disk full”"));
         assert_eq!(cluster.calls("read", ".").text(), "");
     }
+}
+
+#[test]
+fn errors_of_a_whole_server_are_one_warning_however_long_they_last() {
+    let mut cluster = Cluster::new();
+    for round in 1..=30 {
+        cluster
+            .calls("read", "1")
+            .calls("write", "2")
+            .calls("search", "1");
+        assert_eq!(cluster.wait(1).count(), usize::from(round >= 7), "{round}");
+    }
+    assert_eq!(only_warning(&mut cluster).0, Severity::Warning);
+    cluster
+        .calls("read", ".")
+        .calls("write", ".")
+        .calls("search", ".");
+    assert_eq!(cluster.text(), "");
+}
+
+#[test]
+fn five_times_http_429_are_yellow_at_any_tools() {
+    for (first, second) in [("qqqqq", ""), ("qqq", "qq")] {
+        let mut cluster = Cluster::new();
+        cluster
+            .calls("read", "..")
+            .calls("read", first)
+            .calls("write", second);
+        assert_eq!(
+            only_warning(&mut cluster),
+            (Severity::Warning, "Check the quota".to_owned())
+        );
+        assert!(cluster.text().contains("HTTP 429: “quota used up”"));
+        assert_eq!(cluster.calls("read", ".").text(), "");
+    }
+}
+
+#[test]
+fn a_process_that_keeps_crashing_is_red_until_it_rests_or_is_dismissed() {
+    let mut cluster = Cluster::new();
+    let crash = |cluster: &mut Cluster| {
+        let now = Timestamp::from_unix_ms(cluster.wait(12).now_us / 1_000);
+        cluster.offer().crashes = Some(Crashes::next(cluster.offer().crashes, now));
+        cluster.count()
+    };
+    assert_eq!([crash(&mut cluster), crash(&mut cluster)], [0, 1]);
+    assert_eq!(only_warning(&mut cluster).0, Severity::Error);
+    assert_eq!(cluster.dismiss().count(), 0);
+    assert_eq!(crash(&mut cluster), 1);
+    assert_eq!(cluster.wait(600).count(), 0);
 }
 
 #[test]
@@ -278,9 +344,13 @@ fn a_personal_login_concerns_its_person() {
     cluster.offer().has_personal_accounts = true;
     cluster
         .calls("read", &"u".repeat(30))
-        .calls("write", &"e".repeat(30));
+        .calls("write", &"12".repeat(15))
+        .calls("search", "qqqqq");
+    let keys = ["1", "2", "bot"].map(|key| (key.to_owned(), "ada".to_owned()));
+    cluster.offer().users_of_keys = BTreeMap::from(keys).into();
     assert_eq!(cluster.requests("ada", 0, 30, Code::AccountNeeded).text(), "");
     assert_eq!(cluster.warnings()[0].clients, ["ada"]);
+    assert!(cluster.calls("write", "3").text().contains("only errors"));
     assert!(cluster.calls("read", "xxxxx").text().contains(UNAVAILABLE));
 }
 
@@ -386,6 +456,7 @@ fn a_stored_false_alarm_of_the_last_release_ends() {
 #[test]
 fn silence_neither_ends_a_warning_nor_begins_one() {
     let mut cluster = Cluster::new();
+    cluster.expected_ms = Some(50);
     cluster
         .calls("order", "xxxxx")
         .calls("search", &".u".repeat(8))
@@ -413,10 +484,7 @@ fn silence_neither_ends_a_warning_nor_begins_one() {
 #[test]
 fn a_slow_tool_is_compared_with_itself() {
     let mut cluster = Cluster::new();
-    assert_eq!(
-        cluster.calls("report", "sss").text(),
-        "report is slow: shop/report takes 7.0 s (median)"
-    );
+    assert_eq!(cluster.calls("report", "sss").text(), "");
     cluster.expected_ms = Some(50);
     assert_eq!(
         cluster.text(),
@@ -429,23 +497,17 @@ fn a_slow_tool_is_compared_with_itself() {
 }
 
 #[test]
-fn a_tool_that_was_always_slow_becomes_usual_with_a_call() {
+fn a_tool_is_slow_only_against_its_usual_duration() {
     let mut cluster = Cluster::new();
-    assert_eq!(cluster.calls("report", &"s".repeat(20)).count(), 1);
+    cluster
+        .calls("report", &"s".repeat(20))
+        .calls("look_up", &".".repeat(20));
+    assert_eq!(cluster.count(), 0);
     for ((at_s, series), durations) in &cluster.steps {
         cluster.usual.add(step(*at_s, series, durations));
     }
-    assert_eq!(cluster.wait(DAY_S).count(), 1);
-    assert_eq!(cluster.calls("report", "s").text(), "");
-}
-
-#[test]
-fn long_calls_are_slow_only_against_a_usual_duration() {
-    let mut cluster = Cluster::new();
-    cluster.offers.get_mut("shop").unwrap().has_long_calls = true;
-    assert_eq!(cluster.calls("report", "sss").text(), "");
-    cluster.expected_ms = Some(2_000);
-    assert_eq!(cluster.count(), 1);
+    cluster.wait(DAY_S).calls("report", "sss").calls("look_up", "sss");
+    assert!(cluster.count() == 1 && cluster.text().starts_with("look_up is slow"));
 }
 
 #[test]
@@ -691,6 +753,7 @@ fn a_healthy_busy_cluster_has_no_warning_and_writes_nothing() {
 fn a_cluster_that_cannot_write_shows_new_warnings() {
     let mut cluster = Cluster {
         can_write: false,
+        expected_ms: Some(50),
         ..Cluster::new()
     };
     cluster.calls("order", "xxxxx").calls("report", "sss");

@@ -171,6 +171,15 @@ impl HealthTable {
             report.since = Some(now);
         }
         known.history.status_is(counted_as(&report), now);
+        // A report that is new to this node tells of a time that its history lacks.
+        if let Some(crashes) = report.crashes
+            && known.report.last_probe.is_some()
+            && !known.report.has_outage()
+        {
+            known
+                .history
+                .was_down_for(crashes.down_ms_since(known.report.crashes));
+        }
         if let Some(latency_ms) = probe {
             known.history.probed(latency_ms, now);
         }

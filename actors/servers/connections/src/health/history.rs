@@ -92,6 +92,19 @@ impl ProbeHistory {
         self.observed = is_up.map(|is_up| (now_ms, is_up));
     }
 
+    /// The server has just been down for this long between two probes, which counted that time as up.
+    pub fn was_down_for(&mut self, down_ms: u64) {
+        let mut remaining_ms = u32::try_from(down_ms).unwrap_or(u32::MAX);
+        for slot in self.slots.iter_mut().rev() {
+            let taken_ms = remaining_ms.min(slot.up_ms);
+            slot.up_ms -= taken_ms;
+            remaining_ms -= taken_ms;
+            if remaining_ms == 0 {
+                break;
+            }
+        }
+    }
+
     /// A probe has ended, with its round-trip time when it succeeded.
     pub fn probed(&mut self, latency_ms: Option<f64>, now: Timestamp) {
         if self.points.len() == POINTS_MAX {
@@ -214,6 +227,14 @@ mod tests {
         stays(&mut history, Online, 10..40);
         stays(&mut history, Offline, 40..50);
         assert_eq!(history.uptime(at(50)), Some(0.75));
+    }
+
+    #[test]
+    fn the_time_after_a_crash_is_no_uptime() {
+        let mut history = ProbeHistory::default();
+        stays(&mut history, Online, 0..11);
+        history.was_down_for(MINUTE_MS.unsigned_abs());
+        assert_eq!(history.uptime(at(10)), Some(0.9));
     }
 
     #[test]

@@ -70,6 +70,8 @@ pub(super) struct Prober {
     is_outdated: bool,
     /// The server was changed or restarted since the last probe began.
     is_reconfigured: bool,
+    /// Outlasts a change of the server, which resets its report: new credentials are a common reason to lose all tools.
+    had_tools: bool,
 }
 
 impl Prober {
@@ -89,6 +91,7 @@ impl Prober {
             next_waiters: Vec::new(),
             is_outdated: false,
             is_reconfigured: false,
+            had_tools: false,
         }
     }
 }
@@ -254,6 +257,8 @@ impl Prober {
         let latency_ms = last_ms.unwrap_or(answer.latency.as_secs_f64() * 1_000.0);
         let now = self.ground.board.now();
         let probe = answer.rejection.is_none().then_some(latency_ms);
+        self.remember_tools();
+        let had_tools = self.had_tools;
         self.ground.board.update(&self.name, Some(probe), |report| {
             report.status = status;
             report.latency_ms = Some(latency_ms);
@@ -265,7 +270,10 @@ impl Prober {
             report.implementation = Some(implementation(&answer.info));
             report.capabilities = capabilities(&answer.info);
             report.transport = answer.transport.map(str::to_owned);
+            report.crashes = answer.info.process.crashes;
             if let Some(names) = answer.tool_names {
+                let lost_at = report.tools_lost_at.unwrap_or(now);
+                report.tools_lost_at = (names.is_empty() && had_tools).then_some(lost_at);
                 report.tools_count = Some(u32::try_from(names.len()).unwrap_or(u32::MAX));
                 report.tool_names = for_search(&names, &report.tool_names);
             }
@@ -354,7 +362,15 @@ impl Prober {
         );
     }
 
+    fn remember_tools(&mut self) {
+        if let Some(report) = self.ground.board.report(&self.name) {
+            self.had_tools |=
+                report.tools_count.is_some_and(|count| count > 0) || report.tools_lost_at.is_some();
+        }
+    }
+
     fn reconfigured(&mut self, ctx: &Context<Self>) {
+        self.remember_tools();
         self.judge = StatusEvaluator::new(self.ground.settings.slow_from);
         self.is_outdated = self.is_probing;
         self.is_reconfigured = true;

@@ -127,9 +127,10 @@ pub fn describe_detail(detail: ServerDetail) -> String {
     );
     line(
         "uptime 24 h",
-        server
-            .uptime_24h
-            .map_or_else(|| "-".to_owned(), |part| format!("{:.1} %", part * 100.0)),
+        server.uptime_24h.map_or_else(
+            || "-".to_owned(),
+            |part| format!("{:.1} %", (part * 1_000.0).floor() / 10.0),
+        ),
     );
     line("last active", or_dash(server.last_active.map(ago)));
     let progress = server

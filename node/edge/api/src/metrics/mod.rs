@@ -218,7 +218,7 @@ async fn warnings(figures: &mut MetricsBuilder, state: &ApiState, others: &[Warn
     let by_server = figures.family(
         MetricKind::Gauge,
         "troupe_server_failing",
-        "Whether an enabled server or one of its tools has the warning calls_failing",
+        "Whether an enabled server does not serve its calls, or keeps crashing; errors of tools do not count",
     );
     let registry = state.registry.view();
     for server in registry

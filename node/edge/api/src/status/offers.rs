@@ -1,9 +1,12 @@
 //! What the judge of calls needs to know of the servers.
 
+use std::cell::LazyCell;
+use std::sync::Arc;
+
 use troupe_monitoring::history::{ActiveServer, ActiveServers, ServerKind};
 use troupe_protocol::access::SecretName;
 use troupe_protocol::health::HealthStatus;
-use troupe_protocol::server::{ServerEntry, Transport, name::BUILTIN_SERVER};
+use troupe_protocol::server::{Audience, ServerEntry, Transport, name::BUILTIN_SERVER};
 use troupe_protocol::time::Timestamp;
 
 use crate::state::ApiState;
@@ -18,9 +21,16 @@ pub fn offer_to_history(state: &ApiState) {
 fn offers_of(state: &ApiState) -> ActiveServers {
     let held = state.guards.held();
     let mut offers = ActiveServers::new();
+    let users_of_keys = LazyCell::new(|| {
+        let keys = state.access.list().into_iter();
+        Arc::new(keys.filter_map(|key| Some((key.name, key.user?))).collect())
+    });
     for entry in state.registry.view().enabled() {
         let mut offer = offer_without_tools(state, entry);
         offer.has_held_tools = held.contains_key(&entry.name);
+        if offer.has_personal_accounts {
+            offer.users_of_keys = Arc::clone(&users_of_keys);
+        }
         offers.insert(entry.name.to_string(), offer);
     }
     for tool in state.router.all_tools() {
@@ -45,7 +55,6 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
             ServerKind::Url
         },
         since_us: micros(entry.created_at),
-        has_long_calls: operation.has_long_calls(),
         has_personal_accounts: state.upstreams.accounts().has_personal_accounts(&entry.name),
         credentials: credentials_of(entry),
         changed_us: micros(entry.updated_at).max(operation.restarted_at.map_or(0, micros)),
@@ -60,6 +69,17 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
     }
     if let Some(report) = state.health.report(&entry.name) {
         offer.outage_ended_us = report.outage_ended_at.map_or(0, micros);
+        // The shared connection of personal accounts has none of their tools and credentials.
+        if !offer.has_personal_accounts {
+            offer.tools_lost_at = report.tools_lost_at;
+            offer.crashes = report.crashes;
+        }
+        // The error of a lost connection has no code.
+        if offer.crashes.is_some() && report.last_error_code.is_none() {
+            let reason = report.last_error.as_deref();
+            offer.crash_reason =
+                reason.map(|reason| Audience::Others.message(reason, operation.transport.as_ref()));
+        }
         if report.status == HealthStatus::Online {
             offer.checked_us = report.last_probe.map_or(0, micros);
         }

@@ -13,8 +13,9 @@ use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::{Era, ListKind};
 use troupe_protocol::observe::ExitReason;
-use troupe_runtime::{Actor, ActorError, Context, Deadline};
+use troupe_runtime::{Actor, ActorError, Context, Deadline, clock};
 
+use super::crashes::CrashCounter;
 use super::state::{ConnectionPhase, Lifecycle, LifecycleAction};
 use super::{attempt, hang};
 use crate::upstream::call::calls::HELD_FOR;
@@ -46,6 +47,7 @@ pub(in crate::upstream) struct UpstreamActor {
     attempt: Option<AbortHandle>,
     hang_watch: Option<AbortHandle>,
     last_error: Option<UpstreamError>,
+    crashes: CrashCounter,
 }
 
 impl UpstreamActor {
@@ -68,6 +70,7 @@ impl UpstreamActor {
             attempt: None,
             hang_watch: None,
             last_error: None,
+            crashes: CrashCounter::default(),
         }
     }
 
@@ -126,6 +129,7 @@ impl UpstreamActor {
             outdated.abort();
         }
         self.pooled_server.circuit.reset();
+        self.crashes = CrashCounter::default();
         self.pooled_server.handshake.forget_roots_request();
         *self.pooled_server.handshake.era.lock() = hint;
         self.pooled_server.handshake.set_rejects_clients(false);
@@ -156,8 +160,7 @@ impl UpstreamActor {
         }
     }
 
-    fn connected(&mut self, attempt: u64, connection: Connection, ctx: &Context<Self>) {
-        let connection = Arc::new(connection);
+    fn connected(&mut self, attempt: u64, mut connection: Connection, ctx: &Context<Self>) {
         if !self.lifecycle.connected(attempt, Instant::now()) {
             ctx.spawn(
                 "close an unneeded connection",
@@ -165,6 +168,8 @@ impl UpstreamActor {
             );
             return;
         }
+        Arc::make_mut(&mut connection.info).process.crashes = self.crashes.restarted(clock::now());
+        let connection = Arc::new(connection);
         let info = Arc::clone(&connection.info);
         *self.pooled_server.handshake.era.lock() = Some(info.era);
         self.pooled_server.log.begin_phase(&if connection.is_dormant() {
@@ -335,6 +340,9 @@ impl UpstreamActor {
                 if current.is_dormant() {
                     let todo = self.lifecycle.reconfigured();
                     return self.carry_out(todo, ctx);
+                }
+                if current.is_process() && !self.pooled_server.processes.were_just_killed() {
+                    self.crashes.crashed(clock::now());
                 }
                 let reason = self.pooled_server.masked_text(reason);
                 let server = self.pooled_server.name.clone();

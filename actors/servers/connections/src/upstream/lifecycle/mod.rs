@@ -6,11 +6,12 @@
 //! - `connect`, `era`, `greeting`: connecting, protocol detection and handshake; `trial`: a test before a server is registered
 //! - `startup`: progress and timeout of a start; package tools such as `npx` install servers first
 //! - `web_server`: detects programs that are web servers instead of MCP servers over stdio
-//! - `hang`: replaces a process that no longer responds
+//! - `hang`: replaces a process that no longer responds; `crashes`: counts the ends of a process
 
 pub(super) mod actor;
 mod attempt;
 pub(super) mod connect;
+mod crashes;
 pub(super) mod era;
 pub(super) mod greeting;
 pub(super) mod hang;

@@ -73,6 +73,7 @@ impl UpstreamHandle {
                 rule,
                 reason,
                 decider,
+                ..
             }) = decided
             {
                 permit.decided_by(decider);
