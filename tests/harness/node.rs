@@ -69,6 +69,13 @@ impl Node {
         self.options.environment.push((name.to_owned(), value.to_owned()));
     }
 
+    /// Gives an option that the node has another value, from its next start on.
+    pub fn set_option(&mut self, option: &str, value: &str) {
+        let arguments = &mut self.options.arguments;
+        let at = arguments.iter().position(|argument| argument == option);
+        value.clone_into(&mut arguments[at.expect("the node has the option") + 1]);
+    }
+
     /// From the next start on, runs this program; `None` is the one that is tested.
     pub fn use_program(&mut self, program: Option<PathBuf>) {
         assert!(self.child.is_none(), "kill or stop the node first");

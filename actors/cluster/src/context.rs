@@ -1,6 +1,6 @@
 //! What the parts of the cluster on this node share: the view, the lease, the hosts, and the way to other nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -41,6 +41,7 @@ pub(super) struct ClusterContext {
     /// Until when keys and rules are trusted, by the clock that runs on during a suspend.
     pub trusted_until_ns: AtomicI64,
     pub cut: RwLock<Option<CutLink>>,
+    pub peers_that_cannot_dial: RwLock<BTreeSet<NodeId>>,
 }
 
 /// A link that stays down, for which this node steps aside.
@@ -81,6 +82,7 @@ impl ClusterContext {
             views: RegisteredViews::default(),
             trusted_until_ns: AtomicI64::new(i64::MAX),
             cut: RwLock::default(),
+            peers_that_cannot_dial: RwLock::default(),
             view: ArcSwap::from_pointee(view),
         }
     }

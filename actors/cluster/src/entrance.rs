@@ -11,7 +11,9 @@ use troupe_protocol::cluster::{Member, Membership};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{ActorPath, NodeId};
 
+use super::addresses::{self, FoundAddresses, MemberSearch};
 use super::context::ClusterContext;
+use super::handle::ClusterHandle;
 use super::link::{LinksHandle, Peer, PeerFilter, ServiceError};
 use super::log::{LogHandle, MemberCommand};
 use super::trust::TrustRenewer;
@@ -32,11 +34,14 @@ pub(super) enum EntranceMessage {
     Applied(Arc<Membership>),
     /// The cluster knows of this start.
     Announced,
+    /// These members listen at addresses that the log may lack.
+    Found(FoundAddresses),
 }
 
 /// What the entrance works with.
 #[derive(Clone)]
 pub(super) struct EntranceDependencies {
+    pub cluster: ClusterHandle,
     pub log: LogHandle,
     pub links: LinksHandle,
     pub trust: TrustRenewer,
@@ -47,12 +52,32 @@ pub(super) struct EntranceDependencies {
     pub is_founder: bool,
     /// The members named in the answer to the join request, until the log has arrived.
     pub first_peers: BTreeMap<NodeId, String>,
+    pub search: MemberSearch,
 }
 
 pub(super) struct Entrance {
     parts: EntranceDependencies,
     peers: usize,
     is_announced: bool,
+    found: FoundAddresses,
+}
+
+impl Entrance {
+    fn connect_to_members(&mut self, membership: &Membership) {
+        let peers = peers_of(&self.parts, membership, &self.found);
+        self.peers = peers.len();
+        self.parts.links.connect_to(peers);
+    }
+
+    fn search_members(&self, ctx: &Context<Self>) {
+        if self.parts.search.discovery.is_empty() {
+            return;
+        }
+        let parts = self.parts.clone();
+        ctx.spawn_to_self("look for members", async move {
+            EntranceMessage::Found(parts.search.next(&parts.cluster, &parts.links).await)
+        });
+    }
 }
 
 /// Accepts connections of members only. A certificate is not enough: a removed node still has a valid one, and the key of the
@@ -96,6 +121,7 @@ pub(super) fn child(system: &System, path: ActorPath, parts: EntranceDependencie
         parts: parts.clone(),
         peers: 0,
         is_announced: false,
+        found: FoundAddresses::new(),
     })
 }
 
@@ -118,6 +144,11 @@ impl Actor for Entrance {
         ctx.spawn_untraced("catch up with the majority", self.parts.trust.clone().renew());
         let parts = self.parts.clone();
         ctx.spawn("announce labels", announce_labels(parts.clone()));
+        ctx.spawn_untraced(
+            "check this node's address",
+            addresses::check_own_address(parts.cluster.clone(), parts.links.clone()),
+        );
+        self.search_members(ctx);
         ctx.spawn_to_self("announce", async move {
             announce(&parts).await;
             EntranceMessage::Announced
@@ -125,12 +156,14 @@ impl Actor for Entrance {
         Ok(())
     }
 
-    async fn handle(&mut self, message: EntranceMessage, _: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: EntranceMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            EntranceMessage::Applied(membership) => {
-                let peers = peers_of(&self.parts, &membership);
-                self.peers = peers.len();
-                self.parts.links.connect_to(peers);
+            EntranceMessage::Applied(membership) => self.connect_to_members(&membership),
+            EntranceMessage::Found(found) => {
+                self.found.extend(found);
+                let membership = Arc::clone(&self.parts.log.membership().borrow());
+                self.connect_to_members(&membership);
+                self.search_members(ctx);
             }
             EntranceMessage::Announced => self.is_announced = true,
         }
@@ -142,20 +175,20 @@ impl Actor for Entrance {
     }
 }
 
-fn peers_of(parts: &EntranceDependencies, membership: &Membership) -> Vec<Peer> {
-    let peer = |(id, address): (&NodeId, &String)| Peer {
-        id: *id,
-        address: address.clone(),
-    };
-    if !membership.members.contains_key(&parts.own.id) {
-        return parts.first_peers.iter().map(peer).collect();
+fn peers_of(parts: &EntranceDependencies, membership: &Membership, found: &FoundAddresses) -> Vec<Peer> {
+    let mut addresses = parts.first_peers.clone();
+    if membership.members.contains_key(&parts.own.id) {
+        let others = membership
+            .members
+            .values()
+            .filter(|member| member.id != parts.own.id);
+        addresses = others
+            .map(|member| (member.id, addresses::address_of(member, found)))
+            .collect();
     }
-    let others = membership
-        .members
-        .values()
-        .filter(|member| member.id != parts.own.id);
-    others
-        .map(|member| peer((&member.id, &member.cluster_address)))
+    addresses
+        .into_iter()
+        .map(|(id, address)| Peer { id, address })
         .collect()
 }
 

@@ -18,6 +18,7 @@ use troupe_runtime::{ChildSpec, RestartStrategy, SupervisorSpec, System, boxed_f
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Store, StoreError, TypedTree};
 
+use crate::addresses::{self, MemberSearch};
 use crate::admission::Admission;
 use crate::connectivity;
 use crate::context::{ClusterContext, PeerAccess};
@@ -60,6 +61,8 @@ pub struct ClusterDependencies {
     pub labels: NodeLabels,
     /// The way into a cluster, for a node that belongs to none.
     pub join: Option<JoinString>,
+    /// Where members may listen, as `host:port`. A node without a majority looks for them there.
+    pub discovery: Vec<String>,
     /// With which secrets other nodes join by themselves, if they may.
     pub join_secrets: Option<JoinSecretSource>,
     /// How long this node trusts its keys and rules without a majority.
@@ -199,6 +202,11 @@ pub async fn start(parts: ClusterDependencies) -> Result<StartedCluster, Cluster
         own_round_at: Arc::new(Mutex::new(Instant::now())),
     };
     let entrance_parts = EntranceDependencies {
+        cluster: handle.clone(),
+        search: MemberSearch {
+            discovery: parts.discovery.clone(),
+            own: parts.port.address(),
+        },
         log: log.clone(),
         links: links.clone(),
         trust: TrustRenewer::restore(handle.clone(), &parts.store, parts.isolation_max).await?,
@@ -350,6 +358,7 @@ fn connectivity_child(parts: &ClusterDependencies, handle: &ClusterHandle) -> Ch
 fn observe(handle: &ClusterHandle, log: &LogHandle) {
     serve_placed_counts(handle);
     serve_finish_work(handle);
+    addresses::serve(handle);
     propagation::serve(handle, log);
     lease::serve_leaders(handle, log);
 }

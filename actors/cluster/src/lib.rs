@@ -5,6 +5,7 @@
 //! # Layout
 //! - `handle`: [`ClusterHandle`], what the rest of the node uses; `status`: what people see; `operate`: what they do
 //! - `family`: [`start`] puts the parts together; `entrance`: this node is and stays a member; `admission`: newcomers
+//! - `addresses`: how members with new addresses are found, and how a node learns that its own is gone
 //! - `context`: what the parts share on this node
 //! - [`formation`]: nodes that find or create their cluster without a join string; `reception`: how members let them in
 //! - [`identity`]: who a node is: its certificate, the cluster's authority and key, how a node joins
@@ -28,6 +29,7 @@
 //! holds a lease, and only for what it owned at every epoch from the last *cleared* one on: an epoch is cleared once every node that may hold a
 //! lease has given up what it does not own at that epoch. So an address changes hands without ever having two.
 
+mod addresses;
 mod admission;
 mod connectivity;
 mod context;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use troupe_cluster::Timing;
 
-use crate::{Bounded, BoundedOrZero, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS, socket_address};
+use crate::{Bounded, BoundedOrZero, ConfigError, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS, socket_address};
 
 /// Default address for other nodes.
 pub const CLUSTER_LISTEN_DEFAULT: SocketAddr =
@@ -19,7 +19,7 @@ pub struct ClusterConfig {
     pub listen: ListenChoice,
     /// Address at which other nodes reach this node, as `host:port`; empty: the listening address.
     pub advertise: HostPort,
-    /// Addresses of other nodes, as `host:port`; a name stands for all its addresses. Empty: nodes join with join strings.
+    /// Addresses of other nodes, as `host:port`; a name stands for all its addresses. New nodes find their cluster there, and members find each other after their addresses have changed.
     pub discovery: Vec<HostPort>,
     /// File with the shared secret for joining without a join string.
     pub join_secret_file: String,
@@ -91,7 +91,22 @@ impl ClusterConfig {
         }
     }
 
-    /// The addresses at which this node looks for others, if it joins without a join string.
+    /// Checks the settings for a node that belongs to no cluster yet. A member finds the others with its certificate.
+    ///
+    /// # Errors
+    /// When the node is to find its cluster, and has no join secret.
+    pub fn check_for_new_node(&self) -> Result<(), ConfigError> {
+        if self.places().is_empty() || !self.join_secret_file.is_empty() {
+            return Ok(());
+        }
+        Err(ConfigError::Conflict(
+            "cluster.discovery is set but cluster.join_secret_file is not; set cluster.join_secret_file to the path of the \
+             file that contains the secret shared by all nodes"
+                .to_owned(),
+        ))
+    }
+
+    /// The addresses at which this node looks for others: to join without a join string, or when it has no majority.
     pub fn places(&self) -> Vec<String> {
         let places = self.discovery.iter().filter_map(HostPort::get);
         places.map(str::to_owned).collect()

@@ -361,13 +361,6 @@ fn check_cluster(cluster: &ClusterConfig) -> Result<(), ConfigError> {
                 .to_owned(),
         );
     }
-    if !cluster.places().is_empty() && cluster.join_secret_file.is_empty() {
-        return conflict(
-            "cluster.discovery is set but cluster.join_secret_file is not; set cluster.join_secret_file to the path of the \
-             file that contains the secret shared by all nodes"
-                .to_owned(),
-        );
-    }
     let timing = cluster.timing();
     let heartbeat_ms = timing.heartbeat_ms;
     let election_ms = timing.election_timeout_ms;

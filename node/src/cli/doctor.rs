@@ -174,6 +174,11 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
             checks.push(data_folder(&folder));
             checks.extend(records(&folder));
             checks.push(admin_key(&folder));
+            if !super::up::is_member(&folder)
+                && let Err(error) = config.cluster.check_for_new_node()
+            {
+                checks.push(Check::new("discovery", CheckVerdict::Error, error.to_string()));
+            }
             checks.push(model_files(&config, &folder));
             checks.push(language_model(&config, &folder));
             checks.extend(files_of_models(&config, &folder));

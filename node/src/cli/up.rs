@@ -22,6 +22,7 @@ use troupe_cluster::identity::{ClusterIdentity, NodeRecord};
 use troupe_config as config;
 use troupe_config::{Config, Flags, LogConfig, LogFormat};
 use troupe_edge::address::login_url;
+use troupe_edge_api::ApiState;
 use troupe_identity::access::FirstStart;
 use troupe_machine::data_dir_default;
 use troupe_protocol::{error::Code, observe::ExitReason};
@@ -106,7 +107,11 @@ pub fn run(target: &Target, args: UpArgs) -> Result<ExitCode, CliError> {
     let config = config::load(&flags, config::environment()).map_err(CliError::usage)?;
     let settings_file = config::settings_file(&flags).and_then(|file| std::path::absolute(file).ok());
     let join = args.join.map(join_string).transpose()?;
-    if join.as_ref().is_some_and(is_empty) && !is_member(&config.data_dir().map_err(CliError::usage)?) {
+    let is_new = !is_member(&config.data_dir().map_err(CliError::usage)?);
+    if is_new && join.as_ref().is_none_or(is_empty) {
+        config.cluster.check_for_new_node().map_err(CliError::usage)?;
+    }
+    if is_new && join.as_ref().is_some_and(is_empty) {
         let variable_is_empty = std::env::var_os("TROUPE_JOIN").is_some_and(|join| join.is_empty());
         return Err(CliError::Usage(format!(
             "{} is empty; create a join string with `troupe node invite`",
@@ -137,7 +142,7 @@ fn is_empty(join: &SecretString) -> bool {
 
 /// Whether the data folder belongs to a node of a cluster, which restarts without a join string. This includes damaged folders,
 /// whose damage the start reports.
-fn is_member(data: &Path) -> bool {
+pub(super) fn is_member(data: &Path) -> bool {
     match NodeRecord::read(data) {
         Ok(Some(record)) => !matches!(ClusterIdentity::load(data, record.id), Ok(None)),
         Ok(None) => false,
@@ -202,6 +207,10 @@ async fn serve(
     // Commands on this machine use plain HTTP, even if the port has a certificate for other names.
     let node_file = NodeFileGuard::write(&node, settings_file)?;
     greet(&node).await;
+    let mut notes = JoinSet::new();
+    if node.has_joined {
+        notes.spawn(print_notes_on_join(node.state.clone()));
+    }
     let removed = node.removed();
     let disk_is_back = recovery::disk_is_back(&node);
     tokio::select! {
@@ -259,6 +268,13 @@ async fn greet(node: &Node) {
             first.path.display()
         ),
         None => println!("to open the web UI: {link_command}"),
+    }
+}
+
+/// Says what the operator can do next with the larger cluster.
+async fn print_notes_on_join(state: ApiState) {
+    for note in troupe_edge_api::status::notes_on_join(&state).await {
+        println!("note: {}", note.text);
     }
 }
 

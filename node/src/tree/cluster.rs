@@ -82,7 +82,7 @@ pub async fn enter(entrance: JoinInput<'_>) -> Result<JoinedCluster, StartError>
                     node: record.id,
                 },
                 port: entrance.port.clone(),
-                discovery: places,
+                discovery: places.clone(),
                 initial_nodes: config.cluster.initial_nodes.count(),
                 secrets: secrets.clone(),
             };
@@ -108,6 +108,7 @@ pub async fn enter(entrance: JoinInput<'_>) -> Result<JoinedCluster, StartError>
         version: env!("CARGO_PKG_VERSION").to_owned(),
         labels: config.node.node_labels(),
         join: if !was_member { join.clone() } else { None },
+        discovery: places,
         join_secrets: secrets,
         isolation_max: config.cluster.isolation_ms_max.millis(),
         settings: settings::cluster(&config.cluster),

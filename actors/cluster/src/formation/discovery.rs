@@ -10,14 +10,14 @@ const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Where other nodes may listen.
 #[derive(Debug, Default)]
-pub(super) struct DiscoveredPeers {
+pub(crate) struct DiscoveredPeers {
     pub addresses: BTreeSet<SocketAddr>,
     /// Names without an address, with the reason.
     pub unresolved: BTreeMap<String, String>,
 }
 
 /// Resolves each `host:port` to all its addresses. A node that listens on IPv4 is reached, and reaches others, by IPv4 only.
-pub(super) async fn resolve(places: &[String], own: SocketAddr) -> DiscoveredPeers {
+pub(crate) async fn resolve(places: &[String], own: SocketAddr) -> DiscoveredPeers {
     let lookups = places.iter().map(|place| async move {
         let lookup = tokio::time::timeout(RESOLVE_TIMEOUT, tokio::net::lookup_host(place.as_str()));
         let found = match lookup.await {

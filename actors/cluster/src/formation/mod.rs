@@ -28,7 +28,7 @@
 //!   new nodes; `discovery`: names to addresses; here: the questions
 
 mod ballot;
-mod discovery;
+pub(crate) mod discovery;
 mod lobby;
 mod state;
 #[cfg(test)]

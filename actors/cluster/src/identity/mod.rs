@@ -56,7 +56,7 @@ pub use meeting::{
     answer_meeting_as_member, meet, new_node_configuration,
 };
 pub use node_record::NodeRecord;
-pub use tls::{PortProtocol, node_of, server_name};
+pub use tls::{PortProtocol, any_server_name, node_of, server_name};
 
 use authority::{CertificateAuthority, NodeCertificate};
 use tls::TlsConfigurations;

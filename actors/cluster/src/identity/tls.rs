@@ -67,6 +67,14 @@ pub fn server_name(node: NodeId) -> Result<ServerName<'static>, IdentityError> {
     ServerName::try_from(name_of(node)).map_err(|error| IdentityError::Certificate(error.to_string()))
 }
 
+/// The name by which a member is dialled whose ID is not known.
+///
+/// # Errors
+/// None in practice: the name is well-formed.
+pub fn any_server_name() -> Result<ServerName<'static>, IdentityError> {
+    ServerName::try_from(ANY_NODE).map_err(|error| IdentityError::Certificate(error.to_string()))
+}
+
 /// Whose certificate it is. The handshake has checked that the authority issued it.
 ///
 /// # Errors
@@ -220,9 +228,7 @@ fn without_certificate(
         .with_no_client_auth();
     configuration.alpn_protocols = vec![protocol.name().to_vec()];
     configuration.resumption = rustls::client::Resumption::disabled();
-    let name =
-        ServerName::try_from(ANY_NODE).map_err(|error| IdentityError::Certificate(error.to_string()))?;
-    Ok((Arc::new(configuration), name))
+    Ok((Arc::new(configuration), any_server_name()?))
 }
 
 /// Trusts the authority whose certificate has this SHA-256, which members send along, and checks the rest as always. Without a

@@ -1,5 +1,6 @@
 //! From a TCP connection to an open link, on both sides: TLS, hellos, session.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ use super::settings::HANDSHAKE_TIMEOUT;
 use super::shared::{LinkManagerState, SessionParent};
 use super::state::{check_version, compare_timing, negotiate};
 use crate::identity::{
-    EnrolError, PortProtocol, answer_applicant, answer_meeting_as_member, node_of, server_name,
+    EnrolError, PortProtocol, answer_applicant, answer_meeting_as_member, any_server_name, node_of,
+    server_name,
 };
 use troupe_runtime::Deadline;
 
@@ -149,6 +151,17 @@ pub(super) async fn dial_tls(
     let name = server_name(peer.id).map_err(|error| HandshakeError::Certificate(error.to_string()))?;
     let connector = TlsConnector::from(shared.identity.client_configuration(protocol));
     Ok(connector.connect(name, tcp).await?.into())
+}
+
+/// The node of this cluster that listens at an address, as its certificate says.
+pub(super) async fn identify(
+    shared: &LinkManagerState,
+    address: SocketAddr,
+) -> Result<NodeId, HandshakeError> {
+    let tcp = TcpStream::connect(address).await?;
+    let name = any_server_name().map_err(|error| HandshakeError::Certificate(error.to_string()))?;
+    let connector = TlsConnector::from(shared.identity.client_configuration(PortProtocol::Http));
+    peer_of(&connector.connect(name, tcp).await?.into())
 }
 
 /// Dials a peer for a link.

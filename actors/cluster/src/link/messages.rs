@@ -1,5 +1,6 @@
 //! How the rest of the node talks to other nodes.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -257,6 +258,15 @@ impl LinksHandle {
             }
             Err(_) => Err(LinkError::DeadlineExceeded { node: to }),
         }
+    }
+
+    /// The node of this cluster that listens at an address, if one does.
+    pub async fn node_at(&self, address: SocketAddr, deadline: Deadline) -> Option<NodeId> {
+        let identified = handshake::identify(&self.shared, address);
+        tokio::time::timeout_at(deadline.instant(), identified)
+            .await
+            .ok()?
+            .ok()
     }
 
     /// Ignores earlier reports that this node was removed: a majority says that it is a member.

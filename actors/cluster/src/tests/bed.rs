@@ -127,6 +127,7 @@ impl Bed {
         let join: Option<JoinString> = join.map(|join| join.parse().unwrap());
         let parts = ClusterDependencies {
             isolation_max: Duration::from_secs(3_600),
+            discovery: Vec::new(),
             system: system.clone(),
             path: ActorPath::new("node/cluster"),
             data: data.path().to_owned(),

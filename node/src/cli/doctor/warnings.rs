@@ -15,6 +15,7 @@ pub(super) async fn check(node: Option<&Target>) -> Vec<Check> {
     let warnings: Vec<Warning> = serde_json::from_value(status["warnings"].clone()).unwrap_or_default();
     let check = |warning: Warning| {
         let name = match warning.code {
+            WarningCode::AddressUnreachable => "address for nodes",
             WarningCode::DiskAlmostFull => "disk space",
             WarningCode::DistantNode => "distance of nodes",
             WarningCode::TimingsDiffer => "timings of nodes",

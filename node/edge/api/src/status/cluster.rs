@@ -1,9 +1,16 @@
 //! The cluster's part of the status.
 
+use troupe_cluster::ClusterHandle;
 use troupe_protocol::api::{ClusterCounts, Remedy, Severity, Warning, WarningCode, WarningScope};
-use troupe_protocol::cluster::{ClusterStatus, ClusterWarning, MemberState, Role};
+use troupe_protocol::cluster::{ClusterStatus, ClusterWarning, MemberState, Membership, Role};
 
 use super::withdrawal::WithdrawnNodes;
+
+/// The way out of a lost majority, with its price. Only for operators: a client cannot know that nodes are lost for good.
+pub(crate) const RECOVERY_ADVICE: &str = "If they are lost for good, stop this node and run `troupe node recover`: it removes all other \
+                                          nodes permanently, and changes that only they had are lost";
+const NEW_ADDRESSES_ADVICE: &str =
+    "If they run at new addresses, list these in cluster.discovery, and restart the nodes";
 
 /// Numbers of members.
 pub fn counts_of(status: &ClusterStatus) -> ClusterCounts {
@@ -38,7 +45,6 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
     let error = |code, scope, title: &str, reason: &str| {
         Warning::new(code, scope, title, reason).with_severity(Severity::Error)
     };
-    let start_nodes = Remedy::manual("Start nodes", "start the missing nodes");
     match warning {
         ClusterWarning::NoQuorum if is_sole_voter(status) => {
             let reason = "this node is starting or overloaded, so changes, conversations and MCP server processes wait";
@@ -53,13 +59,12 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
             let reason = "this node cannot reach a majority of the voters, so changes, conversations and MCP server \
                           processes are stopped";
             let title = "The cluster has no quorum";
-            error(WarningCode::NoQuorum, Cluster, title, reason).with_remedy(start_nodes)
+            error(WarningCode::NoQuorum, Cluster, title, reason)
+                .with_remedy(regain_majority("start the missing nodes"))
         }
         ClusterWarning::Isolated => {
-            let remedy = Remedy::manual(
-                "Start nodes",
-                "start the other nodes, or check the network connection of this one",
-            );
+            let remedy =
+                regain_majority("start the other nodes, or check the network connection of this one");
             error(
                 WarningCode::Isolated,
                 Cluster,
@@ -103,7 +108,8 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
         } => {
             let reason = format!("only {voters_up} of {voters_wanted} voters are up");
             let title = "The cluster lacks voters";
-            Warning::new(WarningCode::UnderReplicated, Cluster, title, reason).with_remedy(start_nodes)
+            Warning::new(WarningCode::UnderReplicated, Cluster, title, reason)
+                .with_remedy(Remedy::manual("Start nodes", "start the missing nodes"))
         }
         ClusterWarning::ClockSkew { node, skew_ms } => {
             let reason = format!(
@@ -116,6 +122,66 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
         ClusterWarning::VersionSkew { versions } => version_skew_warning(versions, status),
         ClusterWarning::MemberDown { node } => member_down_warning(&name_of(*node), withdrawals.get(node)),
     }
+}
+
+fn regain_majority(first_step: &str) -> Remedy {
+    Remedy::manual(
+        "Start nodes",
+        format!("{first_step}. {NEW_ADDRESSES_ADVICE}. {RECOVERY_ADVICE}"),
+    )
+}
+
+/// Two nodes look healthy, and are no safer than one.
+pub(crate) fn two_nodes_note(membership: &Membership) -> Option<Warning> {
+    if membership.members.len() != 2 {
+        return None;
+    }
+    let voter = membership
+        .members
+        .values()
+        .find(|member| member.role == Role::Voter)?;
+    let reason = format!(
+        "a third node is needed to survive a loss. While {} is away, the other node refuses changes, sessions, chats and \
+         calls to commands",
+        voter.name
+    );
+    let remedy = Remedy::manual("Add a node", "add a third node with `troupe node invite`");
+    let note = Warning::new(
+        WarningCode::TwoNodes,
+        WarningScope::Setup,
+        "Two nodes are no safer than one",
+        reason,
+    );
+    Some(note.with_severity(Severity::Info).with_remedy(remedy))
+}
+
+/// For a node that still has links, because it dials its peers.
+pub(crate) fn address_warning(cluster: &ClusterHandle) -> Option<Warning> {
+    let peers: Vec<String> = cluster
+        .peers_that_cannot_dial()
+        .iter()
+        .map(|node| cluster.name_of(*node))
+        .collect();
+    if peers.is_empty() {
+        return None;
+    }
+    let membership = cluster.membership();
+    let own = membership.members.get(&cluster.node_id())?;
+    let reason = format!(
+        "{} cannot connect to node {} at {}, so its documents, results and servers' files do not reach them",
+        peers.join(", "),
+        own.name,
+        own.cluster_address
+    );
+    let advice = "if its address has changed, restart it with the new one in --cluster-listen or cluster.advertise; otherwise \
+                  check the firewall";
+    let title = format!("The address of {} is unreachable", own.name);
+    let warning = Warning::new(WarningCode::AddressUnreachable, WarningScope::Node, title, reason);
+    Some(
+        warning
+            .with_severity(Severity::Error)
+            .with_remedy(Remedy::manual("Correct the address", advice)),
+    )
 }
 
 fn member_down_warning(name: &str, withdrawal: Option<&Warning>) -> Warning {
