@@ -3,6 +3,7 @@
 //! - [`member`]: nodes as the log knows them, and the membership at an epoch
 //! - [`address`]: where placed actors belong (rendezvous hashing)
 //! - [`placement`]: the nodes of server processes, and the labels of nodes
+//! - [`rebalance`]: the request to spread the servers over the nodes, and its result
 //! - [`format`]: what the members of a cluster can all read
 //! - [`frame`]: what two nodes say over a link, as bytes
 //! - [`varint`]: integers of as many bytes as they need
@@ -13,6 +14,7 @@ pub mod format;
 pub mod frame;
 pub mod member;
 pub mod placement;
+pub mod rebalance;
 pub mod status;
 pub mod varint;
 
@@ -23,6 +25,9 @@ pub use member::{
 };
 pub use placement::{
     LABEL_BYTES_MAX, NODE_LABELS_MAX, NodeLabels, Placement, PlacementChange, Placements, PlannedMove,
+};
+pub use rebalance::{
+    FailedMove, NodeServerCount, Rebalance, RebalanceMove, RebalanceRequest, StayCause, StayingServer,
 };
 pub use status::{
     ClusterStatus, ClusterWarning, Compactions, LinkState, LinkStatus, LogStatus, MemberStatus,

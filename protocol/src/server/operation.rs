@@ -93,8 +93,8 @@ pub struct Operation {
     /// Whether files that Troupe cannot carry bind a process to its node. False for servers that release 0.3 or an earlier one stored.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays_with_files: bool,
-    /// The data file or folder that the arguments or variables of a command name. Absent if they name none, and for commands that
-    /// release 0.4 or an earlier one stored.
+    /// The data file or folder that the options, arguments or variables of a command name. Absent if they name none, and for
+    /// commands that release 0.4 or an earlier one stored.
     pub data_path: Option<DataPath>,
     /// Name of the server's folder in `servers/` on each node. A rename keeps it. Default: the server's name.
     pub folder: Option<String>,

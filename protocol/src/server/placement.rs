@@ -30,13 +30,17 @@ pub struct ServerPlacement {
     pub on_failure: Option<String>,
 }
 
-/// The data file or folder that a command names by a path. Without a sandbox, it binds the server to its node.
+/// The data file or folder that a server's settings name by a path. It binds the server to its node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DataPath {
     /// What names the path, such as `argument --db-path`; `null` while a secret that may name one is not set.
     pub named_by: Option<String>,
     /// ID of the node at which the path was given; `null` once other settings have chosen the server's node.
     pub node: Option<NodeId>,
+    /// Whether the path binds the server although it has a sandbox. False for a path in the private home folder, and for servers
+    /// that release 0.5 or an earlier one stored.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub binds_in_sandbox: bool,
 }
 
 /// Request to make another node the home of a server, and to move the server there.

@@ -1,5 +1,6 @@
 //! Several nodes: joining, operation, monitoring, and every fault that a cluster must survive.
 
+mod addresses;
 mod audit;
 mod audit_delivery;
 mod capacity;
@@ -22,10 +23,12 @@ mod operation;
 mod packages;
 mod placement;
 mod private_reads;
+mod rebalance;
 mod replicas;
 mod server_sessions;
 mod slow_checks;
 mod stalls;
+mod two_nodes;
 mod unknown_outcomes;
 mod visibility;
 mod windows;

@@ -24,6 +24,7 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, retry_on_conflict};
 use crate::copies::state::CopyState;
 use crate::error::PlacementError;
 use crate::needs::{HomesInUse, ServerRequirements};
+use crate::rebalance::BalanceNote;
 use crate::record::{FilesRecord, open_trees};
 
 /// How many servers a node installs in the background at the same time.
@@ -54,6 +55,7 @@ pub(crate) struct PlacementContext {
     local: Mutex<HashMap<ServerName, Arc<LocalServer>>>,
     pub copying: Semaphore,
     pub installing: Semaphore,
+    pub balance_note: Mutex<Option<BalanceNote>>,
 }
 
 impl std::ops::Deref for PlacementContext {
@@ -94,6 +96,7 @@ impl PlacementContext {
             local: Mutex::default(),
             copying: Semaphore::new(COPIES_MAX),
             installing: Semaphore::new(INSTALLATIONS_MAX),
+            balance_note: Mutex::default(),
             parts,
         }
     }

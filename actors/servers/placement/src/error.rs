@@ -5,6 +5,7 @@ use std::io;
 use tokio::task::JoinError;
 use troupe_blobs::BlobError;
 use troupe_cluster::ClusterError;
+use troupe_protocol::cluster::FormatError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryError;
@@ -53,6 +54,8 @@ pub enum PlacementError {
         "the records are restored, but server {0} does not have its restored files yet; see `troupe server show {0}`"
     )]
     NotRestored(ServerName),
+    #[error("node {0} does not say which servers it can run or give up; retry, or see `troupe status`")]
+    NoReport(String),
     #[error("the server belongs to another node now")]
     NotHere,
     #[error("another node has changed the record of its files meanwhile")]
@@ -77,6 +80,8 @@ pub enum PlacementError {
     Blob(#[from] BlobError),
     #[error(transparent)]
     Cluster(#[from] ClusterError),
+    #[error(transparent)]
+    Format(#[from] FormatError),
     #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
@@ -110,6 +115,8 @@ impl Coded for PlacementError {
                 Code::StoreUnavailable
             }
             Self::Overtaken => Code::WriteConflict,
+            Self::NoReport(_) => Code::NodeUnreachable,
+            Self::Format(error) => error.code(),
             Self::Cluster(error) => error.code(),
             Self::Registry(error) => error.code(),
             Self::Write(error) => error.code(),

@@ -9,7 +9,7 @@
 //!
 //! # Layout
 //! - `needs`: what a server asks of its nodes; `record`: who has its files; `plan`: the decisions. All pure
-//! - `planner`: the leader's loop; `reconciler`: each node's loop; `moves`: planned moves
+//! - `planner`: the leader's loop; `reconciler`: each node's loop; `moves`: planned moves; `rebalance`: which of them spread the servers
 //! - `wire`: what nodes ask each other; `peers`: their answers
 //! - `home`: private home folders: copied, taken over, set aside, backed up; `copies`: what such a copy consists of
 //! - `report`: what people see; `context`: what all of these use; `parts`: how they reach each other; `error`
@@ -26,6 +26,7 @@ mod parts;
 mod peers;
 mod plan;
 mod planner;
+mod rebalance;
 mod reconciler;
 mod record;
 mod report;
@@ -42,12 +43,13 @@ use troupe_protocol::api::Warning;
 use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement};
 use troupe_runtime::blocking;
 use troupe_runtime::{
-    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
+    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System, boxed_future,
 };
 
 pub use context::PlacementDependencies;
 pub use error::PlacementError;
 pub use home::{HomeSnapshots, SavedHome, SavedHomes};
+pub use rebalance::{BalancingMove, RebalancePlan};
 pub use record::{FilesRecord, home_of, open_trees};
 
 use context::PlacementContext;
@@ -106,6 +108,39 @@ impl PlacementHandle {
         self.0.mover().move_server(name, request).await?;
         self.describe(name)
             .ok_or_else(|| PlacementError::NotPlaced(name.clone()))
+    }
+
+    /// The moves that would spread the servers evenly now, without those in `failed`.
+    ///
+    /// # Errors
+    /// Without a majority, while a member has release 0.5, or when a node that is up does not report.
+    #[boxed_future]
+    pub async fn plan_rebalance(
+        &self,
+        includes_used: bool,
+        failed: &[ServerName],
+    ) -> Result<RebalancePlan, PlacementError> {
+        rebalance::plan(&self.0, includes_used, failed).await
+    }
+
+    /// Makes a move of a [`RebalancePlan`], and returns when it has ended.
+    ///
+    /// # Errors
+    /// [`PlacementError::MoveFailed`] when the server is on its former node; others when the outcome is open.
+    #[boxed_future]
+    pub async fn move_for_balance(&self, planned: &BalancingMove) -> Result<(), PlacementError> {
+        self.0.mover().move_for_balance(planned).await
+    }
+
+    /// A note on a lopsided cluster, if a rebalance could move a server.
+    #[boxed_future]
+    pub async fn balance_note(&self) -> Option<Warning> {
+        rebalance::note(&self.0).await
+    }
+
+    /// A warning about the files that this node has set aside, until they are deleted.
+    pub fn set_aside_warning(&self) -> Option<Warning> {
+        home::set_aside::warning(&self.0)
     }
 
     /// After a failover from a copy that was made during a call, brings back the last one made between calls. The files that it

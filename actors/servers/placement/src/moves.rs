@@ -17,6 +17,7 @@ use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::{give_up, nodes_after};
+use crate::rebalance::BalancingMove;
 
 /// How long an administrator waits for a move.
 const MOVE_TIMEOUT: Duration = Duration::from_secs(290);
@@ -26,6 +27,7 @@ const TARGET_RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 const REASON_CHARS_MAX: usize = 300;
 const BY_ADMINISTRATOR: &str = "an administrator chose that node";
+const FOR_BALANCE: &str = "an operator rebalanced the servers";
 
 /// Moves servers between nodes.
 #[derive(Clone, Copy)]
@@ -158,6 +160,43 @@ impl ServerMover<'_> {
             let (severity, text) = self.describe_move(&needs, &[from], &[to], BY_ADMINISTRATOR);
             self.context.announce(name, severity, text).await;
         }
+        self.wait_until_moved(name, to, deadline).await
+    }
+
+    /// Moves a server for balance, unless its placement or its files have changed since the plan.
+    pub async fn move_for_balance(self, planned: &BalancingMove) -> Result<(), PlacementError> {
+        let name = &planned.server;
+        let deadline = Deadline::within(MOVE_TIMEOUT);
+        let begin = |placement: &mut Placement| {
+            let (needs, _) = self.context.placed(name)?;
+            if placement.nodes != [planned.from]
+                || placement.moving.is_some()
+                || needs.local_files().is_some()
+            {
+                let server = name.clone();
+                let reason = "its node or its files have changed meanwhile".to_owned();
+                return Err(PlacementError::MoveFailed { server, reason });
+            }
+            placement.moving = Some(PlannedMove {
+                from: planned.from,
+                to: planned.to,
+                starts_first: false,
+                must_start: planned.is_started,
+                sets_home: true,
+                reason: FOR_BALANCE.to_owned(),
+            });
+            Ok(())
+        };
+        self.context.change_placement(name, begin).await?;
+        self.wait_until_moved(name, planned.to, deadline).await
+    }
+
+    async fn wait_until_moved(
+        self,
+        name: &ServerName,
+        to: NodeId,
+        deadline: Deadline,
+    ) -> Result<(), PlacementError> {
         let ended = self
             .context
             .wait_for(name, |placement| placement.moving.is_none());

@@ -129,21 +129,28 @@ impl ServerRequirements {
             None
         } else if self.has_write_path {
             Some(LocalFiles::WritePath)
+        } else if let Some(named_by) = &self.data_path.named_by
+            && self.follows_data_path()
+        {
+            Some(LocalFiles::Named(named_by.clone()))
         } else if self.is_sandboxed {
             self.spreads_people().then_some(LocalFiles::Scattered)
-        } else if let Some(named_by) = &self.data_path.named_by {
-            Some(LocalFiles::Named(named_by.clone()))
         } else {
             self.written_on.map(|_| LocalFiles::Written)
         }
     }
 
-    /// The files that keep it on its node. A server that has never started has none.
+    fn follows_data_path(&self) -> bool {
+        !self.is_sandboxed || self.data_path.binds_in_sandbox
+    }
+
+    /// The files that keep it on its node. A sandboxed server that has never started has none, unless a path names their node.
     pub fn binding(&self) -> Option<LocalFiles> {
         let trouble = self.files.as_ref().and_then(|files| files.trouble.as_ref());
         let is_too_large = self.is_carried() && trouble == Some(&CopyProblem::TooLarge);
-        let has_started = !self.is_sandboxed || self.files.is_some();
-        let local = if self.stays_with_files && has_started {
+        let has_node = self.data_path.binds_in_sandbox && self.data_path.node.is_some();
+        let has_files = !self.is_sandboxed || self.files.is_some() || has_node;
+        let local = if self.stays_with_files && has_files {
             self.local_files()
         } else {
             None
@@ -156,11 +163,15 @@ impl ServerRequirements {
         self.written_on.is_none() && matches!(self.binding(), Some(LocalFiles::Named(_)))
     }
 
-    /// The node with the files that it has written or named without a sandbox, if they bind it.
+    /// The node with the files that it has written or named, if they bind it.
     pub fn bound_to(&self) -> Option<NodeId> {
         match self.binding()? {
-            LocalFiles::Named(_) | LocalFiles::Written => self.written_on.or(self.data_path.node),
-            LocalFiles::WritePath | LocalFiles::TooLarge | LocalFiles::Scattered => None,
+            LocalFiles::Named(_) | LocalFiles::Written | LocalFiles::WritePath
+                if self.follows_data_path() =>
+            {
+                self.written_on.or(self.data_path.node)
+            }
+            _ => None,
         }
     }
 

@@ -18,6 +18,7 @@ use troupe_runtime::Deadline;
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::plan::NodeReport;
+use crate::rebalance::facts;
 use crate::wire::{METHOD, PlacementRequest, json};
 use checks::ServerChecks;
 
@@ -74,6 +75,7 @@ impl PeerResponder<'_> {
                 .await?
                 .into()),
             PlacementRequest::Revert(server) => json(&self.context.reverter().revert_here(&server).await?),
+            PlacementRequest::Facts(servers) => json(&facts::of_servers(self.context, &servers).await?),
         }
     }
 

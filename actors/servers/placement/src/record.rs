@@ -40,7 +40,7 @@ pub struct FilesRecord {
     pub(crate) holder: NodeId,
     /// Each claim changes it, so that a delayed claim of another node fails.
     pub(crate) claims: u64,
-    /// The node to whose disk a process without a sandbox has written during a call.
+    /// The node to whose disk a process without a sandbox has written during a call, or to which a server was moved without its files.
     pub(crate) written_on: Option<NodeId>,
     /// Whether the copy comes from a backup, and replaces the holder's files.
     pub(crate) is_restored: bool,

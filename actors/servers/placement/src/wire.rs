@@ -20,6 +20,7 @@ use troupe_store::BlobId;
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::NodeReport;
+use crate::rebalance::facts::LocalFacts;
 use crate::record::HomeCopy;
 
 /// The response depends on the variant of the request, so each variant has a function here that names its type.
@@ -47,6 +48,8 @@ pub(crate) enum PlacementRequest {
     Piece(ServerName, BlobId, u64),
     /// Has the holder of the server's files bring back the last copy that was made between calls. From cluster format 5 on.
     Revert(ServerName),
+    /// For each server of the node, its [`LocalFacts`]. From cluster format 6 on.
+    Facts(Vec<ServerName>),
 }
 
 pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {
@@ -127,6 +130,24 @@ impl PeerRequester<'_> {
             reports.extend(answer.0);
         }
         Ok(reports)
+    }
+
+    pub async fn facts_of(
+        self,
+        node: NodeId,
+        servers: &[ServerName],
+    ) -> Result<Vec<LocalFacts>, PlacementError> {
+        let mut facts = Vec::with_capacity(servers.len());
+        for servers in servers.chunks(REPORTS_AT_ONCE_MAX) {
+            let question = AsJson(PlacementRequest::Facts(servers.to_vec()));
+            let deadline = Deadline::within(REPORT_TIMEOUT);
+            let answer: AsJson<Vec<LocalFacts>> = self
+                .cluster
+                .ask_node(node, Rpc::new(METHOD), &question, deadline)
+                .await?;
+            facts.extend(answer.0);
+        }
+        Ok(facts)
     }
 
     pub async fn piece_of(

@@ -53,6 +53,7 @@ mod view;
 pub mod virtual_servers;
 
 pub use account_origin::{account_origin, origin_of, without_version};
+pub use data_path::CommandFiles;
 pub use dependents::account_of;
 pub use draft::seal::login_secret;
 pub use draft::transport_to_test;

@@ -16,10 +16,12 @@ use troupe_protocol::server::{
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::Store;
 
+use crate::data_path::{CommandFiles, DataPaths};
 use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::options;
 use crate::placement::PlacementSettings;
+use crate::secrets::SecretSealer;
 use crate::soft_deleted::{SoftDeleted, SoftDeletedTree};
 use crate::state::Installation;
 use crate::view::RegistryView;
@@ -115,6 +117,7 @@ pub struct RegistryHandle {
     shared: Arc<RegistryContext>,
     aside: SoftDeletedTree,
     store: Store,
+    sealer: Arc<dyn SecretSealer>,
     format: CurrentFormat,
     node: NodeId,
 }
@@ -136,6 +139,7 @@ impl RegistryHandle {
     pub(super) fn new(
         mailbox: Mailbox<RegistryMessage>,
         store: Store,
+        sealer: Arc<dyn SecretSealer>,
         format: CurrentFormat,
         node: NodeId,
     ) -> (Self, Arc<RegistryContext>) {
@@ -150,6 +154,7 @@ impl RegistryHandle {
                 shared: Arc::clone(&shared),
                 aside: SoftDeletedTree::new(&store),
                 store,
+                sealer,
                 format,
                 node,
             },
@@ -165,6 +170,17 @@ impl RegistryHandle {
     /// The node at which the paths in new commands are meant.
     pub fn node(&self) -> NodeId {
         self.node
+    }
+
+    /// What a server's command says about its files. Blocks, because it looks at this node's disk.
+    pub fn command_files(&self, server: &ServerEntry) -> CommandFiles {
+        let paths = DataPaths {
+            node: self.node,
+            format: self.cluster_format(),
+            sealer: &*self.sealer,
+            new_secrets: &[],
+        };
+        paths.files_of(&server.operation)
     }
 
     /// The package with which a sandboxed server has answered under its present settings.

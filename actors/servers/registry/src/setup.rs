@@ -320,6 +320,7 @@ impl RegistryDraft {
         let mut change = self.state.replace(new, clock::now())?;
         let paths = DataPaths {
             node: self.node,
+            format: self.format,
             sealer: &*self.sealer,
             new_secrets: &[],
         };

@@ -48,7 +48,13 @@ pub fn child(
     node: NodeId,
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
-    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), format, node);
+    let (handle, shared) = RegistryHandle::new(
+        mailbox.clone(),
+        store.clone(),
+        Arc::clone(&sealer),
+        Arc::clone(&format),
+        node,
+    );
     // Actors start side by side. Those that clean up would take an empty view for the removal of all servers.
     let mut stored = RegistryStorage::new(store).read_servers()?;
     stored.capacity = capacity;
@@ -63,6 +69,7 @@ pub fn child(
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
         capacity,
+        format: Arc::clone(&format),
         node,
     });
     Ok((spec, handle))
@@ -76,6 +83,7 @@ pub struct RegistryActor {
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
     capacity: Capacity,
+    format: CurrentFormat,
     node: NodeId,
 }
 
@@ -356,6 +364,7 @@ impl RegistryActor {
     fn record_data_paths(&self, change: &mut RegistryChange, new_secrets: &[(SecretName, ClearText)]) {
         let paths = DataPaths {
             node: self.node,
+            format: (self.format)(),
             sealer: &*self.sealer,
             new_secrets,
         };

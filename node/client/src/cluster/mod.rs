@@ -7,6 +7,7 @@ pub mod event;
 pub mod log;
 pub mod node;
 mod node_leave;
+mod rebalance;
 pub mod record;
 pub mod status;
 pub mod warning;

@@ -16,6 +16,7 @@ use troupe_protocol::{
 
 use super::event;
 use super::node_leave::{self, LeaveArgs};
+use super::rebalance::{self, RebalanceArgs};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, counted, or_dash};
@@ -48,6 +49,12 @@ pub enum NodeCommand {
     ///
     /// A node without a majority shows the members that it cannot reach as down.
     List,
+    /// Spread the servers with a command evenly over the nodes, for example after a node has joined.
+    ///
+    /// Servers move one after another, with their private home folders, and their running calls finish first. A server
+    /// stays if it names a data path, has written to its node's disk, or if Troupe cannot see its writes. The command
+    /// lists these servers, and fails if a move fails. You can stop it at any time, and run it again.
+    Rebalance(RebalanceArgs),
     /// Move the work of a node to other nodes, for example before maintenance.
     ///
     /// The audit log and the call records of the node are copied to other nodes. The node accepts no new work until
@@ -130,6 +137,7 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
             let status = client.get(&["cluster"], &[]).await?;
             output.show(status, |status: ClusterStatus| describe_members(&status))?;
         }
+        NodeCommand::Rebalance(args) => return rebalance::run(client, &args, output).await,
         NodeCommand::Drain(which) => command_member(client, &which, "drain", output).await?,
         NodeCommand::Undrain(which) => command_member(client, &which, "undrain", output).await?,
         NodeCommand::Drill { which, confirm } => {

@@ -88,6 +88,7 @@ async fn limit_time(State(state): State<ApiState>, request: Request, next: Next)
         rest::backup::RESTORE_PATH,
         rest::documents::UPLOAD_PATH,
         rest::cluster::COMPACTIONS_PATH,
+        rest::rebalance::PATH,
     ];
     let is_unbounded = |route: &str| {
         unbounded.contains(&route)

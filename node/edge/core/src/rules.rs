@@ -168,6 +168,7 @@ pub const RULES: &[RouteRule] = &[
     rule("GET", "/api/v1/cluster/backup", ADMIN),
     rule("GET", "/api/v1/cluster/blobs/{id}", ADMIN), // requests of other nodes, whose principal is `node`
     rule("POST", "/api/v1/cluster/compactions", OPERATOR),
+    rule("POST", "/api/v1/cluster/rebalance", OPERATOR),
     rule("POST", "/api/v1/cluster/restore", ADMIN),
     rule("GET", "/api/v1/cluster/settings", ADMIN),
     rule("GET", "/api/v1/cluster/upgrade-steps", ADMIN),

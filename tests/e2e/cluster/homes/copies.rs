@@ -100,6 +100,14 @@ async fn a_failover_has_the_writes_made_during_a_slow_call_and_one_command_rever
             node.cli(&REVERT).await.ok();
             notebook.assert_has(&["before"], &[]).await;
             assert!(!files_of_all_nodes(cluster, "servers/.set-aside", "later").is_empty());
+            assert!(
+                !node
+                    .api
+                    .get("/api/v1/status")
+                    .await
+                    .text
+                    .contains("files_set_aside")
+            );
 
             // Neither the returning node nor the next failover brings the replaced files back.
             cluster.nodes[holder].start_again().await;
@@ -242,6 +250,14 @@ async fn a_restore_right_after_a_move_sets_the_newer_files_aside() {
     ada.assert_has(&["older"], &[]).await;
     let set_aside = std::fs::read_dir(node.data().join("servers/.set-aside")).unwrap();
     assert_eq!(set_aside.count(), 1);
+    assert!(
+        !node
+            .api
+            .get("/api/v1/status")
+            .await
+            .text
+            .contains("files_set_aside")
+    );
 }
 
 #[tokio::test]

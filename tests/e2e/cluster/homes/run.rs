@@ -496,6 +496,9 @@ impl Run {
             .collect();
         let start = format!("{}.", keeper.name());
         assert!(names.iter().any(|name| name.starts_with(&start)), "{names:?}");
+        self.cluster
+            .wait_warning(node, "files_set_aside", "servers/.set-aside/")
+            .await;
     }
 
     fn backup_file(&self) -> String {

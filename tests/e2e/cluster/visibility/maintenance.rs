@@ -72,6 +72,10 @@ async fn move_server(client: &mut Client) {
             .expect(get("/api/v1/servers/notes").has(&format!(r#""nodes":["{node}"]"#)))
             .await;
     }
+    client.post("/api/v1/cluster/rebalance", json!({})).await;
+    client
+        .expect(get("/api/v1/servers/notes").has(r#""nodes":["node-2"]"#))
+        .await;
     client.delete("/api/v1/servers/notes").await;
 }
 

@@ -17,6 +17,7 @@ use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_TIMEOUT;
 
+use super::set_aside::REQUESTED_ENDING;
 use super::transfer::open_archive;
 use crate::context::PlacementContext;
 use crate::copies::archive;
@@ -161,6 +162,7 @@ impl FilesAcquirer<'_> {
             return Err(PlacementError::NotHere);
         }
         if needs.is_carried() {
+            self.acquire_local_files(name, &placement).await?;
             *local.copy_state.lock() = Default::default();
             self.acquire_home(&needs, &placement).await?;
         } else {
@@ -192,6 +194,15 @@ impl FilesAcquirer<'_> {
                 .linearize(Deadline::within(WRITE_TIMEOUT))
                 .await?;
         }
+        self.acquire_local_files(name, placement).await
+    }
+
+    /// Fails if files bind the server to another node, unless an administrator has let it go without them.
+    async fn acquire_local_files(
+        self,
+        name: &ServerName,
+        placement: &Placement,
+    ) -> Result<(), PlacementError> {
         let (needs, _) = self.context.placed(name)?;
         match needs.bound_to().filter(|node| *node != self.context.own) {
             None => Ok(()),
@@ -367,7 +378,8 @@ impl FilesAcquirer<'_> {
         files.trouble = None;
         // Only after a restore, or a change of the server's settings, do any run.
         processes.kill().await;
-        self.discard_homes(name, files.began_from.clone()).await?;
+        let ending = if files.is_restored { REQUESTED_ENDING } else { "" };
+        self.discard_homes(name, files.began_from.clone(), ending).await?;
         folders.adopt(unpacked)?;
         // One may have been starting meanwhile.
         processes.kill().await;
@@ -395,9 +407,10 @@ impl FilesAcquirer<'_> {
         self,
         name: &ServerName,
         superseded: Vec<BlobId>,
+        ending: &'static str,
     ) -> Result<(), PlacementError> {
         let folders = self.context.folders(name)?;
-        if let Some(place) = blocking(move || folders.discard_homes(&superseded)).await?? {
+        if let Some(place) = blocking(move || folders.discard_homes(&superseded, ending)).await?? {
             let node = self.context.cluster.name_of(self.context.own);
             let text = format!(
                 "{name} had other files on {node} than those that it uses now. They were set aside in {place}."

@@ -112,7 +112,7 @@ impl ServerFolders {
 
     /// Deletes the homes if they have no files or one of these archives has their content, and otherwise sets them aside. Returns that
     /// place, within the data folder.
-    pub(super) fn discard_homes(&self, superseded: &[BlobId]) -> io::Result<Option<String>> {
+    pub(super) fn discard_homes(&self, superseded: &[BlobId], ending: &str) -> io::Result<Option<String>> {
         let homes = self.homes();
         if !homes.exists() {
             return Ok(None);
@@ -125,12 +125,12 @@ impl ServerFolders {
             fs::rename(&homes, self.temporary()?.path().join("deleted"))?;
             return Ok(None);
         }
-        Ok(Some(self.set_aside(&homes)?.1))
+        Ok(Some(self.set_aside(&homes, ending)?.1))
     }
 
     /// Moves a folder with homes to where nothing deletes it. Returns its path, and the same within the data folder.
-    pub(super) fn set_aside(&self, homes: &Path) -> io::Result<(PathBuf, String)> {
-        let name = format!("{}.{}", self.server, clock::now().unix_ms());
+    pub(super) fn set_aside(&self, homes: &Path, ending: &str) -> io::Result<(PathBuf, String)> {
+        let name = format!("{}.{}{ending}", self.server, clock::now().unix_ms());
         let folder = self.folder.with_file_name(SET_ASIDE);
         fs::create_dir_all(&folder)?;
         fs::rename(homes, folder.join(&name))?;

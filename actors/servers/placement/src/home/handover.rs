@@ -264,7 +264,7 @@ impl HomeHandover<'_> {
             {
                 self.context
                     .acquirer()
-                    .discard_homes(name, files.began_from.clone())
+                    .discard_homes(name, files.began_from.clone(), "")
                     .await?;
             }
         }

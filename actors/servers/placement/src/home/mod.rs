@@ -11,6 +11,7 @@
 //! - `transfer`: a copy between nodes; `whole_archives`: the same for copies from before format 5
 //! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
+//! - `set_aside`: the warning about homes that nothing went on from
 
 pub(crate) mod acquire;
 pub(crate) mod backup;
@@ -21,6 +22,7 @@ pub(crate) mod expiry;
 mod folders;
 pub(crate) mod handover;
 pub(crate) mod revert;
+pub(crate) mod set_aside;
 mod snapshot;
 pub(crate) mod transfer;
 pub(crate) mod whole_archives;

@@ -125,7 +125,7 @@ impl HomeReverter<'_> {
         .await?;
         let processes = self.context.upstreams.local_servers().processes(name);
         processes.kill().await;
-        let (set_aside, place) = folders.set_aside(unpacked.path())?;
+        let (set_aside, place) = folders.set_aside(unpacked.path(), super::set_aside::REQUESTED_ENDING)?;
         folders.exchange(&set_aside, &homes)?;
         // One may have been starting meanwhile.
         processes.kill().await;

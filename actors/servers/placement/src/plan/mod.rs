@@ -22,7 +22,7 @@ use troupe_protocol::time::Timestamp;
 use crate::needs::ServerRequirements;
 
 /// How long no planned move goes to a node at which one has failed.
-const FAILURE_COUNTS_MS: i64 = 10 * 60 * 1_000;
+pub(crate) const FAILURE_COUNTS_MS: i64 = 10 * 60 * 1_000;
 
 /// What a node says about a server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl NodeLoads {
         }
     }
 
-    fn of(&self, node: NodeId) -> usize {
+    pub fn of(&self, node: NodeId) -> usize {
         self.0.get(&node).copied().unwrap_or(0)
     }
 }

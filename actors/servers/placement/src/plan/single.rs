@@ -1,4 +1,4 @@
-//! The plan of a server that may have state. It has one process, which never moves for balance.
+//! The plan of a server that may have state. It has one process, which moves for balance only on request: see `rebalance`.
 
 use troupe_protocol::cluster::Placement;
 use troupe_protocol::id::NodeId;

@@ -44,7 +44,7 @@ pub(super) struct CommandLine {
 pub(super) struct NamedPath {
     /// Has no part of a value, because every user of the server may read it.
     pub named_by: String,
-    value: String,
+    pub value: String,
 }
 
 impl NamedPath {
@@ -81,6 +81,20 @@ impl CommandLine {
             }
         }
         paths
+    }
+
+    /// Whether a word of the command, or of a script in it, is a tool for containers.
+    pub fn runs_container(&self) -> bool {
+        let mut words = self.words.iter().flat_map(|word| word.split_whitespace());
+        words.any(|word| has(CONTAINER_TOOLS, name_of(word)))
+    }
+
+    /// The `HOME` and the working directory of a process without a sandbox.
+    pub fn usual_folders(&self) -> Vec<PathBuf> {
+        let home = self.variables.iter().find(|(name, _)| name == "HOME");
+        let home = home.map(|(_, value)| value.into()).or_else(std::env::home_dir);
+        let cwd = self.cwd.clone().or_else(|| std::env::current_dir().ok());
+        home.into_iter().chain(cwd).collect()
     }
 
     fn in_command(&self, words: &[String]) -> Vec<NamedPath> {
@@ -172,9 +186,7 @@ impl CommandLine {
             let is_file = scheme.split([':', '+']).any(|part| has(FILE_SCHEMES, part));
             return is_file && !rest.is_empty() && !is_code_or_certificate(Path::new(rest));
         }
-        // Lists, connection strings and JSON have paths inside.
-        let mut pieces = value.split([',', ':', ';', '=', '"']);
-        pieces.any(|piece| self.is_data(&name_words, piece.trim()))
+        pieces_of(value).any(|piece| self.is_data(&name_words, piece))
     }
 
     fn is_data(&self, name_words: &[&str], text: &str) -> bool {
@@ -220,6 +232,11 @@ impl CommandLine {
         let is_flag = text.parse::<bool>().is_ok() || text.parse::<u64>().is_ok();
         here.is_some_and(|here| here.exists()) || (has(PATH_WORDS, last_word) && !is_flag)
     }
+}
+
+/// Lists, connection strings and JSON have paths inside.
+pub(super) fn pieces_of(value: &str) -> impl Iterator<Item = &str> {
+    value.split([',', ':', ';', '=', '"']).map(str::trim)
 }
 
 /// A server does not know the file to which its shell redirects an output, so it cannot answer from it.
@@ -303,18 +320,18 @@ fn has_extension(path: &Path, extensions: &str) -> bool {
     extension.is_some_and(|extension| has(extensions, &extension.to_ascii_lowercase()))
 }
 
-fn is_code_or_certificate(path: &Path) -> bool {
+pub(super) fn is_code_or_certificate(path: &Path) -> bool {
     has_extension(path, CODE_EXTENSIONS) || has_extension(path, CERTIFICATE_EXTENSIONS)
 }
 
 #[cfg(unix)]
-fn is_program(path: &Path) -> bool {
+pub(super) fn is_program(path: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt;
     let is_executable = |file: std::fs::Metadata| file.is_file() && file.permissions().mode() & 0o111 != 0;
     path.metadata().is_ok_and(is_executable)
 }
 
 #[cfg(not(unix))]
-fn is_program(_: &Path) -> bool {
+pub(super) fn is_program(_: &Path) -> bool {
     false
 }

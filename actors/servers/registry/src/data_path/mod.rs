@@ -1,16 +1,19 @@
 //! Records whether a command names a data file or folder, and at which node it was given. `troupe_placement` keeps the server there.
 //!
 //! # Layout
-//! - here: when the record changes; `command_line`: which words are such paths
+//! - here: when the record changes; `command_line`: which words are such paths; `sandbox`: which permissions are
 
 mod command_line;
+mod sandbox;
 #[cfg(test)]
 mod tests;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use secrecy::ExposeSecret;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ClearText, DataPath, Operation, Transport};
 
@@ -21,9 +24,20 @@ use command_line::{CommandLine, NamedPath};
 /// Stands for a secret that is personal, in a source outside of Troupe, or not set.
 const UNKNOWN_VALUE: &str = "secret";
 
+/// What a server's command says about its files.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct CommandFiles {
+    /// What names the first data path that no move carries, such as `argument --db`.
+    pub named_by: Option<String>,
+    pub runs_container: bool,
+    /// Its `HOME` and its working directory, where it writes unless it is told otherwise.
+    pub usual_folders: Vec<PathBuf>,
+}
+
 /// What the node that takes a change knows.
 pub(crate) struct DataPaths<'a> {
     pub node: NodeId,
+    pub format: ClusterFormat,
     pub sealer: &'a dyn SecretSealer,
     /// The secrets that are sealed together with the change.
     pub new_secrets: &'a [(SecretName, ClearText)],
@@ -41,20 +55,47 @@ impl DataPaths<'_> {
         }
     }
 
+    /// As the command is now, whatever release has stored it. Looks at this node's disk.
+    pub fn files_of(&self, operation: &Operation) -> CommandFiles {
+        let Some(line) = self.command_line(operation) else {
+            return CommandFiles::default();
+        };
+        let paths = match &operation.sandbox {
+            Some(sandbox) => line.paths_outside(sandbox),
+            None => line.data_paths(),
+        };
+        CommandFiles {
+            named_by: paths.into_iter().next().map(|path| path.named_by),
+            runs_container: line.runs_container(),
+            usual_folders: line.usual_folders(),
+        }
+    }
+
     fn after(&self, operation: &Operation, stored: Option<&Operation>) -> Option<DataPath> {
         let known = stored.and_then(|stored| stored.data_path.clone());
-        let is_same_command = stored.is_some_and(|stored| stored.transport == operation.transport);
+        let is_same_command = stored.is_some_and(|stored| {
+            let has_same_permissions =
+                stored.sandbox == operation.sandbox || !self.binds_in_sandbox(operation);
+            stored.transport == operation.transport && has_same_permissions
+        });
         let waits_for_secret = known.as_ref().is_some_and(|known| known.named_by.is_none());
         let mut data_path = if is_same_command && !waits_for_secret {
             known?
         } else {
             self.of_changed_command(operation, stored, known)?
         };
+        let is_carried =
+            operation.sandbox.is_some() && data_path.named_by.is_some() && !data_path.binds_in_sandbox;
         // The server may have its files at another node from now on, and must not return when the setting is removed.
-        if operation.on.is_some() || operation.stateless || operation.sandbox.is_some() {
+        if operation.on.is_some() || operation.stateless || is_carried {
             data_path.node = None;
         }
         Some(data_path)
+    }
+
+    /// A node of release 0.5 would place such a server elsewhere, and one that it has stored keeps failing over.
+    fn binds_in_sandbox(&self, operation: &Operation) -> bool {
+        self.format >= ClusterFormat::V6 && operation.has_agent_defaults
     }
 
     fn of_changed_command(
@@ -63,25 +104,53 @@ impl DataPaths<'_> {
         stored: Option<&Operation>,
         known: Option<DataPath>,
     ) -> Option<DataPath> {
+        let outside_sandbox = self.paths_outside_sandbox(operation);
         let paths = self.paths_of(operation);
-        let named_by = paths.first().map(|path| path.named_by.clone());
-        if named_by.is_none() && !self.lacks_secret(operation) {
+        let mut data_path = DataPath {
+            named_by: outside_sandbox
+                .first()
+                .or(paths.first())
+                .map(|path| path.named_by.clone()),
+            node: Some(self.node),
+            binds_in_sandbox: !outside_sandbox.is_empty(),
+        };
+        if data_path.named_by.is_none() && !self.lacks_secret(operation) {
             return None;
         }
+        let had_sandbox = stored.is_some_and(|stored| stored.sandbox.is_some());
+        let was_carried = known
+            .as_ref()
+            .is_some_and(|known| had_sandbox && known.named_by.is_some() && !known.binds_in_sandbox);
+        if data_path.binds_in_sandbox && was_carried {
+            return Some(data_path);
+        }
         if let Some(known) = known {
-            let named_by = named_by.or(known.named_by);
-            return Some(DataPath { named_by, ..known });
+            data_path.named_by = data_path.named_by.or(known.named_by);
+            data_path.node = known.node;
+            return Some(data_path);
         }
         let former_paths = stored.map(|stored| self.paths_of(stored)).unwrap_or_default();
         if former_paths.is_empty() {
-            let node = Some(self.node);
-            return Some(DataPath { named_by, node });
+            return Some(data_path);
         }
         // Release 0.4 stored the server. It keeps failing over until its paths change, and then stays where it has its files.
-        (paths != former_paths).then_some(DataPath { named_by, node: None })
+        data_path.node = None;
+        (paths != former_paths).then_some(data_path)
     }
 
     fn paths_of(&self, operation: &Operation) -> Vec<NamedPath> {
+        let line = self.command_line(operation);
+        line.map(|line| line.data_paths()).unwrap_or_default()
+    }
+
+    fn paths_outside_sandbox(&self, operation: &Operation) -> Vec<NamedPath> {
+        match self.command_line(operation).zip(operation.sandbox.as_ref()) {
+            Some((line, sandbox)) if self.binds_in_sandbox(operation) => line.paths_outside(sandbox),
+            _ => Vec::new(),
+        }
+    }
+
+    fn command_line(&self, operation: &Operation) -> Option<CommandLine> {
         let Some(Transport::Stdio {
             command,
             args,
@@ -89,16 +158,15 @@ impl DataPaths<'_> {
             env,
         }) = &operation.transport
         else {
-            return Vec::new();
+            return None;
         };
         let words = std::iter::once(command).chain(args);
         let variables = env.iter().map(|(name, value)| (name.clone(), self.filled(value)));
-        let line = CommandLine {
+        Some(CommandLine {
             words: words.map(|word| self.filled_word(word)).collect(),
             variables: variables.collect(),
             cwd: cwd.as_deref().map(|cwd| self.filled_word(cwd).into()),
-        };
-        line.data_paths()
+        })
     }
 
     fn lacks_secret(&self, operation: &Operation) -> bool {

@@ -135,6 +135,7 @@ impl SecretSealer for EmptyVault {
 fn at_node(number: u128, new_secrets: &[(SecretName, ClearText)]) -> DataPaths<'_> {
     DataPaths {
         node: NodeId::from_ulid(number.into()),
+        format: ClusterFormat::V6,
         sealer: &EmptyVault,
         new_secrets,
     }
@@ -184,4 +185,60 @@ fn a_secret_that_is_set_later_can_name_a_path() {
         let after = at_node(2, &secrets).after(&stored, Some(&stored));
         assert_eq!(after.and_then(|after| after.named_by).as_deref(), expected);
     }
+}
+
+fn sandboxed(args: &[&str], sandbox: Value) -> Operation {
+    Operation {
+        sandbox: Some(from_value(sandbox).unwrap()),
+        has_agent_defaults: true,
+        ..command(args, json!({}))
+    }
+}
+
+#[test]
+fn a_sandbox_changes_only_which_paths_are_carried() {
+    let folder = tempfile::tempdir().unwrap();
+    let shop = folder.path().to_str().unwrap();
+    let script = format!("{shop}/server.js");
+    std::fs::write(&script, "").unwrap();
+    let reads = |path: &str| json!({ "allow_read": [path] });
+    for (args, sandbox, expected) in [
+        (
+            &[][..],
+            json!({ "allow_write": [shop] }),
+            Some("option --allow-write"),
+        ),
+        (&[], reads(shop), Some("option --allow-read")),
+        (&["--root", shop], reads(shop), Some("argument --root")),
+        (&[&script, "--root", shop], reads(shop), Some("argument --root")),
+        (&["--db", "/absent/a.db"], json!({}), Some("argument --db")),
+        (&[&script], reads(shop), None),
+        (&[], reads("/proc"), None),
+        (&[], reads("/absent/ca.pem"), None),
+        (&["--db", "notes.db"], json!({}), None),
+        (&["--db", "~/notes.db"], reads("/etc"), None),
+        (&["--dsn", "sqlite:///notes.db"], json!({}), None),
+    ] {
+        let operation = sandboxed(args, sandbox);
+        let data_path = at_node(1, &[]).after(&operation, None).unwrap_or_default();
+        let binding = data_path.named_by.filter(|_| data_path.binds_in_sandbox);
+        assert_eq!(binding.as_deref(), expected, "{operation:?}");
+        assert_eq!(data_path.node.is_some(), expected.is_some(), "{operation:?}");
+    }
+}
+
+#[test]
+fn a_later_permission_binds_only_a_new_server_and_to_the_node_that_got_it() {
+    let mut stored = sandboxed(&["--db", "notes.db"], json!({}));
+    stored.data_path = at_node(1, &[]).after(&stored, None);
+    let mut changed = sandboxed(&["--db", "notes.db"], json!({ "allow_read": ["/absent/shop"] }));
+    let node_after =
+        |changed: &Operation, stored: &Operation| at_node(2, &[]).after(changed, Some(stored))?.node;
+    assert_eq!(node_after(&changed, &stored), Some(at_node(2, &[]).node));
+
+    stored.has_agent_defaults = false;
+    changed.has_agent_defaults = false;
+    assert_eq!(node_after(&changed, &stored), None);
+    let files = at_node(2, &[]).files_of(&changed);
+    assert_eq!(files.named_by.as_deref(), Some("option --allow-read"));
 }

@@ -23,6 +23,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::everywhere;
 use crate::state::ApiState;
+use crate::status::cluster::RECOVERY_ADVICE;
 
 pub const COMPACTIONS_PATH: &str = "/api/v1/cluster/compactions";
 /// How often a node that removes itself checks whether the removal has happened.
@@ -209,8 +210,19 @@ async fn remove_member(
         () = own_removal(&state, member.id) => Ok(()),
     };
     audited.ended(&done.as_ref().map_err(|error| &error.problem().detail));
-    done?;
+    done.map_err(|error| with_recovery_advice(&state, error))?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Without a majority, no node can be removed, however often the operator retries.
+fn with_recovery_advice(state: &ApiState, error: ApiError) -> ApiError {
+    if error.problem().code != Code::NoQuorum.to_string() || state.cluster.lost_members().is_empty() {
+        return error;
+    }
+    let detail = format!(
+        "the removal of a node needs a majority of the voters, so start the missing nodes. {RECOVERY_ADVICE}"
+    );
+    ApiError::new(Code::NoQuorum, detail)
 }
 
 /// Moves the work and the whole history of a member to other nodes, before its removal.

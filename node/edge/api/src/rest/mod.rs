@@ -16,6 +16,7 @@ pub mod log;
 mod models;
 pub mod openapi;
 pub mod personal_data;
+pub mod rebalance;
 mod records;
 mod results;
 mod screen;
@@ -60,6 +61,7 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(language_model::routes())
         .merge(records::routes())
         .merge(cluster::routes())
+        .merge(rebalance::routes())
         .merge(backup::routes())
         .merge(blobs::routes())
         .routes(routes!(live::live))

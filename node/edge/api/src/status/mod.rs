@@ -78,8 +78,19 @@ async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller) -> ApiResu
 pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Warning> {
     let mut warnings = findings::warnings(state, principal).await;
     warnings.extend(watched_folders::warnings(state, principal));
-    warnings.extend(settings::warning(state).await);
+    let (settings, balance) = tokio::join!(settings::warning(state), state.placement.balance_note());
+    warnings.extend(settings);
+    warnings.extend(balance);
     warnings
+}
+
+/// What an operator should know when this node has joined. Waits until it has said which servers it can run.
+pub async fn notes_on_join(state: &ApiState) -> Vec<Warning> {
+    let mut notes = Vec::from_iter(cluster::two_nodes_note(&state.cluster.membership()));
+    if state.placement.plan_rebalance(true, &[]).await.is_ok() {
+        notes.extend(state.placement.balance_note().await);
+    }
+    notes
 }
 
 /// Combines the published states of the node's parts.

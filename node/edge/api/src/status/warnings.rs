@@ -15,7 +15,7 @@ use troupe_protocol::{
 use troupe_runtime::clock;
 use troupe_runtime::warnings::warnings;
 
-use super::cluster::warnings_of;
+use super::cluster::{address_warning, two_nodes_note, warnings_of};
 use super::{setup, sharing, withdrawal};
 use crate::capacity::{self, CapacityUsage};
 use crate::disk::DiskSpace;
@@ -29,6 +29,8 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     let mut warnings = warnings(reports, &state.router.status().model);
     warnings.extend(troupe_edge::withdrawals::warning(state));
     warnings.extend(withdrawal::own_warning(state));
+    warnings.extend(address_warning(&state.cluster));
+    warnings.extend(state.placement.set_aside_warning());
     warnings.extend(backup_warning(&state.backups.last()));
     warnings.extend(state.compaction.warning());
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
@@ -59,6 +61,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
 /// The warnings that any node can give, apart from those about calls and health checks.
 pub(crate) async fn shared_warnings(state: &ApiState, cluster: &ClusterStatus) -> Vec<Warning> {
     let mut warnings = warnings_of(cluster, &withdrawal::of_members(state, cluster).await);
+    warnings.extend(two_nodes_note(&state.cluster.membership()));
     warnings.extend(timings_warning(cluster));
     warnings.extend(distance_warning(state, cluster));
     warnings.extend(held_tools_warning(&state.guards.held()));

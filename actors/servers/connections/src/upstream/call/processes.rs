@@ -3,13 +3,18 @@
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use troupe_protocol::server::ServerName;
 
 use super::running_calls::RunningCalls;
 use troupe_processes::single_process::SingleProcess;
+
+/// Within this time, a connection notices that its process was killed.
+const KILL_NOTICED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Looks after the files of servers.
 pub trait HomeManager: Send + Sync + 'static {
@@ -47,6 +52,7 @@ impl ProcessesByServer {
             starts: tokio::sync::RwLock::default(),
             calls_by_home: Mutex::default(),
             watches_writes: AtomicBool::new(false),
+            killed_at: Mutex::default(),
         });
         by_server.retain(|_, known| known.strong_count() > 0);
         by_server.insert(server.clone(), Arc::downgrade(&processes));
@@ -63,6 +69,7 @@ pub struct ServerProcesses {
     /// By the end of the home's name.
     calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
     watches_writes: AtomicBool,
+    killed_at: Mutex<Option<Instant>>,
 }
 
 impl ServerProcesses {
@@ -125,7 +132,17 @@ impl ServerProcesses {
 
     /// Kills them, and waits for their end. Their connections start them again.
     pub async fn kill(&self) {
+        if self.are_running() {
+            *self.killed_at.lock() = Some(Instant::now());
+        }
         self.running.kill();
         self.running.ended().await;
+    }
+
+    /// Whether the end of a process is due to [`kill`](Self::kill), and so no crash.
+    pub(in crate::upstream) fn were_just_killed(&self) -> bool {
+        self.killed_at
+            .lock()
+            .is_some_and(|at| at.elapsed() < KILL_NOTICED_WITHIN)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_protocol::id::NodeId;
@@ -166,6 +167,32 @@ impl LocalServers<'_> {
         connections
             .iter()
             .all(|connection| connection.may_move(&open_sessions))
+    }
+
+    /// Whether a server's processes on this node may keep something for a caller: one has called lately, or has called and is
+    /// still connected. Lately is as long as a user's idle process stays.
+    pub fn is_used_here(self, name: &ServerName) -> bool {
+        let lately = Duration::from_millis(self.connection_pool.settings.connection_idle_ms_max);
+        let open_sessions = self.connection_pool.sessions().open_sessions();
+        self.connection_pool
+            .connections_to(name)
+            .iter()
+            .any(|connection| {
+                let Some(idle) = connection.activity.since_last_call() else {
+                    return connection.calls.is_busy();
+                };
+                idle < lately || connection.calls.is_busy() || connection.activity.is_used_by(&open_sessions)
+            })
+    }
+
+    /// The age of the oldest call that a server's processes on this node have from a caller.
+    pub fn oldest_call_here(self, name: &ServerName) -> Option<Duration> {
+        let connections = self.connection_pool.connections_to(name);
+        let calls = connections.iter().flat_map(|connection| connection.calls.list());
+        let ages_ms = calls
+            .filter(|call| call.principal.is_some())
+            .map(|call| call.age_ms);
+        ages_ms.max().map(Duration::from_millis)
     }
 
     /// The processes of a server that use the private home with this name.
