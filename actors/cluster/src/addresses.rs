@@ -143,7 +143,15 @@ pub(crate) fn serve(cluster: &ClusterHandle) {
             let dialled = reach
                 .links
                 .connect_http(context.from, Deadline::within(DIAL_TIMEOUT));
-            Ok(dialled.await.is_ok())
+            let has_succeeded = dialled.await.is_ok();
+            let mut failed_dials = shared.failed_dials.write();
+            if has_succeeded {
+                failed_dials.remove(&context.from);
+            } else {
+                let failures = failed_dials.entry(context.from).or_default();
+                *failures = failures.saturating_add(1);
+            }
+            Ok(has_succeeded)
         },
     );
 }
@@ -152,6 +160,15 @@ impl ClusterHandle {
     /// The members that have a link to this node, but cannot open a connection to its address.
     pub fn peers_that_cannot_dial(&self) -> BTreeSet<NodeId> {
         self.shared.peers_that_cannot_dial.read().clone()
+    }
+
+    /// The members that have a link to this node, but to whose address it cannot open a connection.
+    pub fn undialable_peers(&self) -> BTreeSet<NodeId> {
+        let mut failed_dials = self.shared.failed_dials.read().clone();
+        failed_dials.retain(|node, failures| {
+            *failures >= FAILED_DIALS_MIN && self.links().is_some_and(|links| links.is_up(*node))
+        });
+        failed_dials.into_keys().collect()
     }
 }
 

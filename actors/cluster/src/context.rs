@@ -42,6 +42,8 @@ pub(super) struct ClusterContext {
     pub trusted_until_ns: AtomicI64,
     pub cut: RwLock<Option<CutLink>>,
     pub peers_that_cannot_dial: RwLock<BTreeSet<NodeId>>,
+    /// How often in a row this node could not dial each peer that asked for it.
+    pub failed_dials: RwLock<BTreeMap<NodeId, u32>>,
 }
 
 /// A link that stays down, for which this node steps aside.
@@ -83,6 +85,7 @@ impl ClusterContext {
             trusted_until_ns: AtomicI64::new(i64::MAX),
             cut: RwLock::default(),
             peers_that_cannot_dial: RwLock::default(),
+            failed_dials: RwLock::default(),
             view: ArcSwap::from_pointee(view),
         }
     }

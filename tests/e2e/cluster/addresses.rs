@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use troupe_tests::Cluster;
+use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::node::lasting_address;
+use troupe_tests::{Cluster, eventually};
 
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 
@@ -59,6 +60,15 @@ async fn a_node_that_its_peers_cannot_dial_says_so() {
     }
     let checked = cluster.nodes[1].cli(&["doctor"]).await.stdout;
     assert!(checked.contains("cannot connect to node node-1"), "{checked}");
-    let status = cluster.nodes[0].api.get("/api/v1/status").await.text;
-    assert!(!status.contains("address_unreachable"), "{status}");
+
+    let second = &mut cluster.nodes[1];
+    second.stop(STOPPED_WITHIN).await;
+    second.set_environment("TROUPE_CLUSTER_ADVERTISE", "");
+    second.start_again().await;
+    cluster.wait_stable().await;
+    eventually("the end of the warning", SETTLED_WITHIN, async || {
+        let status = cluster.nodes[0].api.get("/api/v1/status").await.text;
+        (!status.contains("address_unreachable")).then_some(())
+    })
+    .await;
 }

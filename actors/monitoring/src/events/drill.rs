@@ -121,16 +121,19 @@ impl FailoverDrills<'_> {
     }
 
     pub(super) fn is_run_drilled(self, node: NodeId, generation: &str) -> bool {
-        let ordered_s = || {
-            self.handle
-                .states
-                .get(ORDER)
-                .ok()??
-                .strip_prefix(&format!("{node} {generation} "))?
-                .parse::<i64>()
-                .ok()
-        };
-        ordered_s().is_some_and(|at_s| at_s.abs_diff(clock::unix_s()) < ORDER_VALID_S)
+        self.ordered_at_s(node, generation)
+            .is_some_and(|at_s| at_s.abs_diff(clock::unix_s()) < ORDER_VALID_S)
+    }
+
+    /// Whether the last drill was that of the member's latest run.
+    pub fn has_ended(self, member: &Member) -> bool {
+        self.ordered_at_s(member.id, &member.generation.to_string())
+            .is_some()
+    }
+
+    fn ordered_at_s(self, node: NodeId, generation: &str) -> Option<i64> {
+        let order = self.handle.states.get(ORDER).ok()??;
+        order.strip_prefix(&format!("{node} {generation} "))?.parse().ok()
     }
 
     /// Ends the process when that is ordered.

@@ -107,7 +107,7 @@ async fn a_process_that_keeps_crashing_is_red_at_every_node_until_it_is_changed(
             .ok();
         let has_ended = async || (!is_failing(first, "leaky").await).then_some(());
         eventually("the end of the warning", WITHIN, has_ended).await;
-        first.cli(&["server", "remove", "leaky", "--yes"]).await.ok();
+        first.cli(&["server", "remove", "leaky"]).await.ok();
     }
 }
 
@@ -149,7 +149,7 @@ async fn typos_a_new_slow_tool_and_denied_arguments_raise_nothing() {
     };
     let node = Node::start().await;
     node.add_server("files", &command).await;
-    let rule = json!({ "effect": "deny", "callers": ["*"], "servers": ["files"], "condition": "has(arguments.path) && arguments.path.endsWith('.env')" });
+    let rule = json!({ "effect": "deny", "callers": ["everyone"], "servers": ["files"], "condition": "has(arguments.path) && arguments.path.endsWith('.env')" });
     node.api.post("/api/v1/access/rules", &rule).await.ok();
     let mut clients = Vec::new();
     for name in ["claude", "codex", "gemini"] {

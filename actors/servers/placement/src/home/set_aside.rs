@@ -30,7 +30,7 @@ pub(crate) fn warning(context: &PlacementContext) -> Option<Warning> {
     }
     names.truncate(FOLDERS_NAMED_MAX);
     let reason = format!(
-        "servers have gone on without changes that they had made on node {}. Its data folder has these files in {}{more}",
+        "servers have continued without changes that they had made on node {}. Its data folder has these files in {}{more}",
         context.cluster.name_of(context.own),
         names.join(", ")
     );

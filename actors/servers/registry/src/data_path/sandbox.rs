@@ -7,8 +7,8 @@ use troupe_protocol::sandbox::Sandbox;
 use super::command_line::{CommandLine, NamedPath, is_code_or_certificate, is_program, pieces_of};
 
 /// Every node has these. A data file in one of them counts if the command names it.
-const SYSTEM_FOLDERS: [&str; 11] = [
-    "/bin", "/dev", "/etc", "/lib", "/lib32", "/lib64", "/nix", "/proc", "/sbin", "/sys", "/usr",
+const SYSTEM_FOLDERS: [&str; 10] = [
+    "/bin", "/etc", "/lib", "/lib32", "/lib64", "/nix", "/proc", "/sbin", "/sys", "/usr",
 ];
 
 impl CommandLine {

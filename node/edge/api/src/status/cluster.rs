@@ -3,6 +3,7 @@
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::api::{ClusterCounts, Remedy, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::cluster::{ClusterStatus, ClusterWarning, MemberState, Membership, Role};
+use troupe_protocol::id::NodeId;
 
 use super::withdrawal::WithdrawnNodes;
 
@@ -165,22 +166,42 @@ pub(crate) fn address_warning(cluster: &ClusterHandle) -> Option<Warning> {
     if peers.is_empty() {
         return None;
     }
+    unreachable_address(cluster, cluster.node_id(), &peers.join(", "))
+}
+
+/// This node cannot ask such peers for their own warnings.
+pub(crate) fn address_warnings_of_peers(cluster: &ClusterHandle) -> Vec<Warning> {
+    let own = cluster.name_of(cluster.node_id());
+    let peers = cluster.undialable_peers().into_iter();
+    peers
+        .filter_map(|peer| unreachable_address(cluster, peer, &own))
+        .collect()
+}
+
+fn unreachable_address(cluster: &ClusterHandle, node: NodeId, dialling: &str) -> Option<Warning> {
     let membership = cluster.membership();
-    let own = membership.members.get(&cluster.node_id())?;
+    let member = membership.members.get(&node)?;
+    let name = &member.name;
     let reason = format!(
-        "{} cannot connect to node {} at {}, so its documents, results and servers' files do not reach them",
-        peers.join(", "),
-        own.name,
-        own.cluster_address
+        "{dialling} cannot connect to node {name} at {}, and so cannot fetch its documents, results and servers' files",
+        member.cluster_address
     );
     let advice = "if its address has changed, restart it with the new one in --cluster-listen or cluster.advertise; otherwise \
                   check the firewall";
-    let title = format!("The address of {} is unreachable", own.name);
+    let title = format!("The address of {name} is unreachable");
     let warning = Warning::new(WarningCode::AddressUnreachable, WarningScope::Node, title, reason);
     Some(
         warning
             .with_severity(Severity::Error)
             .with_remedy(Remedy::manual("Correct the address", advice)),
+    )
+}
+
+pub(super) fn drilled_warning(name: &str) -> Warning {
+    down_warning(
+        name,
+        format!("node {name} was ended in a drill"),
+        "start it again",
     )
 }
 
@@ -192,7 +213,14 @@ fn member_down_warning(name: &str, withdrawal: Option<&Warning>) -> Warning {
         };
     }
     let reason = format!("node {name} is unreachable");
-    let advice = "start it again; if it runs, check its network connection";
+    down_warning(
+        name,
+        reason,
+        "start it again; if it runs, check its network connection",
+    )
+}
+
+fn down_warning(name: &str, reason: String, advice: &str) -> Warning {
     Warning::new(
         WarningCode::MemberDown,
         WarningScope::Node,

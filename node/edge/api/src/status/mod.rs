@@ -11,6 +11,8 @@ pub(crate) mod warnings;
 mod watched_folders;
 pub(crate) mod withdrawal;
 
+use std::time::Duration;
+
 use axum::{Json, extract::State};
 use troupe_edge::ApiResult;
 use troupe_edge::{Caller, certificates::CertificateStore};
@@ -84,8 +86,23 @@ pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec
     warnings
 }
 
+/// A new node first copies the cluster's data.
+const JOINED_TIMEOUT: Duration = Duration::from_secs(600);
+const JOINED_POLL: Duration = Duration::from_millis(250);
+
 /// What an operator should know when this node has joined. Waits until it has said which servers it can run.
 pub async fn notes_on_join(state: &ApiState) -> Vec<Warning> {
+    let is_up = || {
+        state
+            .cluster
+            .membership()
+            .eligible()
+            .any(|member| member.id == state.node_id)
+    };
+    let patience = troupe_runtime::Deadline::within(JOINED_TIMEOUT);
+    while !is_up() && !patience.is_over() {
+        tokio::time::sleep(JOINED_POLL).await;
+    }
     let mut notes = Vec::from_iter(cluster::two_nodes_note(&state.cluster.membership()));
     if state.placement.plan_rebalance(true, &[]).await.is_ok() {
         notes.extend(state.placement.balance_note().await);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use troupe_backup::LastBackup;
 use troupe_monitoring::history::review_tool_changes;
+use troupe_protocol::cluster::MemberState;
 use troupe_protocol::{
     api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope},
     cluster::{ClusterStatus, LinkState},
@@ -15,7 +16,9 @@ use troupe_protocol::{
 use troupe_runtime::clock;
 use troupe_runtime::warnings::warnings;
 
-use super::cluster::{address_warning, two_nodes_note, warnings_of};
+use super::cluster::{
+    address_warning, address_warnings_of_peers, drilled_warning, two_nodes_note, warnings_of,
+};
 use super::{setup, sharing, withdrawal};
 use crate::capacity::{self, CapacityUsage};
 use crate::disk::DiskSpace;
@@ -60,7 +63,14 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
 
 /// The warnings that any node can give, apart from those about calls and health checks.
 pub(crate) async fn shared_warnings(state: &ApiState, cluster: &ClusterStatus) -> Vec<Warning> {
-    let mut warnings = warnings_of(cluster, &withdrawal::of_members(state, cluster).await);
+    let mut causes = withdrawal::of_members(state, cluster).await;
+    for member in cluster.members.iter().map(|known| &known.member) {
+        if member.state == MemberState::Down && state.events.drills().has_ended(member) {
+            causes.insert(member.id, drilled_warning(member.name.as_str()));
+        }
+    }
+    let mut warnings = warnings_of(cluster, &causes);
+    warnings.extend(address_warnings_of_peers(&state.cluster));
     warnings.extend(two_nodes_note(&state.cluster.membership()));
     warnings.extend(timings_warning(cluster));
     warnings.extend(distance_warning(state, cluster));
