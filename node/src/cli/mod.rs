@@ -85,7 +85,7 @@ enum Command {
     Stop(stop::StopArgs),
     /// Show what needs attention, then the status of the node and its cluster.
     Status,
-    /// Dismiss warnings about calls.
+    /// List warnings, and dismiss those about calls.
     #[command(subcommand)]
     Warning(warning::WarningCommand),
     /// Show the latest lines of the node's log.
@@ -216,8 +216,11 @@ enum Command {
     Login(login::LoginArgs),
     /// Forget the node and the key of `troupe login`.
     Logout,
-    /// Print the script that completes commands and flags in a shell.
+    /// Print the script that completes commands, flags and the names of servers in a shell.
     Completions(help::completions::CompletionsArgs),
+    /// Print the version, like --version.
+    #[command(hide = true)]
+    Version,
     /// Parse a document from standard input; the node starts this command for each document.
     #[command(name = parser_process::COMMAND, hide = true)]
     ReadDocument {
@@ -269,6 +272,14 @@ pub fn run() -> ExitCode {
         Some(Command::Up(args)) => up::run(&cli.target, args),
         Some(Command::Stop(args)) => in_runtime(stop::run(&cli.target, args, output)),
         Some(Command::Login(args)) => in_runtime(login::log_in(&cli.target, args, output)),
+        Some(Command::Version) => {
+            let version = env!("CARGO_PKG_VERSION");
+            let shown = output.show(
+                serde_json::json!({ "version": version }),
+                |_: serde_json::Value| format!("troupe {version}"),
+            );
+            shown.map(|()| ExitCode::SUCCESS)
+        }
         Some(Command::Logout) => login::log_out(output),
         Some(Command::Completions(args)) => help::completions::run(&args, output),
         Some(Command::Doctor(args)) => in_runtime(doctor::run(&cli.target, args, output)),
@@ -402,6 +413,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         | Command::Doctor(_)
         | Command::Login(_)
         | Command::Logout
+        | Command::Version
         | Command::Model(_)
         | Command::Connect(_)
         | Command::Client(_)

@@ -31,6 +31,7 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Subcommand)]
 pub enum ModelCommand {
     /// List the models, their purpose, and whether they are installed.
+    #[command(alias = "ls")]
     List(ModelArgs),
     /// Download the standard set of models, or one model. An interrupted download continues where it stopped.
     ///

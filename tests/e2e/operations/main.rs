@@ -3,6 +3,7 @@
 mod backup;
 mod cli;
 mod compaction;
+mod daily_commands;
 mod data_folders;
 mod demo;
 mod disk_full;

@@ -18,6 +18,7 @@ pub enum ApprovalCommand {
     ///
     /// Users see their own calls and the calls that they can decide; administrators see all. A request expires after 24
     /// hours.
+    #[command(alias = "ls")]
     List,
     /// Approve a call. When all its access rules are satisfied, the caller can make this call once within one hour.
     ///

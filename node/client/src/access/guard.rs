@@ -31,6 +31,7 @@ pub enum GuardCommand {
     /// change a guard, options that you leave out keep their values.
     Set(Box<SetArgs>),
     /// List the guards.
+    #[command(alias = "ls")]
     List,
     /// Remove a guard.
     Remove {

@@ -90,6 +90,7 @@ pub enum KeyCommand {
         dropped_arguments: Vec<String>,
     },
     /// List the names, roles and last use of keys and connected clients, but not the keys themselves.
+    #[command(alias = "ls")]
     List,
     /// Replace the secret of a key. Name, rights, access rules and limits stay. Troupe shows the new key only once.
     ///

@@ -32,6 +32,7 @@ pub enum LimitCommand {
     /// limits of the server behind it.
     Set(Box<SetArgs>),
     /// List all limits, each with its highest usage. For administrators.
+    #[command(alias = "ls")]
     List,
     /// Show the limits that apply to you: what is used, what is left, and when more is available.
     Usage {

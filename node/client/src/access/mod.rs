@@ -86,6 +86,7 @@ pub enum AccessCommand {
         name: Option<String>,
     },
     /// List the access rules.
+    #[command(alias = "ls")]
     List,
     /// Remove an access rule.
     ///
@@ -393,8 +394,7 @@ async fn add(
             (true, Some(_)) => "replaced",
         };
         output.show(added, |rule: AccessRule| {
-            let id = rule.id;
-            format!("{}\n{done} access rule {id}", describe(vec![rule]))
+            format!("{done} access rule {}", rule.id)
         })?;
     }
     preview.show(output)

@@ -42,6 +42,7 @@ pub enum UserCommand {
         issuer: Option<String>,
     },
     /// List the users.
+    #[command(alias = "ls")]
     List,
     /// Show the warnings, limits, keys, rights and calls of a user or client.
     ///
@@ -170,6 +171,7 @@ pub enum GroupCommand {
         no_plans: bool,
     },
     /// List the groups and their members.
+    #[command(alias = "ls")]
     List,
     /// Add users to a group.
     Join {

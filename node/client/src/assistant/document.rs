@@ -62,6 +62,7 @@ pub enum DocumentCommand {
     /// If the collection still differs from the folder afterwards, the command lists the failures and exits with code 1.
     Sync(sync::SyncArgs),
     /// List your documents and those of shared collections.
+    #[command(alias = "ls")]
     List {
         /// List only the documents in this collection.
         #[arg(long, short, value_name = "NAME")]

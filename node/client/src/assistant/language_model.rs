@@ -54,6 +54,7 @@ pub enum LanguageModelCommand {
     /// Choose the default model, the fallback model, or the instructions for all conversations.
     Set(SetModelsArgs),
     /// List the names of the language models that you can choose.
+    #[command(alias = "ls")]
     List,
     /// Show the connected language models with their settings. For administrators.
     Show,

@@ -22,6 +22,7 @@ pub enum ActorCommand {
     /// Show the supervision tree: each supervisor with the actors that it restarts after a failure.
     Tree(NodeFilter),
     /// List all actors with their metrics.
+    #[command(alias = "ls")]
     List(NodeFilter),
     /// Show metrics, state, recent messages and exits of an actor.
     Show(ActorSelector),
@@ -187,7 +188,7 @@ fn write_branch(text: &mut String, branch: &ActorTree, before: &str, corner: &st
         text,
         "{before}{corner}{} ({}{waiting}{restarts})",
         name_of(&report.path),
-        report.shown_status()
+        status_of(report)
     );
     let before = format!("{before}{below}");
     for (at, child) in branch.children.iter().enumerate() {
@@ -198,6 +199,15 @@ fn write_branch(text: &mut String, branch: &ActorTree, before: &str, corner: &st
             ("├─ ", "│  ")
         };
         write_branch(text, child, &before, corner, below);
+    }
+}
+
+/// Calls pass no mailbox, so an empty one does not make a server's actor idle.
+fn status_of(report: &ActorReport) -> String {
+    match report.shown_status() {
+        status if status != "idle" || report.server.is_none() => status,
+        _ if report.calls > 0 && report.per_second > 0.0 => "serving".to_owned(),
+        _ => "ready".to_owned(),
     }
 }
 
@@ -224,7 +234,7 @@ fn describe_list(reports: &[ActorReport], names: &NodeNames) -> String {
                 Some(name) => format!("{name}: {}", report.path),
                 None => report.path.to_string(),
             },
-            report.shown_status(),
+            status_of(report),
             report.mailbox_depth.to_string(),
             report.handled.to_string(),
             micros(report.handling.p50_us),
@@ -263,7 +273,7 @@ fn describe_detail(detail: &ActorDetail) -> String {
         report.path,
         report.id,
         report.kind,
-        report.shown_status()
+        status_of(report)
     );
     let mut line = |label: &str, value: String| {
         let _ = writeln!(text, "  {label:<9} {}", escaped(&value));

@@ -29,6 +29,7 @@ pub enum CallCommand {
     ///
     /// Administrators and auditors can read call records. A warning names nodes that do not respond, because
     /// records may then be missing. A duration includes the time in which the server started.
+    #[command(alias = "ls")]
     List {
         #[command(flatten)]
         wanted: CallFilters,

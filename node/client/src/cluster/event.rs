@@ -24,6 +24,7 @@ pub enum EventCommand {
     ///
     /// The cluster keeps the last 10,000 events, and adds none while it has no majority. A failover appears at once;
     /// its figures are final after at most two minutes, and count only calls that entered through the remaining nodes.
+    #[command(alias = "ls")]
     List {
         /// Show only events of this kind.
         #[arg(long, value_parser = ["failover", "node", "server", "change"])]

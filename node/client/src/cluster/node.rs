@@ -48,6 +48,7 @@ pub enum NodeCommand {
     /// of personal accounts, health checks, conversations and sessions that the cluster runs on the node.
     ///
     /// A node without a majority shows the members that it cannot reach as down.
+    #[command(alias = "ls")]
     List,
     /// Spread the servers with a command evenly over the nodes, for example after a node has joined.
     ///

@@ -16,6 +16,7 @@ pub enum RecordCommand {
     ///
     /// The node skips such records and never overwrites them. Records of a later release become readable when you upgrade
     /// the node.
+    #[command(alias = "ls")]
     List,
     /// Print an unreadable record as JSON.
     Export(RecordArgs),

@@ -62,7 +62,11 @@ fn describe(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
         "servers  {}",
         describe_servers(status.servers, status.servers_failing)
     );
-    let _ = writeln!(text, "tools    {}", describe_index(status.index));
+    let _ = writeln!(
+        text,
+        "tools    {}",
+        describe_index(status.index, is_model_missing)
+    );
     let models = [
         ("semantic search", &status.model),
         ("speech recognition", &status.hearing),
@@ -135,7 +139,7 @@ fn describe_attention(status: &NodeStatus, cluster: &ClusterStatus, warnings: &[
     text
 }
 
-fn describe_warning(found: &Attention, cluster: &ClusterStatus) -> String {
+pub(super) fn describe_warning(found: &Attention, cluster: &ClusterStatus) -> String {
     let Attention { warning, node, .. } = found;
     let member = cluster
         .members
@@ -185,7 +189,10 @@ fn missing_models(models: &[&ModelStatus]) -> Option<String> {
         commands.insert(FETCH);
     }
     let commands: Vec<String> = commands.iter().map(|command| format!("\"{command}\"")).collect();
-    Some(format!("models missing: run {}", commands.join(" and ")))
+    Some(format!(
+        "to add the optional local models, run {}",
+        commands.join(" and ")
+    ))
 }
 
 fn describe_certificate(certificate: &CertificateStatus) -> String {
@@ -195,7 +202,7 @@ fn describe_certificate(certificate: &CertificateStatus) -> String {
     }
 }
 
-fn describe_index(index: IndexProgress) -> String {
+fn describe_index(index: IndexProgress, is_model_missing: bool) -> String {
     let mut text = format!(
         "{} in the search index, from {}",
         index.tools,
@@ -208,7 +215,7 @@ fn describe_index(index: IndexProgress) -> String {
             counted(index.servers_unread.into(), "server")
         );
     }
-    if index.tools_embedded < index.tools {
+    if index.tools_embedded < index.tools && !is_model_missing {
         let _ = write!(text, ", semantic search ready for {}", index.tools_embedded);
     }
     text
@@ -236,11 +243,13 @@ mod tests {
         assert_eq!(missing_models(&[&ready]), None);
         assert_eq!(
             missing_models(&[&usual, &ready, &usual]).as_deref(),
-            Some("models missing: run \"troupe model fetch\"")
+            Some("to add the optional local models, run \"troupe model fetch\"")
         );
         assert_eq!(
             missing_models(&[&usual, &named]).as_deref(),
-            Some("models missing: run \"troupe model fetch\" and \"troupe model fetch kokoro\"")
+            Some(
+                "to add the optional local models, run \"troupe model fetch\" and \"troupe model fetch kokoro\""
+            )
         );
     }
 }

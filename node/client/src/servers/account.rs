@@ -24,6 +24,7 @@ const LOGIN_POLL: Duration = Duration::from_millis(500);
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
     /// List the servers that require a personal account, and show whether your account is connected.
+    #[command(alias = "ls")]
     List {
         /// Show the accounts of this user instead of your own. Requires the role admin.
         #[arg(long, value_name = "NAME")]

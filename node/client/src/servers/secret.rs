@@ -35,6 +35,7 @@ pub enum SecretCommand {
         name: String,
     },
     /// List secrets (without values), the servers that use them, and external secret sources.
+    #[command(alias = "ls")]
     List,
     /// Remove a secret. Servers that use the secret fail at their next start.
     Remove {

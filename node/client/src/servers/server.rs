@@ -48,6 +48,7 @@ pub enum ServerCommand {
     /// Add a server: an MCP server (command or URL), an OpenAPI document or a gRPC service.
     Add(AddArgs),
     /// List servers.
+    #[command(alias = "ls")]
     List(ListArgs),
     /// Show details of a server.
     Show {
@@ -87,6 +88,7 @@ pub enum ServerCommand {
     /// gives its time. The server then lacks all later changes. The replaced files are set aside, and an event says where.
     RevertFiles(placement::RevertFilesArgs),
     /// Print the log of a server: standard error, log messages and connection state.
+    #[command(alias = "logs")]
     Log(log::LogArgs),
     /// Remove a server, and delete the secrets that were stored for it.
     Remove {
@@ -464,16 +466,25 @@ async fn add(
     ended
 }
 
-/// Says what new servers can reach, where they run, and what their callers share: each note once, with its servers. Returns whether one
-/// is a process without the sandbox.
+/// Says what new servers can reach, which node they cannot leave, and what needs a decision: each note once, with its servers. Returns
+/// whether one is a process without the sandbox.
 pub(super) async fn note_consequences(client: &Client, names: &[String], output: Output) -> bool {
     // An import may have thousands of servers.
     const SERVERS_MAX: usize = 100;
     let mut servers_by_note: BTreeMap<String, Vec<&String>> = BTreeMap::new();
     let mut has_unconfined = false;
+    let status = client.get(&["status"], &[]).await.unwrap_or_default();
     for name in names.iter().take(SERVERS_MAX) {
         let detail = client.get(&["servers", name], &[]).await.unwrap_or_default();
-        let sharing = detail["sharing_note"].as_str().map(str::to_owned);
+        let is_undecided =
+            |warning: &Value| warning["code"] == "sharing_not_chosen" && warning["subject"] == **name;
+        let needs_choice = status["warnings"]
+            .as_array()
+            .is_some_and(|all| all.iter().any(is_undecided));
+        let sharing = detail["sharing_note"]
+            .as_str()
+            .filter(|_| needs_choice)
+            .map(str::to_owned);
         has_unconfined |= detail["transport"] == "stdio" && detail["operation"]["sandbox"].is_null();
         for note in installed::notes(&detail)
             .into_iter()

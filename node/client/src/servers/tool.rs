@@ -27,6 +27,7 @@ const DESCRIPTION_CHARS_MAX: usize = 80;
 #[derive(Debug, Subcommand)]
 pub enum ToolCommand {
     /// List the tools of all online servers.
+    #[command(alias = "ls")]
     List {
         /// List only tools with all of these words in server, name, title or description. Put several words in quotes.
         search: Option<String>,
@@ -219,9 +220,18 @@ async fn call(client: &Client, first: &str, rest: &[String], output: Output) -> 
         std::future::pending().await
     };
     let answer = tokio::select! {
-        answer = client.post_call(&path, &body) => answer?,
+        answer = client.post_call(&path, &body) => answer,
         never = noting => never,
     };
+    // Each server has its own way to say that it lacks a tool.
+    let may_be_misspelt = match &answer {
+        Ok(answer) => answer["result"]["isError"] == true,
+        Err(error) => error.has_code(Code::ToolNotFound) || error.has_code(Code::UpstreamError),
+    };
+    if may_be_misspelt {
+        unknown_names::warn_of_tools(client, server, vec![tool.to_owned()], output).await;
+    }
+    let answer = answer?;
     let exit_code = tool_result::exit_code(&answer["result"]);
     output.show(answer, |answer: CallToolResponse| {
         let result = serde_json::from_str(answer.result.get()).unwrap_or_default();

@@ -61,6 +61,7 @@ pub enum VirtualCommand {
         server: Vec<ServerName>,
     },
     /// List the virtual servers.
+    #[command(alias = "ls")]
     List,
     /// Show the tools, resources and prompts of a virtual server, and mark those that are unavailable.
     Show {

@@ -1,4 +1,4 @@
-//! `troupe completions`: the script with which a shell completes commands and flags.
+//! `troupe completions`: the script with which a shell completes commands, flags and the names of servers.
 
 use std::process::ExitCode;
 
@@ -37,7 +37,47 @@ pub fn run(args: &CompletionsArgs, output: Output) -> Result<ExitCode, CliError>
     // Into memory, because the generator panics at a closed pipe.
     let mut script = Vec::new();
     generate(args.shell, &mut troupe, "troupe", &mut script);
-    let script = String::from_utf8_lossy(&script).into_owned();
+    let script = String::from_utf8_lossy(&script).into_owned() + &names_of_servers(args.shell);
     output.show(json!({ "script": script }), |_: Value| script)?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Completes the word after a command that takes a server. The generator knows only fixed words.
+fn names_of_servers(shell: Shell) -> String {
+    const COMMANDS: &str =
+        "(server (show|test|set|rename|restart|move|revert-files|log|remove|enable|disable|login)|tool call)";
+    const NAMES: &str = "troupe server list 2>/dev/null | grep -oE \"^[a-z0-9][a-z0-9._-]*\"";
+    let script = match shell {
+        Shell::Bash => {
+            r#"
+_troupe_servers() {
+    local commands='^COMMANDS$'
+    if [[ $COMP_CWORD == 3 && $2 != -* && "${COMP_WORDS[1]} ${COMP_WORDS[2]}" =~ $commands ]]; then
+        COMPREPLY=($(compgen -W "$(NAMES)" -- "$2"))
+    else
+        _troupe "$@"
+    fi
+}
+complete -F _troupe_servers -o bashdefault -o default troupe
+"#
+        }
+        Shell::Zsh => {
+            r#"
+_troupe_servers() {
+    if [[ $CURRENT == 4 && $PREFIX != -* && "$words[2] $words[3]" =~ '^COMMANDS$' ]]; then
+        compadd -- $(NAMES)
+    else
+        _troupe "$@"
+    fi
+}
+compdef _troupe_servers troupe
+"#
+        }
+        Shell::Fish => {
+            r#"complete -c troupe -f -n 'commandline -opc | string join " " | string match -qr "^\S+ COMMANDS\$"' -a '(NAMES)'
+"#
+        }
+        _ => "",
+    };
+    script.replace("COMMANDS", COMMANDS).replace("NAMES", NAMES)
 }

@@ -60,6 +60,7 @@ pub enum ClientCommand {
     /// Disconnect a client: remove Troupe from the client's configuration file, and revoke the client's own API key.
     Remove(RemoveArgs),
     /// List the supported clients with their configuration files, and show which are installed and connected.
+    #[command(alias = "ls")]
     List(ListArgs),
 }
 

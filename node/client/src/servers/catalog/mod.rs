@@ -45,6 +45,7 @@ pub enum CatalogCommand {
         headers: Vec<(String, String)>,
     },
     /// List the catalogues.
+    #[command(alias = "ls")]
     List,
     /// Read a catalogue again now, and remove the entries that it no longer has.
     Refresh {

@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::Value;
+use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::server::{InstalledPackage, Sandbox};
 use troupe_protocol::text::escaped;
 
@@ -9,22 +10,38 @@ use crate::output::Output;
 
 /// The notes on a server. Those that several servers share are equal.
 pub fn notes(detail: &Value) -> Vec<String> {
-    let mut notes = Vec::from_iter(package_note(detail));
+    // A built-in recipe names the version, and has the permissions that its server needs.
+    let has_recipe = detail["operation"]["origin"]["catalog"] == BUILTIN_CATALOG;
+    let mut notes = Vec::from_iter(package_note(detail).filter(|_| !has_recipe));
     let Ok(sandbox) = Sandbox::deserialize(&detail["operation"]["sandbox"]) else {
         return notes;
     };
     if !sandbox.options().is_empty() {
         notes.push(format!("runs in a sandbox with {}", as_options(&sandbox)));
     }
-    if !sandbox.allow_read.is_empty() {
+    if !sandbox.allow_read.is_empty() && sandbox.allow_write.is_empty() {
         notes.push("to allow writing, run `troupe server set NAME --allow-write PATH`".to_owned());
-    } else if sandbox.allow_write.is_empty() {
-        notes.push("sees no folder but its private home; to allow one, run `troupe server set NAME --allow-read PATH`".to_owned());
     }
-    if sandbox.allow_hosts.is_empty() {
-        notes.push("runs in a sandbox without a network; to allow a host, run `troupe server set NAME --allow-host HOST`".to_owned());
+    if !has_recipe {
+        notes.extend(missing_permissions(&sandbox));
     }
     notes
+}
+
+fn missing_permissions(sandbox: &Sandbox) -> Option<String> {
+    let has_folders = !sandbox.allow_read.is_empty() || !sandbox.allow_write.is_empty();
+    let (lack, options) = match (has_folders, !sandbox.allow_hosts.is_empty()) {
+        (true, true) => return None,
+        (true, false) => ("runs without a network", "--allow-host HOST"),
+        (false, true) => ("sees no folder but its private home", "--allow-read PATH"),
+        (false, false) => (
+            "runs in a sandbox without a network, and sees no folder but its private home",
+            "--allow-host HOST --allow-read PATH",
+        ),
+    };
+    Some(format!(
+        "{lack}; if it needs more, run `troupe server set NAME {options}`"
+    ))
 }
 
 /// The installed version, or that nothing fixes it.

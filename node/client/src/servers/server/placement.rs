@@ -102,9 +102,10 @@ pub async fn revert_files(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Where a server runs, and what happens when that node fails; `None` unless it is a process with a node.
+/// Where a server runs, and what happens when that node fails; `None` unless files bind it to that node.
 pub fn note(detail: &Value) -> Option<String> {
     let placement: ServerPlacement = serde_json::from_value(detail["placement"].clone()).ok()?;
+    placement.bound_by.as_ref()?;
     Some(format!(
         "runs on {}. {}",
         placement.nodes.join(", "),
@@ -171,7 +172,10 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
             );
             lines.push(("  earlier copy", text));
         }
-        lines.extend(placement.bound_by.clone().map(|text| ("  bound by", text)));
+        match &placement.bound_by {
+            Some(files) => lines.push(("  bound by", files.clone())),
+            None => lines.extend(placement.on_failure.clone().map(|text| ("  failover", text))),
+        }
     }
     lines.extend(operation.on.clone().map(|on| ("only on", on)));
     lines.extend(operation.stateless.then(|| ("stateless", "yes".to_owned())));

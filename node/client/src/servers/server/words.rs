@@ -78,6 +78,7 @@ pub fn describe_detail(detail: ServerDetail) -> String {
     for (label, value) in placement::lines(operation, detail.placement.as_ref()) {
         line(label, value);
     }
+    line("sharing", or_dash(detail.sharing_note.as_ref()));
     for (label, value) in sandbox_lines(&detail) {
         line(label, value);
     }
