@@ -9,7 +9,7 @@
 //!
 //! # Layout
 //! - here: the actor and its handle
-//! - `counting`: calls into rows; `report`: rows into totals; `recent_calls`: the last calls of each tool and client, in order
+//! - `counting`: calls into rows; `report`, `traffic`: rows into totals; `recent_calls`: the last calls of each tool and client, in order
 //! - `cause`: why calls failed, and whom that accuses; `offer`: what else is known of a server
 //! - `alerts`: the health evaluator of health; `wording`, `remedy`: its warnings; `warnings`: the part of the handle that runs them
 //! - `server_state`: warnings about crashes, lost tools and missing secrets
@@ -30,6 +30,7 @@ mod report;
 mod server_state;
 #[cfg(test)]
 mod tests;
+mod traffic;
 mod warnings;
 mod wording;
 
@@ -75,6 +76,7 @@ use crate::history::recent_calls::{CallsBySubject, OwnRecentCalls, RECENT_CALLS_
 
 pub use self::offer::{ActiveServer, ActiveServers, ServerKind};
 pub use self::remedy::review_tool_changes;
+pub use self::traffic::{RouteCalls, Traffic};
 pub use self::wording::outage_warning;
 
 const RPC: Rpc<OriginVersions, (Vec<HistoryRow>, bool)> = Rpc::new("history");

@@ -281,6 +281,7 @@ pub const RULES: &[RouteRule] = &[
     rule("DELETE", "/api/v1/collections/{name}", USER),
     // observation
     scoped("GET", "/api/v1/overview", OPERATOR),
+    scoped("GET", "/api/v1/cluster/map", OPERATOR),
     rule("DELETE", "/api/v1/warnings/{id}", OPERATOR),
     scoped("GET", "/api/v1/events", OPERATOR),
     scoped("GET", "/api/v1/call-history", OPERATOR),

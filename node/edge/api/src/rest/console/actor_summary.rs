@@ -96,9 +96,9 @@ pub(super) async fn summarise_actors(
     sort(&mut summary.actors);
     summary.actors.truncate(ACTORS_MAX);
     if query.parent.is_some() {
-        summary
-            .actors
-            .sort_by(|a, b| a.place_in_tree().cmp(&b.place_in_tree()));
+        let actors = &mut summary.actors;
+        actors.sort_by(|a, b| a.place_in_tree().cmp(&b.place_in_tree()));
+        actors.sort_by_key(|actor| actor.status == ActorStatus::Stopped);
     }
     Json(summary)
 }

@@ -1,6 +1,7 @@
 //! What an actor does for callers, how its server fares, and what its suspension stops.
 
 use std::cmp::Reverse;
+use std::collections::HashSet;
 
 use troupe_protocol::{
     health::HealthStatus,
@@ -9,6 +10,8 @@ use troupe_protocol::{
 
 use crate::state::ApiState;
 
+const BEHIND_FROM_MS: u64 = 1_000;
+
 pub(super) fn work_of(kind: &str) -> Option<ActorWork> {
     match kind {
         "upstream" => Some(ActorWork::Server),
@@ -16,6 +19,24 @@ pub(super) fn work_of(kind: &str) -> Option<ActorWork> {
         "sessions" => Some(ActorWork::Session),
         "long_calls" | "parking" => Some(ActorWork::Call),
         _ => None,
+    }
+}
+
+/// The server of a connection's actor. A dedicated connection is named `SERVER@…`.
+pub(super) fn server_of(actor: &ActorReport) -> Option<&str> {
+    actor
+        .path
+        .name()
+        .split('@')
+        .next()
+        .filter(|_| actor.kind == "upstream")
+}
+
+/// Past restarts and exits do not count.
+pub(super) fn has_problem_now(actor: &ActorReport) -> bool {
+    match actor.status {
+        ActorStatus::Suspended | ActorStatus::Restarting | ActorStatus::Draining => true,
+        _ => actor.oldest_waiting_ms > Some(BEHIND_FROM_MS),
     }
 }
 
@@ -30,12 +51,7 @@ pub(super) async fn describe(state: &ApiState, actors: &mut [ActorReport]) {
             "node/conversations" => Some(ActorWork::Conversation),
             _ => work_of(&actor.kind),
         };
-        // A dedicated connection is named `SERVER@…`.
-        let name = actor.path.name().split('@').next();
-        if actor.kind != "upstream" {
-            continue;
-        }
-        let Some(entry) = name.and_then(|name| registry.entry(name)) else {
+        let Some(entry) = server_of(actor).and_then(|name| registry.entry(name)) else {
             continue;
         };
         actor.server = Some(entry.name.to_string());
@@ -49,13 +65,18 @@ pub(super) async fn describe(state: &ApiState, actors: &mut [ActorReport]) {
     }
 }
 
-/// Puts the actors of troubled servers first, then other problems, then the work; the busiest first within each.
+/// Puts the actors of troubled servers first, then other problems, then the work; the busiest first within each. A stopped actor has
+/// no problem once another one has its place.
 pub(super) fn sort(actors: &mut [ActorReport]) {
+    let mut live = HashSet::new();
+    for actor in actors.iter().filter(|actor| actor.status != ActorStatus::Stopped) {
+        live.insert(actor.path.clone());
+    }
     actors.sort_by_cached_key(|actor| {
         let has_problem = match actor.status {
-            ActorStatus::Suspended | ActorStatus::Restarting | ActorStatus::Draining => true,
+            ActorStatus::Stopped if live.contains(&actor.path) => false,
             ActorStatus::Stopped => actor.last_exit.as_ref().is_some_and(|exit| !exit.is_clean()),
-            _ => actor.oldest_waiting_ms > Some(1_000) || actor.restarts > 0,
+            _ => has_problem_now(actor) || actor.restarts > 0,
         };
         // The many dedicated connections of one server must not hide another server.
         let is_shared = actor.server.as_deref() == Some(actor.path.name());

@@ -5,6 +5,7 @@ mod actor_work;
 mod call_statistics;
 mod doctor;
 mod history;
+mod map;
 mod observe;
 mod overview;
 mod root_causes;
@@ -16,6 +17,7 @@ use crate::state::ApiState;
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(overview::show_overview))
+        .routes(routes!(map::show_map))
         .routes(routes!(actor_summary::summarise_actors))
         .routes(routes!(doctor::run_doctor))
         .merge(history::routes())

@@ -9,7 +9,7 @@ use troupe_protocol::{
     api::{ActorCommandRequest, ActorCommandResponse, Page, PageQuery},
     error::Code,
     id::{ActorId, ActorPath, CorrelationId},
-    observe::{ActorCommand, ActorDetail, ActorReport, ActorTree, DeadLetters},
+    observe::{ActorCommand, ActorDetail, ActorReport, ActorStatus, ActorTree, DeadLetters},
     trace::{Span, Trace, TraceSummary},
 };
 use troupe_runtime::Deadline;
@@ -67,6 +67,8 @@ async fn actor_tree(
 ) -> Json<Page<ActorTree>> {
     let mut reports = located(state.system.directory().reports(), state.node_id);
     describe(&state, &mut reports).await;
+    // The tree keeps this order among actors with the same path.
+    reports.sort_by_key(|report| report.status == ActorStatus::Stopped);
     let here = ActorTree::from_reports(reports);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
     Json(joined(here, others))
