@@ -165,9 +165,10 @@ bench-requests: ## what searches and questions cost beside a plain request; need
 	$(CARGO) build --profile dist
 	$(WITH_CATALOG) TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --bench requests
 
-bench-browser: build ## how fast a long chat opens and streams, beside a short one; the console with 10,000 actors; needs setup once
+bench-browser: build ## how fast a long chat opens and streams, beside a short one; the console with 10,000 actors, the map with 12 nodes; needs setup once
 	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench.js
 	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench-console.js
+	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench-map.js
 
 bench-index: ## what the tools of CATALOG_FILE cost: memory, search, restart; needs setup and build once; minutes
 	$(WITH_CATALOG) TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture index::

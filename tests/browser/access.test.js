@@ -52,7 +52,8 @@ before(async () => {
     "console-steps": "/console/events?kind=steps",
     "console-dead-letters": "/console/actors?view=dead-letters",
     "console-outcomes": "/console/calls?view=outcomes",
-    "console-actors": "/console/actors",
+    "console-map": "/console/actors",
+    "console-actors": "/console/actors?view=table",
     "console-actor": `/console/actors/${registry.id}`,
     "console-calls": "/console/actors?view=traces",
     "console-trace": `/console/traces/${answer.correlation_id}`,
@@ -98,7 +99,7 @@ test("a page opens although its address changes while its script loads", async (
   const script = new Promise((held) => page.route("**/assets/Console-*.js", held));
   await page.goto(`${node.base}/#/console`);
   await page.getByRole("main").getByText("Loading").waitFor();
-  await page.goto(`${node.base}/#/console/actors`);
+  await page.goto(`${node.base}/#/console/actors?view=table`);
   await (await script).continue();
   await page.getByRole("table", { name: "Actors" }).waitFor();
   assertNoComplaints(page, "a slow script");

@@ -6,7 +6,7 @@ const ACTORS = 10_000;
 const AT_ONCE = 50;
 const WATCH_MS = 10_000;
 const KILLS = 6;
-const PAGES = ["console", "console/calls", "console/nodes", "console/actors", "console/actors?view=tree", "console/events"];
+const PAGES = ["console", "console/calls", "console/nodes", "console/actors", "console/actors?view=table", "console/actors?view=tree", "console/events"];
 
 /** Runs in the page, which scrolls meanwhile. */
 async function framesPerSecond(ms) {

@@ -79,7 +79,7 @@ test("an invitation is shown once, to be copied", async () => {
 
 test("actors of the other node are seen, live, and reached", async () => {
   const page = await loggedIn(browser, alpha);
-  await page.goto(`${alpha.base}/#/console/actors`);
+  await page.goto(`${alpha.base}/#/console/actors?view=table`);
   await page.getByRole("searchbox").fill("beta registry");
   // The rows move when the filter takes effect.
   await page.getByRole("link", { name: "beta/registry" }).waitFor();
@@ -101,7 +101,7 @@ test("actors of the other node are seen, live, and reached", async () => {
 
 test("a search that was just typed does not undo a followed link", async () => {
   const page = await loggedIn(browser, alpha);
-  await page.goto(`${alpha.base}/#/console/actors`);
+  await page.goto(`${alpha.base}/#/console/actors?view=table`);
   const address = await page.getByRole("searchbox").evaluate(async (field) => {
     field.value = "registry";
     field.dispatchEvent(new Event("input", { bubbles: true }));

@@ -60,12 +60,15 @@ test("the supervision tree shows every family, and leads to an actor", async () 
 
 test("the table of actors is searched", async () => {
   const page = await loggedIn(browser, node);
-  await page.goto(`${node.base}/#/console/actors`);
+  await page.goto(`${node.base}/#/console/actors?view=table`);
   const table = page.getByRole("table", { name: "Actors" });
   await table.getByRole("row").filter({ hasText: "registry" }).first().waitFor();
   await page.getByRole("searchbox").fill("upstream");
   await table.getByRole("row").filter({ hasText: "registry" }).first().waitFor({ state: "detached" });
   await table.getByRole("row").filter({ hasText: "upstream" }).first().waitFor();
+  await table.getByRole("button", { name: "Actor", exact: true }).click();
+  const paths = await table.getByRole("link", { name: /^node/ }).allInnerTexts();
+  assert.deepEqual(paths, paths.toSorted(new Intl.Collator("en").compare));
   assertNoComplaints(page, "the table of actors");
 });
 

@@ -106,8 +106,7 @@ test("the actor pages begin with the failing server, which is not green", async 
     assert.equal(await place.locator(".text-ok").count(), 0);
     assert.equal(await place.getByRole("link", { name: "Open server billing" }).getAttribute("href"), "#/registry/servers/billing");
   };
-  await visit(page, "/console/actors");
-  assert.equal(await page.getByRole("table", { name: "Kinds" }).getByRole("link").first().innerText(), "upstream");
+  await visit(page, "/console/actors?view=table");
   const first = page.getByRole("table", { name: "Actors" }).getByRole("row").nth(1);
   await assertFailing(first);
   await assertAccessibleOnAllScreens(page, "busy-actors");

@@ -1,5 +1,7 @@
 // Registry: a server is tested, added, tried, watched and removed, as an administrator does it.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { PHONE, assertAccessible, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
 import { GrpcShop, SHOP_PROTO } from "./support/grpc.js";
@@ -49,10 +51,31 @@ test("a connection is tested before the server is added, and its status is pushe
 
   await dialog.getByRole("button", { name: "Add", exact: true }).click();
   await page.waitForURL(/\/registry\/servers\/everything/);
+  await page.getByRole("region", { name: "Tools to try" }).getByRole("link", { name: /^echo/ }).waitFor();
+  assert.equal(await page.getByRole("region", { name: "Without result" }).count(), 0, "no empty charts");
+  await screenshot(page, "server-new");
   await row(watcher, "everything").getByText("online", { exact: true }).waitFor();
   await screenshot(watcher, "registry-list");
   assertNoComplaints(watcher, "the list");
   assertNoComplaints(page, "adding a server");
+});
+
+test("the token of a URL is sent as a bearer token", async (t) => {
+  const received = [];
+  const remote = createServer((request, response) => {
+    received.push(request.headers.authorization);
+    response.writeHead(500).end();
+  });
+  await once(remote.listen(0, "127.0.0.1"), "listening");
+  t.after(() => remote.close());
+  const dialog = await openDialog(await loggedIn(browser, node));
+  await dialog.getByText("Remote URL").click();
+  await dialog.getByLabel("URL", { exact: true }).fill(`http://127.0.0.1:${remote.address().port}/mcp`);
+  await dialog.getByLabel("Name", { exact: true }).fill("remote");
+  await dialog.getByLabel("Token", { exact: true }).fill("Bearer 5f1c ");
+  await dialog.getByRole("button", { name: "Test connection" }).click();
+  await dialog.getByText("Connection failed").waitFor();
+  assert.deepEqual([...new Set(received)], ["Bearer 5f1c"]);
 });
 
 test("a cancelled file dialog keeps the form open, and the result of a test is scrolled into view", async () => {

@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 const TESTS = resolve(import.meta.dirname, "../..");
 /** What `tests/setup` fetched. */
 export const CACHE = join(TESTS, ".cache");
-const BINARY = process.env.TROUPE_BIN ?? join(TESTS, "../target/debug/troupe");
+export const BINARY = process.env.TROUPE_BIN ?? join(TESTS, "../target/debug/troupe");
 const READY_WITHIN_MS = 60_000;
 const ONLINE_WITHIN_MS = 120_000;
 const SETTLED_WITHIN_MS = 60_000;
@@ -100,7 +100,7 @@ export class TroupeNode {
     return TroupeNode.#start(join(CACHE, "models"), argv);
   }
 
-  /** A node with further environment variables, which `settings` derives from the address of the node. */
+  /** A node with further environment variables, which `settings` derives from the address of the node and its cluster port. */
   static startWith(settings, ...argv) {
     return TroupeNode.#start(null, argv, settings);
   }
@@ -116,13 +116,14 @@ export class TroupeNode {
 
   static async #start(models, argv, settings = () => ({})) {
     const node = new TroupeNode();
-    node.argv = ["--cluster-listen", `127.0.0.1:${await freePort()}`, ...argv];
+    node.clusterPort = await freePort();
+    node.argv = ["--cluster-listen", `127.0.0.1:${node.clusterPort}`, ...argv];
     node.folder = mkdtempSync(join(tmpdir(), "troupe-browser-"));
     node.data = join(node.folder, "data");
     node.models = models ?? join(node.folder, "no-models");
     node.port = await freePort();
     node.base = `http://127.0.0.1:${node.port}`;
-    node.settings = settings(node.base);
+    node.settings = await settings(node.base, node.clusterPort);
     await node.spawn();
     return node;
   }

@@ -35,9 +35,11 @@ export async function readCategories(options?: CallOptions): Promise<string[]> {
   return [...new Set(items.flatMap(({ recipe }) => recipe?.category || []))].sort();
 }
 
-/** The domain in the name of an entry: `example.com` for `com.example/weather`. */
+/** The domain in the name of an entry: `example.com` for `com.example/weather`. Names below `io.github` belong to accounts there. */
 export function publisherOf(name: string): string {
-  return name.replace(/\/.*/, "").split(".").reverse().join(".");
+  const namespace = name.replace(/\/.*/, "");
+  const account = namespace.match(/^io\.github\.(.+)$/)?.[1];
+  return account ? `${account} on GitHub` : namespace.split(".").reverse().join(".");
 }
 
 export function advertisedTools({ manifest }: CatalogEntryDetail): string[] {

@@ -24,3 +24,9 @@ export function changeOf(pairs: Pair[]): Record<string, string | null> | undefin
   const changed = pairs.filter((pair) => pair.name.trim() !== "" && (pair.kept ? pair.removed || pair.value !== "" : !pair.removed));
   return changed.length === 0 ? undefined : Object.fromEntries(changed.map((pair) => [pair.name.trim(), pair.removed ? null : pair.value]));
 }
+
+/** Adds a bearer token, which may have been pasted with its scheme. */
+export function withToken(headers: Record<string, string> | undefined, token: string): Record<string, string> | undefined {
+  const bare = token.trim().replace(/^bearer\s+/i, "");
+  return bare === "" ? headers : { ...headers, Authorization: `Bearer ${bare}` };
+}

@@ -7,10 +7,12 @@
   /** `process` is null for a remote server. */
   let { entry, process }: { entry: CatalogEntryDetail; process: ProcessForm | null } = $props();
 
+  const TOOLS_UNFOLDED_MAX = 6;
+  const tools = $derived(advertisedTools(entry));
   const facts = $derived({
     Publisher: publisherOf(entry.name),
     Category: entry.recipe?.category,
-    Tools: advertisedTools(entry).join(", ") || "The catalogue does not list them.",
+    Tools: tools.join(", ") || "The catalogue does not list them.",
     Permissions: process && permissionsText(process),
     Files: process && entry.recipe && (entry.recipe.keeps_files ? "The server keeps data in its private home folder." : "The server keeps no data in its private home folder."),
   });
@@ -32,7 +34,7 @@
   {#each Object.entries(facts).filter(([, text]) => text) as [term, text] (term)}
     <div class="grid gap-1 py-2 sm:grid-cols-[9rem_minmax(0,1fr)]">
       <dt class="text-muted">{term}</dt>
-      <dd class="min-w-0 break-words whitespace-pre-line">{text}</dd>
+      <dd class="min-w-0 break-words whitespace-pre-line">{#if term === "Tools" && tools.length > TOOLS_UNFOLDED_MAX}<details><summary>{tools.length} tools</summary>{text}</details>{:else}{text}{/if}</dd>
     </div>
   {/each}
 </dl>

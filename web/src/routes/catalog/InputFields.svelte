@@ -26,6 +26,6 @@
     {:else}
       <input {...field} type={input.is_secret ? "password" : "text"} autocomplete={input.is_secret ? "new-password" : "off"} spellcheck="false" placeholder={input.default} bind:value={values[input.name]} />
     {/if}
-    <p id="{id}-{index}-hint" class="hint break-words">{input.description}{input.is_secret ? " Troupe stores the value in the vault." : ""}{#if input.permission}<span class="block font-medium">{GRANTS[input.permission]}</span>{/if}</p>
+    <p id="{id}-{index}-hint" class="hint break-words">{input.description}{input.is_secret ? " Troupe stores the value as an encrypted secret." : ""}{#if input.permission}<span class="block font-medium">{GRANTS[input.permission]}</span>{/if}</p>
   </div>
 {/each}

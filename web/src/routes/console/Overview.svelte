@@ -10,12 +10,12 @@
   import WorstFirst from "./calls/WorstFirst.svelte";
   import EventList from "./EventList.svelte";
   import Filter from "./Filter.svelte";
-  import NodeMap from "./nodes/NodeMap.svelte";
+  import ClusterMap from "./map/ClusterMap.svelte";
 
   const EVENTS_SHOWN = 5;
   const history = watchHistory();
   const events = watchEvents(() => ({}));
-  /** Then the figures come before the first steps. */
+  /** Then the figures come before the map and the first steps. */
   const hasFaults = $derived(cluster.warnings.some(({ id }) => id));
 
   /** A warning above says the same. Events about refused clients have no subject. */
@@ -30,12 +30,14 @@
 {#if !hasFaults}<FirstSteps />{/if}
 <Filter />
 <Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>
-<NodeMap calls={history.data?.servers} />
-<div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-3">
-  <WorstFirst history={history.data} />
-  <section class="panel" aria-label="Latest events">
-    <div class="panel-head"><h2>Events</h2><a class="link ml-auto text-xs" href={tabHref("events")}>All events</a></div>
-    <Loaded resource={events}>{#snippet children({ items })}<EventList events={items.filter((event) => !isRepeated(event)).slice(0, EVENTS_SHOWN)} />{/snippet}</Loaded>
-  </section>
+<div class="flex flex-col gap-4">
+  <div class={[hasFaults && "order-last"]}><ClusterMap /></div>
+  <div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-3">
+    <WorstFirst history={history.data} />
+    <section class="panel" aria-label="Latest events">
+      <div class="panel-head"><h2>Events</h2><a class="link ml-auto text-xs" href={tabHref("events")}>All events</a></div>
+      <Loaded resource={events}>{#snippet children({ items })}<EventList events={items.filter((event) => !isRepeated(event)).slice(0, EVENTS_SHOWN)} />{/snippet}</Loaded>
+    </section>
+  </div>
 </div>
 {#if hasFaults}<FirstSteps />{/if}

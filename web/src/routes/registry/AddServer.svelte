@@ -6,7 +6,7 @@
   import { splitCommand, suggestName } from "$lib/import/command";
   import { isComplete, newGrpcForm, sourceOf } from "$lib/import/grpc";
   import { SERVER_NAME, SERVER_NAME_RULE } from "$lib/import/name";
-  import { type Pair, recordOf } from "$lib/import/pairs";
+  import { type Pair, recordOf, withToken } from "$lib/import/pairs";
   import { placementChange, placementFormOf } from "$lib/placement/form";
   import { registry } from "$lib/registry";
   import { type Permission, PERMISSION_TEXTS, permissionsOf, processChange, processFormOf } from "$lib/sandbox";
@@ -36,6 +36,7 @@
   let way = $state<(typeof WAYS)[number]["value"]>("command");
   let typedName = $state<string | null>(null);
   let url = $state("");
+  let token = $state("");
   let olderTransport = $state(false);
   let command = $state("");
   let content = $state("");
@@ -63,17 +64,18 @@
   const name = $derived(typedName ?? suggestName(source));
   const nameIssue = $derived(name === "" ? null : SERVER_NAME.test(name) ? null : SERVER_NAME_RULE);
   const urlIssue = $derived((way !== "url" && way !== "grpc") || source === "" || /^https?:\/\/[^\s/]+/.test(source) ? null : "The URL must begin with http:// or https://.");
+  const hasTwoTokens = $derived(way === "url" && token.trim() !== "" && headers.some((header) => !header.removed && header.name.trim().toLowerCase() === "authorization"));
   const complete = $derived.by(() => {
     if (way === "file") return content.trim() !== "";
     if (way === "openapi") return (document.trim() !== "" || documentUrl.trim() !== "") && SERVER_NAME.test(name);
     if (way === "grpc") return isComplete(grpc) && urlIssue === null && SERVER_NAME.test(name);
-    const reached = way === "url" ? url.trim() !== "" && urlIssue === null : command.trim() !== "";
+    const reached = way === "url" ? url.trim() !== "" && urlIssue === null && !hasTwoTokens : command.trim() !== "";
     return reached && SERVER_NAME.test(name);
   });
   const busy = $derived(testing || saving);
   const isPersonal = $derived.by(() => {
     if (way === "command") return refersToAccount([command, ...valuesAfter(env)]);
-    return refersToAccount([source, ...valuesAfter(headers), ...(way === "openapi" ? valuesAfter(credentials) : [])]);
+    return refersToAccount([source, way === "url" ? token : "", ...valuesAfter(headers), ...(way === "openapi" ? valuesAfter(credentials) : [])]);
   });
 
   function entry(): NewServer {
@@ -81,7 +83,7 @@
   }
 
   function connection(): NewServer {
-    if (way === "url") return { name, url: url.trim(), headers: recordOf(headers), ...(olderTransport && { transport: "sse" as const }) };
+    if (way === "url") return { name, url: url.trim(), headers: withToken(recordOf(headers), token), ...(olderTransport && { transport: "sse" as const }) };
     if (way === "openapi") {
       const given = { document: document.trim() || undefined, url: documentUrl.trim() || undefined, base_url: baseUrl.trim() || undefined };
       return { name, openapi: { ...given, security: recordOf(credentials) }, headers: recordOf(headers) };
@@ -181,6 +183,12 @@
           <input type="checkbox" bind:checked={olderTransport} />The server uses the older HTTP+SSE transport (2024-11-05)
         </label>
       </div>
+      <div>
+        <label class="label" for="{id}-token">Token</label>
+        <input id="{id}-token" class="field font-mono text-xs" type="password" placeholder="optional" autocomplete="new-password" aria-describedby="{id}-token-hint" bind:value={token} />
+        <p id="{id}-token-hint" class="hint">Troupe stores it encrypted, and sends it as a bearer token in the header Authorization. For a server with a login, leave it empty.</p>
+        {#if hasTwoTokens}<p class="text-bad mt-1 text-xs">Give either a token or the header Authorization.</p>{/if}
+      </div>
     {:else if way === "openapi"}
       <div class="space-y-4">
         <div>
@@ -218,7 +226,7 @@
         <PairFields legend="Credentials for security schemes" what="credential" example="api_key" bind:pairs={credentials} />
       {/if}
       {#if way === "url" || way === "openapi"}
-        <PairFields legend="Headers" what="header" example="Authorization" bind:pairs={headers} />
+        <PairFields legend="Headers" what="header" example={way === "url" ? "X-API-Key" : "Authorization"} bind:pairs={headers} />
       {:else if way === "grpc"}
         <PairFields legend="gRPC metadata" what="metadata" example="authorization" bind:pairs={headers} />
       {:else}

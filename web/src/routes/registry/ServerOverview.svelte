@@ -17,6 +17,7 @@
   import PlacementPanel from "./placement/PlacementPanel.svelte";
   import SandboxPanel from "./SandboxPanel.svelte";
   import ServerAccess from "./ServerAccess.svelte";
+  import ToolSummary from "./ToolSummary.svelte";
   import UptimeBar from "./UptimeBar.svelte";
 
   let { server, onmoved }: { server: ServerDetail; onmoved: () => void } = $props();
@@ -91,6 +92,7 @@
   <p class="text-muted flex-1 basis-72 px-1 text-sm leading-relaxed empty:hidden">{descriptionOf(server)}</p>
   <span class="eyebrow">Address for clients</span><CopyBox text={session.addressOf(`/mcp/servers/${server.name}`)} label="Copy address" />
 </div>
+{#if server.status === "online" && server.tools_count && server.operation.accounts !== "personal"}<ToolSummary {name} />{/if}
 {#if session.may("operator")}
   <ServerCalls name={server.name} />
 {:else if session.readsRecords}

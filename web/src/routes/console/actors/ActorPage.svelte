@@ -2,6 +2,7 @@
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import { get, path as apiPath, post, withQuery } from "$lib/api";
   import { actorHref, actorOf, serverHref } from "$lib/console/addresses";
+  import { labelledState } from "$lib/console/actor-state";
   import { cluster } from "$lib/console/cluster.svelte";
   import { exitInWords } from "$lib/console/exit";
   import { PURPOSES } from "$lib/console/kinds";
@@ -16,6 +17,8 @@
   import Loaded from "../../../components/Loaded.svelte";
   import StatusBadge from "../../../components/StatusBadge.svelte";
   import Table from "../../../components/Table.svelte";
+  import Values from "../../../components/Values.svelte";
+  import CallList from "../calls/CallList.svelte";
   import ActorState from "./ActorState.svelte";
   import Branches from "./Branches.svelte";
 
@@ -23,15 +26,17 @@
   const { actor, node } = $derived(actorOf(id));
 
   const REFRESH_MS = 2000;
-  const ENDING: { command: ActorCommand; text: string; does: string }[] = [
-    { command: "restart", text: "Restart", does: "The actor finishes its current message and restarts with rebuilt state. Waiting messages stay in its mailbox." },
-    { command: "drain", text: "Drain", does: "The actor handles its queued messages, accepts no new ones, then stops." },
-    { command: "kill", text: "Kill", does: "The actor stops immediately, even while it handles a message. Its supervisor decides whether to restart it." },
+  const MESSAGES_SHOWN = 8;
+  type Ending = { command: ActorCommand; text: string; does: string; toCalls: string };
+  const ENDING: Ending[] = [
+    { command: "restart", text: "Restart", does: "The actor finishes its current message and restarts with rebuilt state. Waiting messages stay in its mailbox.", toCalls: "Restarts only the actor. The connection and its calls continue; for a new process or connection, restart the server." },
+    { command: "drain", text: "Drain", does: "The actor handles its queued messages, accepts no new ones, then stops.", toCalls: "Closes the connection, and cancels its running calls. A later call starts a new actor." },
+    { command: "kill", text: "Kill", does: "The actor stops immediately, even while it handles a message. Its supervisor decides whether to restart it.", toCalls: "Ends the actor as a crash would, and its supervisor restarts it. The connection and its calls continue." },
   ];
 
   let following = $state(true);
   let isSuspending = $state(false);
-  let confirming = $state.raw<(typeof ENDING)[number] | null>(null);
+  let confirming = $state.raw<Ending | null>(null);
   // The state with which the current one is compared.
   let looked = $state.raw<unknown>(undefined);
 
@@ -45,21 +50,20 @@
   const below = $derived(detail.data?.children ?? []);
   const name = $derived(report?.path.split("/").at(-1) ?? "");
   const crumbs = $derived((report?.path ?? "").split("/").map((text, index, parts) => ({ text, path: parts.slice(0, index + 1).join("/") })));
-  const tiles = $derived(
-    report
-      ? [
-          { name: "Queued messages", value: report.mailbox_messages_max > 0 ? `${count(report.mailbox_depth)} / ${count(report.mailbox_messages_max)}` : "–" },
-          { name: "Longest wait", value: duration(report.oldest_waiting_ms) },
-          { name: "Per second", value: rate(report.per_second) },
-          ...(report.kind === "upstream" ? [{ name: "Calls", value: count(report.calls) }, { name: "Failed calls", value: count(report.calls_failed), bad: (report.calls_failed ?? 0) > 0 }] : []),
-          { name: "Handled messages", value: count(report.handled) },
-          { name: "Failed messages", value: count(report.failed), bad: report.failed > 0 },
-          { name: "Refused messages", value: count(report.overloaded), bad: report.overloaded > 0 },
-          { name: "Restarts", value: count(report.restarts), bad: report.restarts > 0 },
-          { name: "Running tasks", value: count(report.tasks) },
-        ]
-      : [],
-  );
+  /** A counter of trouble appears with its first case. */
+  const tiles = $derived.by(() => {
+    if (!report) return [];
+    const counter = (name: string, value = 0) => (value > 0 ? [{ name, value: count(value), bad: true }] : []);
+    const work = report.server ? { Calls: count(report.calls), "Per second": rate(report.per_second) } : { "Handled messages": count(report.handled), "Per second": rate(report.per_second) };
+    const queue = report.mailbox_depth > 0 ? { "Queued messages": `${count(report.mailbox_depth)} / ${count(report.mailbox_messages_max)}`, "Longest wait": duration(report.oldest_waiting_ms) } : {};
+    return [
+      ...Object.entries({ ...work, ...queue }).map(([name, value]) => ({ name, value, bad: false })),
+      ...counter("Failed calls", report.calls_failed),
+      ...counter("Failed messages", report.failed),
+      ...counter("Refused messages", report.overloaded),
+      { name: "Restarts", value: count(report.restarts), bad: report.restarts > 0 },
+    ];
+  });
 
   function step() {
     looked = account ?? null;
@@ -79,6 +83,30 @@
   <p>{detail.data?.when_suspended} {#if report?.server}<a class="link" href={serverHref(report.server)}>Open {report.server}</a>{/if}</p>
 {/snippet}
 
+{#snippet messages(recent: ActorDetail["recent"])}
+  <section class="panel" aria-label="Latest messages">
+    <div class="panel-head"><h2>Latest messages</h2></div>
+    {#if recent.length === 0}
+      <p class="text-muted p-4 text-sm">No messages yet</p>
+    {:else}
+      <Table label="Latest messages">
+        <thead><tr><th scope="col">Message</th><th scope="col" class="num">Time</th><th scope="col" class="num">Waiting time</th><th scope="col" class="num">Handling time</th><th scope="col">Trace</th></tr></thead>
+        <tbody>
+          {#each recent.slice(0, MESSAGES_SHOWN) as message, index (index)}
+            <tr>
+              <td class="font-mono text-xs">{message.message}</td>
+              <td class="num text-muted">{moment(message.at)}</td>
+              <td class="num">{micros(message.waited_us)}</td>
+              <td class="num">{micros(message.handled_us)}</td>
+              <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{message.correlation_id}">{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
+            </tr>
+          {/each}
+        </tbody>
+      </Table>
+    {/if}
+  </section>
+{/snippet}
+
 <Loaded resource={detail}>{#snippet children({ report, snapshot, waiting_messages, handling_histogram, waiting_histogram, exits, recent })}
   <div class="space-y-4">
     <header class="flex flex-wrap items-center gap-x-3 gap-y-2">
@@ -91,10 +119,6 @@
       {#if cluster.several}<span class="chip">on {cluster.nameOf(report.node)}</span>{/if}
       <div class="ml-auto flex flex-wrap gap-2">
         <button type="button" class="btn btn-small h-8" onclick={() => (following = !following)}>{following ? "Pause updates" : "Resume updates"}</button>
-        <button type="button" class="btn btn-small h-8" onclick={() => (report.status === "suspended" ? command("resume").catch((error) => toasts.failed("Could not resume the actor", error)) : (isSuspending = true))}>{report.status === "suspended" ? "Resume" : "Suspend"}</button>
-        {#each ENDING as ending (ending.command)}
-          <button type="button" class={["btn btn-small h-8", ending.command !== "restart" && "btn-danger"]} onclick={() => (confirming = ending)}>{ending.text}</button>
-        {/each}
       </div>
     </header>
 
@@ -125,7 +149,16 @@
       </div>
     {/if}
 
-    <dl class={["grid grid-cols-2 gap-3", tiles.length % 4 === 0 ? "md:grid-cols-4" : "md:grid-cols-5"]}>
+    {#if report.server}
+      <section class="panel overflow-hidden" aria-label="Latest calls">
+        <CallList conditions={{ server: report.server }} limit={5} />
+        {#if name !== report.server || !cluster.servers.get(name)?.node}<p class="text-muted border-line border-t px-4 py-2 text-xs">These are all calls of {report.server}, also those through its other actors.</p>{/if}
+      </section>
+    {:else}
+      {@render messages(recent)}
+    {/if}
+
+    <dl class="grid grid-cols-[repeat(auto-fit,minmax(9rem,1fr))] gap-3">
       {#each tiles as tile (tile.name)}
         <div class="panel px-3 py-2.5"><dt class="eyebrow">{tile.name}</dt><dd class={["mt-0.5 text-lg font-semibold tabular-nums", tile.bad && "text-warn"]}>{tile.value}</dd></div>
       {/each}
@@ -144,16 +177,41 @@
         <div class="space-y-2 p-4">
           {#if snapshot.answer === "timeout"}<p class="text-warn text-xs">The actor did not respond in time. The last known state is shown.</p>{/if}
           {#if snapshot.answer === "post_mortem"}<p class="text-bad text-xs">The actor has stopped. The last known state is shown.</p>{/if}
-          <JsonView value={account} changed={difference?.changed} label="state" class="max-h-[28rem]" />
+          <Values values={labelledState(report.kind, account)} />
+          <details open={looked !== undefined}>
+            <summary class="text-muted text-xs">All fields as JSON</summary>
+            <JsonView value={account} changed={difference?.changed} label="state" class="mt-2 max-h-[28rem]" />
+          </details>
           {#if difference && difference.removed.length > 0}<p class="text-muted text-xs">Removed: <code class="font-mono">{difference.removed.join(", ")}</code></p>{/if}
         </div>
       </section>
 
       <div class="space-y-4">
-        <section class="panel space-y-5 p-4" aria-label="Times">
-          <Histogram title="Handling time" bars={handling_histogram} latency={report.handling} />
-          <Histogram title="Waiting time" bars={waiting_histogram} latency={report.waiting} />
-        </section>
+        {#if report.status !== "stopped"}
+          <section class="panel" aria-label="Controls">
+            <div class="panel-head"><h2>Controls</h2></div>
+            <div class="text-muted grid grid-cols-[auto_minmax(0,1fr)] items-center gap-x-4 gap-y-3 p-4 text-xs">
+              {#if report.status === "suspended"}
+                <button type="button" class="btn btn-small h-8" onclick={() => command("resume").catch((error) => toasts.failed("Could not resume the actor", error))}>Resume</button>
+                <p>The actor handles its messages again.</p>
+              {:else}
+                <button type="button" class="btn btn-small h-8" onclick={() => (isSuspending = true)}>Suspend</button>
+                <p>{detail.data?.when_suspended}</p>
+              {/if}
+              {#each ENDING as ending (ending.command)}
+                <button type="button" class={["btn btn-small h-8", ending.command !== "restart" && "btn-danger"]} onclick={() => (confirming = ending)}>{ending.text}</button>
+                <p>{report.server ? ending.toCalls : ending.does}</p>
+              {/each}
+            </div>
+          </section>
+        {/if}
+        <!-- Calls pass no mailbox, so these times say nothing about a server's work. -->
+        {#if !report.server && report.handled > 0}
+          <section class="panel space-y-5 p-4" aria-label="Times">
+            <Histogram title="Handling time" bars={handling_histogram} latency={report.handling} />
+            <Histogram title="Waiting time" bars={waiting_histogram} latency={report.waiting} />
+          </section>
+        {/if}
         {#if below.length > 0}
           <section class="panel" aria-label="Children">
             <div class="panel-head"><h2>Supervises {plural(below.length, "actor")}</h2></div>
@@ -175,27 +233,7 @@
       </div>
     </div>
 
-    <section class="panel" aria-label="Latest messages">
-      <div class="panel-head"><h2>Latest messages</h2></div>
-      {#if recent.length === 0}
-        <p class="text-muted p-4 text-sm">No messages yet</p>
-      {:else}
-        <Table label="Latest messages">
-          <thead><tr><th scope="col">Message</th><th scope="col" class="num">Time</th><th scope="col" class="num">Waiting time</th><th scope="col" class="num">Handling time</th><th scope="col">Trace</th></tr></thead>
-          <tbody>
-            {#each recent as message, index (index)}
-              <tr>
-                <td class="font-mono text-xs">{message.message}</td>
-                <td class="num text-muted">{moment(message.at)}</td>
-                <td class="num">{micros(message.waited_us)}</td>
-                <td class="num">{micros(message.handled_us)}</td>
-                <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{message.correlation_id}">{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
-              </tr>
-            {/each}
-          </tbody>
-        </Table>
-      {/if}
-    </section>
+    {#if report.server}{@render messages(recent)}{/if}
   </div>
 
   {#if isSuspending}
@@ -205,6 +243,7 @@
     <Confirm title="{ending.text} {name}" action={ending.text} typed={name} onconfirm={() => command(ending.command, report.path)} onclose={() => (confirming = null)}>
       <p><code class="font-mono text-xs">{report.path}</code></p>
       <p>{ending.does}</p>
+      {#if report.server}<p>{ending.toCalls}</p>{/if}
       {#if below.length > 0}
         <p class="text-warn font-medium">This also stops {plural(below.length, "child actor")}, with the actors below:</p>
         <p class="text-muted max-h-32 overflow-y-auto font-mono text-xs break-all">{below.slice(0, 20).join(", ")}{below.length > 20 ? ", …" : ""}</p>

@@ -5,6 +5,7 @@
   import Choice from "../../../components/Choice.svelte";
   import Moved from "../../Moved.svelte";
   import Filter from "../Filter.svelte";
+  import ClusterMap from "../map/ClusterMap.svelte";
   import ActorTable from "./ActorTable.svelte";
   import Branches from "./Branches.svelte";
   import DeadLetterList from "./DeadLetterList.svelte";
@@ -13,8 +14,8 @@
 </script>
 
 <div class="flex flex-wrap justify-between gap-2">
-  <Choice name="view" label="View" texts={{ "": "Totals", tree: "Supervision tree", "dead-letters": "Dead letters" }} />
-  <Filter conditions={["node"]} period={null} />
+  <Choice name="view" label="View" texts={{ "": "Map", table: "Table", tree: "Supervision tree", "dead-letters": "Dead letters" }} />
+  {#if view}<Filter conditions={["node"]} period={null} />{/if}
 </div>
 {#if view === "tree"}
   <p class="text-muted text-sm">A supervisor restarts the actors below it when they fail.</p>
@@ -27,6 +28,8 @@
   <Moved to={tracesAddress} />
 {:else if view === "dead-letters"}
   <DeadLetterList />
-{:else}
+{:else if view === "table"}
   <ActorTable />
+{:else}
+  <ClusterMap />
 {/if}

@@ -44,7 +44,7 @@
       {:else}
         <li class="text-muted py-1 pl-8">No actors</li>
       {/each}
-      {#if matching > actors.length}<li class="py-1 pl-8"><a class="link" href={withQuery("#/console/actors", { node, search: `${parent}/` })}>Search {count(matching - actors.length)} more</a></li>{/if}
+      {#if matching > actors.length}<li class="py-1 pl-8"><a class="link" href={withQuery("#/console/actors", { view: "table", node, search: `${parent}/` })}>Search {count(matching - actors.length)} more</a></li>{/if}
     </ul>
   {/snippet}
 </Loaded>

@@ -19,7 +19,7 @@
   const { calls, p50_ms, p95_ms } = $derived(history.total);
   const causes = $derived((["failed", "refused", "cancelled"] as const).filter((cause) => (history.total[cause] ?? 0) > 0).map((cause) => `${count(history.total[cause])} ${cause}`));
   const charts = $derived([
-    { title: "Calls", value: count(calls), note: "", format: rate, series: [line("per minute", "accent", "perMinute", true)] },
+    { title: "Calls", value: count(calls), note: "bars per minute; in all", format: rate, series: [line("per minute", "accent", "perMinute", true)] },
     { title: "Without result", value: percent(calls > 0 ? withoutResult(history.total) / calls : null), note: causes.join(", "), format: percent, series: [line("share of calls", "warn", "withoutResult", true)] },
     { title: "Duration (p95)", value: duration(p95_ms), note: p50_ms ? `median ${duration(p50_ms)}` : "", format: duration, series: [line("p95", "warn", "p95"), line("p50", "accent", "p50")] },
   ]);

@@ -20,6 +20,7 @@
   const events = watchEvents(() => ({ subject: server, limit: 5 }));
   const node = $derived(cluster.servers.get(server)?.node);
   const tool = $derived(param("tool") || undefined);
+  const hasCalls = $derived((history.data?.total.calls ?? 0) > 0);
   const failingSince = $derived.by(() => {
     const warnings = cluster.warnings.filter((warning) => warning.code === "calls_failing" && warning.subject === server && (!tool || (warning.tool ?? tool) === tool));
     const times = warnings.flatMap(({ since }) => (since ? Date.parse(since) : []));
@@ -34,9 +35,9 @@
     <a class="link" href={actorHref(`node/upstreams/${server}`, node)}>Actor</a>
   {/if}
 </div>
-<Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>
+{#if hasCalls || history.error}<Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>{/if}
 <div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-3">
-  <WorstFirst history={history.data} {server} />
-  <section class="panel xl:row-span-2" aria-label="Events"><div class="panel-head"><h2>Events</h2></div><EventList events={events.data?.items ?? []} /></section>
+  {#if hasCalls}<WorstFirst history={history.data} {server} />{/if}
+  <section class="panel xl:col-start-3 xl:row-span-2 xl:row-start-1" aria-label="Events"><div class="panel-head"><h2>Events</h2></div><EventList events={events.data?.items ?? []} /></section>
   <div class="panel overflow-hidden xl:col-span-2"><CallList conditions={{ server, tool }} {failingSince} limit={5} /></div>
 </div>

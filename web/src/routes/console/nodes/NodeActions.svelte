@@ -8,7 +8,7 @@
   import Confirm from "../../../components/Confirm.svelte";
   import Menu from "../../../components/Menu.svelte";
 
-  let { member, ondone }: { member: MemberStatus; ondone: () => void } = $props();
+  let { member, ondone, hasDrainButton = false }: { member: MemberStatus; ondone: () => void; hasDrainButton?: boolean } = $props();
 
   type Action = { text: string; does: string; done: string; run: (member: MemberStatus) => Promise<unknown> };
 
@@ -31,9 +31,11 @@
   };
 
   let confirming = $state.raw<Action | null>(null);
-  const actions = $derived([member.state === "draining" ? UNDRAIN : DRAIN, member.role === "voter" ? DEMOTE : PROMOTE, ...(member.state === "up" ? [DRILL] : []), ...(session.may("admin") ? [REMOVE] : [])]);
+  const drain = $derived(member.state === "draining" ? UNDRAIN : DRAIN);
+  const actions = $derived([...(hasDrainButton ? [] : [drain]), member.role === "voter" ? DEMOTE : PROMOTE, ...(member.state === "up" ? [DRILL] : []), ...(session.may("admin") ? [REMOVE] : [])]);
 </script>
 
+{#if hasDrainButton}<button type="button" class="btn btn-small" onclick={() => (confirming = drain)}>{drain.text}</button>{/if}
 <Menu label="Actions for {member.name}">
   {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
   {#snippet children(done)}

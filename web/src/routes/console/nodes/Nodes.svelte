@@ -1,7 +1,7 @@
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
   import { get } from "$lib/api";
-  import { watchEvents, watchHistory } from "$lib/console/history.svelte";
+  import { watchEvents } from "$lib/console/history.svelte";
   import { count, duration, micros, moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { addsFromAddress } from "$lib/query";
@@ -11,20 +11,19 @@
   import StatusBadge from "../../../components/StatusBadge.svelte";
   import Table from "../../../components/Table.svelte";
   import EventList from "../EventList.svelte";
+  import ClusterMap from "../map/ClusterMap.svelte";
   import Backups from "./Backups.svelte";
   import InviteNode from "./InviteNode.svelte";
   import NodeActions from "./NodeActions.svelte";
-  import NodeMap from "./NodeMap.svelte";
 
   const status = polled(2_000, (signal) => get<ClusterStatus>("/cluster", undefined, { signal }));
   const members = $derived(status.data?.members ?? []);
   const hasLabels = $derived(members.some((member) => member.zone || member.labels?.length));
-  const history = watchHistory();
   const failovers = watchEvents(() => ({ kind: "failover", subject: "", until: "", limit: 3 }));
   let isInviting = $state(false);
 </script>
 
-<div><NodeMap calls={history.data?.servers} /></div>
+<ClusterMap />
 {#if failovers.data?.items.length}
   <section class="panel" aria-label="Last failovers" aria-live="polite"><div class="panel-head"><h2>Last failovers</h2></div><EventList events={failovers.data.items} /></section>
 {/if}

@@ -3,11 +3,11 @@
   import { registry } from "$lib/registry";
   import { Resource } from "$lib/resource.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { ClusterStatus, ServerPlacement } from "$lib/types";
+  import type { ClusterStatus } from "$lib/types";
   import Confirm from "../../../components/Confirm.svelte";
   import Problem from "../../../components/Problem.svelte";
 
-  let { name, placement, onclose, onmoved }: { name: string; placement: ServerPlacement; onclose: () => void; onmoved: () => void } = $props();
+  let { name, nodes, onclose, onmoved }: { name: string; nodes: string[]; onclose: () => void; onmoved: () => void } = $props();
 
   const SERVER_STAYS = "T8015";
   const id = $props.id();
@@ -38,13 +38,13 @@
     <label class="label" for="{id}-node">New home node</label>
     <select id="{id}-node" class="field" required bind:value={node}>
       <option value="" disabled>Choose a node</option>
-      {#each targets as target (target.id)}<option value={target.name}>{target.name}{placement.nodes.includes(target.name) ? " (runs the server)" : ""}</option>{/each}
+      {#each targets as target (target.id)}<option value={target.name}>{target.name}{nodes.includes(target.name) ? " (runs the server)" : ""}</option>{/each}
     </select>
   </div>
   {#if wasRefused}
     <div>
       <label class="flex items-center gap-2 font-medium"><input type="checkbox" aria-describedby="{id}-hint" bind:checked={leavesFiles} />Leave the files behind</label>
-      <p id="{id}-hint" class="hint">The files stay on {placement.nodes.join(", ")}, and the server answers without them.</p>
+      <p id="{id}-hint" class="hint">The files stay on {nodes.join(", ")}, and the server answers without them.</p>
     </div>
   {/if}
 </Confirm>

@@ -27,4 +27,4 @@
   </div>
   <div class="p-4"><Values values={Object.entries(facts).flatMap(([name, value]) => (value ? { name, value } : []))} /></div>
 </section>
-{#if isMoving}<MoveServer {name} {placement} {onmoved} onclose={() => (isMoving = false)} />{/if}
+{#if isMoving}<MoveServer {name} nodes={placement.nodes} {onmoved} onclose={() => (isMoving = false)} />{/if}

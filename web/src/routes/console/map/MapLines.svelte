@@ -1,0 +1,60 @@
+<script lang="ts">
+  // Links and traffic. The nodes and the panels say the same in words.
+  import { type Box, flowCurve, linkCurve } from "$lib/console/map/geometry";
+  import type { Flow, Link, Mark } from "$lib/console/map/model";
+  import { micros } from "$lib/format";
+
+  let { boxes, links, flows, marks, downNodes, focusedNode }: { boxes: Map<string, Box>; links: Link[]; flows: Flow[]; marks: Mark[]; downNodes: string[]; focusedNode?: string } = $props();
+
+  const callsMax = $derived(Math.max(1, ...flows.map(({ calls }) => calls)));
+  const drawnLinks = $derived(
+    links.flatMap((link) => {
+      const [from, to] = [boxes.get(`node ${link.from}`), boxes.get(`node ${link.to}`)];
+      return from && to ? { ...link, ...linkCurve(from, to), isFocused: focusedNode === link.from || focusedNode === link.to } : [];
+    }),
+  );
+  const drawnFlows = $derived(
+    flows.flatMap((flow) => {
+      const entry = boxes.get(`entry ${flow.node}`);
+      return marks
+        .filter(({ server }) => server === flow.server)
+        .flatMap(({ key, node }) => {
+          // A server without a named mark is among the further ones of its place.
+          const target = boxes.get(`mark ${key}`) ?? boxes.get(`more ${node}`);
+          return entry && target ? { ...flow, key: `${flow.key} ${key}`, path: flowCurve(entry, target).path, width: 1.5 + 4.5 * Math.sqrt(flow.calls / callsMax) } : [];
+        });
+    }),
+  );
+</script>
+
+<svg class="pointer-events-none absolute inset-0 z-10 size-full max-md:hidden" aria-hidden="true" fill="none" stroke-linecap="round">
+  {#each drawnLinks as { key, path, state, isFocused } (key)}
+    <path d={path} class={state === "cut" ? "stroke-bad" : isFocused ? "stroke-muted" : "stroke-line-strong"} stroke-width={state === "unknown" ? 1 : 2} stroke-dasharray={state === "up" ? undefined : "3 7"} />
+  {/each}
+  {#each drawnFlows as { key, node, server, path, width, calls, failed } (key)}
+    <g class={failed * 2 > calls ? "stroke-warn" : "stroke-accent"} data-flow="{node} {server}" data-calls={calls}>
+      <path d={path} stroke-width={width} opacity="0.28" />
+      <!-- The calls of a node that is down are past. -->
+      {#if !downNodes.includes(node)}<path d={path} stroke-width={Math.max(2.5, width * 0.7)} class="pulses" />{/if}
+    </g>
+  {/each}
+</svg>
+<div class="pointer-events-none max-md:hidden" aria-hidden="true">
+  {#each drawnLinks as { key, middle, state, roundTripUs } (key)}
+    <span class={["text-2xs absolute z-30 -translate-1/2 rounded-full border px-2 font-medium whitespace-nowrap tabular-nums", state === "cut" ? "bg-bad-soft border-bad text-bad" : "bg-surface border-line text-muted"]} style:left="{middle.x}px" style:top="{middle.y}px" data-link={state}>
+      {state === "up" ? micros(roundTripUs) : state === "cut" ? "× cut" : "unknown"}
+    </span>
+  {/each}
+</div>
+
+<style>
+  .pulses {
+    stroke-dasharray: 0.1 23.9;
+    animation: flow 900ms linear infinite;
+  }
+  @keyframes flow {
+    to {
+      stroke-dashoffset: -24;
+    }
+  }
+</style>
