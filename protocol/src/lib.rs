@@ -6,8 +6,8 @@
 //! - [`id`], [`time`], [`server_name`], [`raw_json`]: newtypes that everything else is made of
 //! - [`error`]: the stable error codes and the problem document (RFC 9457)
 //! - [`jsonrpc`], [`mcp`], [`upstream`]: the Model Context Protocol as the gateway sees it
-//! - [`server`], [`health`]: the registry's entries and how the servers behind them fare; [`sandbox`]: the isolation of their
-//!   processes
+//! - [`server`], [`health`], [`crash_series`]: the registry's entries and how the servers behind them fare; [`sandbox`]: the
+//!   isolation of their processes
 //! - [`event`], [`conversation`], [`routing`]: the seven steps from a question to its answer; [`approval`]: which calls need
 //!   a yes
 //! - [`document`]: files that people give, and their passages; [`content_reference`]: a file as the argument of a tool
@@ -48,6 +48,7 @@ pub mod condition;
 pub mod console;
 pub mod content_reference;
 pub mod conversation;
+pub mod crash_series;
 pub mod difference;
 pub mod document;
 pub mod error;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::ClearText;
-use crate::health::Crashes;
+use crate::crash_series::CrashSeries;
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
 use crate::sandbox::SandboxSupport;
@@ -180,7 +180,7 @@ pub struct ProcessInfo {
     pub needs_modern_era: bool,
     /// The crashes of the processes before this one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub crashes: Option<Crashes>,
+    pub crashes: Option<CrashSeries>,
 }
 
 impl ProcessInfo {

@@ -158,6 +158,16 @@ test("a node is drained from the map, and a server is moved", async () => {
   await area(page, "beta").locator("li [aria-current]").waitFor();
 });
 
+test("a command for an actor on another node names that node", async () => {
+  const { servers } = (await nodes[0].get("/api/v1/cluster")).members.find(({ name }) => name === "beta");
+  const actor = `node/upstreams/${servers[0]}`;
+  await assert.rejects(nodes[0].cli("actor", "restart", actor), ({ stderr }) => stderr.includes("add --on beta"));
+  await nodes[0].cli("actor", "suspend", actor, "--on", "beta");
+  const { remedy } = await eventually("the warning", WITHIN_MS, async () => (await nodes[0].cli("warning", "list")).items.find(({ code }) => code === "suspended"));
+  await nodes[0].cli(...remedy.advice.match(/`troupe (.*)`/)[1].split(" "));
+  assert.notEqual((await nodes[1].cli("actor", "show", actor)).report.status, "suspended");
+});
+
 test("a cut link looks cut", async () => {
   const [alpha, beta, gamma] = nodes;
   const page = await openMap();

@@ -482,8 +482,9 @@ fn an_authorization_server_in_a_list_has_its_place_in_the_file() {
 }
 
 #[test]
-fn nodes_that_find_each_other_need_a_secret() {
-    let refused = load_with(&[("TROUPE_CLUSTER_DISCOVERY", "a.example:7501,192.0.2.7:7501")]).unwrap_err();
+fn new_nodes_that_find_each_other_need_a_secret() {
+    let of_member = load_with(&[("TROUPE_CLUSTER_DISCOVERY", "a.example:7501,192.0.2.7:7501")]).unwrap();
+    let refused = of_member.cluster.check_for_new_node().unwrap_err();
     assert!(
         refused.to_string().contains("cluster.join_secret_file"),
         "{refused}"

@@ -89,7 +89,7 @@ impl<'a> RowCause<'a> {
     }
 
     /// Whether the refused caller is served soon, or with other arguments.
-    pub fn locks_nobody_out(self) -> bool {
+    pub fn is_no_lockout(self) -> bool {
         self.headline.ends_with(THROTTLED) || self.headline.ends_with(DENIED_ARGUMENTS)
     }
 

@@ -76,7 +76,7 @@ use crate::history::recent_calls::{CallsBySubject, OwnRecentCalls, RECENT_CALLS_
 
 pub use self::offer::{ActiveServer, ActiveServers, ServerKind};
 pub use self::remedy::review_tool_changes;
-pub use self::traffic::{RouteCalls, Traffic};
+pub use self::traffic::{RecentTraffic, RouteCalls};
 pub use self::wording::outage_warning;
 
 const RPC: Rpc<OriginVersions, (Vec<HistoryRow>, bool)> = Rpc::new("history");

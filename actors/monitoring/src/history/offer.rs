@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use troupe_policy::OTHER;
 use troupe_protocol::access::SecretName;
-use troupe_protocol::health::Crashes;
+use troupe_protocol::crash_series::CrashSeries;
 use troupe_protocol::time::Timestamp;
 
 /// A server that is in service.
@@ -31,7 +31,7 @@ pub struct ActiveServer {
     pub checked_us: i64,
     /// The end of the last outage that its health checks have seen; 0 without one.
     pub outage_ended_us: i64,
-    pub crashes: Option<Crashes>,
+    pub crashes: Option<CrashSeries>,
     /// How its last process ended, as every user may read it.
     pub crash_reason: Option<String>,
     pub tools_lost_at: Option<Timestamp>,

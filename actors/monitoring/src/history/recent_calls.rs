@@ -146,7 +146,7 @@ fn parts(series: &Series) -> Vec<Series> {
     };
     let mut of_tool = series.clone();
     match series.fault() {
-        Some(Fault::Caller) if series.cause().locks_nobody_out() => return Vec::new(),
+        Some(Fault::Caller) if series.cause().is_no_lockout() => return Vec::new(),
         Some(Fault::Caller | Fault::Troupe) => return vec![of_client],
         Some(Fault::Server) => {
             (of_client.outcome, of_client.error) = (CallRecordOutcome::Answered, String::new())

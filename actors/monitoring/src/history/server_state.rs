@@ -56,7 +56,9 @@ pub fn warnings(
         add_unless_dismissed(SubjectKind::LostTools, lost_at, lost_at, without_tools(server));
     }
     // Once it is offline, that warning names the secret.
-    if let Some(secret) = offer.missing_secret.as_ref().filter(|_| offer.checked_us > 0) {
+    if offer.checked_us > 0
+        && let Some(secret) = &offer.missing_secret
+    {
         let title = format!("{server} cannot start again");
         let reason = format!("it still runs, but its secret {secret} is not set");
         let warning = Warning::new(WarningCode::SecretMissing, WarningScope::Server, title, reason)

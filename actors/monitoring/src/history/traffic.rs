@@ -16,7 +16,7 @@ const PERIOD_S: i64 = 60;
 
 /// The calls that have ended since a time. Refused calls reach no server, and are left out.
 #[derive(Debug)]
-pub struct Traffic {
+pub struct RecentTraffic {
     /// The start of a step of the history, about a minute ago.
     pub since: Timestamp,
     /// By the node that received the calls, and by server.
@@ -29,7 +29,7 @@ pub struct RouteCalls {
     pub failed: u64,
 }
 
-impl Traffic {
+impl RecentTraffic {
     fn add(&mut self, row: HistoryRow) {
         if row.series.server.is_empty() || row.series.outcome == CallRecordOutcome::Refused {
             return;
@@ -49,11 +49,11 @@ impl HistoryHandle {
     ///
     /// # Errors
     /// When the disk fails.
-    pub async fn traffic(&self) -> Result<Traffic, HistoryError> {
+    pub async fn traffic(&self) -> Result<RecentTraffic, HistoryError> {
         let now_s = clock::unix_s();
         let period = ReportPeriod::between(now_s - PERIOD_S, now_s + 1, now_s);
         self.with(move |stored| {
-            let mut traffic = Traffic {
+            let mut traffic = RecentTraffic {
                 since: Timestamp::from_unix_ms(period.since_s * 1_000),
                 routes: BTreeMap::new(),
             };

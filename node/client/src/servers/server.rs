@@ -481,16 +481,13 @@ pub(super) async fn note_consequences(client: &Client, names: &[String], output:
         let needs_choice = status["warnings"]
             .as_array()
             .is_some_and(|all| all.iter().any(is_undecided));
-        let sharing = detail["sharing_note"]
-            .as_str()
-            .filter(|_| needs_choice)
-            .map(str::to_owned);
+        let mut notes = installed::notes(&detail);
+        notes.extend(placement::note(&detail));
+        if needs_choice {
+            notes.extend(detail["sharing_note"].as_str().map(str::to_owned));
+        }
         has_unconfined |= detail["transport"] == "stdio" && detail["operation"]["sandbox"].is_null();
-        for note in installed::notes(&detail)
-            .into_iter()
-            .chain(placement::note(&detail))
-            .chain(sharing)
-        {
+        for note in notes {
             servers_by_note.entry(note).or_default().push(name);
         }
     }

@@ -44,8 +44,7 @@ pub fn run(args: &CompletionsArgs, output: Output) -> Result<ExitCode, CliError>
 
 /// Completes the word after a command that takes a server. The generator knows only fixed words.
 fn names_of_servers(shell: Shell) -> String {
-    const COMMANDS: &str =
-        "(server (show|test|set|rename|restart|move|revert-files|log|remove|enable|disable|login)|tool call)";
+    const COMMANDS: &str = "(server (show|test|set|rename|restart|move|revert-files|log|logs|remove|enable|disable|login)|tool call)";
     const NAMES: &str = "troupe server list 2>/dev/null | grep -oE \"^[a-z0-9][a-z0-9._-]*\"";
     let script = match shell {
         Shell::Bash => {

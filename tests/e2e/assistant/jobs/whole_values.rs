@@ -393,7 +393,7 @@ async fn a_long_message_becomes_an_attachment_on_every_way_in() {
         turn["attachments"][0]["id"].as_str().unwrap()
     );
     let file = node.api.request(Method::GET, &path).send().await.unwrap();
-    assert_eq!(file.text().await.unwrap(), message);
+    assert_eq!(file.text().await.unwrap(), message.split_once("\n\n").unwrap().1);
 
     // A part of a form would not run.
     let form = format!("troupe/calculate {}", json!({ "expression": message }));

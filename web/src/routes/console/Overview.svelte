@@ -28,10 +28,10 @@
 
 <Attention />
 {#if !hasFaults}<FirstSteps />{/if}
-<Filter />
-<Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>
 <div class="flex flex-col gap-4">
   <div class={[hasFaults && "order-last"]}><ClusterMap /></div>
+  <Filter />
+  <Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>
   <div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-3">
     <WorstFirst history={history.data} />
     <section class="panel" aria-label="Latest events">

@@ -4,8 +4,8 @@ use std::time::Duration;
 use troupe_protocol::api::{Severity, WarningScope};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::Attention;
+use troupe_protocol::crash_series::CrashSeries;
 use troupe_protocol::error::Code;
-use troupe_protocol::health::Crashes;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 
@@ -312,7 +312,7 @@ fn a_process_that_keeps_crashing_is_red_until_it_rests_or_is_dismissed() {
     let mut cluster = Cluster::new();
     let crash = |cluster: &mut Cluster| {
         let now = Timestamp::from_unix_ms(cluster.wait(12).now_us / 1_000);
-        cluster.offer().crashes = Some(Crashes::next(cluster.offer().crashes, now));
+        cluster.offer().crashes = Some(CrashSeries::next(cluster.offer().crashes, now));
         cluster.count()
     };
     assert_eq!([crash(&mut cluster), crash(&mut cluster)], [0, 1]);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::blocking;
 
-use super::plan::Obstacle;
+use super::plan::MoveObstacle;
 use crate::context::PlacementContext;
 use crate::error::PlacementError;
 use crate::needs::LocalFiles;
@@ -29,15 +29,15 @@ pub(crate) struct LocalFacts {
 }
 
 impl LocalFacts {
-    pub fn obstacle(self) -> Option<Obstacle> {
+    pub fn obstacle(self) -> Option<MoveObstacle> {
         if let Some(named_by) = self.path_named_by {
-            Some(Obstacle::LocalFiles(LocalFiles::Named(named_by)))
+            Some(MoveObstacle::LocalFiles(LocalFiles::Named(named_by)))
         } else if self.is_in_container {
-            Some(Obstacle::InContainer)
+            Some(MoveObstacle::InContainer)
         } else if self.has_uncounted_writes {
-            Some(Obstacle::WritesNotCounted)
+            Some(MoveObstacle::WritesNotCounted)
         } else {
-            self.has_slow_call.then_some(Obstacle::SlowCall)
+            self.has_slow_call.then_some(MoveObstacle::SlowCall)
         }
     }
 }

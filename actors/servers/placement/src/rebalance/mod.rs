@@ -28,7 +28,7 @@ use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::{FAILURE_COUNTS_MS, NodeLoads, NodeReport};
 pub use plan::BalancingMove;
-use plan::{Balance, Candidate, Obstacle};
+use plan::{MoveCandidate, MoveObstacle, ServerBalance};
 
 /// A node that has just started or failed gives no reports for a moment.
 const REPORTS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,7 +72,7 @@ pub(crate) async fn plan(
     };
     for candidate in &mut balance.candidates {
         if failed.contains(&candidate.server) {
-            candidate.obstacle.get_or_insert(Obstacle::EarlierMove);
+            candidate.obstacle.get_or_insert(MoveObstacle::EarlierMove);
         }
     }
     let moves = std::iter::from_fn(|| balance.next_move(includes_used)).collect();
@@ -93,7 +93,7 @@ pub(crate) async fn plan(
     })
 }
 
-fn server_counts(context: &PlacementContext, balance: &Balance) -> Vec<NodeServerCount> {
+fn server_counts(context: &PlacementContext, balance: &ServerBalance) -> Vec<NodeServerCount> {
     let mut nodes = Vec::new();
     for (node, count) in &balance.counts {
         nodes.push(NodeServerCount {
@@ -106,7 +106,10 @@ fn server_counts(context: &PlacementContext, balance: &Balance) -> Vec<NodeServe
 }
 
 /// Asks no node unless one has too many servers.
-async fn gather(context: &PlacementContext, membership: &Membership) -> Result<Balance, PlacementError> {
+async fn gather(
+    context: &PlacementContext,
+    membership: &Membership,
+) -> Result<ServerBalance, PlacementError> {
     let registry = context.registry.view();
     let mut loads = NodeLoads::default();
     let mut servers = Vec::new();
@@ -118,7 +121,7 @@ async fn gather(context: &PlacementContext, membership: &Membership) -> Result<B
             servers.push((needs, placement));
         }
     }
-    let mut balance = Balance::default();
+    let mut balance = ServerBalance::default();
     for member in membership.eligible() {
         balance.counts.insert(member.id, loads.of(member.id));
         balance.zones.extend(
@@ -133,7 +136,7 @@ async fn gather(context: &PlacementContext, membership: &Membership) -> Result<B
             continue;
         }
         let obstacle = recorded_obstacle(&needs, placement);
-        let candidate = Candidate {
+        let candidate = MoveCandidate {
             server: needs.name.clone(),
             node: placement.nodes[0],
             home: placement.home,
@@ -160,17 +163,17 @@ async fn gather(context: &PlacementContext, membership: &Membership) -> Result<B
     Ok(balance)
 }
 
-fn recorded_obstacle(needs: &ServerRequirements, placement: &Placement) -> Option<Obstacle> {
+fn recorded_obstacle(needs: &ServerRequirements, placement: &Placement) -> Option<MoveObstacle> {
     let has_failed = placement
         .failed
         .values()
         .any(|at| clock::unix_ms() - at.unix_ms() < FAILURE_COUNTS_MS);
     if needs.is_stateless {
-        Some(Obstacle::Stateless)
+        Some(MoveObstacle::Stateless)
     } else if let Some(files) = needs.local_files().or_else(|| needs.binding()) {
-        Some(Obstacle::LocalFiles(files))
+        Some(MoveObstacle::LocalFiles(files))
     } else {
-        (placement.moving.is_some() || has_failed).then_some(Obstacle::EarlierMove)
+        (placement.moving.is_some() || has_failed).then_some(MoveObstacle::EarlierMove)
     }
 }
 
@@ -179,7 +182,7 @@ async fn add_reports(
     context: &PlacementContext,
     membership: &Membership,
     servers: &[ServerRequirements],
-    candidates: &mut [Candidate],
+    candidates: &mut [MoveCandidate],
 ) -> Result<(), PlacementError> {
     let questions = membership.eligible().map(|member| async move {
         let reports = context.peers().reports_of(member.id, servers).await.ok();
@@ -201,9 +204,9 @@ async fn add_reports(
 
 async fn add_local_facts(
     context: &PlacementContext,
-    candidates: &mut [Candidate],
+    candidates: &mut [MoveCandidate],
 ) -> Result<(), PlacementError> {
-    let mut by_node: BTreeMap<NodeId, Vec<&mut Candidate>> = BTreeMap::new();
+    let mut by_node: BTreeMap<NodeId, Vec<&mut MoveCandidate>> = BTreeMap::new();
     for candidate in candidates {
         by_node.entry(candidate.node).or_default().push(candidate);
     }
@@ -250,7 +253,7 @@ pub(crate) async fn note(context: &PlacementContext) -> Option<Warning> {
     note
 }
 
-fn note_on(context: &PlacementContext, mut balance: Balance) -> Option<Warning> {
+fn note_on(context: &PlacementContext, mut balance: ServerBalance) -> Option<Warning> {
     let nodes = server_counts(context, &balance);
     let fullest = nodes.iter().max_by_key(|node| node.servers)?;
     let emptiest = nodes.iter().min_by_key(|node| node.servers)?;

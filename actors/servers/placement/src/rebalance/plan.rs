@@ -12,7 +12,7 @@ use troupe_protocol::server::ServerName;
 
 /// What keeps a server on its node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Obstacle {
+pub(crate) enum MoveObstacle {
     #[error("{0}")]
     LocalFiles(crate::needs::LocalFiles),
     #[error("Troupe cannot see whether it writes files, because it runs in a container")]
@@ -35,7 +35,7 @@ pub(crate) enum Obstacle {
     OnlyOn(String),
 }
 
-impl Obstacle {
+impl MoveObstacle {
     pub fn cause(&self) -> StayCause {
         match self {
             Self::LocalFiles(_) => StayCause::LocalFiles,
@@ -51,14 +51,14 @@ impl Obstacle {
 
 /// A server on a node that has too many.
 #[derive(Debug, Clone)]
-pub(crate) struct Candidate {
+pub(crate) struct MoveCandidate {
     pub server: ServerName,
     pub node: NodeId,
     pub home: NodeId,
     /// The node with its packages and a copy of its files.
     pub second: Option<NodeId>,
     pub on: Option<String>,
-    pub obstacle: Option<Obstacle>,
+    pub obstacle: Option<MoveObstacle>,
     pub is_used: bool,
     pub is_started: bool,
     /// The other nodes that may and can run it.
@@ -77,13 +77,13 @@ pub struct BalancingMove {
 
 /// The nodes that are up, and their servers.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Balance {
+pub(crate) struct ServerBalance {
     pub counts: BTreeMap<NodeId, usize>,
     pub zones: BTreeMap<NodeId, String>,
-    pub candidates: Vec<Candidate>,
+    pub candidates: Vec<MoveCandidate>,
 }
 
-impl Balance {
+impl ServerBalance {
     pub fn has_too_many(&self, node: NodeId) -> bool {
         let fewest = self.counts.values().min().copied().unwrap_or(0);
         self.count(node) > fewest + 1
@@ -147,15 +147,15 @@ impl Balance {
     }
 
     /// After the last move: the servers that their files keep, and all others on nodes that still have too many.
-    pub fn staying(&self, includes_used: bool) -> Vec<(&Candidate, Obstacle)> {
+    pub fn staying(&self, includes_used: bool) -> Vec<(&MoveCandidate, MoveObstacle)> {
         let mut staying = Vec::new();
         for candidate in &self.candidates {
             let has_target = |to: &NodeId| self.count(*to) + 1 < self.count(candidate.node);
             let obstacle = match (&candidate.obstacle, &candidate.on) {
                 (Some(obstacle), _) => obstacle.clone(),
-                (None, _) if !includes_used && candidate.targets.iter().any(has_target) => Obstacle::Used,
-                (None, Some(on)) => Obstacle::OnlyOn(on.clone()),
-                (None, None) => Obstacle::CannotRun,
+                (None, _) if !includes_used && candidate.targets.iter().any(has_target) => MoveObstacle::Used,
+                (None, Some(on)) => MoveObstacle::OnlyOn(on.clone()),
+                (None, None) => MoveObstacle::CannotRun,
             };
             if obstacle.cause().is_about_files() || self.has_too_many(candidate.node) {
                 staying.push((candidate, obstacle));
@@ -175,12 +175,12 @@ mod tests {
     }
 
     /// Node `n` has `counts[n]` servers, which can run everywhere.
-    fn balance(counts: &[usize]) -> Balance {
-        let mut balance = Balance::default();
+    fn balance(counts: &[usize]) -> ServerBalance {
+        let mut balance = ServerBalance::default();
         for (node, count) in counts.iter().enumerate() {
             balance.counts.insert(id(node), *count);
             for number in 0..*count {
-                balance.candidates.push(Candidate {
+                balance.candidates.push(MoveCandidate {
                     server: ServerName::new(&format!("s{node}-{number}")).unwrap(),
                     node: id(node),
                     home: id(node),
@@ -196,7 +196,7 @@ mod tests {
         balance
     }
 
-    fn moves(balance: &mut Balance, includes_used: bool) -> Vec<BalancingMove> {
+    fn moves(balance: &mut ServerBalance, includes_used: bool) -> Vec<BalancingMove> {
         std::iter::from_fn(|| balance.next_move(includes_used)).collect()
     }
 
@@ -225,14 +225,19 @@ mod tests {
         assert_eq!(moves(&mut balance.clone(), true)[0].server.as_str(), "s0-5");
         assert_eq!(moves(&mut balance, false).len(), 1);
         let staying = balance.staying(false);
-        assert!(staying.len() == 5 && staying.iter().all(|(_, obstacle)| *obstacle == Obstacle::Used));
+        assert!(
+            staying.len() == 5
+                && staying
+                    .iter()
+                    .all(|(_, obstacle)| *obstacle == MoveObstacle::Used)
+        );
         assert_eq!(moves(&mut balance, true).len(), 2);
     }
 
     #[test]
     fn a_server_that_its_files_keep_is_listed_although_others_make_room() {
         let mut balance = balance(&[4, 0]);
-        balance.candidates[0].obstacle = Some(Obstacle::InContainer);
+        balance.candidates[0].obstacle = Some(MoveObstacle::InContainer);
         assert_eq!(moves(&mut balance, true).len(), 2);
         let staying = balance.staying(true);
         assert_eq!((staying.len(), staying[0].0.server.as_str()), (1, "s0-0"));
@@ -247,7 +252,10 @@ mod tests {
         }
         assert_eq!(moves(&mut labelled, false).len(), 1);
         assert_eq!(labelled.count(id(2)), 1);
-        assert_eq!(labelled.staying(false)[0].1, Obstacle::OnlyOn("gpu".to_owned()));
+        assert_eq!(
+            labelled.staying(false)[0].1,
+            MoveObstacle::OnlyOn("gpu".to_owned())
+        );
 
         let mut zoned = balance(&[2, 0, 0]);
         zoned.zones = ["a", "a", "b"]

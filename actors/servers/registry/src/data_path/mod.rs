@@ -30,7 +30,7 @@ pub struct CommandFiles {
     /// What names the first data path that no move carries, such as `argument --db`.
     pub named_by: Option<String>,
     pub runs_container: bool,
-    /// Its `HOME` and its working directory, where it writes unless it is told otherwise.
+    /// Its `HOME` and its working directory, where it writes by default.
     pub usual_folders: Vec<PathBuf>,
 }
 

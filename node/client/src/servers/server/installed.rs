@@ -12,7 +12,10 @@ use crate::output::Output;
 pub fn notes(detail: &Value) -> Vec<String> {
     // A built-in recipe names the version, and has the permissions that its server needs.
     let has_recipe = detail["operation"]["origin"]["catalog"] == BUILTIN_CATALOG;
-    let mut notes = Vec::from_iter(package_note(detail).filter(|_| !has_recipe));
+    let mut notes = Vec::new();
+    if !has_recipe {
+        notes.extend(package_note(detail));
+    }
     let Ok(sandbox) = Sandbox::deserialize(&detail["operation"]["sandbox"]) else {
         return notes;
     };

@@ -50,12 +50,13 @@ async fn rebalance(
         if tried.is_empty() {
             result.staying.clone_from(&plan.staying);
         }
-        let Some(next) = plan.moves.first().filter(|_| tried.len() < moves_max as usize) else {
+        if plan.moves.is_empty() || tried.len() >= moves_max as usize {
             result.planned = plan.moves.iter().map(named).collect();
             result.nodes = plan.nodes;
             result.update_staying(plan.staying);
             return Ok(Json(result));
-        };
+        }
+        let next = &plan.moves[0];
         tried.push(next.server.clone());
         let audited = state.auditing(&caller, "server.move", next.server.as_str());
         let moved = state.placement.move_for_balance(next).await;

@@ -242,8 +242,7 @@
     {@const ending = confirming}
     <Confirm title="{ending.text} {name}" action={ending.text} typed={name} onconfirm={() => command(ending.command, report.path)} onclose={() => (confirming = null)}>
       <p><code class="font-mono text-xs">{report.path}</code></p>
-      <p>{ending.does}</p>
-      {#if report.server}<p>{ending.toCalls}</p>{/if}
+      <p>{report.server ? ending.toCalls : ending.does}</p>
       {#if below.length > 0}
         <p class="text-warn font-medium">This also stops {plural(below.length, "child actor")}, with the actors below:</p>
         <p class="text-muted max-h-32 overflow-y-auto font-mono text-xs break-all">{below.slice(0, 20).join(", ")}{below.length > 20 ? ", …" : ""}</p>

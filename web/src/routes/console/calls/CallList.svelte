@@ -79,7 +79,7 @@
 {#if session.readsRecords && !conditions}<CallSearch />{/if}
 {#if calls.length > 0}
   <table class="table" aria-label="Calls">
-    <thead><tr><th scope="col" class="max-md:hidden">Time</th><th scope="col">Call</th><th scope="col" class="max-md:hidden">Server</th><th scope="col" class="max-md:hidden">Client</th>{#if cluster.several}<th scope="col" class="max-md:hidden">Node</th>{/if}<th scope="col">Outcome</th><th scope="col" class="num">Duration</th></tr></thead>
+    <thead><tr><th scope="col" class="max-md:hidden">Time</th><th scope="col">Call</th><th scope="col" class="max-md:hidden">Server</th><th scope="col" class="max-md:hidden">Client</th>{#if cluster.several}<th scope="col" class="max-md:hidden">Received by</th>{/if}<th scope="col">Outcome</th><th scope="col" class="num">Duration</th></tr></thead>
     <tbody>
       {#each calls as call ("outcome" in call ? `${call.node} ${call.id}` : (call.long_call ?? `${call.node} ${call.id}`))}
         {@const [at, ms] = "outcome" in call ? ([call.at, call.duration_us / 1000] as const) : ([call.since, call.age_ms] as const)}

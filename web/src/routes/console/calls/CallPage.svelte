@@ -59,7 +59,7 @@
         {@render fact("User", call.user, clientHref(call.user ?? ""))}
         {@render fact("Time", moment(call.at))}
         {@render fact("Duration", statusOf(call) === "outcome_unknown" ? "unknown" : micros(call.duration_us))}
-        {@render fact("Node", node_name)}
+        {@render fact("Received by", node_name)}
         {@render fact("Method", call.via ? `${call.method} through ${call.via}` : call.method)}
         {@render fact("HTTP status", call.http_status?.toString())}
         {@render fact("Error code", call.code, errorHref(call.code ?? ""))}

@@ -2,23 +2,23 @@
 //!
 //! The next process's `UpstreamInfo` carries the count to the server's prober, which may be on another node.
 
-use troupe_protocol::health::Crashes;
+use troupe_protocol::crash_series::CrashSeries;
 use troupe_protocol::time::Timestamp;
 
 #[derive(Debug, Default)]
 pub(super) struct CrashCounter {
-    series: Option<Crashes>,
+    series: Option<CrashSeries>,
     is_down: bool,
 }
 
 impl CrashCounter {
     pub fn crashed(&mut self, now: Timestamp) {
-        self.series = Some(Crashes::next(self.series, now));
+        self.series = Some(CrashSeries::next(self.series, now));
         self.is_down = true;
     }
 
     /// The next process has started. Returns the crashes before it.
-    pub fn restarted(&mut self, now: Timestamp) -> Option<Crashes> {
+    pub fn restarted(&mut self, now: Timestamp) -> Option<CrashSeries> {
         let series = self.series.as_mut()?;
         if std::mem::take(&mut self.is_down) {
             series.down_ms += u64::try_from(now.unix_ms() - series.last_at.unix_ms()).unwrap_or(0);
@@ -29,7 +29,7 @@ impl CrashCounter {
 
 #[cfg(test)]
 mod tests {
-    use troupe_protocol::health::CRASH_SERIES_PAUSE_MS;
+    use troupe_protocol::crash_series::CRASH_SERIES_PAUSE_MS;
 
     use super::*;
 

@@ -24,12 +24,10 @@ pub(super) fn work_of(kind: &str) -> Option<ActorWork> {
 
 /// The server of a connection's actor. A dedicated connection is named `SERVER@…`.
 pub(super) fn server_of(actor: &ActorReport) -> Option<&str> {
-    actor
-        .path
-        .name()
-        .split('@')
-        .next()
-        .filter(|_| actor.kind == "upstream")
+    if actor.kind != "upstream" {
+        return None;
+    }
+    actor.path.name().split('@').next()
 }
 
 /// Past restarts and exits do not count.

@@ -142,7 +142,9 @@ fn own_report(state: &ApiState) -> MapNodeReport {
         if actor.status == ActorStatus::Stopped {
             continue;
         }
-        if let Some(server) = server_of(&actor).filter(|_| is_personal(&actor)) {
+        if is_personal(&actor)
+            && let Some(server) = server_of(&actor)
+        {
             *report.personal_connections.entry(server.to_owned()).or_default() += 1;
         }
         if work_of(&actor.kind).is_none() {

@@ -126,6 +126,12 @@ async fn command_actor(
     let report = directory
         .report(id)
         .ok_or_else(|| unknown_actor(&id.to_string()))?;
+    if report.status == ActorStatus::Stopped
+        && let Some(advice) = advice_on_other_node(&state, &report.path)
+    {
+        let detail = format!("actor {} has stopped on this node; {advice}", report.path);
+        return Err(ApiError::new(Code::ActorStopped, detail));
+    }
     let ends_work = matches!(
         command,
         ActorCommand::Restart | ActorCommand::Drain | ActorCommand::Kill
@@ -161,7 +167,27 @@ fn find(state: &ApiState, id: &str) -> ApiResult<ActorId> {
         .filter(|id| state.system.directory().report(*id).is_some());
     by_number
         .or_else(|| state.system.directory().find(&ActorPath::new(id)))
-        .ok_or_else(|| unknown_actor(id))
+        .ok_or_else(|| match advice_on_other_node(state, &ActorPath::new(id)) {
+            Some(advice) => ApiError::new(
+                Code::ActorNotFound,
+                format!("actor {id:?} does not exist on this node; {advice}"),
+            ),
+            None => unknown_actor(id),
+        })
+}
+
+/// For the path of a server whose process runs on another node.
+fn advice_on_other_node(state: &ApiState, path: &ActorPath) -> Option<String> {
+    let registry = state.registry.view();
+    let entry = registry.entry(path.as_str().strip_prefix("node/upstreams/")?)?;
+    let node = state
+        .upstreams
+        .node_of(&entry.name, &state.cluster.membership())?;
+    if node == state.node_id {
+        return None;
+    }
+    let node = state.cluster.name_of(node);
+    Some(format!("{} runs on {node}, so add --on {node}", entry.name))
 }
 
 fn unknown_actor(id: &str) -> ApiError {
