@@ -165,7 +165,7 @@ test("four faults are on the first page; each has its cause one click away, and 
   page.complaints = page.complaints.filter((complaint) => !complaint.includes("401")); // before the login
   assert.equal(await warnings.count(), 4);
   await assertInSight(page.getByRole("region", { name: "Worst first" }).getByRole("row").nth(1));
-  await page.getByRole("link", { name: "2 servers fail" }).waitFor();
+  await page.getByRole("link", { name: "1 server fails" }).waitFor();
   await assertPage("overview");
 
   const button = (name) => page.getByRole("button", { name, exact: true });
@@ -185,15 +185,17 @@ test("four faults are on the first page; each has its cause one click away, and 
   await calls.waitFor();
   assert.deepEqual((await nodes[0].get("/api/v1/audit")).items.filter(({ action }) => action === "calls.read"), []);
 
+  await visit(page, "/registry");
+  await page.getByRole("row", { name: /^online billing .* 125 20 / }).waitFor();
   await visit(page, "/registry?status=failing");
-  await page.getByRole("button", { name: "failing 2" }).waitFor();
-  await page.getByRole("row", { name: /^failing billing .* 125 20 / }).waitFor();
-  await page.getByText("2 of 2 servers").waitFor();
+  await page.getByRole("button", { name: "failing 1" }).waitFor();
+  await page.getByRole("row", { name: /^failing reports / }).waitFor();
+  await page.getByText(/^1 of 1 server/).waitFor();
   await assertPage("servers");
 
   await visit(page, "/console");
-  await warning("list_invoices").getByRole("button", { name: "Dismiss" }).click();
-  await warning("list_invoices").waitFor({ state: "detached" });
-  await page.getByRole("link", { name: "1 server fails" }).waitFor();
+  await warning("wait_and_read").getByRole("button", { name: "Dismiss" }).click();
+  await warning("wait_and_read").waitFor({ state: "detached" });
+  await page.getByRole("link", { name: "1 server fails" }).waitFor({ state: "detached" });
   assertNoComplaints(page, "four faults");
 });

@@ -71,7 +71,7 @@
         </section>
       {/if}
     {/each}
-    {#if marks.length === 0}<p class="text-muted text-center text-sm">No server is registered yet. <a class="link" href="#/registry?add=server">Add a server</a></p>{/if}
+    {#if marks.length === 0}<p class="text-muted text-center text-sm">Servers appear here once you add them.</p>{/if}
   </div>
 </div>
 <div class="text-muted border-line flex flex-wrap items-center gap-x-5 gap-y-1 border-t px-4 py-2 text-xs">
