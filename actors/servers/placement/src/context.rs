@@ -11,8 +11,8 @@ use troupe_blobs::BlobService;
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_monitoring::events::EventsHandle;
-use troupe_protocol::api::Severity;
-use troupe_protocol::cluster::{Address, EntityKind, Placement, PlacementChange};
+use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::cluster::{Address, EntityKind, Epoch, Placement, PlacementChange};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ServerEntry, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
@@ -24,7 +24,6 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, retry_on_conflict};
 use crate::copies::state::CopyState;
 use crate::error::PlacementError;
 use crate::needs::{HomesInUse, ServerRequirements};
-use crate::rebalance::BalanceNote;
 use crate::record::{FilesRecord, open_trees};
 
 /// How many servers a node installs in the background at the same time.
@@ -56,6 +55,13 @@ pub(crate) struct PlacementContext {
     pub copying: Semaphore,
     pub installing: Semaphore,
     pub balance_note: Mutex<Option<BalanceNote>>,
+}
+
+/// The last note on the balance. Cached, because it takes a request to each node.
+pub(crate) struct BalanceNote {
+    pub epoch: Epoch,
+    pub made_at: Instant,
+    pub note: Option<Warning>,
 }
 
 impl std::ops::Deref for PlacementContext {

@@ -16,14 +16,14 @@ use futures::future::try_join_all;
 use tokio::time::Instant;
 use troupe_protocol::api::{Remedy, Severity, Warning, WarningCode, WarningScope};
 use troupe_protocol::cluster::{
-    ClusterFormat, Epoch, MemberState, Membership, NodeServerCount, Placement, StayingServer,
+    ClusterFormat, MemberState, Membership, NodeServerCount, Placement, StayingServer,
 };
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::text::counted;
 use troupe_runtime::{Deadline, clock};
 
-use crate::context::PlacementContext;
+use crate::context::{BalanceNote, PlacementContext};
 use crate::error::PlacementError;
 use crate::needs::ServerRequirements;
 use crate::plan::{FAILURE_COUNTS_MS, NodeLoads, NodeReport};
@@ -44,13 +44,6 @@ pub struct RebalancePlan {
     pub staying: Vec<StayingServer>,
     /// After the moves.
     pub nodes: Vec<NodeServerCount>,
-}
-
-/// The last note on the balance. Cached, because it takes a request to each node.
-pub(crate) struct BalanceNote {
-    epoch: Epoch,
-    made_at: Instant,
-    note: Option<Warning>,
 }
 
 /// See [`PlacementHandle::plan_rebalance`](crate::PlacementHandle::plan_rebalance).
