@@ -26,7 +26,8 @@
   const marks = $derived([...model.areas.flatMap(({ marks }) => marks), ...model.outside]);
   const callsMax = $derived(Math.max(1, ...marks.map(({ calls }) => calls)));
   const links = $derived(model.links.filter(({ state, from, to }) => !isCrowded || state === "cut" || from === focusedNode || to === focusedNode));
-  const flows = $derived(model.flows.filter(({ node, server }) => !focus || (focus.kind === "node" ? node === focusedNode : server === focus.name)).slice(0, FLOWS_MAX[isCrowded ? "crowded" : "roomy"]));
+  const wantedFlows = $derived(model.flows.filter(({ node, server }) => (!focus ? !isCrowded : focus.kind === "node" ? node === focusedNode : server === focus.name)));
+  const flows = $derived(wantedFlows.slice(0, FLOWS_MAX[isCrowded ? "crowded" : "roomy"]));
   const groups = $derived(Object.entries({ "Servers at URLs": model.outside.filter(({ isProcess }) => !isProcess), "Servers without a node": model.outside.filter(({ isProcess }) => isProcess) }));
 
   const moved = $derived.by(() => {
@@ -78,7 +79,8 @@
   <span class="flex items-center gap-2 max-md:hidden"><span class="bg-accent h-0.5 w-6 rounded"></span>Calls, from the receiving node</span>
   <span class="flex items-center gap-2 max-md:hidden"><span class="bg-warn h-0.5 w-6 rounded"></span>Mostly failed calls</span>
   {#if cluster.several}<span class="flex items-center gap-2 max-md:hidden"><span class="bg-line-strong h-0.5 w-6 rounded"></span>{isCrowded ? "Links of the selected node, and cut ones" : "Link, with its round trip"}</span>{/if}
-  {#if !focus && flows.length < model.flows.length}<span class="max-md:hidden">The {flows.length} busiest of {count(model.flows.length)} flows; select a node or server for its own</span>{/if}
+  {#if isCrowded && !focus}<span class="max-md:hidden">Point at a node or server to see its calls</span>{/if}
+  {#if flows.length < wantedFlows.length}<span class="max-md:hidden">The {flows.length} busiest of {count(wantedFlows.length)} flows</span>{/if}
   <span class="md:ml-auto">Calls since {moment(since)}{otherCalls > 0 ? `; not drawn: ${plural(otherCalls, "other call")}` : ""}</span>
 </div>
 

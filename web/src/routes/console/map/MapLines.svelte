@@ -27,7 +27,7 @@
   );
 </script>
 
-<svg class="pointer-events-none absolute inset-0 z-10 size-full max-md:hidden" aria-hidden="true" fill="none" stroke-linecap="round">
+<svg class="pointer-events-none absolute inset-0 z-10 size-full will-change-transform max-md:hidden" aria-hidden="true" fill="none" stroke-linecap="round">
   {#each drawnLinks as { key, path, state, isFocused } (key)}
     <path d={path} class={state === "cut" ? "stroke-bad" : isFocused ? "stroke-muted" : "stroke-line-strong"} stroke-width={state === "unknown" ? 1 : 2} stroke-dasharray={state === "up" ? undefined : "3 7"} />
   {/each}
