@@ -5,5 +5,5 @@ import { crossfade } from "svelte/transition";
 
 const TRAVEL_MS = 1_200;
 
-export const motion = { duration: () => (prefersReducedMotion.current ? 0 : TRAVEL_MS), easing: cubicInOut };
+const motion = { duration: () => (prefersReducedMotion.current ? 0 : TRAVEL_MS), easing: cubicInOut };
 export const [send, receive] = crossfade(motion);

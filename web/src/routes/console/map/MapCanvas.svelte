@@ -28,6 +28,8 @@
   const links = $derived(model.links.filter(({ state, from, to }) => !isCrowded || state === "cut" || from === focusedNode || to === focusedNode));
   const wantedFlows = $derived(model.flows.filter(({ node, server }) => (!focus ? !isCrowded : focus.kind === "node" ? node === focusedNode : server === focus.name)));
   const flows = $derived(wantedFlows.slice(0, FLOWS_MAX[isCrowded ? "crowded" : "roomy"]));
+  /** Their lines do not move: the calls of a node that is down are past, and long moving lines cost most frames. */
+  const stillNodes = $derived(model.areas.filter(({ state }) => isCrowded || state === "down").map(({ id }) => id));
   const groups = $derived(Object.entries({ "Servers at URLs": model.outside.filter(({ isProcess }) => !isProcess), "Servers without a node": model.outside.filter(({ isProcess }) => isProcess) }));
 
   const moved = $derived.by(() => {
@@ -57,7 +59,7 @@
 </script>
 
 <div class="canvas bg-sunken relative isolate overflow-hidden" {@attach followLayout}>
-  <MapLines {boxes} {links} {flows} {marks} {focusedNode} downNodes={model.areas.filter(({ state }) => state === "down").map(({ id }) => id)} />
+  <MapLines {boxes} {links} {flows} {marks} {focusedNode} {stillNodes} />
   <div data-layout class="space-y-4 p-3 md:space-y-10 md:px-8 md:pt-(--above) md:pb-8" style:--above="{isCrowded ? 3 : 1.25 + 1.5 * Math.max(0.5, columns - 1)}rem">
     <div class={["mx-auto grid grid-cols-1 gap-3 md:grid-cols-[repeat(var(--columns),minmax(0,1fr))]", isCrowded ? "md:gap-x-5 md:gap-y-9" : "md:gap-8"]} style:--columns={columns} style:max-width="{columns * 26 + 16}rem">
       {#each model.areas as area (area.id)}

@@ -4,7 +4,7 @@
   import type { Flow, Link, Mark } from "$lib/console/map/model";
   import { micros } from "$lib/format";
 
-  let { boxes, links, flows, marks, downNodes, focusedNode }: { boxes: Map<string, Box>; links: Link[]; flows: Flow[]; marks: Mark[]; downNodes: string[]; focusedNode?: string } = $props();
+  let { boxes, links, flows, marks, stillNodes, focusedNode }: { boxes: Map<string, Box>; links: Link[]; flows: Flow[]; marks: Mark[]; stillNodes: string[]; focusedNode?: string } = $props();
 
   const callsMax = $derived(Math.max(1, ...flows.map(({ calls }) => calls)));
   const drawnLinks = $derived(
@@ -27,15 +27,14 @@
   );
 </script>
 
-<svg class="pointer-events-none absolute inset-0 z-10 size-full will-change-transform max-md:hidden" aria-hidden="true" fill="none" stroke-linecap="round">
+<svg class="pointer-events-none absolute inset-0 z-10 size-full max-md:hidden" aria-hidden="true" fill="none" stroke-linecap="round">
   {#each drawnLinks as { key, path, state, isFocused } (key)}
     <path d={path} class={state === "cut" ? "stroke-bad" : isFocused ? "stroke-muted" : "stroke-line-strong"} stroke-width={state === "unknown" ? 1 : 2} stroke-dasharray={state === "up" ? undefined : "3 7"} />
   {/each}
   {#each drawnFlows as { key, node, server, path, width, calls, failed } (key)}
     <g class={failed * 2 > calls ? "stroke-warn" : "stroke-accent"} data-flow="{node} {server}" data-calls={calls}>
-      <path d={path} stroke-width={width} opacity="0.28" />
-      <!-- The calls of a node that is down are past. -->
-      {#if !downNodes.includes(node)}<path d={path} stroke-width={Math.max(2.5, width * 0.7)} class="pulses" />{/if}
+      <path d={path} stroke-width={width} opacity={stillNodes.includes(node) ? 0.45 : 0.28} />
+      {#if !stillNodes.includes(node)}<path d={path} stroke-width={Math.max(2.5, width * 0.7)} class="pulses" />{/if}
     </g>
   {/each}
 </svg>

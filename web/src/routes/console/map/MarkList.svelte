@@ -7,9 +7,8 @@
 
 <script lang="ts">
   // The servers of one place. Beyond `limit`, the quiet and healthy ones are dots until they are asked for.
-  import { flip } from "svelte/animate";
   import { namedMarks } from "$lib/console/map/model";
-  import { motion, receive, send } from "$lib/console/map/travel";
+  import { receive, send } from "$lib/console/map/travel";
   import { TONES, toneOf } from "$lib/tone";
   import ServerMark from "./ServerMark.svelte";
 
@@ -24,7 +23,7 @@
 <div class="flex w-full flex-col items-center gap-2">
   <ul class={["flex w-full flex-wrap content-start justify-center", list.isCompact ? "min-h-6 gap-1" : "gap-x-2 gap-y-3 md:min-h-12"]}>
     {#each named as mark (mark.key)}
-      <li class="relative z-20 max-w-full" data-anchor="mark {mark.key}" in:receive={{ key: mark.key }} out:send={{ key: mark.key }} animate:flip={motion}><ServerMark {mark} {list} /></li>
+      <li class="relative z-20 max-w-full" data-anchor="mark {mark.key}" in:receive={{ key: mark.key }} out:send={{ key: mark.key }}><ServerMark {mark} {list} /></li>
     {/each}
   </ul>
   {#if marks.length > limit}

@@ -1,1 +1,0 @@
-import{M as e,lt as t,pt as n}from"./Router-BiRXUjo2.js";import"./index-CTWTduO_.js";import{t as r}from"./PageFrame-DIK66if2.js";import{t as i}from"./KeyList-Bz7le0ug.js";function a(a){e(`19bzorp`,e=>{t(()=>{n.title=`My API keys and clients · Troupe`})}),r(a,{title:`My API keys and clients`,children:(e,t)=>{i(e,{})},$$slots:{default:!0}})}export{a as default};

@@ -1,1 +1,0 @@
-import{dt as e}from"./Router-BiRXUjo2.js";import{vt as t}from"./index-CTWTduO_.js";import{l as n}from"./Problem-ElCqDldm.js";function r(r,i){let a=new n,o=()=>void a.load(i);return e(()=>{o();let e=typeof r==`number`?r:r();if(e!==null)return t(e,o,a)}),Object.assign(a,{read:o})}export{r as t};
