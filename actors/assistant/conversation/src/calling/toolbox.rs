@@ -105,6 +105,16 @@ impl TurnTools {
         self
     }
 
+    /// The same, but its list of tools lacks those that the operator denies in conversations.
+    pub fn without_denied(self) -> Self {
+        let mut tools = self.router.tools(&self.principal);
+        tools.retain(|tool| self.policy.of(tool) != Approval::Deny);
+        Self {
+            all: OnceLock::from(tools),
+            ..self
+        }
+    }
+
     /// The principal for a call.
     pub fn calling_principal(&self) -> Principal {
         self.policy.caller_with(&self.principal, &self.received.lock())

@@ -45,7 +45,7 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
         .previous()
         .is_some_and(|turn| turn.status == TurnStatus::ArgumentNeeded || !turn.offers.is_empty());
     let reply = match kind {
-        "abilities" => suggesting::introduction(ask),
+        "abilities" => suggesting::introduction(ask).await,
         // "Yes" and "no" reply to a question or an offer.
         "remark" if is_open => return None,
         _ => language.replies.get(kind)?.clone(),

@@ -5,14 +5,16 @@ use std::sync::{Arc, LazyLock};
 
 use serde::Deserialize;
 use troupe_protocol::text::{counted, escape_markdown};
+use troupe_router::responder::Response;
 use troupe_tools::effect::may_change_something;
 use troupe_tools::results::capitalised;
-use troupe_tools::{SERVER_NAME, ToolDocument, form, schema};
+use troupe_tools::{SERVER_NAME, ToolDocument, form};
 use troupe_words::{analysis, places};
 
 use crate::asking::{Ability, Ask};
 use crate::english::parsed;
 use crate::matcher::values;
+use crate::routing::{self, planner::RulesPlanner};
 
 /// Servers that are described, and tools of each.
 const SERVERS_MAX: usize = 12;
@@ -38,7 +40,6 @@ struct Suggestion {
     question: String,
     place: String,
     word: String,
-    arguments: usize,
     needs: Vec<Ability>,
     needs_repository: bool,
 }
@@ -49,15 +50,7 @@ impl Suggestion {
     }
 
     fn is_for(&self, tool: &ToolDocument) -> bool {
-        let requires_more = || {
-            let schema = tool.input_schema.read();
-            schema::parameters(&schema)
-                .iter()
-                .filter(|parameter| parameter.required)
-                .count()
-                > self.arguments
-        };
-        self.is_in(&tool.name) && !may_change_something(tool) && !requires_more()
+        self.is_in(&tool.name) && !may_change_something(tool)
     }
 
     fn is_in(&self, text: &str) -> bool {
@@ -68,10 +61,9 @@ impl Suggestion {
     }
 
     /// The server that answers it without asking back.
-    fn server(&self, ask: &Ask<'_>) -> Option<Arc<str>> {
+    async fn server(&self, ask: &Ask<'_>) -> Option<Arc<str>> {
         let Some(first) = self.needs.first() else {
-            let tool = ask.tools.node.tools().iter().find(|tool| self.is_for(tool))?;
-            return Some(Arc::clone(&tool.server));
+            return self.routed_server(ask).await;
         };
         let mut servers = ask
             .tools
@@ -87,16 +79,34 @@ impl Suggestion {
                     .all(|ability| ask.tools.at(server, *ability).is_some())
         })
     }
+
+    /// A name alone proves nothing, since `list_audit_events` knows no calendar. So the question is routed, which calls no tool.
+    async fn routed_server(&self, ask: &Ask<'_>) -> Option<Arc<str>> {
+        let tools = ask.tools.node.tools();
+        if !tools.iter().any(|tool| self.is_for(tool)) {
+            return None;
+        }
+        let question = ask.with(&self.about(&self.place));
+        let routed = Box::pin(routing::answer(&question, &RulesPlanner)).await?;
+        let Response::Calls { planned, .. } = routed.outcome.response else {
+            return None;
+        };
+        let route = &planned.first()?.route;
+        let tool = tools
+            .iter()
+            .find(|tool| *tool.server == *route.server && tool.name == route.tool)?;
+        self.is_for(tool).then(|| Arc::clone(&tool.server))
+    }
 }
 
 /// Questions that work, each with another server.
-fn examples(ask: &Ask<'_>) -> Vec<String> {
+async fn examples(ask: &Ask<'_>) -> Vec<String> {
     let mut examples = Vec::new();
     let mut servers = Vec::new();
     for suggestion in &KNOWN.suggestions {
         if examples.len() < EXAMPLES_MAX
             && !suggestion.question.contains("{file}")
-            && let Some(server) = suggestion.server(ask)
+            && let Some(server) = suggestion.server(ask).await
             && !servers.contains(&server)
         {
             servers.push(server);
@@ -109,15 +119,15 @@ fn examples(ask: &Ask<'_>) -> Vec<String> {
 /// Questions that work with the tools, and that may follow those asked so far.
 pub async fn suggestions(ask: &Ask<'_>, asked: &[String]) -> Vec<String> {
     let Some(last) = asked.last() else {
-        return examples(ask);
+        return examples(ask).await;
     };
     let mut found = if last.len() <= QUESTION_BYTES_MAX {
-        following(ask, last)
+        following(ask, last).await
     } else {
         Vec::new()
     };
     if found.is_empty() {
-        found = examples(ask);
+        found = examples(ask).await;
     }
     found.retain(|question| !asked.iter().any(|asked| asked.eq_ignore_ascii_case(question)));
     found.truncate(FOLLOW_UPS_MAX);
@@ -125,7 +135,7 @@ pub async fn suggestions(ask: &Ask<'_>, asked: &[String]) -> Vec<String> {
 }
 
 /// Other questions about the place or the file of a question, and the same one for other places.
-fn following(ask: &Ask<'_>, question: &str) -> Vec<String> {
+async fn following(ask: &Ask<'_>, question: &str) -> Vec<String> {
     let words = ask.with(question).sentence;
     let file = (0..words.words.len()).find_map(|at| values::of_kind("file", &words, at..at + 1));
     let place = places::places(question)
@@ -144,7 +154,7 @@ fn following(ask: &Ask<'_>, question: &str) -> Vec<String> {
         } else {
             None
         };
-        if file.or(place).is_none() || suggestion.server(ask).is_none() {
+        if file.or(place).is_none() || suggestion.server(ask).await.is_none() {
             continue;
         }
         found.extend(file.map(|file| suggestion.question.replace("{file}", file)));
@@ -159,7 +169,7 @@ fn following(ask: &Ask<'_>, question: &str) -> Vec<String> {
 }
 
 /// The answer to "what can you do?"
-pub fn introduction(ask: &Ask<'_>) -> String {
+pub async fn introduction(ask: &Ask<'_>) -> String {
     let mut servers = BTreeMap::<_, Vec<_>>::new();
     for tool in ask
         .tools
@@ -172,7 +182,7 @@ pub fn introduction(ask: &Ask<'_>) -> String {
     }
     if servers.is_empty() {
         return format!(
-            "No MCP server is connected yet. An administrator can add one on the Registry page, or with `troupe server add`. \
+            "No MCP server is available to you yet. An administrator can add one on the Registry page. \
              I can {WITHOUT_SERVERS}"
         );
     }
@@ -199,7 +209,7 @@ pub fn introduction(ask: &Ask<'_>) -> String {
             counted(servers.len() - SERVERS_MAX, "more server")
         ));
     }
-    let examples = examples(ask);
+    let examples = examples(ask).await;
     lines.extend((!examples.is_empty()).then(|| "\nFor example, ask:\n".to_owned()));
     lines.extend(
         examples

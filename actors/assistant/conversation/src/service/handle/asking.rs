@@ -117,7 +117,8 @@ impl ConversationsHandle {
         let tools = self
             .shared
             .tools(scope, principal, Deadline::within(EXAMPLES_TIMEOUT))
-            .await;
+            .await
+            .without_denied();
         self.shared
             .services
             .phrasebook
