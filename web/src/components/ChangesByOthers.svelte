@@ -20,6 +20,7 @@
   read().catch(() => {});
 
   async function read() {
+    const key = storageKey;
     let cursor: string | undefined;
     const found: ChangeByOther[] = [];
     for (let page = 0; page < PAGES_MAX; page++) {
@@ -29,7 +30,7 @@
       if (cursor === undefined) break;
     }
     changes = found;
-    const seenAt = localStorage.getItem(storageKey) ?? "";
+    const seenAt = localStorage.getItem(key) ?? "";
     changes = found.filter(({ at }) => at > seenAt);
   }
 

@@ -42,7 +42,7 @@
   /** The buttons are gone after a decision: the focus stays at the request. */
   async function keepFocus() {
     await tick();
-    if (!isOpen) card?.focus();
+    if (card?.isConnected && !isOpen) card.focus();
   }
   async function approve() {
     approving = true;

@@ -57,6 +57,8 @@
   let interruptsAnswer = false;
   let dropping = $state(false);
   let composer = $state<Composer>();
+  /** Whether the page was left. Work that continues must then read no `$derived` value. */
+  let isClosed = false;
 
   conversations.read();
 
@@ -70,6 +72,7 @@
   });
 
   $effect(() => () => {
+    isClosed = true;
     listening.stop();
     player.stop();
     attachments.close();
@@ -103,10 +106,12 @@
     else keepDraft(conversationId, [readDraft(conversationId), words].filter(Boolean).join("\n\n"));
   });
 
-  /** Whether all attached files have been processed. */
+  /** Whether all attached files have been processed, and the same conversation is still open. */
   async function filesRead(): Promise<boolean> {
+    const id = conversation?.id;
     try {
       await attachments.settled();
+      if (isClosed || conversation?.id !== id) throw new Error("you left the conversation while its files were processed");
       return true;
     } catch (error) {
       toasts.failed("Message not sent", error);
@@ -115,19 +120,19 @@
   }
 
   async function say(message: SayRequest): Promise<boolean> {
+    let target = conversation;
     try {
-      let target = conversation;
       if (!target) {
         const model = modelChoices.data?.find(({ name }) => name === forNew.model)?.name;
         target = new OpenConversation((await conversations.create({ virtual_server: forNew.virtual_server ?? undefined, model })).id);
         fresh = target;
-        await push(`/chat/${target.id}`);
+        if (!isClosed) await push(`/chat/${target.id}`);
       }
       await choiceStored;
       await target.say(message);
       return true;
     } catch (error) {
-      if (conversation && error instanceof ProblemError && error.code === CONVERSATION_FULL) fullId = conversation.id;
+      if (target && error instanceof ProblemError && error.code === CONVERSATION_FULL) fullId = target.id;
       else toasts.failed("Message not sent", error);
       return false;
     }

@@ -92,7 +92,7 @@
   }
 
   async function addEarlier() {
-    if (isAdding || first === 0 || !viewport) return;
+    if (!viewport?.isConnected || isAdding || first === 0) return;
     isAdding = true;
     const fromEnd = viewport.scrollHeight - viewport.scrollTop;
     firstId = turns[Math.max(0, first - MORE_TURNS)]?.id ?? null;

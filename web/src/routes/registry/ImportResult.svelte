@@ -35,12 +35,14 @@
 
   async function save(event: SubmitEvent) {
     event.preventDefault();
+    // The dialog may be closed before the secrets are stored.
+    const servers = waiting;
     saving = true;
     error = null;
     try {
       for (const { name } of missing) await registry.setSecret(name, values.get(name) ?? "");
-      for (const name of waiting) await registry.enable(name);
-      toasts.ok(`${plural(waiting.length, "server")} enabled`);
+      for (const name of servers) await registry.enable(name);
+      toasts.ok(`${plural(servers.length, "server")} enabled`);
       saved = true;
       onadded?.();
     } catch (reason) {
