@@ -7,6 +7,7 @@ use troupe_builtin::calculator::Calculator;
 use troupe_builtin::launcher::ScriptLauncher;
 use troupe_builtin::{BuiltinServices, BuiltinTools, SERVER_NAME, document};
 use troupe_calls::translation::instructions::{ServerInstructions, longer_than_share};
+use troupe_cluster::ClusterHandle;
 use troupe_connections::health::HealthByServer;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_conversation::{ConversationsHandle, ToolboxServices};
@@ -36,6 +37,7 @@ pub struct BuiltinDependencies<'a> {
     pub calculator: &'a Calculator,
     pub policy: &'a PolicyHandle,
     pub history: &'a HistoryHandle,
+    pub cluster: &'a ClusterHandle,
 }
 
 pub fn calculator() -> Calculator {
@@ -82,6 +84,7 @@ pub fn register(
         calculator,
         policy,
         history,
+        cluster,
     } = dependencies;
     let history = history.clone();
     let policy_of_tools = policy.clone();
@@ -112,7 +115,13 @@ pub fn register(
         screens: Arc::new(screens.downgrade()),
         calculator: calculator.clone(),
         scripts: ScriptLauncher::new(std::env::current_exe().unwrap_or_default()),
-        status: status(system.clone(), registry.clone(), router.clone(), upstreams),
+        status: status(
+            system.clone(),
+            cluster.clone(),
+            registry.clone(),
+            router.clone(),
+            upstreams,
+        ),
         instructions: instructions(registry.clone(), upstreams),
     };
     let name = ServerName::new(SERVER_NAME).map_err(|error| StartError::Tree(error.to_string()))?;
@@ -141,6 +150,7 @@ fn instructions(
 
 fn status(
     system: System,
+    cluster: ClusterHandle,
     registry: RegistryHandle,
     router: RouterHandle,
     upstreams: &UpstreamsHandle,
@@ -151,7 +161,11 @@ fn status(
     let own_tools = document().tools.len() as u32;
     Arc::new(move || {
         let index = router.status();
+        let membership = cluster.membership();
+        let nodes_down = membership.members.keys().filter(|id| !membership.is_alive(**id));
         json!({
+            "nodes": membership.members.len(),
+            "nodes_down": nodes_down.count(),
             "version": env!("CARGO_PKG_VERSION"),
             "uptime_ms": started.elapsed().as_millis() as u64,
             "servers_registered": registry.view().len(),

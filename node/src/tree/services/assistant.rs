@@ -120,6 +120,7 @@ pub(super) fn build(
         calculator: &calculator,
         history: &records.history,
         policy: access.policy(),
+        cluster,
     };
     builtin::register(system, dependencies, move || server_health.view())?;
     children.in_order.extend([
