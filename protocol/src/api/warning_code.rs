@@ -111,6 +111,9 @@ warning_codes! {
         "The node reaches no other node, so it has no quorum.";
     KeyWithoutSponsor = "key_without_sponsor",
         "A program's key is refused, because the person who made it has no access any more.";
+    KeysOfFormerUser = "keys_of_former_user",
+        "Keys that a user has created for others stay valid, although SCIM or an end date has ended the user's \
+         access. Only administrators get this warning, for 30 days.";
     KeysOutliveAccounts = "keys_outlive_accounts",
         "API keys keep working after the authorization server deletes their owner, because \
          `oauth.sign_in_age_ms_max` is not set.";

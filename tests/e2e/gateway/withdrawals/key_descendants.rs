@@ -1,12 +1,14 @@
 //! Keys that were created with a stolen key or by a leaver, and keys that users have created themselves.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use serde_json::json;
-use troupe_tests::{Api, NodeOptions};
+use troupe_protocol::time::Timestamp;
+use troupe_tests::{Api, Node, NodeOptions};
 
 use super::{add_key, run};
 use crate::grants::{Browser, Client, REDIRECT_URI, may_call, shop};
+use crate::scim::Provider;
 
 /// Returns the ID, too.
 async fn create_key(by: &Api, name: &str, role: &str) -> (Api, String) {
@@ -18,6 +20,42 @@ async fn create_key(by: &Api, name: &str, role: &str) -> (Api, String) {
         by.with_key(key["key"].as_str()),
         key["id"].as_str().unwrap().to_owned(),
     )
+}
+
+/// No command runs when SCIM or an end date ends a user's access.
+async fn assert_status_names_the_descendants_of_leavers(node: &Node) {
+    const TITLE: &str = "Keys of a former user stay valid";
+    let scim = Provider::of(node).await;
+    let (_, scim_path) = scim.create("/Users", json!({ "userName": "eve" })).await;
+    run(node, "user role eve admin").await;
+    let new = json!({ "name": "eve-laptop", "role": "admin", "user": "eve" });
+    let key = node.api.post("/api/v1/keys", &new).await.ok();
+    let (robot, _) = create_key(&node.api.with_key(key["key"].as_str()), "robot", "operator").await;
+    let is_named = async || run(node, "status").await.contains(TITLE);
+    assert!(!is_named().await);
+
+    scim.set_active(&scim_path, false).await;
+    let status = run(node, "status").await;
+    for expected in [
+        TITLE,
+        "secrets: robot (role: operator)",
+        "key revoke user:eve --descendants",
+    ] {
+        assert!(status.contains(expected), "{expected}: {status}");
+    }
+    assert!(!robot.get("/api/v1/status").await.ok().to_string().contains(TITLE));
+    scim.set_active(&scim_path, true).await;
+    assert!(!is_named().await);
+
+    // The warning ends by itself.
+    let now = Timestamp::from(SystemTime::now());
+    for (days_ago, is_recent) in [(31, false), (29, true)] {
+        let end = json!({ "expires_at": now.minus(Duration::from_secs(days_ago * 86_400)) });
+        node.api.patch("/api/v1/users/eve", &end).await.ok();
+        assert_eq!(is_named().await, is_recent, "{days_ago}");
+    }
+    run(node, "key revoke user:eve --descendants --yes").await;
+    assert!(!is_named().await && !may_call(&robot).await);
 }
 
 #[tokio::test]
@@ -85,6 +123,8 @@ async fn a_revocation_names_the_descendants_and_one_option_ends_them() {
     )
     .await;
     assert!(!may_call(&deploy).await);
+
+    assert_status_names_the_descendants_of_leavers(&node).await;
 
     // A user reaches only the own keys.
     run(&node, "user add bob").await;

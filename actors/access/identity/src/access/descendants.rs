@@ -58,6 +58,13 @@ impl KeyRecord {
         self.known_origin().keys.last().copied()
     }
 
+    /// The users from whom the key is recorded to descend, apart from its owner.
+    pub(super) fn other_creators(&self) -> Vec<UserId> {
+        let mut users = self.known_origin().users;
+        users.retain(|id| Some(*id) != self.user);
+        users
+    }
+
     /// Earlier releases have recorded parts of the origin for other purposes.
     fn known_origin(&self) -> KeyOrigin {
         self.origin.clone().unwrap_or_else(|| {

@@ -25,6 +25,7 @@ use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, TreeFeed, retry_on_conflict};
 
 mod cleanup;
+mod departures;
 mod descendants;
 pub mod directory;
 mod end_dates;
@@ -49,6 +50,7 @@ mod view;
 #[cfg(test)]
 mod tests;
 
+pub use departures::UserDeparture;
 pub use descendants::{DescendantsQuery, KeyAncestor};
 pub use directory::{AccountStatement, DirectoryDraft, INVITATION_TTL, ProofTerms};
 pub use directory::{ProvisionRequest, ProvisionedKind, ProvisionedResource};

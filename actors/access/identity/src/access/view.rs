@@ -1,7 +1,7 @@
 //! The view that authenticates each request by its key or session. Immutable, except for the times of last use and the
 //! tokens of grants.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -233,6 +233,14 @@ impl AccessView {
     pub(super) fn principal_of_key(&self, id: KeyId) -> Option<Principal> {
         let entry = self.keys.values().find(|entry| entry.record.id == id)?;
         entry.principal.as_deref().cloned()
+    }
+
+    /// The users from whom a key descends that is not their own.
+    pub(super) fn creators_for_others(&self) -> HashSet<UserId> {
+        self.keys
+            .values()
+            .flat_map(|entry| entry.record.other_creators())
+            .collect()
     }
 
     pub(super) fn has_key(&self, id: KeyId) -> bool {

@@ -1,6 +1,7 @@
 //! The status of the node.
 
 pub(crate) mod cluster;
+pub(crate) mod descendant_keys;
 pub(crate) mod findings;
 pub(crate) mod offers;
 mod settings;
@@ -91,6 +92,7 @@ async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller) -> ApiResu
 /// The warnings that only a person who asks gets: they depend on what the principal may know, or need all nodes.
 pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Warning> {
     let mut warnings = findings::warnings(state, principal).await;
+    warnings.extend(descendant_keys::warnings(state, principal).await);
     warnings.extend(watched_folders::warnings(state, principal));
     let (settings, balance) = tokio::join!(settings::warning(state), state.placement.balance_note());
     warnings.extend(settings);

@@ -1,13 +1,11 @@
 //! The keys that were created with a key or by a user: their revocation, and the warnings that name them.
 
-use std::cmp::Reverse;
-
 use axum::{Json, extract::State};
 use troupe_connections::upstream::is_secret_of_owner;
 use troupe_edge::{ApiError, ApiJson, ApiResult, Caller};
 use troupe_identity::access::{AccessError, DescendantsQuery, KeyAncestor};
 use troupe_protocol::{
-    access::{KeptKeyReason, KeyId, KeyInfo, KeyRevocation, NewKeyRevocation, Role, UserId},
+    access::{KeyId, KeyRevocation, NewKeyRevocation, Role, UserId},
     error::Code,
     text::{counted, quoted},
 };
@@ -15,6 +13,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::servers::server_accounts;
 use crate::state::ApiState;
+use crate::status::descendant_keys::{ValidDescendant, list_valid, query_for};
 
 /// The most keys that the warnings of a response name; its headers have little room.
 const NAMED_KEYS_MAX: usize = 5;
@@ -53,7 +52,7 @@ async fn revoke_descendants(
     };
     let query = DescendantsQuery {
         since: new.since,
-        ..query_for(&state, &caller, ancestor)
+        ..query_for(&state, &caller.principal, ancestor)
     };
     let is_known = match ancestor {
         KeyAncestor::Key(id) if caller.principal.may(Role::Admin) => {
@@ -104,19 +103,6 @@ fn user_id(state: &ApiState, name: &str) -> Result<UserId, AccessError> {
     )
 }
 
-fn query_for(state: &ApiState, caller: &Caller, ancestor: KeyAncestor) -> DescendantsQuery {
-    let former_name = match ancestor {
-        KeyAncestor::Key(id) => state.access.withdrawals().former_name(id),
-        KeyAncestor::User(_) => None,
-    };
-    DescendantsQuery {
-        ancestor,
-        former_name,
-        since: None,
-        by: caller.principal.as_ref().clone(),
-    }
-}
-
 /// The warnings about the descendants of a key that was just revoked.
 pub(super) async fn of_revoked_key(state: &ApiState, caller: &Caller, id: KeyId) -> Vec<String> {
     warnings(state, caller, KeyAncestor::Key(id)).await
@@ -133,29 +119,16 @@ async fn warnings(state: &ApiState, caller: &Caller, ancestor: KeyAncestor) -> V
         KeyAncestor::User(id) => ("this user", format!("troupe key revoke user:{id} --descendants")),
     };
     // A withdrawal must not fail for its warnings.
-    let plan = match state
-        .access
-        .revoke_descendants(query_for(state, caller, ancestor), true)
-        .await
-    {
-        Ok(plan) => plan,
+    let keys = match list_valid(state, &caller.principal, ancestor).await {
+        Ok(keys) => keys,
         Err(error) => {
             return vec![format!(
                 "cannot list the keys that descend from {source} ({error}); run `{command}`"
             )];
         }
     };
-    let recorded = plan.revoked.into_iter().map(|key| (key, false));
-    let kept = plan
-        .kept
-        .into_iter()
-        .map(|kept| (kept.key, kept.reason == KeptKeyReason::Guessed));
-    let mut keys: Vec<(KeyInfo, bool)> = recorded.chain(kept).collect();
-    // Keys that depend on a leaver stop, and get a warning of their own.
-    keys.retain(|(key, _)| !key.is_user_deactivated && key.sponsor.map(KeyAncestor::User) != Some(ancestor));
-    keys.sort_by_key(|(key, _)| Reverse((key.role, key.id)));
     let mut warnings = Vec::new();
-    for (key, is_guessed) in keys.iter().take(NAMED_KEYS_MAX) {
+    for ValidDescendant { key, is_guessed } in keys.iter().take(NAMED_KEYS_MAX) {
         let (what, name) = match &key.grant {
             Some(grant) => (
                 format!("client {} from {}", key.name, grant.site),

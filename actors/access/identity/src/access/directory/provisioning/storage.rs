@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::{User, UserId};
+use troupe_protocol::time::Timestamp;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, RecordChange, ReplicatedTree, Store, StoreError};
 
@@ -129,6 +130,17 @@ impl ProvisionedTrees {
             Some(record) => Ok(Some(record.is_inactive)),
             None => Ok(self.deleted(user)?.map(|_| true)),
         }
+    }
+
+    /// When the provider last changed a user whom it has deactivated or deleted.
+    pub fn inactive_since(&self, user: &User) -> Result<Option<Timestamp>, StoreError> {
+        let record = match self.of_user(user)? {
+            Some(record) => Some(record),
+            None => self.deleted(user)?,
+        };
+        Ok(record
+            .filter(|record| record.is_inactive)
+            .map(|record| record.updated_at))
     }
 
     /// A record, if there is one. The batch fails if that changes meanwhile.

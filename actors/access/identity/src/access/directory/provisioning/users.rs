@@ -65,7 +65,10 @@ impl ScimWriter<'_> {
         mut record: ProvisionedRecord,
     ) -> Result<(), AccessError> {
         let provisioned_groups = self.provisioned().group_names()?;
-        record.is_inactive = true;
+        if !record.is_inactive {
+            record.is_inactive = true;
+            record.updated_at = clock::now();
+        }
         for user in self.users_of(&record) {
             let mut user = record.apply_to(user);
             let left = user
