@@ -226,17 +226,23 @@ test("a call is made again from its page, but never with a masked value", async 
   assertNoComplaints(page, "calling again");
 });
 
-test("an installed feature cannot be installed again", async () => {
+test("a feature is offered until every node has installed it", async () => {
   const page = await loggedIn(browser, node);
-  let isPresent = false;
-  await page.route("**/api/v1/models", (route) => route.fulfill({ json: { models: [{ name: "minilm-l6-v2", size_bytes: 90_000_000, is_present: isPresent }] } }));
-  await page.route("**/api/v1/models/*/fetch", (route) => {
-    isPresent = true;
-    return route.fulfill({ body: "" });
+  const member = (name, state, more) => ({ id: name, name, status: { state, missing: [], size_bytes: 0, received_bytes: 0, ...more } });
+  const lacking = { missing: ["minilm-l6-v2"], size_bytes: 90_000_000 };
+  const installations = [
+    [member("alpha", "ready"), member("beta", "failed", { ...lacking, detail: "set models.mirror_url" })],
+    [member("alpha", "ready"), member("beta", "ready")],
+  ];
+  await page.route(/\/api\/v1\/cluster\/models/, (route) => {
+    if (route.request().method() === "GET") return route.fulfill({ json: { nodes: [member("alpha", "missing", lacking), member("beta", "missing", lacking)] } });
+    return route.fulfill({ body: installations.shift().map((line) => `${JSON.stringify(line)}\n`).join("") });
   });
   await page.goto(`${node.base}/#/console/nodes/${(await node.get("/api/v1/me")).node_name}`);
   const feature = page.getByRole("region", { name: "Optional features" }).getByRole("listitem").filter({ hasText: "Semantic search" });
-  await feature.getByRole("button", { name: /^Install/ }).click();
+  await feature.getByRole("button", { name: /^Install .* on 2 nodes/ }).click();
+  await feature.getByRole("alert").getByText("beta: set models.mirror_url").waitFor();
+  await feature.getByRole("button", { name: /^Install .* on beta/ }).click();
   await feature.getByText("Installed", { exact: true }).waitFor();
   assertNoComplaints(page, "installing a feature");
 });

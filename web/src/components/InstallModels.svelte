@@ -1,49 +1,70 @@
 <script lang="ts">
-  // Installs the models of a feature: their size, a button, the progress.
+  // Installs the models of a feature on all nodes: their size, a button, the progress, and the nodes that are left without them.
   import { size } from "$lib/format";
-  import { FEATURES, install, type Missing, missingFor } from "$lib/models";
-  import { Resource } from "$lib/resource.svelte";
+  import { Installation, installations } from "$lib/installation.svelte";
+  import { type Missing, missingFor, missingOn, obstacles } from "$lib/models";
+  import { owned } from "$lib/resource.svelte";
+  import type { ModelFeature, NodeModels } from "$lib/types";
   import Problem from "./Problem.svelte";
 
-  let { feature, primary = false, oninstalled }: { feature: keyof typeof FEATURES; primary?: boolean; oninstalled: () => void } = $props();
+  /** `oninstalled` is called when every node has loaded the models. */
+  let { feature, primary = false, oninstalled }: { feature: ModelFeature; primary?: boolean; oninstalled: () => void } = $props();
 
-  const missing = new Resource<Missing>();
-  let received = $state<number | null>(null);
+  const missing = owned<Missing>();
   let error = $state.raw<Error | null>(null);
-  const stopping = new AbortController();
+  const running = $derived(installations.get(feature));
+  const nodes = $derived(running?.nodes ?? missing.data?.nodes ?? []);
+  const failed = $derived(obstacles(nodes.filter(hasFailed)));
+  const leftOut = $derived(obstacles(nodes.filter((node) => !hasFailed(node))));
 
-  void read();
-  $effect(() => () => stopping.abort());
+  void missing.load((signal) => missingFor(feature, signal));
 
-  function read(): Promise<void> {
-    return missing.load((signal) => missingFor(feature, signal));
+  $effect(() => {
+    const installation = running;
+    if (!installation) return;
+    const ended = () => {
+      error = installation.error;
+      missing.update(() => missingOn(installation.nodes));
+      if (installation.isComplete) oninstalled();
+    };
+    installation.onended.add(ended);
+    return () => installation.onended.delete(ended);
+  });
+
+  function hasFailed(node: NodeModels): boolean {
+    return node.status.state === "failed";
   }
-  async function start(wanted: Missing) {
+  function start() {
     error = null;
-    received = 0;
-    try {
-      await install(wanted, (bytes) => (received = bytes), stopping.signal);
-      await read();
-      oninstalled();
-    } catch (reason) {
-      if (!stopping.signal.aborted) error = reason as Error;
-    } finally {
-      received = null;
-    }
+    const before = nodes.map((node) => (hasFailed(node) ? { ...node, status: { ...node.status, state: "missing" as const, received_bytes: 0, detail: null } } : node));
+    void new Installation(before).run(feature);
+  }
+  /** Names the nodes that will download, unless the cluster has only one. */
+  function places(): string {
+    if (nodes.length === 1) return "";
+    const names = nodes.filter(({ status }) => status.missing.length > 0).map(({ name }) => name);
+    return names.length === 1 ? ` on ${names.join()}` : ` on ${names.length} nodes`;
   }
 </script>
 
-{#if error ?? missing.error}<Problem error={(error ?? missing.error)!} what="Installation failed" />{/if}
-{#if missing.data}
-  {@const wanted = missing.data}
-  {#if wanted.names.length === 0}
-    <p class="text-muted text-sm">Installed</p>
-  {:else if received === null}
-    <button type="button" class={["btn", primary && "btn-primary"]} onclick={() => start(wanted)}>Install ({size(wanted.bytes)})</button>
-  {:else}
-    <p class="flex items-center gap-3 text-sm" role="status">
-      <progress class="h-2 w-40" max={wanted.bytes} value={received} aria-label="Download"></progress>
-      <span class="text-muted tabular-nums">{size(received)} of {size(wanted.bytes)}</span>
+<div class="flex max-w-full min-w-0 flex-col items-start gap-2 text-left">
+  {#if error ?? missing.error}<Problem error={(error ?? missing.error)!} what="Installation failed" />{/if}
+  {#each failed as reason (reason)}<div class="max-w-full"><Problem error={new Error(reason)} what="Installation failed" /></div>{/each}
+  {#if running}
+    {@const share = running.downloadedShare}
+    <p class="flex flex-wrap items-center gap-x-3 text-sm" role="status">
+      <progress class="h-2 w-40" value={share} aria-label="Download"></progress>
+      <span class="text-muted tabular-nums">{share < 1 ? `${Math.floor(share * 100)} %` : "Loading the models"}</span>
     </p>
+  {:else if missing.data && missing.data.names.length > 0}
+    <button type="button" class={["btn", primary && "btn-primary"]} onclick={start}>Install ({size(missing.data.bytes)}){places()}</button>
+  {:else if missing.data}
+    {@const installed = nodes.filter(({ status }) => !status.detail)}
+    {#if installed.length === nodes.length}
+      <p class="text-muted text-sm">Installed</p>
+    {:else if installed.length > 0}
+      <p class="text-muted text-sm">Installed on {installed.length} of {nodes.length} nodes</p>
+    {/if}
   {/if}
-{/if}
+  {#each leftOut as reason (reason)}<p class="text-muted text-sm">{reason}</p>{/each}
+</div>

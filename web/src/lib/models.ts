@@ -1,18 +1,7 @@
-// The models of the node: which are missing for a feature, and installing them.
+// The local models of all nodes: which are missing for a feature, and installing them.
 import { here } from "./address";
 import { get, problemOf } from "./api";
-import type { Turn } from "./types";
-import type { FetchStep } from "./types";
-import type { ModelShelf } from "./types";
-
-const RUNTIME = "onnxruntime";
-/** What each feature needs. */
-export const FEATURES = {
-  speech: [RUNTIME, "silero-vad", "moonshine-tiny-en", "hibari"],
-  search: [RUNTIME, "minilm-l6-v2"],
-  documents: [RUNTIME, "minilm-l6-v2", "ms-marco-minilm-l6-v2"],
-  images: [RUNTIME, "pp-ocrv6-small", "vit-base"],
-} as const;
+import type { ClusterModels, ModelFeature, NodeModels, Turn } from "./types";
 
 /** Whether a reason is the missing model for images. Errors of documents and screens have no code for this reason. */
 export const blamesImageModel = (reason: string | null | undefined): boolean => reason?.includes("the model that reads text in images is not installed") ?? false;
@@ -25,40 +14,53 @@ export function featureOf(turn: Turn): "search" | "documents" | "images" | null 
   return turn.status === "nothing_fits" || hasCalled("find_tools") ? "search" : null;
 }
 
-export type Missing = { names: string[]; bytes: number };
+/** `names`: the models that a reachable node lacks. `bytes`: the largest download of one node. */
+export type Missing = { names: string[]; bytes: number; nodes: NodeModels[] };
 
-export async function missingFor(feature: keyof typeof FEATURES, signal?: AbortSignal): Promise<Missing> {
-  const { models } = await get<ModelShelf>("/models", undefined, { signal });
-  const wanted: readonly string[] = FEATURES[feature];
-  const missing = models.filter((model) => wanted.includes(model.name) && !model.is_present);
-  return { names: missing.map((model) => model.name), bytes: missing.reduce((sum, model) => sum + model.size_bytes, 0) };
+export function missingOn(nodes: NodeModels[]): Missing {
+  return {
+    names: [...new Set(nodes.flatMap(({ status }) => status.missing))],
+    bytes: Math.max(0, ...nodes.map(({ status }) => status.size_bytes)),
+    nodes,
+  };
 }
 
-/** Downloads these models one after the other; `progress` receives the number of downloaded bytes of all models. */
-export async function install({ names }: Missing, progress: (bytes: number) => void, signal: AbortSignal): Promise<void> {
-  const received = new Map<string, number>();
-  for (const name of names) {
-    await steps(name, signal, (step) => {
-      if (step.state === "failed") throw new Error(step.detail);
-      if (step.state !== "fetching") return;
-      received.set(`${name}/${step.path}`, step.bytes);
-      progress([...received.values()].reduce((sum, bytes) => sum + bytes, 0));
-    });
+export async function missingFor(feature: ModelFeature, signal?: AbortSignal): Promise<Missing> {
+  const { nodes } = await get<ClusterModels>("/cluster/models", { feature }, { signal });
+  return missingOn(nodes);
+}
+
+/** The nodes that cannot use the feature although no download is left to begin or to await, in one sentence for each reason. */
+export function obstacles(nodes: NodeModels[]): string[] {
+  const namesByReason = new Map<string, string[]>();
+  for (const { name, status } of nodes) {
+    if (status.detail) namesByReason.set(status.detail, [...(namesByReason.get(status.detail) ?? []), name]);
   }
+  return [...namesByReason].map(([reason, names]) => `${names.join(", ")}: ${reason}`);
 }
 
-async function steps(name: string, signal: AbortSignal, tell: (step: FetchStep) => void): Promise<void> {
-  const answer = await fetch(here(`/api/v1/models/${encodeURIComponent(name)}/fetch`), { method: "POST", credentials: "same-origin", signal });
+/** How much of the downloads of all nodes has arrived, from 0 to 1. `before`: the nodes before the installation. */
+export function downloadedShare(before: NodeModels[], now: NodeModels[]): number {
+  let total = 0;
+  let received = 0;
+  for (const { id, status: wanted } of before) {
+    const status = now.find((node) => node.id === id)?.status ?? wanted;
+    if (status.detail) continue; // this download has ended without the files
+    total += wanted.size_bytes;
+    received += status.missing.length === 0 ? wanted.size_bytes : Math.min(status.received_bytes, wanted.size_bytes);
+  }
+  return total === 0 ? 1 : received / total;
+}
+
+/** Has all nodes download and load the models. `report` receives each new status of a node. */
+export async function install(feature: ModelFeature, report: (node: NodeModels) => void): Promise<void> {
+  const answer = await fetch(here(`/api/v1/cluster/models?feature=${feature}`), { method: "POST", credentials: "same-origin" });
   if (!answer.ok) throw await problemOf(answer);
   let text = "";
-  const lines = () => {
-    const parts = text.split("\n");
-    text = parts.pop() ?? "";
-    for (const line of parts) if (line) tell(JSON.parse(line) as FetchStep);
-  };
   const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader();
   for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
-    text += part.value;
-    lines();
+    const lines = (text + part.value).split("\n");
+    text = lines.pop() ?? "";
+    for (const line of lines) if (line) report(JSON.parse(line) as NodeModels);
   }
 }

@@ -1,25 +1,22 @@
 <script lang="ts">
   // For administrators: the missing models that have limited an answer, with a button that installs them.
-  import { get } from "$lib/api";
   import { missingFor } from "$lib/models";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { NodeStatus } from "$lib/types";
   import InstallModels from "../../components/InstallModels.svelte";
 
   let { feature }: { feature: keyof typeof TEXTS } = $props();
 
   const TEXTS = {
-    search: { without: "Without the model for semantic search, only keywords find tools.", installed: "Semantic search is installed. Restart the node to use it." },
-    documents: { without: "Without the models for semantic search, only keywords find passages.", installed: "Semantic search is installed. Restart the node to use it." },
+    search: { without: "Without the model for semantic search, only keywords find tools.", installed: "Semantic search is installed." },
+    documents: { without: "Without the models for semantic search, only keywords find passages.", installed: "Semantic search is installed." },
     images: { without: "Without the models for images, Troupe cannot read photos, scans and screenshots.", installed: "The models for images are installed. Add the file again." },
   };
 
-  /** The status decides, because an endpoint can replace a model. */
+  /** Without the reranking model alone, semantic search still finds passages. */
   async function isMissing(): Promise<boolean> {
-    const wanted = feature;
-    const status = await get<NodeStatus>("/status");
-    return (wanted === "images" ? status.reading : status.model).state === "missing" && (await missingFor(wanted)).names.length > 0;
+    const { names } = await missingFor(feature === "documents" ? "search" : feature);
+    return names.length > 0;
   }
 </script>
 

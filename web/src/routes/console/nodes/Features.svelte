@@ -10,7 +10,7 @@
   const features = $derived(
     (
       [
-        { feature: "search", name: "Semantic search", without: "Until the model is installed, only keyword search finds tools.", installed: "Semantic search is installed. Restart the node to use it.", state: node.model.state },
+        { feature: "search", name: "Semantic search", without: "Until the model is installed, only keyword search finds tools.", installed: "Semantic search is installed", state: node.model.state },
         { feature: "speech", name: "Voice", without: "Until the models are installed, the chat has no voice input and does not read answers aloud.", installed: "Voice is installed", state: node.hearing.state },
       ] as const
     ).filter(({ state }) => state === "missing"),
