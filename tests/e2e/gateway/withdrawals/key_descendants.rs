@@ -1,6 +1,6 @@
 //! Keys that were created with a stolen key or by a leaver, and keys that users have created themselves.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use serde_json::json;
 use troupe_protocol::time::Timestamp;
@@ -48,7 +48,7 @@ async fn assert_status_names_the_descendants_of_leavers(node: &Node) {
     assert!(!is_named().await);
 
     // The warning ends by itself.
-    let now = Timestamp::from(SystemTime::now());
+    let now: Timestamp = key["created_at"].as_str().unwrap().parse().unwrap();
     for (days_ago, is_recent) in [(31, false), (29, true)] {
         let end = json!({ "expires_at": now.minus(Duration::from_secs(days_ago * 86_400)) });
         node.api.patch("/api/v1/users/eve", &end).await.ok();
