@@ -37,6 +37,8 @@ pub const PAGE_ITEMS_MAX: u32 = 500;
 pub const UNCONFIRMED_NODES_HEADER: &str = "troupe-unconfirmed-nodes";
 /// Response header with the mistakes in the setup that a change has caused: comma-separated texts, each percent-encoded.
 pub const WARNING_HEADER: &str = "troupe-warning";
+/// A longer warning is shortened, in [`WARNING_HEADER`] and among the findings of the status.
+pub const WARNING_CHARS_MAX: usize = 300;
 /// For each warning of [`WARNING_HEADER`], and in its encoding: the name that matches nothing, or an empty text.
 pub const WARNING_NAMES_HEADER: &str = "troupe-warning-names";
 

@@ -1,5 +1,7 @@
 //! Requests to a running node.
 
+mod lines;
+
 use std::{
     collections::BTreeSet,
     error::Error as _,
@@ -92,6 +94,8 @@ pub struct Client {
     unconfirmed: Mutex<BTreeSet<String>>,
     /// The node's warnings about the changes of this client, each with the unknown name that it is about.
     warnings: Mutex<Vec<(String, Option<String>)>>,
+    /// The warnings of a preview that the command has already printed, as a header has them.
+    pub(crate) printed_warnings: Mutex<BTreeSet<String>>,
     /// Unknown servers and tools about which the command has already warned.
     pub(crate) doubted: Mutex<BTreeSet<String>>,
 }
@@ -138,6 +142,7 @@ impl Client {
             http,
             unconfirmed: Mutex::default(),
             warnings: Mutex::default(),
+            printed_warnings: Mutex::default(),
             doubted: Mutex::default(),
         })
     }
@@ -150,10 +155,12 @@ impl Client {
     /// Prints the node's warnings about the changes of this client. With `--json`, each is a line of JSON.
     pub fn warn_of_changes(&self, output: Output) {
         let doubted = self.doubted.lock();
+        let printed = self.printed_warnings.lock();
         for (warning, name) in self.warnings.lock().iter() {
             if output.json {
                 let _ = writeln!(io::stderr(), "{}", json!({ "warning": warning }));
-            } else if !name.as_ref().is_some_and(|name| doubted.contains(name)) {
+            } else if !printed.contains(warning) && !name.as_ref().is_some_and(|name| doubted.contains(name))
+            {
                 output.note(&format!("warning: {warning}"));
             }
         }

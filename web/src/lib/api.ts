@@ -25,6 +25,8 @@ export type Query = Record<string, string | number | boolean | null | undefined>
 export type CallOptions = {
   signal?: AbortSignal;
   headers?: Record<string, string>;
+  /** Warnings that the page already shows, so that the response's copy of them raises no notice. */
+  shownWarnings?: readonly string[];
   /** As for `JSON.parse`. */
   reviver?: (key: string, value: unknown) => unknown;
 };
@@ -115,7 +117,12 @@ export async function request(method: string, path: string, body: unknown, optio
   }
   const unconfirmed = response.headers.get("troupe-unconfirmed-nodes");
   if (unconfirmed && !(method === "POST" && EVERYDAY_ADDITIONS.includes(path.replace(/\?.*/, "")))) onUnconfirmed(unconfirmed);
-  for (const text of response.headers.get("troupe-warning")?.split(",") ?? []) onWarning(decodeURIComponent(text.trim()));
+  for (const encoded of response.headers.get("troupe-warning")?.split(",") ?? []) {
+    const text = decodeURIComponent(encoded.trim());
+    // The header has only the beginning of a long warning.
+    const isShown = options?.shownWarnings?.some((shown) => shown === text || (text.endsWith("…") && shown.startsWith(text.slice(0, -1))));
+    if (!isShown) onWarning(text);
+  }
   return response;
 }
 

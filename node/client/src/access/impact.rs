@@ -5,7 +5,8 @@ use troupe_protocol::{
     access::{
         AccessChange, AccessDefault, AccessImpact, AccessRule, NewAccessRule, RuleCaller, RuleEffect, listed,
     },
-    api::{PAGE_ITEMS_MAX, Page},
+    api::{PAGE_ITEMS_MAX, Page, WARNING_CHARS_MAX},
+    text::shortened,
 };
 
 use crate::client::Client;
@@ -44,6 +45,10 @@ impl ChangePreview {
         };
         for warning in impact.iter().flat_map(|impact| &impact.warnings) {
             output.note(&format!("warning: {warning}"));
+            client
+                .printed_warnings
+                .lock()
+                .insert(shortened(warning, WARNING_CHARS_MAX));
         }
         let is_about_approval = matches!(change, AccessChange::Add(rule) if rule.effect == RuleEffect::Ask);
         Ok(Self {

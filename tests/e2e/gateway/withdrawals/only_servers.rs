@@ -56,6 +56,27 @@ async fn assert_virtual_server_has_the_rules_of_its_tools(node: &Node) {
     assert_eq!(lists(node).await, [json!([])]);
 }
 
+async fn assert_rules_warn_with_and_without_a_preview(node: &Node) {
+    let printed = run(node, "access allow client:localhost shop --dry-run").await;
+    assert!(printed.contains("can never match"), "{printed}");
+    let never_matching = json!({ "effect": "allow", "callers": ["client:localhost"], "servers": ["shop"] });
+    // The first rule has closed the shop.
+    let closed =
+        json!({ "effect": "deny", "callers": ["user:bob"], "servers": ["*"], "except_servers": ["shop"] });
+    let in_person =
+        json!({ "effect": "ask", "callers": ["everyone"], "servers": ["pages"], "in_person": true });
+    for (rule, expected) in [
+        (never_matching, "can never match"),
+        (closed, "shop stays closed to user:bob"),
+        (in_person, "cannot be approved in person"),
+    ] {
+        let added = node.api.post("/api/v1/access/rules", &rule).await;
+        assert_eq!(added.status, 201, "{added:?}");
+        let warnings = added.headers["troupe-warning"].to_str().unwrap();
+        assert!(warnings.contains(expected), "{warnings}");
+    }
+}
+
 #[tokio::test]
 async fn a_list_leaves_only_its_servers_and_follows_their_changes() {
     const ALL: &[&str] = &["servers/shop", "servers/wiki", "servers/later", "virtual/desk"];
@@ -103,7 +124,11 @@ async fn a_list_leaves_only_its_servers_and_follows_their_changes() {
     let printed = run(&node, "access allow bob later --name later-for-bob").await;
     assert!(printed.contains("troupe access only user:bob"), "{printed}");
     let printed = run(&node, "access only ada wiki later").await;
-    assert!(printed.contains("later stays closed to user:ada"), "{printed}");
+    assert_eq!(
+        printed.matches("later stays closed to user:ada").count(),
+        1,
+        "{printed}"
+    );
     assert_eq!(reached(&ada, ALL).await, ["servers/wiki"]);
     let who = run(&node, "access who later").await;
     assert!(
@@ -162,6 +187,5 @@ async fn a_list_leaves_only_its_servers_and_follows_their_changes() {
     run(&node, "group add bob").await;
     let ambiguous = node.cli(&["access", "only", "bob", "shop"]).await.failed();
     assert!(ambiguous.contains("user:bob or group:bob"), "{ambiguous}");
-    let printed = run(&node, "access allow client:localhost shop --dry-run").await;
-    assert!(printed.contains("can never match"), "{printed}");
+    assert_rules_warn_with_and_without_a_preview(&node).await;
 }

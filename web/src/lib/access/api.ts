@@ -77,12 +77,13 @@ export const keys = {
 
 export const accessRules = {
   list: (options?: CallOptions) => readAll<AccessRule>("/access/rules", options),
-  add: (rule: NewAccessRule) => post<AccessRule>("/access/rules", rule),
+  /** `shownWarnings` are those of a preview that the page shows. */
+  add: (rule: NewAccessRule, shownWarnings: readonly string[]) => post<AccessRule>("/access/rules", rule, { shownWarnings }),
   remove: (id: string) => del<void>(path`/access/rules/${id}`),
   /** Leaves a user or group the chosen servers. `stored` is its list so far; returns the list from now on. */
-  async setServerList(caller: string, chosen: ChosenServers, stored: AccessRule | undefined): Promise<AccessRule | undefined> {
+  async setServerList(caller: string, chosen: ChosenServers, stored: AccessRule | undefined, shownWarnings: readonly string[]): Promise<AccessRule | undefined> {
     if (!differsFrom(stored, chosen)) return stored;
-    if (chosen) return accessRules.add(listRule(caller, chosen, stored));
+    if (chosen) return accessRules.add(listRule(caller, chosen, stored), shownWarnings);
     if (stored) await accessRules.remove(stored.id);
     return undefined;
   },

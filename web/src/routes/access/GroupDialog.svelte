@@ -5,7 +5,6 @@
   import { membershipChanges } from "$lib/access/groups";
   import { knownServers } from "$lib/access/known";
   import { callersOfUser, type ChosenServers, listRule, listsFor, ownList } from "$lib/access/server-lists";
-  import { toasts } from "$lib/toasts.svelte";
   import type { AccessRule, Group, ListedUser } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
   import ListField from "../../components/ListField.svelte";
@@ -27,6 +26,7 @@
   /** A second attempt to save starts from the list that the first one has written. */
   let stored = $state.raw(untrack(() => (before ? ownList(rules, `group:${before.name}`) : undefined)));
   let chosen = $state.raw<ChosenServers>(untrack(() => stored?.except_servers ?? null));
+  let shownWarnings = $state.raw<string[]>([]);
   const others = $derived.by(() => {
     const people = known.filter((user) => members.includes(user.name) || user.member_of?.includes(name));
     const callers = ["everyone", `group:${name}`, ...people.flatMap((user) => callersOfUser(user.name, user.role, user.member_of ?? []))];
@@ -43,15 +43,11 @@
       if (!before && !isCreated && taken.includes(name.trim())) throw new Error(`The group ${name.trim()} already exists. Edit that group instead.`);
       const { name: saved } = await groups.put({ name: name.trim(), claims, owns, audits, plans });
       isCreated = true;
-      const caller = `group:${saved}`;
-      // A new group could not be previewed before.
-      const closed = !before && chosen ? (await accessRules.preview({ add: listRule(caller, chosen) })).warnings : [];
-      stored = await accessRules.setServerList(caller, chosen, stored);
+      stored = await accessRules.setServerList(`group:${saved}`, chosen, stored, shownWarnings);
       // Another administrator may have changed users since the dialog was opened.
       for (const change of membershipChanges(saved, members, await users.list())) {
         await users.change(change.name, { groups: change.groups });
       }
-      for (const warning of closed) toasts.failed("Saved, with a warning", warning);
       close();
     } finally {
       done();
@@ -68,7 +64,7 @@
     </div>
   {/if}
   <ListField label="Members" bind:values={members} known={known.map((user) => user.name)} placeholder="Add a user" />
-  <ServerChoice bind:chosen {stored} {others} previewed={before && chosen && listRule(`group:${before.name}`, chosen, stored)} />
+  <ServerChoice bind:chosen bind:shownWarnings {stored} {others} previewed={before && chosen && listRule(`group:${before.name}`, chosen, stored)} />
   <ListField
     label="Single sign-on groups"
     bind:values={claims}

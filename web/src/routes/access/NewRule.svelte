@@ -81,7 +81,7 @@
       previewed = { rule: JSON.stringify(added), impact: await accessRules.preview({ add: added }) };
       if (isPreview || needsReading(previewed.impact)) return;
     }
-    await accessRules.add(added);
+    await accessRules.add(added, previewed?.impact.warnings ?? []);
     done();
     close();
   }

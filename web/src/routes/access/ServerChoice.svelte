@@ -12,12 +12,15 @@
 
   let {
     chosen = $bindable(),
+    shownWarnings = $bindable([]),
     stored,
     others = [],
     previewed,
     offersAll = true,
   }: {
     chosen: ChosenServers;
+    /** The warnings about the choice, which saving it need not repeat. */
+    shownWarnings?: string[];
     /** The list that the choice replaces. */
     stored?: AccessRule;
     /** Lists that apply as well. */
@@ -48,6 +51,10 @@
     return [...all].filter((name) => name !== BUILTIN_SERVER).sort();
   });
   const found = $derived(names.filter((name) => name.toLowerCase().includes(search.trim().toLowerCase())));
+
+  $effect(() => {
+    shownWarnings = closed.data ?? [];
+  });
 
   function chooseAll() {
     setAside = chosen ?? [];

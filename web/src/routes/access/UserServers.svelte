@@ -21,6 +21,7 @@
     return { own, others: listsFor(rules, callersOfUser(name, role, member_of ?? [])).filter((list) => list !== own) };
   });
   let chosen: ChosenServers = $derived(lists.data?.own?.except_servers ?? null);
+  let shownWarnings = $state.raw<string[]>([]);
   let saving = $state(false);
   let error = $state.raw<Error | null>(null);
 
@@ -30,7 +31,7 @@
     saving = true;
     error = null;
     try {
-      await accessRules.setServerList(caller, chosen, lists.data?.own);
+      await accessRules.setServerList(caller, chosen, lists.data?.own, shownWarnings);
       toasts.ok(`Servers of ${name} saved`);
       lists.read();
       saved();
@@ -47,7 +48,7 @@
   <Loaded resource={lists}>
     {#snippet children({ own, others })}
       <form class="max-w-3xl space-y-3 p-4" onsubmit={save}>
-        <ServerChoice bind:chosen stored={own} {others} previewed={chosen && listRule(caller, chosen, own)} />
+        <ServerChoice bind:chosen bind:shownWarnings stored={own} {others} previewed={chosen && listRule(caller, chosen, own)} />
         {#if error}<Problem {error} />{/if}
         {#if session.may("admin")}<button type="submit" class="btn btn-primary" disabled={saving || lists.loading || !differsFrom(own, chosen)}>{saving ? "Saving …" : "Save"}</button>{/if}
       </form>

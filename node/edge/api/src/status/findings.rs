@@ -13,7 +13,9 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use troupe_edge::Caller;
 use troupe_protocol::{
     access::{Principal, Role},
-    api::{Remedy, WARNING_HEADER, WARNING_NAMES_HEADER, Warning, WarningCode, WarningScope},
+    api::{
+        Remedy, WARNING_CHARS_MAX, WARNING_HEADER, WARNING_NAMES_HEADER, Warning, WarningCode, WarningScope,
+    },
     text::shortened,
 };
 use troupe_setup::{Finding, Findings};
@@ -21,7 +23,6 @@ use troupe_setup::{Finding, Findings};
 use crate::state::ApiState;
 
 const SHOWN_MAX: usize = 10;
-const TEXT_CHARS_MAX: usize = 300;
 /// Reverse proxies refuse responses with more than 4 KiB of headers.
 const HEADER_BYTES_MAX: usize = 2_000;
 /// A comma separates the values of a header.
@@ -77,7 +78,7 @@ pub(crate) async fn warnings(state: &ApiState, principal: &Principal) -> Vec<War
     for finding in findings.iter().take(SHOWN_MAX) {
         warnings.push(warning(
             finding.severity,
-            shortened(&finding.text, TEXT_CHARS_MAX),
+            shortened(&finding.text, WARNING_CHARS_MAX),
         ));
     }
     if let Some(next) = findings.get(SHOWN_MAX) {
@@ -165,7 +166,7 @@ fn encoded(texts: &[String]) -> Vec<String> {
     let mut values = Vec::new();
     let mut bytes = 0;
     for text in texts.iter().take(SHOWN_MAX) {
-        let value = utf8_percent_encode(&shortened(text, TEXT_CHARS_MAX), ENCODED).to_string();
+        let value = utf8_percent_encode(&shortened(text, WARNING_CHARS_MAX), ENCODED).to_string();
         bytes += value.len();
         if bytes > HEADER_BYTES_MAX {
             break;

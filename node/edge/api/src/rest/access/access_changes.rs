@@ -10,8 +10,8 @@ use troupe_policy::{ImpactScope, Policy, compares_paths_as_text, impact_of};
 use troupe_protocol::pattern::matches;
 use troupe_protocol::{
     access::{
-        AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRule, NewAccessDefault, NewAccessRule,
-        Principal, Role, RuleCaller, RuleEffect,
+        AccessChange, AccessDefault, AccessImpact, AccessMatrix, NewAccessDefault, NewAccessRule, Principal,
+        Role, RuleCaller, RuleEffect,
     },
     error::Code,
     known_fields::KnownFields,
@@ -24,6 +24,7 @@ use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
+use crate::status::findings::ChangeWarnings;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -44,7 +45,6 @@ async fn preview_access(
 ) -> ApiResult<Json<AccessImpact>> {
     let before = state.access.policy().load_full();
     let mut records = before.records();
-    let mut warnings = Vec::new();
     let mut existing_rule = None;
     let mut named = Vec::new();
     let mut added = None;
@@ -54,7 +54,6 @@ async fn preview_access(
             check_rule(&state, &new)?;
             let opens = virtual_names(&state, &new);
             let rule = state.access.add_rule(new, opens, true, &caller.principal).await?;
-            warnings = warnings_of(&state, &rule);
             named = rule.definition.servers.clone();
             existing_rule = before.rule(rule.id).map(|known| known.id);
             records.rules.retain(|known| known.id != rule.id);
@@ -82,14 +81,13 @@ async fn preview_access(
         if let Some(rule) = added {
             impact
                 .warnings
-                .extend(after.analysis().refused_servers(&rule, &known));
+                .extend(check_for_mistakes(&state, &after, &rule, &known));
         }
         impact
     });
-    let mut impact = compared
+    let impact = compared
         .await
         .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
-    impact.warnings.extend(warnings);
     Ok(Json(AccessImpact {
         existing_rule,
         ..impact
@@ -201,17 +199,35 @@ pub fn check_rule(state: &ApiState, rule: &NewAccessRule) -> ApiResult<()> {
     Ok(())
 }
 
-/// Probable mistakes in a new rule.
-fn warnings_of(state: &ApiState, rule: &AccessRule) -> Vec<String> {
-    let rule = &rule.definition;
-    let mut warnings = Vec::new();
+/// The warnings of the preview, for the response that has stored the rule.
+pub(super) async fn warn_of_stored_rule(
+    state: &ApiState,
+    reader: &Principal,
+    rule: NewAccessRule,
+) -> ChangeWarnings {
+    let policy = state.access.policy().load_full();
+    let known = known(state, reader, &policy, rule.servers.clone());
+    let state = state.clone();
+    let warnings = blocking(move || check_for_mistakes(&state, &policy, &rule, &known)).await;
+    // The rule is stored, so the request must not fail for its warnings.
+    ChangeWarnings(warnings.unwrap_or_else(|error| vec![format!("cannot check the rule ({error})")]))
+}
+
+/// Probable mistakes in a new rule, which the policy already has. Blocks.
+fn check_for_mistakes(
+    state: &ApiState,
+    policy: &Policy,
+    rule: &NewAccessRule,
+    known: &ImpactScope,
+) -> Vec<String> {
+    let mut warnings = policy.analysis().refused_servers(rule, known);
     if rule.condition.as_deref().is_some_and(compares_paths_as_text) {
         let warning = "`startsWith` compares text, so \"/shared/../private\" starts with \"/shared/\"; to compare paths, use \
                        arguments.path.isWithin(\"/shared\")";
         warnings.push(warning.to_owned());
     }
-    warnings.extend(state.access.policy().load().in_person_warning(rule));
-    if let Some(approvers) = state.access.policy().load().lost_approvers(rule, None) {
+    warnings.extend(policy.in_person_warning(rule));
+    if let Some(approvers) = policy.lost_approvers(rule, None) {
         warnings.push(format!(
             "no active user or valid key can approve for {approvers}; administrators decide until one can"
         ));

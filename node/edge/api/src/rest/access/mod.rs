@@ -118,17 +118,11 @@ async fn create_user(
     let created = state.access.create_user(new, account, &caller.principal).await;
     audited.ended(&created);
     let user = created?;
-    let mut cautions = Vec::new();
-    if let Some(rule) = rule {
-        let policy = state.access.policy().load_full();
-        let known = access_changes::known(&state, &caller.principal, &policy, Vec::new());
-        cautions = policy.analysis().refused_servers(&rule, &known);
-    }
-    Ok((
-        StatusCode::CREATED,
-        Extension(ChangeWarnings(cautions)),
-        Json(user),
-    ))
+    let warnings = match rule {
+        Some(rule) => access_changes::warn_of_stored_rule(&state, &caller.principal, rule).await,
+        None => ChangeWarnings(Vec::new()),
+    };
+    Ok((StatusCode::CREATED, Extension(warnings), Json(user)))
 }
 
 /// Returns a user.
@@ -401,7 +395,8 @@ async fn list_rules(
 }
 
 /// Adds an access rule. All nodes apply the rule when the response arrives. If the same rule exists, the response is
-/// that rule. A rule whose `name` is the name or ID of another rule replaces that rule.
+/// that rule. A rule whose `name` is the name or ID of another rule replaces that rule. The header
+/// `Troupe-Warning` has the warnings about the rule that the preview has too.
 #[utoipa::path(
     post, path = "/api/v1/access/rules", tag = "access", request_body = NewAccessRule,
     responses((status = 201, body = AccessRule))
@@ -417,7 +412,10 @@ async fn add_rule(
     let audited = state.auditing(&caller, "access.add", &new.describe());
     let added = state.access.add_rule(new, opens, false, &caller.principal).await;
     audited.ended(&added);
-    Ok((StatusCode::CREATED, Json(added?)))
+    let rule = added?;
+    let warnings =
+        access_changes::warn_of_stored_rule(&state, &caller.principal, rule.definition.clone()).await;
+    Ok((StatusCode::CREATED, Extension(warnings), Json(rule)))
 }
 
 /// Removes an access rule.
