@@ -119,6 +119,9 @@ async fn a_list_leaves_only_its_servers_and_follows_their_changes() {
     assert_eq!(who["callers"][1]["name"], "bob", "{who:#}");
 
     assert_virtual_server_has_the_rules_of_its_tools(&node).await;
+    run(&node, "key add viewer --read-only").await;
+    let who = run(&node, "access who shop").await;
+    assert!(who.contains("all tools, if marked as read-only"), "{who}");
 
     // A list grants nothing.
     let printed = run(&node, "access allow bob later --name later-for-bob").await;

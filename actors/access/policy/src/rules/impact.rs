@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_protocol::access::{
-    AccessImpact, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, ToolAnnotations, Via,
+    AccessImpact, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, ToolAnnotation, ToolAnnotations,
+    Via,
 };
 use troupe_protocol::mcp::names::split_name;
 use troupe_protocol::pattern::without_server;
@@ -84,6 +85,8 @@ impl AllowedShare {
 enum ChangedShare {
     Nothing,
     Part,
+    /// Every call if the tool is read-only, and otherwise none.
+    IfReadOnly,
     All,
 }
 
@@ -314,15 +317,28 @@ impl<'a> PolicyComparison<'a> {
         let reaches: Vec<[AllowedShare; 2]> = reaches.collect();
         self.decisions += reaches.len();
         [(1, 0), (0, 1)].map(|(more, less)| {
-            if reaches
-                .iter()
-                .all(|reach| reach[more] == AllowedShare::ALL && reach[less] == AllowedShare::Nothing)
-            {
+            let is_whole = |reach: &[AllowedShare; 2]| {
+                reach[more] == AllowedShare::ALL && reach[less] == AllowedShare::Nothing
+            };
+            let is_changed = |reach: &[AllowedShare; 2]| reach[more].exceeds(reach[less]);
+            let follows_read_only = |(annotations, reach): (ToolAnnotations, &[AllowedShare; 2])| {
+                if annotations.has(ToolAnnotation::ReadOnly) {
+                    is_whole(reach)
+                } else {
+                    !is_changed(reach)
+                }
+            };
+            if reaches.iter().all(is_whole) {
                 ChangedShare::All
-            } else if reaches.iter().any(|reach| reach[more].exceeds(reach[less])) {
-                ChangedShare::Part
-            } else {
+            } else if !reaches.iter().any(is_changed) {
                 ChangedShare::Nothing
+            } else if annotations_to_try(needs_annotations)
+                .zip(&reaches)
+                .all(follows_read_only)
+            {
+                ChangedShare::IfReadOnly
+            } else {
+                ChangedShare::Part
             }
         })
     }
@@ -413,9 +429,16 @@ fn describe(examples: &[CallClass<'_>], share_of: impl Fn(usize) -> ChangedShare
         }
         parts.join(", ")
     };
-    match (phrase(ChangedShare::All), phrase(ChangedShare::Part)) {
-        (all, part) if part.is_empty() => all,
-        (all, part) if all.is_empty() => format!("some calls of {part}"),
-        (all, part) => format!("{all}; some calls of {part}"),
+    let mut phrases = Vec::new();
+    for (before, share, after) in [
+        ("", ChangedShare::All, ""),
+        ("", ChangedShare::IfReadOnly, ", if marked as read-only"),
+        ("some calls of ", ChangedShare::Part, ""),
+    ] {
+        let calls = phrase(share);
+        if !calls.is_empty() {
+            phrases.push(format!("{before}{calls}{after}"));
+        }
     }
+    phrases.join("; ")
 }
