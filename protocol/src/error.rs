@@ -259,7 +259,7 @@ codes! {
         "Get that result with the ID in the error message. The next equal call runs the tool again.";
 
     Unauthenticated = 4001, 401, "authentication required",
-        "The request has no API key, or the key is unknown or revoked.",
+        "The request has no API key, or the key is unknown, revoked or expired, or its user is deactivated or past the end date.",
         "Send `Authorization: Bearer KEY`. Administrators create keys with `troupe key add NAME --role ROLE`.";
     Forbidden = 4002, 403, "permission denied",
         "The role of the API key does not permit this request.",

@@ -47,6 +47,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Caller {
 pub fn unauthenticated() -> ApiError {
     ApiError::new(
         Code::Unauthenticated,
-        "the API key is missing, unknown or revoked. Send `Authorization: Bearer trp_…`, or sign in",
+        "the API key is missing, unknown or revoked, or the key or its user's access has ended. Send `Authorization: Bearer trp_…`, or sign in",
     )
 }

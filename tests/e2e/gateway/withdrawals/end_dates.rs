@@ -48,7 +48,11 @@ async fn an_end_date_acts_as_a_deactivation_and_only_its_command_lifts_it() {
         "{ended:?}"
     );
     assert_eq!(kim.calls().await, [false; 3]);
-    assert_eq!(key.get("/api/v1/documents").await.status, 401);
+    let refusal = key.get("/api/v1/documents").await;
+    assert!(
+        refusal.status == 401 && refusal.text.contains("has ended"),
+        "{refusal:?}"
+    );
     assert_eq!(office.company.sign_in("kim").await, None);
 
     let scim_path = format!("/Users/{}", kim.scim_id);

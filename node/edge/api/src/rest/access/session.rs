@@ -74,7 +74,7 @@ async fn sign_in(state: &ApiState, request: LoginRequest) -> ApiResult<(Principa
             let principal = state.access.authenticate(key.trim()).ok_or_else(|| {
                 ApiError::new(
                     Code::Unauthenticated,
-                    "the API key is unknown or revoked. Create an API key with `troupe key add`",
+                    "the API key is unknown or revoked, or the key or its user's access has ended. Create an API key with `troupe key add`",
                 )
             })?;
             state.check_vouched(&principal)?;
