@@ -113,9 +113,12 @@ async fn a_process_that_keeps_crashing_is_red_at_every_node_until_it_is_changed(
         for node in &cluster.nodes {
             let warning = timely_warning_of(node, "leaky", "server_crashing", started).await;
             assert_eq!(warning["severity"], "error", "{warning:#}");
-            // It is connected again by now.
+            // Only the cause, because it is connected again by now.
             let reason = warning["reason"].as_str().unwrap();
-            assert!(!reason.contains("cannot connect"), "{warning:#}");
+            assert!(
+                reason.ends_with("did not stop it (the process ended with status 137)"),
+                "{warning:#}"
+            );
         }
         assert!(is_failing(first, "leaky").await);
         let health = first.api.get("/api/v1/servers/leaky").await.ok()["health"].clone();
