@@ -100,7 +100,8 @@ pub struct ServerDetail {
     /// Whether the command names a package without a version, and no sandbox locks it. A failover can then change its version.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unpinned: bool,
-    /// Whether the sandbox of the answering node cannot allow hosts, so that the server would not start with one.
+    /// Whether the sandbox of the answering node cannot allow hosts, so that the server would not start with one. Only
+    /// operators and administrators see it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cannot_allow_hosts: bool,
     /// In the response to a registration or installation: permissions for its paths and URLs, and those of its package's built-in

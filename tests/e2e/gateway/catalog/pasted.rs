@@ -268,6 +268,32 @@ async fn without_namespaces_the_remedies_come_before_the_download() {
 }
 
 #[tokio::test]
+async fn the_remedy_for_another_node_without_namespaces_is_its_doctor() {
+    let Some(_) = parts::sandbox() else { return };
+    let mut cluster = ClusterOptions::default().start(1).await;
+    cluster
+        .join_with(|options| options.runner(without_namespaces()))
+        .await;
+    cluster.wait_settled().await;
+    let node = &cluster.nodes[0];
+    printed(
+        node,
+        "server add docs --on node-1 --allow-host 127.0.0.1:9 -- npx -y absent",
+    )
+    .await;
+    let operator = run(node, "key add watch --role operator").await.ok();
+    for line in ["status".to_owned(), format!("status --key {}", operator.trim())] {
+        eventually(&line, PATIENCE, async || {
+            let status = printed(node, &line).await;
+            status
+                .contains("Check the sandbox: run `troupe doctor`")
+                .then_some(())
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
 async fn an_administrator_sees_a_refused_host_that_a_variable_holds() {
     let Some(_) = parts::sandbox() else { return };
     let node = Node::start().await;

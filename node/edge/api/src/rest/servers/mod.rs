@@ -324,8 +324,6 @@ pub(super) async fn detail_of(
             detail.refusals = state.viewer(&caller.principal).refusals(name, sandbox);
         }
         if Audience::of(&caller.principal) == Audience::Administrators {
-            detail.cannot_allow_hosts =
-                sandbox.is_some() && !state.upstreams.sandboxes().can_allow_hosts().await;
             detail.package = entry
                 .as_ref()
                 .and_then(|entry| state.registry.installed_package(entry));
@@ -337,6 +335,8 @@ pub(super) async fn detail_of(
         // As in the console, nodes are shown to operators.
         if caller.principal.may(Role::Operator) {
             detail.placement = state.placement.describe(name);
+            detail.cannot_allow_hosts =
+                sandbox.is_some() && !state.upstreams.sandboxes().can_allow_hosts().await;
         }
         detail.summary.is_failing = state.history.failing_servers().await.contains(name.as_str());
         let summary = std::slice::from_mut(&mut detail.summary);
