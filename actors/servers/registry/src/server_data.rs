@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use troupe_protocol::server::{Operation, ServerName, Transport};
+use troupe_protocol::access::SecretName;
+use troupe_protocol::server::{ClearText, Operation, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 
 use crate::error::RegistryError;
+use crate::state::RegistryChange;
 
 /// The folder of all of them, in the node's data folder. Troupe deletes nothing in it.
 const SERVER_DATA: &str = "server-data";
@@ -28,39 +30,66 @@ pub fn check_fits_sandbox(name: &ServerName, operation: &Operation) -> Result<()
     if operation.sandbox.is_none() {
         return Ok(());
     }
-    let hidden = |path: &str, remedy: String| RegistryError::DataHidden {
-        name: name.clone(),
-        path: path.to_owned(),
-        remedy,
-    };
     for (input, path) in operation
         .origin
         .iter()
         .flat_map(|origin| &origin.installed.values)
     {
         if is_in_own_folder(path) {
-            let remedy = format!("run `troupe catalog upgrade {name} --sandbox --set {input}=PATH`");
-            return Err(hidden(path, remedy));
+            return Err(RegistryError::DataHidden {
+                name: name.clone(),
+                path: path.clone(),
+                remedy: format!("run `troupe catalog upgrade {name} --sandbox --set {input}=PATH`"),
+            });
         }
     }
     // A setup file can leave out the origin.
+    check_command(name, operation)
+}
+
+/// The same for the arguments and the unencrypted variables. A new server passes only this check, because it cannot be upgraded.
+pub(crate) fn check_command(name: &ServerName, operation: &Operation) -> Result<(), RegistryError> {
     let Some(Transport::Stdio { args, env, .. }) = &operation.transport else {
         return Ok(());
     };
     let variables = env.values().map(|value| value.as_str());
-    let mut words = args.iter().map(String::as_str).chain(variables);
-    match words.find(|word| is_in_own_folder(word)) {
-        Some(path) => Err(hidden(path, "give the server that path instead".to_owned())),
-        None => Ok(()),
+    check_words(name, operation, args.iter().map(String::as_str).chain(variables))
+}
+
+/// The same for the values that are encrypted with the change of one server, as the variables of a command or an import are.
+pub(crate) fn check_new_secrets(
+    change: &RegistryChange,
+    secrets: &[(SecretName, ClearText)],
+) -> Result<(), RegistryError> {
+    for record in &change.puts {
+        let values = secrets.iter().map(|(_, value)| value.expose());
+        check_words(&record.name, &record.operation, values)?;
     }
+    Ok(())
+}
+
+fn check_words<'a>(
+    name: &ServerName,
+    operation: &Operation,
+    mut words: impl Iterator<Item = &'a str>,
+) -> Result<(), RegistryError> {
+    if operation.sandbox.is_some()
+        && let Some(path) = words.find(|word| is_in_own_folder(word))
+    {
+        return Err(RegistryError::DataHidden {
+            name: name.clone(),
+            path: path.to_owned(),
+            remedy: "give the server that path instead".to_owned(),
+        });
+    }
+    Ok(())
 }
 
 /// By its form, because the server's node may have another data folder than this one.
 fn is_in_own_folder(path: &str) -> bool {
-    let Some(folder) = Path::new(path).parent() else {
-        return false;
-    };
-    let time = folder.extension().and_then(|time| time.to_str());
-    let has_time = time.is_some_and(|time| time.len() == TIME_DIGITS && time.parse::<i64>().is_ok());
-    has_time && folder.parent().is_some_and(|all| all.ends_with(SERVER_DATA))
+    Path::new(path).ancestors().any(|folder| {
+        let time = folder.extension().and_then(|time| time.to_str());
+        let has_time = time.is_some_and(|time| time.len() == TIME_DIGITS && time.parse::<i64>().is_ok());
+        has_time && folder.parent().is_some_and(|all| all.ends_with(SERVER_DATA))
+    })
 }

@@ -33,7 +33,7 @@ use crate::secrets::SecretSealer;
 use crate::state::{Registration, RegistryChange, RegistryState};
 use crate::storage::{ChangePart, RegistryStorage, StoredChanges};
 use crate::view::RegistryView;
-use crate::{Installation, install, package_change, package_locks};
+use crate::{Installation, install, package_change, package_locks, server_data};
 
 /// The registry at `node/registry`: how to start it, and its handle.
 ///
@@ -300,6 +300,7 @@ impl RegistryActor {
                 }
                 decided => decided?,
             };
+            server_data::check_new_secrets(&change, &secrets)?;
             self.record_data_paths(&mut change, &secrets);
             let guards = match &document {
                 Some((name, text)) => {

@@ -148,6 +148,7 @@ impl RegistryState {
         passed_headers::check(&mut new.operation)?;
         placement::follow_transport(&mut new.operation, None);
         self.check_new(&new.name, &new.manifest.name)?;
+        server_data::check_command(&new.name, &new.operation)?;
         if self.taken_folders.contains(new.name.as_str()) {
             new.operation.folder = Some(format!("{}.{}", new.name, now.unix_ms()));
             // A node that has missed the former server's end still has its process.

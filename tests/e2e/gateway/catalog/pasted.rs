@@ -257,6 +257,7 @@ async fn without_namespaces_the_remedies_come_before_the_download() {
         ],
     );
     assert_eq!(output.matches("apparmor_parser").count(), 1, "{output}");
+    assert_new_sandboxes_hide_no_data(&node).await;
 
     node.kill().await;
     node.set_environment("TROUPE_UPSTREAM_SANDBOX_PROXY", "true");
@@ -291,6 +292,37 @@ async fn the_remedy_for_another_node_without_namespaces_is_its_doctor() {
         })
         .await;
     }
+}
+
+/// Such a folder stays when its server is removed.
+async fn assert_new_sandboxes_hide_no_data(node: &Node) {
+    let path = node.data().join("server-data/memory.1800000000000/memory.jsonl");
+    let variable = format!("--env FILE={}", path.display());
+    let pasted = node.scratch().join("memory.json");
+    let server =
+        json!({ "command": "npx", "args": ["-y", "absent"], "env": { "FILE": path }, "disabled": true });
+    fs::write(&pasted, json!({ "mcpServers": { "graph": server } }).to_string()).unwrap();
+    let setup = node.scratch().join("memory.toml");
+    let table = format!(
+        "[servers.graph]\ncommand = 'absent'\nenabled = false\nargs = ['{}']",
+        path.display()
+    );
+    fs::write(&setup, format!("{table}\n[servers.graph.sandbox]")).unwrap();
+    for line in [
+        format!("server add graph --sandbox --disabled {variable} -- npx -y absent"),
+        format!("server import {} --sandbox", pasted.display()),
+        format!("apply {}", setup.display()),
+    ] {
+        let refused = run(node, &line).await;
+        assert_has(
+            &(refused.stdout + &refused.stderr),
+            &["would hide the data of graph"],
+        );
+        assert_eq!(node.api.get("/api/v1/servers/graph").await.status, 404);
+    }
+    // As the export of another cluster has it.
+    fs::write(&setup, table).unwrap();
+    printed(node, &format!("apply {}", setup.display())).await;
 }
 
 #[tokio::test]

@@ -337,6 +337,7 @@ fn no_change_puts_a_server_into_a_sandbox_that_hides_its_data() {
         for change in [
             state.update(&name("x"), &patch, None, at(2)),
             state.install(&upgrade, at(2)),
+            RegistryState::default().register(new.clone(), at(2)),
             state.replace(new, at(2)),
         ] {
             match change {

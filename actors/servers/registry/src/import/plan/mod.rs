@@ -26,8 +26,8 @@ use super::{ENTRIES_MAX, ImportItem, ParsedImport, as_u32, sandbox};
 use crate::draft::derive::{self, SuppliedValues};
 use crate::draft::missing::{name_values, named};
 use crate::draft::seal;
-use crate::options;
 use crate::proposal::{EnteredValues, SandboxLimits};
+use crate::{options, server_data};
 use secrets::{SealedEntry, UnsetSecret};
 
 /// What an import does.
@@ -176,6 +176,7 @@ impl ImportPlanner<'_> {
             operation,
         };
         let change = self.work.register(registration, self.now)?;
+        server_data::check_new_secrets(&change, &sealed.secrets)?;
         self.accept(&name, &item, change, sealed);
         Ok(())
     }
@@ -257,6 +258,7 @@ impl ImportPlanner<'_> {
         let mut change = self
             .work
             .update(&name, &patch, sealed.transport.take(), self.now)?;
+        server_data::check_new_secrets(&change, &sealed.secrets)?;
         let records = change.puts.iter_mut();
         for published in records.flat_map(|put| &mut Arc::make_mut(put).versions) {
             let manifest = Arc::make_mut(&mut published.manifest);
