@@ -446,3 +446,38 @@ test("a contractor gets only the wiki until Friday, in one dialog", async () => 
   assert.deepEqual(await callsOf(second.key), { wiki: 401, everything: 401 });
   assertNoComplaints(page, "a contractor");
 });
+
+test("a group gets only some servers, and a suspended key is marked", async () => {
+  await node.send("POST", "/api/v1/users", { name: "lee", role: "user" });
+  const { key } = await node.send("POST", "/api/v1/keys", { name: "tablet", role: "user", user: "lee" });
+  const page = await loggedIn(browser, node, { route: "/access/groups" });
+  await page.getByRole("button", { name: "Add group" }).click();
+  const adding = page.getByRole("dialog", { name: "Add group" });
+  await adding.getByLabel("Name", { exact: true }).fill("interns");
+  await enter(adding, "Members", "lee");
+  await adding.getByLabel("Only these").check();
+  await adding.getByRole("checkbox", { name: "wiki" }).check();
+  await adding.getByRole("button", { name: "Add", exact: true }).click();
+  await adding.waitFor({ state: "detached" });
+  await row(page, "interns").getByText("May use only wiki").waitFor();
+  assert.equal(await callTool("echo", { message: "hello" }, key), 403);
+
+  await act(page, "interns", "Edit");
+  const editing = page.getByRole("dialog", { name: "Edit interns" });
+  assert.ok(await editing.getByRole("checkbox", { name: "wiki" }).isChecked());
+  await editing.getByLabel("All servers", { exact: true }).check();
+  await editing.getByRole("button", { name: "Save" }).click();
+  await row(page, "interns").getByText("May use").waitFor({ state: "detached" });
+  assert.equal(await callTool("echo", { message: "hello" }, key), 200);
+  assertNoComplaints(page, "the servers of a group");
+  await page.close();
+
+  const headers = { authorization: `Bearer ${key}`, "content-type": "application/json" };
+  await fetch(`${node.base}/api/v1/keys`, { method: "POST", headers, body: JSON.stringify({ name: "self-made", role: "user" }) });
+  await node.kill();
+  node.settings = { ...node.settings, TROUPE_EDGE_USER_KEYS: "false" };
+  await node.spawn();
+  const keys = await loggedIn(browser, node, { route: "/access/keys" });
+  await row(keys, "self-made").getByText("suspended").waitFor();
+  assert.equal(await keys.getByText("Refused while users' own keys are turned off.").count(), 1);
+});
