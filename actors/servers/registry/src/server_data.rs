@@ -1,13 +1,14 @@
 //! The folders in which recipes keep their data without the sandbox. No sandbox can reach them. Pure.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{ClearText, Operation, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 
 use crate::error::RegistryError;
-use crate::state::RegistryChange;
+use crate::record::ServerRecord;
 
 /// The folder of all of them, in the node's data folder. Troupe deletes nothing in it.
 const SERVER_DATA: &str = "server-data";
@@ -58,10 +59,10 @@ pub(crate) fn check_command(name: &ServerName, operation: &Operation) -> Result<
 
 /// The same for the values that are encrypted with the change of one server, as the variables of a command or an import are.
 pub(crate) fn check_new_secrets(
-    change: &RegistryChange,
+    changed: &[Arc<ServerRecord>],
     secrets: &[(SecretName, ClearText)],
 ) -> Result<(), RegistryError> {
-    for record in &change.puts {
+    for record in changed {
         let values = secrets.iter().map(|(_, value)| value.expose());
         check_words(&record.name, &record.operation, values)?;
     }

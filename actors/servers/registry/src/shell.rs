@@ -300,7 +300,7 @@ impl RegistryActor {
                 }
                 decided => decided?,
             };
-            server_data::check_new_secrets(&change, &secrets)?;
+            server_data::check_new_secrets(&change.puts, &secrets)?;
             self.record_data_paths(&mut change, &secrets);
             let guards = match &document {
                 Some((name, text)) => {

@@ -176,7 +176,7 @@ impl ImportPlanner<'_> {
             operation,
         };
         let change = self.work.register(registration, self.now)?;
-        server_data::check_new_secrets(&change, &sealed.secrets)?;
+        server_data::check_new_secrets(&change.puts, &sealed.secrets)?;
         self.accept(&name, &item, change, sealed);
         Ok(())
     }
@@ -258,7 +258,7 @@ impl ImportPlanner<'_> {
         let mut change = self
             .work
             .update(&name, &patch, sealed.transport.take(), self.now)?;
-        server_data::check_new_secrets(&change, &sealed.secrets)?;
+        server_data::check_new_secrets(&change.puts, &sealed.secrets)?;
         let records = change.puts.iter_mut();
         for published in records.flat_map(|put| &mut Arc::make_mut(put).versions) {
             let manifest = Arc::make_mut(&mut published.manifest);
