@@ -132,7 +132,7 @@
         bind:values={after}
         known={session.may("admin") ? known.servers : session.me?.owns}
         placeholder="always"
-        hint="Optional. The rule applies only to a key, client or chat that has received a result of one of these servers. “troupe” stands for documents, screens and stored results."
+        hint="Optional. The rule applies only to a user, a key without a user, or a chat that has received a result of one of these servers. “troupe” stands for documents, screens and stored results."
       />
     {/if}
     <div>
