@@ -3,6 +3,9 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::cluster::NodeName;
+use crate::id::NodeId;
+
 /// The name of the model that judges which sentences and rows answer a question.
 pub const RERANKER_NAME: &str = "ms-marco-minilm-l6-v2";
 
@@ -69,4 +72,116 @@ pub enum FetchStep {
         /// Reason for the failure.
         detail: String,
     },
+}
+
+/// What local models are installed for: `speech` is recognition and output, `search` finds tools by meaning,
+/// `documents` also finds the best passage, `images` reads and describes images, and `chat` is `speech` with `documents`.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    ToSchema,
+    strum::Display,
+    strum::EnumString,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum ModelFeature {
+    /// Speech recognition and speech output.
+    Speech,
+    /// Search by meaning.
+    Search,
+    /// Search by meaning, and the choice of the passage that answers a question.
+    Documents,
+    /// Text in images, and descriptions of photos.
+    Images,
+    /// `speech` and `documents` together.
+    #[default]
+    Chat,
+}
+
+/// The models of a feature on the nodes of the cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ClusterModels {
+    /// The members, by name.
+    pub nodes: Vec<NodeModels>,
+}
+
+/// The models of a feature on one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NodeModels {
+    /// ID of the node.
+    pub id: NodeId,
+    /// Name of the node.
+    pub name: NodeName,
+    /// Whether the node can use the feature.
+    pub status: FeatureStatus,
+}
+
+/// Whether a node has the models of a feature. A model that an endpoint replaces does not count.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FeatureStatus {
+    /// State of the feature.
+    pub state: FeatureState,
+    /// Names of the models that the node lacks; empty if the node did not report.
+    pub missing: Vec<String>,
+    /// Total size of their downloads in bytes, as far as known.
+    pub size_bytes: u64,
+    /// Number of these bytes that the installation has received.
+    pub received_bytes: u64,
+    /// Reason and advice, in the states `failed`, `unreachable` and `outdated`.
+    pub detail: Option<String>,
+}
+
+impl FeatureStatus {
+    /// A status without missing models and without a detail.
+    pub fn new(state: FeatureState) -> Self {
+        Self {
+            state,
+            missing: Vec::new(),
+            size_bytes: 0,
+            received_bytes: 0,
+            detail: None,
+        }
+    }
+
+    /// A status without missing models.
+    pub fn with_detail(state: FeatureState, detail: String) -> Self {
+        Self {
+            detail: Some(detail),
+            ..Self::new(state)
+        }
+    }
+}
+
+/// State of a feature's models on a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum FeatureState {
+    /// The node has all models.
+    Ready,
+    /// The node lacks models.
+    Missing,
+    /// The node is downloading models.
+    Downloading,
+    /// The node has all files, and is loading the models.
+    Loading,
+    /// A model could not be downloaded or loaded.
+    Failed,
+    /// The node is down, or did not respond.
+    Unreachable,
+    /// The node runs an earlier release, which does not report or install the models of a feature.
+    Outdated,
+}
+
+impl FeatureState {
+    /// Whether an installation reports another state after this one.
+    pub fn is_in_progress(self) -> bool {
+        matches!(self, Self::Downloading | Self::Loading)
+    }
 }

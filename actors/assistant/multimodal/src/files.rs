@@ -1,5 +1,5 @@
 //! The files of the models. They are searched for on each use, so a model that is put into its folder
-//! is used without a restart. Only the embedding model is chosen once, at the start of the node.
+//! is used without a restart.
 
 use std::path::{Path, PathBuf};
 
@@ -26,6 +26,10 @@ pub struct ModelRequirement {
 
 /// How the library of ONNX Runtime begins on each system.
 const RUNTIME_PREFIXES: [&str; 3] = ["libonnxruntime.so", "libonnxruntime.dylib", "onnxruntime.dll"];
+/// The extension of a file while it is downloaded.
+pub(crate) const PART_EXTENSION: &str = "part";
+/// The extension of a file while it is taken out of its archive.
+pub(crate) const UNPACKED_EXTENSION: &str = "unpacked";
 
 /// What texts mean, English: MiniLM-L6-v2, as sentence-transformers names the files.
 pub const MINILM: ModelRequirement = ModelRequirement {
@@ -232,7 +236,9 @@ pub fn runtime_in(folder: &Path) -> Option<PathBuf> {
                 .file_name()
                 .and_then(|name| name.to_str())
                 .unwrap_or_default();
-            RUNTIME_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) && path.is_file()
+            let is_library = RUNTIME_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+            let is_unfinished = name.ends_with(PART_EXTENSION) || name.ends_with(UNPACKED_EXTENSION);
+            is_library && !is_unfinished && path.is_file()
         })
         .collect();
     libraries.sort_by_cached_key(|path| (version_of(path), path.clone()));
@@ -284,6 +290,16 @@ mod tests {
             "{}",
             newest.display()
         );
+    }
+
+    #[test]
+    fn an_unfinished_download_is_no_library() {
+        let folder = tempfile::tempdir().unwrap();
+        for extension in [PART_EXTENSION, UNPACKED_EXTENSION] {
+            let name = format!("libonnxruntime.so.1.25.1.{extension}");
+            std::fs::write(folder.path().join(name), b"").unwrap();
+        }
+        assert_eq!(runtime_in(folder.path()), None);
     }
 
     #[test]

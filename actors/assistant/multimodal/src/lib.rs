@@ -5,12 +5,13 @@
 //! - [`reranking`]: a question and passages → which answers it
 //! - [`speech`]: speech → text, text → speech
 //! - [`vision`]: pictures → text, and what is on them
-//! - [`models`]: which models there are, and how they come here
+//! - [`models`]: which models there are, and how they come here; [`features`]: which of them a feature needs
 //! - [`onnx`]: the runtime of all models; [`network`]: those that are put together here; [`files`]: where these are;
 //!   [`worker`]: a model on a thread of its own; [`pattern`]: constant regular expressions; [`endpoint`]: who does it instead
 
 pub mod embedding;
 pub mod endpoint;
+pub mod features;
 pub mod files;
 pub mod models;
 pub mod network;

@@ -65,10 +65,18 @@ impl Reranker {
     /// When the model cannot be loaded in time.
     pub async fn loaded(&self) -> Result<(), WorkError> {
         if self.is_there() {
-            self.worker.loaded(LOAD_TIMEOUT).await
+            self.load(LOAD_TIMEOUT).await
         } else {
             Ok(())
         }
+    }
+
+    /// Loads the model within this time.
+    ///
+    /// # Errors
+    /// Also when the model is missing.
+    pub async fn load(&self, within: Duration) -> Result<(), WorkError> {
+        self.worker.loaded(within).await
     }
 
     /// How sure it is that each text answers this question, in logits: above 0 it rather does. Nothing where there is no model.

@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 
 use futures::future::BoxFuture;
 use tokio::sync::oneshot;
 use troupe_protocol::routing::ModelState;
 
-use super::model::{EmbeddingModel, OwnModel};
+use super::loading::{ModelLoader, POLL_INTERVAL};
+use super::model::OwnModel;
 use super::turns::{self, EmbeddingJob};
 use super::{EmbedError, EmbeddingBackend, EmbeddingPurpose, JOBS_WAITING_MAX, StatusPublisher};
 use crate::embedding::vector::Vector;
@@ -23,7 +24,7 @@ pub(super) struct LocalEmbedder {
 }
 
 impl LocalEmbedder {
-    /// Begins to load the model from the first of these folders that has it; returns at once.
+    /// Begins to load the model from the first of these folders that has it, now or later; returns at once.
     pub fn start(model: OwnModel, folders: Vec<PathBuf>, publisher: StatusPublisher) -> Self {
         let (jobs, waiting) = sync_channel::<EmbeddingJob>(JOBS_WAITING_MAX);
         let publisher = Arc::new(publisher);
@@ -70,17 +71,15 @@ impl EmbeddingBackend for LocalEmbedder {
 }
 
 fn work(model: OwnModel, folders: &[PathBuf], waiting: &Receiver<EmbeddingJob>, publisher: &StatusPublisher) {
-    let by_words =
-        |reason: String| format!("{reason}. Until the model is available, only keyword search works");
-    let found = match model.wanted().find(folders) {
-        Ok(found) => found,
-        Err(missing) => return publisher.publish(ModelState::Missing, by_words(missing.to_string())),
+    let mut loader = ModelLoader::new(model, folders, publisher);
+    let mut loaded = loop {
+        if let Some(loaded) = loader.try_load() {
+            break loaded;
+        }
+        // Handles send no job before the model is ready.
+        if let Err(RecvTimeoutError::Disconnected) = waiting.recv_timeout(POLL_INTERVAL) {
+            return;
+        }
     };
-    let mut loaded = match EmbeddingModel::load(model, &found) {
-        Ok(loaded) => loaded,
-        Err(error) => return publisher.publish(ModelState::Failed, by_words(error.to_string())),
-    };
-    let detail = format!("{} from {}", model.name(), found.folder.display());
-    publisher.publish(ModelState::Ready, detail);
     turns::serve(waiting, |texts| loaded.embed_first(texts));
 }

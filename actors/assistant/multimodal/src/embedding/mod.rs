@@ -7,6 +7,7 @@
 //! # Layout
 //! - here: [`Embedder`], the handle for all callers, and the trait of its backends
 //! - `embedded`: the model of this node, on a thread of its own ([`model`]); questions go before documents (`turns`)
+//! - `loading`: the wait for its files, which may be installed while the node runs
 //! - [`vector`]: what they give
 //! - [`endpoint`]: an OpenAI-compatible endpoint; `centre`: how its vectors come to be like those of the node's model
 //!
@@ -16,6 +17,7 @@
 mod centre;
 mod embedded;
 pub mod endpoint;
+mod loading;
 pub mod model;
 mod turns;
 pub mod vector;
@@ -35,6 +37,7 @@ use troupe_protocol::routing::{ModelState, ModelStatus};
 
 use crate::endpoint::EndpointError;
 use crate::endpoint::usage::EndpointTotals;
+use crate::files::ModelRequirement;
 use crate::onnx::ModelError;
 use endpoint::{EmbeddingEndpoint, EndpointSettings};
 pub use model::OwnModel;
@@ -112,6 +115,8 @@ trait EmbeddingBackend: Send + Sync {
 pub struct Embedder {
     provider: Arc<dyn EmbeddingBackend>,
     endpoint: Option<Arc<LookedAfter>>,
+    /// Nothing with an endpoint.
+    own_model: Option<OwnModel>,
     kind: Arc<str>,
     status: Arc<ArcSwap<ModelStatus>>,
     state: watch::Receiver<ModelState>,
@@ -124,12 +129,13 @@ struct LookedAfter {
 }
 
 impl Embedder {
-    /// Begins to load this model from the first of these folders that has it; returns at once.
+    /// Begins to load this model from the first of these folders that has it, now or later; returns at once.
     pub fn start(model: OwnModel, folders: Vec<PathBuf>) -> Self {
         let (publisher, status, state) = StatusPublisher::new("looking for the embedding model");
         Self {
             provider: Arc::new(embedded::LocalEmbedder::start(model, folders, publisher)),
             endpoint: None,
+            own_model: Some(model),
             kind: model.name().into(),
             status,
             state,
@@ -158,6 +164,7 @@ impl Embedder {
                 endpoint,
                 _task: AbortOnDropHandle::new(task),
             })),
+            own_model: None,
             kind,
             status,
             state,
@@ -180,6 +187,20 @@ impl Embedder {
         // The sender is gone, so the status is final.
         let _ = state.wait_for(|state| *state != ModelState::Loading).await;
         self.status()
+    }
+
+    /// The status, once the model is loaded or has failed, or after this time. Also waits while files are missing.
+    pub async fn wait_until_loaded(&self, within: Duration) -> Arc<ModelStatus> {
+        let mut state = self.state.clone();
+        let ended = state.wait_for(|state| matches!(state, ModelState::Ready | ModelState::Failed));
+        // The status says how far loading has come.
+        let _ = tokio::time::timeout(within, ended).await;
+        self.status()
+    }
+
+    /// The model that this node needs; nothing with an endpoint.
+    pub fn local_model(&self) -> Option<ModelRequirement> {
+        self.own_model.map(OwnModel::wanted)
     }
 
     /// Yields each time the model becomes available; at once if it is available now.
@@ -209,7 +230,7 @@ impl Embedder {
 
     /// Whether translations have similar vectors. Unknown for the model of an endpoint.
     pub fn knows_languages(&self) -> bool {
-        self.endpoint.is_none() && *self.kind == *OwnModel::Multilingual.name()
+        self.own_model == Some(OwnModel::Multilingual)
     }
 
     /// How many numbers a vector has, once that is known.

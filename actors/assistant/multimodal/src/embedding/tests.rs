@@ -77,6 +77,32 @@ async fn the_real_model_knows_what_is_alike() {
     assert!(cosine(&vectors[0], &vectors[1]) > cosine(&vectors[0], &vectors[2]) + 0.3);
 }
 
+#[tokio::test]
+#[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]
+async fn files_that_arrive_later_are_loaded_also_after_damaged_ones() {
+    const WITHIN: Duration = Duration::from_secs(120);
+    let source = std::env::var_os("TROUPE_TEST_MODELS").map(PathBuf::from).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let embedder = Embedder::start(OwnModel::English, vec![folder.path().to_path_buf()]);
+    assert_eq!(embedder.settled().await.state, ModelState::Missing);
+
+    let wanted = OwnModel::English.wanted();
+    let found = wanted.find(&[source]).unwrap();
+    let target = folder.path().join(wanted.folder);
+    std::fs::create_dir(&target).unwrap();
+    for name in wanted.files {
+        std::fs::write(target.join(name), b"{}").unwrap();
+    }
+    std::fs::copy(&found.runtime, folder.path().join("libonnxruntime.so")).unwrap();
+    assert_eq!(embedder.wait_until_loaded(WITHIN).await.state, ModelState::Failed);
+
+    for name in wanted.files {
+        std::fs::copy(found.file(name), target.join(name)).unwrap();
+    }
+    let ready = tokio::time::timeout(WITHIN, embedder.ready().next()).await;
+    assert_eq!(ready.unwrap(), Some(()));
+}
+
 /// Stored vectors are recomputed only when the name of the model changes, so the same name must give the same vectors.
 #[test]
 #[ignore = "needs the model files; run with TROUPE_TEST_MODELS=DIR and --ignored"]

@@ -14,7 +14,7 @@ use super::FetchError;
 use crate::files::runtime_in;
 
 /// What everything else runs on; any version that is there will do.
-const RUNTIME: &str = "onnxruntime";
+pub(crate) const RUNTIME: &str = "onnxruntime";
 /// Largest list of an operator.
 const LIST_BYTES_MAX: u64 = 1024 * 1024;
 

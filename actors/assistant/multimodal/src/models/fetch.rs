@@ -1,7 +1,7 @@
 //! Downloads a file, resumes after interruptions, and moves the file into its place after checking its digest.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use reqwest::header::{CONTENT_RANGE, RANGE};
 use reqwest::{Client, Response, StatusCode};
@@ -15,7 +15,9 @@ use troupe_runtime::blocking;
 use url::Url;
 
 use super::catalog::ModelFile;
+use super::lock::DownloadLock;
 use super::{FetchError, unpack};
+use crate::files::{PART_EXTENSION, UNPACKED_EXTENSION};
 
 /// Largest file without a declared size.
 const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024 * 1024;
@@ -33,6 +35,10 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 const REDIRECTS_MAX: usize = 8;
 /// How much comes between two reports.
 const REPORTED_BYTES: u64 = 1024 * 1024;
+/// How often a download checks whether another download of its file has ended.
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How long that other download may make no progress: longer than all of its attempts take.
+const LOCK_SILENCE_MAX: Duration = Duration::from_secs(600);
 
 pub struct ModelDownloader(Client);
 
@@ -82,7 +88,12 @@ impl ModelDownloader {
         let parent = place.parent().unwrap_or(folder);
         let made = tokio::fs::create_dir_all(parent).await;
         made.map_err(|error| FetchError::file(parent, error))?;
-        let part = beside(&place, "part");
+        let part = beside(&place, PART_EXTENSION);
+        let _lock = wait_for_lock(file, folder, &part, tell).await?;
+        // The download that had the lock may have installed the file.
+        if place.is_file() {
+            return Ok(());
+        }
         let had = length(&part).await;
         self.bring(file, &url, &part, tell).await?;
         let mut found = digest(&part).await?;
@@ -105,7 +116,7 @@ impl ModelDownloader {
             Some(member) => {
                 let archive = part.clone();
                 let member = member.clone();
-                let unpacked = beside(&place, "unpacked");
+                let unpacked = beside(&place, UNPACKED_EXTENSION);
                 let to = unpacked.clone();
                 let work = blocking(move || unpack::member(&archive, &member, &to));
                 work.await.map_err(|error| FetchError::file(&part, error))??;
@@ -221,6 +232,35 @@ impl ModelDownloader {
             )),
             _ => Ok(()),
         }
+    }
+}
+
+/// Waits until no other download writes this file, and reports the progress of that download meanwhile.
+async fn wait_for_lock(
+    file: &ModelFile,
+    folder: &Path,
+    part: &Path,
+    tell: &mut (dyn FnMut(FetchStep) + Send),
+) -> Result<DownloadLock, FetchError> {
+    let mut reported_bytes = 0;
+    let mut reported_at = Instant::now();
+    loop {
+        if let Some(lock) = DownloadLock::try_acquire(folder, &file.path) {
+            return Ok(lock);
+        }
+        let bytes = length(part).await;
+        if bytes > 0 && bytes != reported_bytes {
+            reported_bytes = bytes;
+            reported_at = Instant::now();
+            tell(FetchStep::Fetching {
+                path: file.path.clone(),
+                bytes,
+                size_bytes: file.size_bytes,
+            });
+        } else if reported_at.elapsed() > LOCK_SILENCE_MAX {
+            return Err(FetchError::Stalled(file.path.clone()));
+        }
+        tokio::time::sleep(LOCK_POLL_INTERVAL).await;
     }
 }
 

@@ -3,10 +3,11 @@
 //! # Layout
 //! - here: [`Models`], the handle for all callers
 //! - [`catalog`]: which there are, from where, and what their files must be
-//! - [`fetch`]: downloads with resumption; [`unpack`]: a file out of an archive
+//! - [`fetch`]: downloads with resumption; [`unpack`]: a file out of an archive; `lock`: one download of a file at a time
 
 pub mod catalog;
 pub mod fetch;
+mod lock;
 pub mod unpack;
 
 use std::collections::HashSet;
@@ -30,6 +31,9 @@ pub enum FetchError {
     /// The model is already being fetched.
     #[error("model {0} is already being downloaded")]
     Busy(String),
+    /// Another download of this file neither continues nor ends.
+    #[error("another download of {0} into this model folder has stalled; end that process, then retry")]
+    Stalled(String),
     /// A list of models is not well written.
     #[error("cannot read the list of models {0}")]
     Catalog(String),
@@ -71,7 +75,7 @@ impl Coded for FetchError {
     fn code(&self) -> Code {
         match self {
             Self::Unknown(..) => Code::ModelUnknown,
-            Self::Busy(_) => Code::ModelBusy,
+            Self::Busy(_) | Self::Stalled(_) => Code::ModelBusy,
             Self::Catalog(_) | Self::NoAddress(..) | Self::Refused { .. } | Self::Changed { .. } => {
                 Code::ModelUnavailable
             }
@@ -143,13 +147,28 @@ impl Models {
         name: &str,
         tell: &mut (dyn FnMut(FetchStep) + Send),
     ) -> Result<(), FetchError> {
+        if self.catalog()?.model(name)?.is_present(&self.0.settings.folders) {
+            return Ok(());
+        }
+        let _busy = DownloadGuard::begin(&self.0, name)?;
+        self.fetch_or_wait(name, tell).await
+    }
+
+    /// As [`Self::fetch`], but waits for a download of this model that has already begun, and reports its progress.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn fetch_or_wait(
+        &self,
+        name: &str,
+        tell: &mut (dyn FnMut(FetchStep) + Send),
+    ) -> Result<(), FetchError> {
         let settings = &self.0.settings;
         let catalog = self.catalog()?;
         let model = catalog.model(name)?;
         if model.is_present(&settings.folders) {
             return Ok(());
         }
-        let _busy = DownloadGuard::begin(&self.0, name)?;
         if model.files().next().is_none() {
             let folder = settings.target.display().to_string();
             return Err(FetchError::NoAddress(name.to_owned(), folder));
@@ -172,7 +191,7 @@ impl Models {
     }
 }
 
-/// Marks a model as being fetched, so that no other task writes its files.
+/// Marks a model as being fetched, so that a second request for it is refused.
 struct DownloadGuard<'a>(&'a ModelsState, &'a str);
 
 impl<'a> DownloadGuard<'a> {

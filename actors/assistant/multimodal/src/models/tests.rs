@@ -161,6 +161,23 @@ async fn interrupted_download_is_resumed() {
 }
 
 #[tokio::test]
+async fn nodes_that_share_a_folder_download_a_file_once() {
+    let content = content();
+    let server = serve(content.clone(), Manners::BreaksOff(usize::MAX)).await;
+    let shelf = shelf(&server, &content, None);
+    let fetch = async || {
+        let models = Models::new(shelf.models.0.settings.clone());
+        models.fetch("ours", &mut |_| ()).await.unwrap();
+    };
+    tokio::join!(fetch(), fetch(), fetch());
+    assert_eq!(server.asked.load(Ordering::SeqCst), 1);
+    assert_eq!(
+        std::fs::read(shelf.target.join("ours/model.onnx")).unwrap(),
+        content
+    );
+}
+
+#[tokio::test]
 async fn download_restarts_if_the_server_cannot_resume() {
     let content = content();
     let server = serve(content.clone(), Manners::Forgets(100_000)).await;

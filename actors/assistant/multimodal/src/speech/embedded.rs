@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use troupe_protocol::routing::{ModelState, ModelStatus};
@@ -16,7 +17,7 @@ use super::sound::HEARD_HZ;
 use super::whisper::{DecodedSpeech, Whisper};
 use super::{Priority, SaidPart, Speak, SpeechError, Transcribe, Transcript, pauses};
 use crate::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, SILERO, WHISPER};
-use crate::worker::{IsWanted, ModelWorker};
+use crate::worker::{IsWanted, ModelWorker, WorkError};
 
 /// Samples in which speech is looked for at a time: 16 s.
 const LOOKED_AT_SAMPLES: usize = 512 * FRAME_SAMPLES;
@@ -62,7 +63,7 @@ impl LocalSpeech {
 
     /// The model for this language. English is for Moonshine, which is fast; whatever else may be said is for Whisper, if it is
     /// there.
-    fn listener(&self, language: Option<&Language>) -> ModelRequirement {
+    pub(super) fn listener(&self, language: Option<&Language>) -> ModelRequirement {
         let is_there = |model: ModelRequirement| model.find(&self.folders).is_ok();
         match language {
             Some(language) if !language.is_english() => WHISPER,
@@ -86,10 +87,35 @@ impl LocalSpeech {
 
     /// Whether all files for speaking are there.
     pub fn speaks(&self) -> ModelStatus {
+        self.speaker().status(&self.folders)
+    }
+
+    /// The model of the usual voice.
+    pub(super) fn speaker(&self) -> ModelRequirement {
         match self.usual_voice() {
-            Some(_) => KOKORO.status(&self.folders),
-            None => HIBARI.status(&self.folders),
+            Some(_) => KOKORO,
+            None => HIBARI,
         }
+    }
+
+    /// Loads those of these models that are for speech, each within this time.
+    pub(super) async fn load(&self, models: &[ModelRequirement], within: Duration) -> Result<(), WorkError> {
+        if models.contains(&SILERO) {
+            self.activity.loaded(within).await?;
+        }
+        if models.contains(&MOONSHINE) {
+            self.moonshine.loaded(within).await?;
+        }
+        if models.contains(&WHISPER) {
+            self.whisper.loaded(within).await?;
+        }
+        if models.contains(&HIBARI) {
+            self.hibari.loaded(within).await?;
+        }
+        if models.contains(&KOKORO) {
+            self.kokoro.loaded(within).await?;
+        }
+        Ok(())
     }
 
     /// Whether the better voices are there.

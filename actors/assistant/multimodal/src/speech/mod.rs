@@ -29,6 +29,7 @@ pub mod whisper;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -37,7 +38,9 @@ use troupe_protocol::routing::{ModelState, ModelStatus};
 use troupe_runtime::blocking;
 
 use super::endpoint::usage::EndpointTotals;
+use super::files::{ModelRequirement, SILERO};
 pub use super::worker::Priority;
+use super::worker::WorkError;
 use embedded::LocalSpeech;
 use endpoint::{EndpointSettings, SpeechEndpoint};
 pub use error::SpeechError;
@@ -151,6 +154,27 @@ impl Speech {
             Some(model) => by_endpoint(model),
             None => self.embedded.speaks(),
         }
+    }
+
+    /// The models that this node needs for the usual language and voice, without those that the endpoint replaces.
+    pub fn local_models(&self) -> Vec<ModelRequirement> {
+        let endpoint = self.endpoint.as_deref();
+        let mut models = Vec::new();
+        if endpoint.and_then(SpeechEndpoint::transcription_model).is_none() {
+            models.extend([SILERO, self.embedded.listener(self.language.as_ref())]);
+        }
+        if endpoint.and_then(SpeechEndpoint::speech_model).is_none() {
+            models.push(self.embedded.speaker());
+        }
+        models
+    }
+
+    /// Loads [`Self::local_models`], each within this time.
+    ///
+    /// # Errors
+    /// When one is missing or cannot be loaded.
+    pub async fn load_local_models(&self, within: Duration) -> Result<(), WorkError> {
+        self.embedded.load(&self.local_models(), within).await
     }
 
     /// The usage of the endpoint, if there is one.

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use image::RgbImage;
 use troupe_protocol::routing::ModelStatus;
@@ -11,7 +12,7 @@ use super::ppocr::PpOcr;
 use super::{Line, Priority, VisionError, order};
 use crate::files::{PP_OCR, VIT};
 use crate::onnx::ModelError;
-use crate::worker::ModelWorker;
+use crate::worker::{ModelWorker, WorkError};
 
 /// Lines that are read at a time.
 const LINES_AT_ONCE: usize = 8;
@@ -32,6 +33,12 @@ impl LocalVision {
             classifier: ModelWorker::of("image recognition", VIT, &folders, Classifier::load),
             folders,
         }
+    }
+
+    /// Loads both models, each within this time.
+    pub(super) async fn load(&self, within: Duration) -> Result<(), WorkError> {
+        self.ppocr.loaded(within).await?;
+        self.classifier.loaded(within).await
     }
 
     /// Whether all files for reading are there.

@@ -24,6 +24,7 @@ pub mod vit;
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use image::RgbImage;
@@ -33,7 +34,9 @@ use troupe_runtime::blocking;
 
 use super::endpoint::EndpointError;
 use super::endpoint::usage::EndpointTotals;
+use super::files::{ModelRequirement, PP_OCR, VIT};
 pub use super::worker::Priority;
+use super::worker::WorkError;
 use embedded::LocalVision;
 use endpoint::{EndpointSettings, VisionEndpoint};
 pub use error::VisionError;
@@ -136,6 +139,25 @@ impl Vision {
     /// What was asked of the endpoint, where there is one.
     pub fn endpoint_totals(&self) -> Option<EndpointTotals> {
         self.endpoint.as_ref().map(|endpoint| endpoint.totals())
+    }
+
+    /// The models that this node needs; none with an endpoint, which can read and describe.
+    pub fn local_models(&self) -> Vec<ModelRequirement> {
+        match self.endpoint {
+            Some(_) => Vec::new(),
+            None => vec![PP_OCR, VIT],
+        }
+    }
+
+    /// Loads [`Self::local_models`], each within this time.
+    ///
+    /// # Errors
+    /// When one is missing or cannot be loaded.
+    pub async fn load_local_models(&self, within: Duration) -> Result<(), WorkError> {
+        match self.endpoint {
+            Some(_) => Ok(()),
+            None => self.embedded.load(within).await,
+        }
     }
 
     /// Whether it can read, and why not.
