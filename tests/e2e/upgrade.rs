@@ -215,6 +215,11 @@ async fn a_rolling_upgrade_loses_nothing() {
     let skew = format!("nodes run different versions ({RELEASED_VERSION}, ");
     assert!(said.contains(&skew), "{said}");
     assert_refuses_new_restrictions(&scene.cluster.nodes[0]).await;
+    eventually("the models of a released node", SETTLED_WITHIN, async || {
+        let models = apis[0].get("/api/v1/cluster/models").await.ok();
+        (models["nodes"][2]["status"]["state"] == "outdated").then_some(())
+    })
+    .await;
     let by_upgraded = write_records(&apis[0], "by-upgraded").await;
     wait_records(&scene, "by-upgraded", &by_upgraded).await;
     let by_released = write_records(&apis[2], "by-released").await;

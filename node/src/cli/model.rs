@@ -1,7 +1,8 @@
 //! `troupe model`: the models that nodes on this machine use. A running node lists its own models; without one, the settings of the
-//! command name the folders.
+//! command name the folders. Only `install` concerns all nodes of a cluster.
 
 use std::{
+    collections::BTreeMap,
     io::{self, IsTerminal, Write as _},
     path::PathBuf,
     process::ExitCode,
@@ -18,8 +19,9 @@ use troupe_config as config;
 use troupe_config::{Config, Flags};
 use troupe_multimodal::models::{FetchError, Models};
 use troupe_protocol::{
+    cluster::NodeName,
     error::Coded,
-    model::{FetchStep, ModelInfo, ModelShelf},
+    model::{ClusterModels, FeatureState, FetchStep, ModelFeature, ModelInfo, ModelShelf, NodeModels},
 };
 
 use crate::tree;
@@ -33,7 +35,7 @@ pub enum ModelCommand {
     /// List the models, their purpose, and whether they are installed.
     #[command(alias = "ls")]
     List(ModelArgs),
-    /// Download the standard set of models, or one model. An interrupted download continues where it stopped.
+    /// Download the standard set of models, or one model, to this machine. An interrupted download continues where it stopped.
     ///
     /// Each file comes from Hugging Face, GitHub, ModelScope or its publisher's own site, and is checked against a SHA-256
     /// digest. `troupe model list` names the authors, the third parties that converted models, and the licences.
@@ -48,6 +50,20 @@ pub enum ModelCommand {
         #[command(flatten)]
         args: ModelArgs,
     },
+    /// Have all nodes of a running cluster download and load the models of a feature, as the button in the web UI does.
+    ///
+    /// Each node downloads what it lacks, from the sources of `troupe model fetch`. The command fails if a node is left
+    /// without the models, and names that node. A node that was down or joins later needs the command again.
+    Install {
+        /// speech, search (for tools), documents (search, and the best passage), images, or chat (speech and documents).
+        #[arg(default_value_t = ModelFeature::Chat, value_parser = parse_feature)]
+        feature: ModelFeature,
+    },
+}
+
+fn parse_feature(text: &str) -> Result<ModelFeature, String> {
+    let choices = "must be speech, search, documents, images or chat";
+    text.parse().map_err(|_| choices.to_owned())
 }
 
 #[derive(Debug, Args)]
@@ -61,6 +77,7 @@ pub async fn run(target: &Target, command: ModelCommand, output: Output) -> Resu
     match command {
         ModelCommand::List(args) => list(target, &settings(target, args)?, output).await,
         ModelCommand::Fetch { name, args } => fetch(&models(&settings(target, args)?)?, name, output).await,
+        ModelCommand::Install { feature } => install(&Client::find(target)?, feature, output).await,
     }
 }
 
@@ -169,10 +186,57 @@ async fn fetch(models: &Models, name: Option<String>, output: Output) -> Result<
         if names.is_empty() {
             "All models are installed.".to_owned()
         } else {
-            format!("Models are in {folder}. A running node uses them at once, except that search by meaning needs a restart.")
+            format!("Models are in {folder}. A running node uses them without a restart.")
         }
     })?;
     Ok(ExitCode::SUCCESS)
+}
+
+async fn install(client: &Client, feature: ModelFeature, output: Output) -> Result<ExitCode, CliError> {
+    let mut nodes: BTreeMap<NodeName, NodeModels> = BTreeMap::new();
+    let mut progress = Progress::new(output);
+    let receive = |node: NodeModels| {
+        nodes.insert(node.name.clone(), node);
+        let states: Vec<String> = nodes.values().map(describe_progress).collect();
+        progress.show(&states.join(", "));
+    };
+    let query = [("feature", feature.to_string())];
+    let installed = client
+        .post_for_lines(&["cluster", "models"], &query, receive)
+        .await;
+    progress.end();
+    installed?;
+    let nodes: Vec<NodeModels> = nodes.into_values().collect();
+    let is_complete = nodes.iter().all(|node| node.status.state == FeatureState::Ready);
+    output.show(json!(ClusterModels { nodes }), |cluster: ClusterModels| {
+        let lines: Vec<String> = cluster.nodes.iter().map(describe_result).collect();
+        lines.join("\n")
+    })?;
+    Ok(if is_complete {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    })
+}
+
+fn describe_progress(node: &NodeModels) -> String {
+    let NodeModels { name, status, .. } = node;
+    match status.state {
+        FeatureState::Downloading => {
+            let percent = status.received_bytes * 100 / status.size_bytes.max(1);
+            format!("{name}: {percent} %")
+        }
+        FeatureState::Loading => format!("{name}: loading"),
+        FeatureState::Ready => format!("{name}: installed"),
+        _ => format!("{name}: failed"),
+    }
+}
+
+fn describe_result(node: &NodeModels) -> String {
+    match &node.status.detail {
+        Some(detail) => format!("{}: {detail}", node.name),
+        None => describe_progress(node),
+    }
 }
 
 /// A line on a terminal that is overwritten.
@@ -198,13 +262,13 @@ impl Progress {
         else {
             return;
         };
+        let of = size_bytes.map_or_else(String::new, |size| format!(" of {:.1}", size as f64 / MB));
+        self.show(&format!("{path}: {:.1}{of} MB", *bytes as f64 / MB));
+    }
+
+    fn show(&mut self, text: &str) {
         if self.is_shown {
-            let of = size_bytes.map_or_else(String::new, |size| format!(" of {:.1}", size as f64 / MB));
-            let _ = write!(
-                io::stderr().lock(),
-                "\r\x1b[K{path}: {:.1}{of} MB",
-                *bytes as f64 / MB
-            );
+            let _ = write!(io::stderr().lock(), "\r\x1b[K{text}");
             self.is_begun = true;
         }
     }

@@ -73,6 +73,8 @@ async fn an_endpoint_makes_vectors_and_words_are_left_while_it_is_away() {
         .await;
     let api = &node.api;
     assert!(model(api, "ready").await.contains("wordllama"));
+    let local = api.get("/api/v1/cluster/models?feature=search").await.ok();
+    assert_eq!(local["nodes"][0]["status"]["missing"], json!([]));
     give(
         api,
         "tide.txt",

@@ -75,7 +75,7 @@ async fn describe(client: &Client, work: ModelWork) -> Option<String> {
     if let Some(commands) = install(&status.model) {
         return Some(format!(
             "search matches only keywords, because the model for semantic search is not installed. Run {commands} on the \
-             node's machine, then restart the node"
+             node's machine"
         ));
     }
     if work == ModelWork::ToolSearch {

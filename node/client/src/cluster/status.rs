@@ -93,7 +93,7 @@ fn describe(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
             Severity::Info.to_string()
         );
     }
-    if let Some(missing) = missing_models(&models.map(|(_, model)| model)) {
+    if let Some(missing) = missing_models(&models) {
         let _ = writeln!(text, "{:<8} {missing}", Severity::Info.to_string());
     }
     text
@@ -172,25 +172,30 @@ pub(super) fn describe_warning(found: &Attention, cluster: &ClusterStatus) -> St
     )
 }
 
-/// How to install missing models.
-fn missing_models(models: &[&ModelStatus]) -> Option<String> {
+/// How to install missing models. If some models are installed, it names the purposes of the others.
+fn missing_models(models: &[(&str, &ModelStatus)]) -> Option<String> {
     let missing: Vec<_> = models
         .iter()
-        .filter(|model| model.state == ModelState::Missing)
+        .filter(|(_, model)| model.state == ModelState::Missing)
         .collect();
     if missing.is_empty() {
         return None;
     }
     let mut commands: BTreeSet<&str> = missing
         .iter()
-        .flat_map(|model| commands_in(&model.detail))
+        .flat_map(|(_, model)| commands_in(&model.detail))
         .collect();
     if commands.is_empty() {
         commands.insert(FETCH);
     }
     let commands: Vec<String> = commands.iter().map(|command| format!("\"{command}\"")).collect();
+    let mut purposes = String::new();
+    if missing.len() < models.len() {
+        let names: Vec<&str> = missing.iter().map(|(purpose, _)| *purpose).collect();
+        purposes = format!(" for {}", names.join(" and "));
+    }
     Some(format!(
-        "to add the optional local models, run {}",
+        "to add the optional local models{purposes}, run {}",
         commands.join(" and ")
     ))
 }
@@ -240,13 +245,13 @@ mod tests {
             "y requires e. Run `troupe model fetch kokoro`, or set TROUPE_MODELS to the folder with these files",
         );
         let ready = model(ModelState::Ready, "z: /d");
-        assert_eq!(missing_models(&[&ready]), None);
+        assert_eq!(missing_models(&[("z", &ready)]), None);
         assert_eq!(
-            missing_models(&[&usual, &ready, &usual]).as_deref(),
-            Some("to add the optional local models, run \"troupe model fetch\"")
+            missing_models(&[("w", &usual), ("z", &ready), ("x", &usual)]).as_deref(),
+            Some("to add the optional local models for w and x, run \"troupe model fetch\"")
         );
         assert_eq!(
-            missing_models(&[&usual, &named]).as_deref(),
+            missing_models(&[("x", &usual), ("y", &named)]).as_deref(),
             Some(
                 "to add the optional local models, run \"troupe model fetch\" and \"troupe model fetch kokoro\""
             )

@@ -16,7 +16,7 @@ use crate::EdgeState;
 use crate::rules::{RouteAccess, access_of};
 
 /// Routes whose `POST` waits for no other node.
-const POSTS_WITHOUT_WAIT: [&str; 20] = [
+const POSTS_WITHOUT_WAIT: [&str; 21] = [
     // calls and turns
     "/api/v1/servers/{name}/tools/{tool}/call",
     "/api/v1/servers/{name}/resources/read",
@@ -39,6 +39,7 @@ const POSTS_WITHOUT_WAIT: [&str; 20] = [
     // the actors and disks of single nodes
     "/api/v1/actors/{id}/{command}",
     "/api/v1/cluster/compactions",
+    "/api/v1/cluster/models",
     "/api/v1/models/{name}/fetch",
 ];
 /// Browsers return from a login with `GET`.

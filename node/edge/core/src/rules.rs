@@ -152,6 +152,8 @@ pub const RULES: &[RouteRule] = &[
     rule("POST", "/api/v1/doctor", ADMIN),
     scoped("GET", "/api/v1/models", OPERATOR),
     rule("POST", "/api/v1/models/{name}/fetch", ADMIN),
+    scoped("GET", "/api/v1/cluster/models", OPERATOR),
+    rule("POST", "/api/v1/cluster/models", ADMIN),
     rule("GET", "/api/v1/language-model", ADMIN),
     rule("PUT", "/api/v1/language-model", ADMIN),
     rule("DELETE", "/api/v1/language-model", ADMIN),

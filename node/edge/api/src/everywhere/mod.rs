@@ -73,6 +73,7 @@ const OBSERVED: &[(&str, DefaultScope)] = &[
     ("/api/v1/accounts/{server}/log", DefaultScope::All),
     ("/api/v1/overview", DefaultScope::All),
     ("/api/v1/cluster/map", DefaultScope::All),
+    ("/api/v1/cluster/models", DefaultScope::All),
     ("/api/v1/doctor", DefaultScope::ThisNode),
     ("/api/v1/records", DefaultScope::ThisNode),
     ("/api/v1/records/{tree}/{key}", DefaultScope::ThisNode),

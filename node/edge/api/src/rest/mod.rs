@@ -8,6 +8,7 @@ pub mod backup;
 pub mod blobs;
 mod call_records;
 pub mod cluster;
+mod cluster_models;
 mod console;
 mod conversations;
 pub mod documents;
@@ -58,6 +59,7 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(status::routes())
         .merge(log::routes())
         .merge(models::routes())
+        .merge(cluster_models::routes())
         .merge(language_model::routes())
         .merge(records::routes())
         .merge(cluster::routes())

@@ -10,6 +10,7 @@ use axum::{
 };
 use futures::{StreamExt, stream};
 use http::{HeaderValue, header};
+use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use troupe_edge::headers::UNBUFFERED;
@@ -20,7 +21,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::state::ApiState;
 
 /// Maximum number of progress messages for a slow client; further ones are dropped.
-const STEPS_WAITING_MAX: usize = 64;
+pub(super) const STEPS_WAITING_MAX: usize = 64;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -64,14 +65,22 @@ async fn fetch_model(
         // Sending fails only if the client has disconnected.
         let _ = steps.send(last).await;
     };
-    let silent = stream::once(work).filter_map(|()| async { None });
-    let lines = stream::select(ReceiverStream::new(progress), silent).map(line_of);
-    let kind = HeaderValue::from_static("application/x-ndjson");
-    let headers = [(header::CONTENT_TYPE, kind), UNBUFFERED];
-    Ok((headers, Body::from_stream(lines)).into_response())
+    Ok(stream_progress(progress, work))
 }
 
-fn line_of(step: FetchStep) -> Result<String, Infallible> {
+/// A response with a line of JSON for each step. The work runs while the response is read.
+pub(super) fn stream_progress<Step: Serialize + Send + 'static>(
+    progress: mpsc::Receiver<Step>,
+    work: impl Future<Output = ()> + Send + 'static,
+) -> Response {
+    let silent = stream::once(work).filter_map(|()| async { None });
+    let lines = stream::select(ReceiverStream::new(progress), silent).map(line_of::<Step>);
+    let kind = HeaderValue::from_static("application/x-ndjson");
+    let headers = [(header::CONTENT_TYPE, kind), UNBUFFERED];
+    (headers, Body::from_stream(lines)).into_response()
+}
+
+fn line_of<Step: Serialize>(step: Step) -> Result<String, Infallible> {
     let line = serde_json::to_string(&step).unwrap_or_default();
     Ok(line + "\n")
 }

@@ -11,6 +11,7 @@ use troupe_edge::auth::SESSION_COOKIE;
 use troupe_edge::rules::{RouteAccess, access_of};
 use troupe_protocol::api::MemberCommand;
 use troupe_protocol::call_record::CallRecordQuery;
+use troupe_protocol::model::ModelFeature;
 use troupe_protocol::{access::Role, error::Problem};
 use utoipa::{
     ToSchema,
@@ -59,6 +60,7 @@ pub fn preamble() -> OpenApi {
     add_schema::<Problem>(&mut components);
     add_schema::<CallRecordQuery>(&mut components);
     add_schema::<MemberCommand>(&mut components);
+    add_schema::<ModelFeature>(&mut components);
     let key = SecurityScheme::Http(HttpBuilder::new().scheme(HttpAuthScheme::Bearer).build());
     let session = SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::new(SESSION_COOKIE)));
     components.add_security_scheme("key", key);
