@@ -53,7 +53,8 @@ pub struct UpArgs {
     #[arg(long)]
     open: bool,
     /// Try Troupe: start three temporary nodes with example servers and traffic, and open the console. The demo needs no
-    /// network, ignores your settings and data, and deletes its own data when it ends.
+    /// network, and deletes its own data when it ends. Of your settings and data it uses only the local models and their mirror;
+    /// models that you install in the demo are kept.
     #[arg(long)]
     demo: bool,
     /// Join string of an existing cluster, from `troupe node invite`; @FILE reads the string from a file. Needed only
@@ -90,7 +91,12 @@ pub struct UpArgs {
 
 pub fn run(target: &Target, args: UpArgs) -> Result<ExitCode, CliError> {
     if args.demo {
-        return super::in_runtime(super::demo::run(args.listen));
+        let own_node = Flags {
+            config: args.config,
+            data: target.data.clone(),
+            ..Flags::default()
+        };
+        return super::in_runtime(super::demo::run(args.listen, &own_node));
     }
     let flags = Flags {
         config: args.config,

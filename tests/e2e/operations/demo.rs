@@ -168,6 +168,8 @@ async fn the_demo_does_what_its_instructions_say() {
             (status["ready"] == true && status["servers"]["online"] == SERVERS.len() + 1).then_some(())
         };
         eventually("a ready node with all servers", WITHIN, has_servers).await;
+        let models = api.get("/api/v1/models").await.ok();
+        assert_eq!(models["folder"], json!(machine.path("home/data/models")));
     }
     let api = api_of(&members[0], &key);
     wait_for_traffic(&api).await;

@@ -2,10 +2,11 @@
 //!
 //! # Layout
 //! - this file: flags, the steps of the start, and the instructions for the person;
-//! - `nodes`: the processes of the nodes; `sandbox`: their folder, and the cleanup;
+//! - `nodes`: the processes of the nodes; `sandbox`: their folder, and the cleanup; `models`: the person's models;
 //! - `examples`: the content of `examples.toml`; `server`: an example server; `traffic`: its callers.
 
 mod examples;
+mod models;
 mod nodes;
 mod sandbox;
 pub mod server;
@@ -26,10 +27,12 @@ use tokio::{process::Command, time::Instant};
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, quoted};
+use troupe_config::Flags;
 
 use super::Cli;
 use super::up::stop_signal;
 use examples::Examples;
+use models::DemoModels;
 use nodes::{NAMES, Nodes, RESTART_AFTER};
 use sandbox::Sandbox;
 
@@ -38,13 +41,14 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const OUTPUT: Output = Output { json: false };
 
-/// Runs the demo until a signal or the stop of its first node ends it.
-pub async fn run(listen: Option<SocketAddr>) -> Result<ExitCode, CliError> {
+/// Runs the demo until a signal or the stop of its first node ends it. `own_node` leads to the person's models.
+pub async fn run(listen: Option<SocketAddr>, own_node: &Flags) -> Result<ExitCode, CliError> {
     check_flags(listen)?;
     let stop = stop_signal();
     let sandbox = Sandbox::create().map_err(failed("cannot create the temporary folder of the demo"))?;
+    let models = DemoModels::find(own_node, sandbox.folder());
     tokio::select! {
-        ended = show(&sandbox, listen) => ended?,
+        ended = show(&sandbox, listen, &models) => ended?,
         _ = stop => {}
     }
     drop(sandbox);
@@ -85,17 +89,17 @@ fn check_flags(listen: Option<SocketAddr>) -> Result<(), CliError> {
     }
 }
 
-async fn show(sandbox: &Sandbox, listen: Option<SocketAddr>) -> Result<(), CliError> {
+async fn show(sandbox: &Sandbox, listen: Option<SocketAddr>, models: &DemoModels) -> Result<(), CliError> {
     let examples = Examples::read()?;
     if let Some(notice) = crate::trial_build::NOTICE {
         OUTPUT.note(notice);
     }
     OUTPUT.note("Starting the demo …");
-    let nodes = Nodes::start(sandbox, listen).await?;
+    let nodes = Nodes::start(sandbox, listen, &models.environment).await?;
     let admin = nodes.client(0, None)?;
     add_servers(&admin, &examples).await?;
     let traffic = traffic::prepare(&nodes, &admin, &examples).await?;
-    let text = instructions(&nodes, &examples, &console_link(&admin).await?);
+    let text = instructions(&nodes, &examples, models, &console_link(&admin).await?);
     OUTPUT.show(json!(text), |text: String| text)?;
     if io::stdout().is_terminal() {
         // A link works once: the printed one stays valid.
@@ -145,7 +149,7 @@ async fn console_link(admin: &Client) -> Result<String, CliError> {
     Ok(url.replacen("/#/login?", "/#/console?", 1))
 }
 
-fn instructions(nodes: &Nodes, examples: &Examples, link: &str) -> String {
+fn instructions(nodes: &Nodes, examples: &Examples, models: &DemoModels, link: &str) -> String {
     // As the person started this program, which may not be on the PATH.
     let program = env::args_os().next().unwrap_or_else(|| "troupe".into());
     let program = quoted(&program.to_string_lossy());
@@ -162,11 +166,14 @@ Commands  {program} --data {data} status
           Instead of status, try: node list, server list, approval list, key login-link
 Failover  kill -9 {pid}
           Watch the console: the servers of node {name} move, and the node returns after {restart_s} s.
+Models    {models_folder}
+          The chat offers to install speech and search by meaning there; that folder is kept.
 
 Press Ctrl-C to end the demo and delete its data.",
         nodes = NAMES.len(),
         servers = examples.servers.len(),
         questions = examples.questions.join("\n          "),
+        models_folder = models.folder.display(),
         restart_s = RESTART_AFTER.as_secs(),
     )
 }

@@ -46,7 +46,11 @@ struct Node {
 
 impl<'a> Nodes<'a> {
     /// Starts the cluster, and waits until all nodes are ready.
-    pub async fn start(sandbox: &'a Sandbox, mut listen: Option<SocketAddr>) -> Result<Self, CliError> {
+    pub async fn start(
+        sandbox: &'a Sandbox,
+        mut listen: Option<SocketAddr>,
+        environment: &[(String, String)],
+    ) -> Result<Self, CliError> {
         let settings = sandbox.folder().join("cluster.toml");
         fs::write(settings, SETTINGS).map_err(failed("cannot write the settings of the demo"))?;
         let http = troupe_client::system::http_builder().build();
@@ -58,6 +62,7 @@ impl<'a> Nodes<'a> {
         for name in NAMES {
             let step = format!("cannot start node {name} of the demo");
             let mut command = command(sandbox.folder(), name, listen.take()).map_err(failed(&step))?;
+            command.environment = environment.to_vec();
             if !cluster.nodes.is_empty() {
                 let admin = cluster.client(0, None)?;
                 let invitation = admin.post(&["cluster", "invitations"], &json!({})).await?;
@@ -194,7 +199,7 @@ fn command(folder: &Path, name: &str, listen: Option<SocketAddr>) -> io::Result<
 }
 
 fn spawn(sandbox: &Sandbox, node: &NodeCommand) -> io::Result<Child> {
-    // This command has no `TROUPE_` variables. The person's OpenTelemetry collector must get no demo data either.
+    // This command inherits no `TROUPE_` variables. The person's OpenTelemetry collector must get no demo data either.
     let mut command = node.command();
     for (name, _) in env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"OTEL_")) {
         command.env_remove(name);
