@@ -163,7 +163,10 @@ impl Candidate {
     /// Whether nothing but the arguments speaks against a call.
     pub fn is_evident(&self) -> bool {
         let reading = &self.reading;
-        let has_values = reading.sources.iter().any(|(_, source)| source.is_said());
+        let said = reading.sources.iter().filter(|(_, source)| source.is_said());
+        // A listed value is an ordinary word too: "Is the helpdesk open?" does not ask for the open tickets.
+        let is_unnamed = reading.named == 0 && reading.unsaid > 0;
+        let has_values = said.count() > if is_unnamed { reading.asked_choices } else { 0 };
         let is_named = match reading.subjects {
             0 => has_values && reading.has_verb && reading.unsaid == 0,
             _ => has_values || reading.named >= reading.unsaid.max(1),

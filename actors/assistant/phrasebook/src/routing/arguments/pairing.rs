@@ -1,7 +1,9 @@
 //! Gives a mention to the argument that a word beside it names, or to the only argument that can take it.
 
+use std::ops::Range;
+
 use serde_json::{Number, Value};
-use troupe_words::analysis;
+use troupe_words::{analysis, nouns};
 
 use super::profile::Slot;
 use super::question::{Kind, Mention, shape};
@@ -143,6 +145,9 @@ impl Sheet<'_> {
 
     /// The value that a mention gives an argument, and whether it needs a label to do so.
     fn value(&self, slot: &Slot<'_>, mention: &Mention) -> Option<(Value, bool)> {
+        if self.is_amount_for_identifier(slot, mention) {
+            return None;
+        }
         let text = self.question.text(&mention.words);
         let required = slot.parameter.required;
         let before = self.question.before(mention.words.start);
@@ -203,6 +208,18 @@ impl Sheet<'_> {
             text.into(),
             needs_label || (required && slot.role == Role::Code && slot.default().is_some()),
         ))
+    }
+
+    /// The number in "2 orders" says how many. It is no value for the argument that says which one.
+    fn is_amount_for_identifier(&self, slot: &Slot<'_>, mention: &Mention) -> bool {
+        let Range { start, end } = mention.words;
+        let noun = self.question.word(end);
+        matches!(mention.kind, Kind::Number(_))
+            && nouns::is_plural(noun)
+            && self.is_in(end, &self.profile.name)
+            && (start == 0 || !self.is_subject(start - 1))
+            && slot.is_identifier()
+            && !slot.described.contains(noun)
     }
 
     /// How many words beside a mention name an argument.
@@ -491,7 +508,7 @@ impl Sheet<'_> {
             if wanted.iter().all(|term| self.profile.name.contains(term)) {
                 continue;
             }
-            let says = |words: &std::ops::Range<usize>| {
+            let says = |words: &Range<usize>| {
                 let is_plain = words.clone().all(|at| question.value_at(at).is_none());
                 is_plain
                     && self.is_free(words)

@@ -173,6 +173,12 @@ impl<'a> Slot<'a> {
                     .any(|part| about.contains(part) || is_described(part)))
     }
 
+    /// Whether its name is that of an ID or a key, whatever its type.
+    pub fn is_identifier(&self) -> bool {
+        let is_met = |rule: &RoleRule| rule.role == Role::Code && self.meets(rule, "");
+        DATA.roles.iter().any(is_met)
+    }
+
     pub fn is_list(&self) -> bool {
         self.parameter.kind == ValueKind::Array
     }

@@ -51,6 +51,8 @@ pub struct Reading {
     pub unsaid: usize,
     /// Values that show what they are, such as addresses and statements.
     pub typed: usize,
+    /// Those of them that the schema lists, if the message is a question.
+    pub asked_choices: usize,
     pub has_verb: bool,
     /// Whether the tool is known to change something.
     pub acts: bool,
@@ -146,6 +148,7 @@ impl Reading {
             };
             said.extend(analysis::terms(kind));
             self.typed += 1;
+            self.asked_choices += usize::from(question.asks && mention.kind == Kind::Choice);
         }
         said.sort();
         said.dedup();

@@ -9,6 +9,7 @@ use super::profile::{Profile, Slot};
 use super::question::{Kind, Mention, Question};
 use super::source::ValueSource;
 use super::vocabulary::{Role, WORDS, is_among};
+use crate::english::tense;
 
 /// So many words in a row that a description has too are a quotation of it.
 const QUOTED_WORDS: usize = 3;
@@ -109,13 +110,15 @@ impl Sheet<'_> {
                 lacking.push(term.clone());
             }
         }
+        let is_current = self.profile.head.iter().any(|term| term == "current");
+        let takes_day =
+            |slot: &Slot<'_>| matches!(slot.role, Role::Date | Role::DateTime | Role::DateInWords);
+        let knows_past = !is_current || self.slots.iter().any(takes_day);
         let has_place = |at: usize| {
             let question = self.question;
             let word = self.question.word(at);
             match question.value_at(at).map(|mention| &mention.kind) {
-                Some(Kind::Day(_)) => {
-                    word == "today" && self.profile.head.iter().any(|term| term == "current")
-                }
+                Some(Kind::Day(_)) => word == "today" && is_current,
                 Some(Kind::Code) => {
                     self.is_in(at, &self.profile.head)
                         || self
@@ -124,6 +127,8 @@ impl Sheet<'_> {
                             .any(|slot| slot.parameter.name.eq_ignore_ascii_case(word))
                 }
                 Some(_) => false,
+                // The current weather does not say what the weather was.
+                None if !knows_past && tense::looks_back(word) => false,
                 None if question.is_filler(at) => true,
                 // Unless the message repeats what the tool does.
                 None if question.binds[at] => {

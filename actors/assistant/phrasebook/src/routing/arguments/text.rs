@@ -68,7 +68,10 @@ impl Sheet<'_> {
         let words = self.text_start(slot, loose.start)..self.text_end(loose.end);
         let is_named =
             (0..question.count()).any(|at| self.is_subject(at) && (at <= words.start || at >= words.end));
+        // In "look up holidays", the first word may belong to the verb or to the text.
+        let is_particle = words.start == question.lead + 1 && WORDS.linking.has(question.word(words.start));
         if !is_named
+            || (is_particle && !question.is_in_name(words.start))
             || matches!(question.word(words.start), "by" | "from")
             || words.len() > TEXT_WORDS_MAX
             || words.clone().any(|at| self.is_foreign(slot, at))
