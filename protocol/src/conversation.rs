@@ -187,7 +187,7 @@ pub enum TurnStatus {
     ArgumentNeeded,
     /// A call may change something. The turn pauses until a decision continues it, or the next message approves or rejects the call.
     ApprovalNeeded,
-    /// No tool matches the question. The answer names the closest tools.
+    /// The question was declined. The answer gives the reason, and `offers` may have guesses.
     NothingFits,
     /// The turn failed. The answer gives the reason.
     Failed,
@@ -353,8 +353,9 @@ pub struct ApprovalRequest {
     pub said: String,
 }
 
-/// A tool as a form to fill in and run. Troupe offers up to three forms when it is not sure which tool is meant, and one when
-/// a required argument is missing.
+/// A tool as a form to fill in and run. Troupe offers several forms when it is not sure which tool is meant, and one when
+/// a required argument is missing. In a turn with the status `nothing_fits`, the forms are guesses: the closest tools, and then
+/// search tools with the question as their query. A guessed tool that may change something has no values.
 ///
 /// A client shows `title` as the heading, and one field for each property of `input_schema`, with the value from `arguments`
 /// where there is one. To run the tool, it sends a message with the text `SERVER/TOOL {"argument": "value"}` to the same

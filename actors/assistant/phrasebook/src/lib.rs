@@ -89,7 +89,7 @@ impl Phrasebook {
         let outcome = if request.may_call {
             match screen::answer(&ask, request.has_looked) {
                 Some(outcome) => outcome,
-                None => answering::answer(&ask, &*self.planner, request.has_model).await,
+                None => answering::answer(&ask, &*self.planner, request).await,
             }
         } else {
             results::of_calls(&ask)

@@ -8,7 +8,7 @@ use proptest::test_runner::RngSeed;
 use serde_json::json;
 use troupe_protocol::conversation::Turn;
 use troupe_protocol::error::{Code, Problem};
-use troupe_router::responder::ReadCall;
+use troupe_router::responder::{DocumentMatch, ReadCall};
 use troupe_router::selection::RankedTool;
 use troupe_tools::{Arguments, ToolDocument};
 
@@ -85,6 +85,10 @@ impl Toolbox for NoTools {
         false
     }
 
+    fn match_document(&self, _: &str) -> DocumentMatch {
+        DocumentMatch::Missing(Vec::new())
+    }
+
     fn read<'a>(&'a self, _: &'a ToolDocument, _: Arguments) -> BoxFuture<'a, Result<ReadCall, Problem>> {
         Box::pin(async { Err(Problem::new(Code::ToolNotFound, "no tool")) })
     }
@@ -154,6 +158,7 @@ proptest! {
                 may_call: true,
                 has_looked: true,
                 has_model: false,
+                is_admin: false,
             };
             let step = futures::executor::block_on(phrasebook.respond(request));
             prop_assert!(matches!(&step.response, Response::Ended(ending) if !ending.text.is_empty()), "{step:?}");

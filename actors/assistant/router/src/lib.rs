@@ -8,6 +8,7 @@
 //! # Layout
 //! - [`index`]: what is known of the tools, and the signals of each for a question. Pure
 //! - [`selection`]: fusion, confidence, decision. Pure
+//! - [`guesses`]: the tools that follow a declined request. Pure
 //! - [`state`]: what happens when servers come, go and change. Pure
 //! - [`sources`]: where servers and tools are learned from; [`node_servers`]: the node's own
 //! - [`storage`]: the replicated tools and vectors; `embedding`: computes missing vectors
@@ -20,6 +21,7 @@
 mod actor;
 pub mod bench;
 mod embedding;
+pub mod guesses;
 pub mod index;
 pub mod messages;
 pub mod node_servers;

@@ -70,6 +70,8 @@ pub struct ResponderRequest<'a> {
     pub has_looked: bool,
     /// Whether a language model is connected, even if it has failed.
     pub has_model: bool,
+    /// Whether the person is an administrator, and so can connect one.
+    pub is_admin: bool,
 }
 
 /// The tools that the person may use.
@@ -85,6 +87,11 @@ pub trait Toolbox: Send + Sync {
         is_left_out: fn(&ToolDocument) -> bool,
     ) -> BoxFuture<'a, Vec<RankedTool>>;
 
+    /// Whether the settings forbid this tool in conversations, although the person may use it elsewhere.
+    fn is_denied(&self, _tool: &ToolDocument) -> bool {
+        false
+    }
+
     /// Whether the name or the description of a tool has this word.
     fn knows(&self, word: &str) -> bool;
 
@@ -93,6 +100,9 @@ pub trait Toolbox: Send + Sync {
 
     /// Whether the person has a document with this name, or any at all.
     fn has_document(&self, name: Option<&str>) -> bool;
+
+    /// What the name, path or address of a file means among the documents that the person's tools can read.
+    fn match_document(&self, name: &str) -> DocumentMatch;
 
     /// Calls a tool that changes nothing and needs no approval; other tools are refused. Equal calls are made once.
     fn read<'a>(
@@ -116,6 +126,18 @@ pub trait Toolbox: Send + Sync {
     fn rerank<'a>(&'a self, question: &'a str, texts: Vec<String>) -> BoxFuture<'a, Option<Vec<f32>>>;
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DocumentMatch {
+    One {
+        id: DocumentId,
+        address: String,
+    },
+    /// The names that tell the documents apart.
+    Several(Vec<String>),
+    /// The closest names of other documents.
+    Missing(Vec<String>),
+}
+
 /// A call that has only read, with its result.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReadCall {
@@ -131,6 +153,11 @@ impl ReadCall {
     /// The result as one value; JSON and Python literals are parsed.
     pub fn value(&self) -> Option<Value> {
         results::only_value(&self.result)
+    }
+
+    /// What Troupe has added to the result, such as that a document's file is missing.
+    pub fn notices(&self) -> Vec<&str> {
+        troupe_policy::guards::notices_of(&self.result)
     }
 
     /// The first block of text, unchanged.

@@ -11,7 +11,7 @@ use troupe_words::analysis;
 
 /// Longest purpose of a tool, in characters.
 const PURPOSE_CHARS_MAX: usize = 140;
-/// Largest schema that an offer contains, in bytes of JSON: one record of the store holds three offers.
+/// Largest schema that an offer contains, in bytes of JSON: one record of the store holds all offers of a turn.
 const SCHEMA_BYTES_MAX: usize = 12 * 1024;
 
 /// A tool as a form, with the arguments that are known.

@@ -143,10 +143,12 @@ pub async fn run(
         let commands = offers.iter().map(|offer| forms::command(offer, &conversation));
         let commands: Vec<String> = commands.collect();
         if !commands.is_empty() {
-            output.note(&format!(
-                "Or fill in the empty values and run:\n{}",
-                commands.join("\n")
-            ));
+            let advice = if offers.iter().all(|offer| offer.missing.is_empty()) {
+                "Or run"
+            } else {
+                "Or fill in the empty values and run"
+            };
+            output.note(&format!("{advice}:\n{}", commands.join("\n")));
         }
     }
     Ok(if failed {

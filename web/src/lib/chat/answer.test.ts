@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { piecesOf } from "./answer";
+import { aboveForms, piecesOf } from "./answer";
 
 const rows = Array.from({ length: 23 }, (_, id) => ({ id, "a|b": "x", deep: {} }));
 const result = { content: [{ type: "text", text: JSON.stringify({ rows, total: 99 }) }] };
@@ -20,4 +20,9 @@ it("puts a single missing row back, too", () => {
 it("leaves a table as it is when its rows are gone", () => {
   expect(piecesOf(table, [{ result: { content: [] } }])).toEqual([{ text: table }]);
   expect(piecesOf("Noon.", [])).toEqual([{ text: "Noon." }]);
+});
+
+it("keeps the reason and the notes above forms", () => {
+  const answer = ["Not understood.", "1. Search the wiki", "Reply with a number.", "(Note: the language model did not answer.)"];
+  expect(aboveForms(answer.join("\n\n"))).toBe(`${answer[0]}\n\n${answer[3]}`);
 });

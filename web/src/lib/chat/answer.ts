@@ -29,6 +29,12 @@ export function piecesOf(answer: string, calls: Pick<ToolCall, "result">[]): Pie
   return pieces;
 }
 
+/** The part of an answer that stands above its forms: the first paragraph, and the notes at its end. The rest names the same tools. */
+export function aboveForms(answer: string): string {
+  const paragraphs = answer.split("\n\n");
+  return paragraphs.filter((paragraph, index) => index === 0 || paragraph.startsWith("(Note: ")).join("\n\n");
+}
+
 function tableOf(call: Pick<ToolCall, "result"> | undefined): Table | null {
   const shape = shapeOf(call?.result);
   return shape.kind === "table" ? shape.table : null;

@@ -5,7 +5,7 @@
   import { link } from "svelte-spa-router";
   import { ACCOUNT_NEEDED, serversWithoutAccount } from "$lib/accounts/needed";
   import { errorHref } from "$lib/manual/addresses";
-  import { piecesOf } from "$lib/chat/answer";
+  import { aboveForms, piecesOf } from "$lib/chat/answer";
   import { changesOf, countsOf, groupedByRemarks, withoutRemarks } from "$lib/chat/calls";
   import { usageText } from "$lib/chat/models";
   import { isFinal, wordsOf } from "$lib/chat/turns";
@@ -66,8 +66,8 @@
   const withoutAccount = $derived(last && final ? serversWithoutAccount(turn.calls) : []);
   const feature = $derived(last && final ? featureOf(turn) : null);
   const isOnlyAccounts = $derived(withoutAccount.length > 0 && turn.status === "failed" && turn.calls.every((call) => call.problem?.code === ACCOUNT_NEEDED));
-  /** Above forms the first paragraph is enough: the rest names the same tools. The card for accounts replaces the answer. */
-  const answer = $derived(isOnlyAccounts ? "" : offers.length > 0 ? (turn.answer.split("\n\n")[0] ?? "") : words);
+  /** The card for accounts replaces the answer. */
+  const answer = $derived(isOnlyAccounts ? "" : offers.length > 0 ? aboveForms(turn.answer) : words);
   /** What is copied and read aloud. */
   const text = $derived(approval ? turn.answer : words);
   const pieces = $derived(final ? piecesOf(answer, turn.calls) : [{ text: answer }]);
@@ -131,6 +131,9 @@
       {/if}
       {#each forms as form (form.id)}<ServerForm {form} {onreply} />{/each}
       {#if withoutAccount.length > 0}<AccountCard servers={withoutAccount} askedAt={turn.at} onagain={askAgain} />{/if}
+      {#if offers.length > 0 && turn.status === "nothing_fits"}
+        <p class="text-muted text-sm">{offers.length === 1 ? "This tool is only a guess." : "These tools are only guesses."} Nothing runs until you call a tool.</p>
+      {/if}
       {#each offers as offer, index (`${offer.server}/${offer.tool}`)}
         <OfferForm {offer} first={index === 0} name="offers-{turn.id}" onrun={(text) => onsay({ text })} />
       {/each}

@@ -15,7 +15,7 @@ use super::approval::ApprovalPolicy;
 use super::received::ReceivedData;
 use troupe_multimodal::reranking::Reranker;
 use troupe_router::RouterHandle;
-use troupe_router::responder::{ReadCall, Toolbox};
+use troupe_router::responder::{DocumentMatch, ReadCall, Toolbox};
 use troupe_router::selection::RankedTool;
 use troupe_runtime::Deadline;
 use troupe_tool_calls::{CallExtras, FormAsker, ToolCaller};
@@ -32,6 +32,8 @@ const RERANK_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Whether a person can see a document with this name or ID, or any at all.
 pub type DocumentLookup = Arc<dyn Fn(&Principal, Option<&str>) -> bool + Send + Sync>;
+/// What the name of a file means among the documents that a person can read.
+pub type DocumentMatcher = Arc<dyn Fn(&Principal, &str) -> DocumentMatch + Send + Sync>;
 /// The result of `troupe/calculate` for an expression.
 pub type Calculation = Arc<dyn Fn(String) -> BoxFuture<'static, serde_json::Value> + Send + Sync>;
 /// The structured content of `troupe/query_tables` for the name and the text of a CSV file, and a statement.
@@ -45,6 +47,7 @@ pub type TextQuery = Arc<
 #[derive(Clone)]
 pub struct ToolboxServices {
     pub documents: DocumentLookup,
+    pub document_matcher: DocumentMatcher,
     pub reranker: Reranker,
     pub calculation: Calculation,
     pub text_query: TextQuery,
@@ -187,6 +190,10 @@ impl Toolbox for TurnTools {
         Box::pin(async move { router.choices(text, &self.principal, self.deadline).await })
     }
 
+    fn is_denied(&self, tool: &ToolDocument) -> bool {
+        self.policy.of(tool) == Approval::Deny
+    }
+
     fn knows(&self, word: &str) -> bool {
         self.router.knows(word)
     }
@@ -197,6 +204,22 @@ impl Toolbox for TurnTools {
 
     fn has_document(&self, name: Option<&str>) -> bool {
         (self.services.documents)(&self.principal, name)
+    }
+
+    fn match_document(&self, name: &str) -> DocumentMatch {
+        // The answer shows names, so it needs a tool whose error would show them too.
+        let is_permitted = |tool: &str| {
+            let tool = self.tool(SERVER_NAME, tool);
+            tool.is_some_and(|tool| self.policy.of(&tool) != Approval::Deny)
+        };
+        if !is_permitted("search_documents") && !is_permitted("query_tables") {
+            return DocumentMatch::Missing(Vec::new());
+        }
+        let reader = Principal {
+            calls_document_tool: true,
+            ..self.calling_principal()
+        };
+        (self.services.document_matcher)(&reader, name)
     }
 
     fn read<'a>(

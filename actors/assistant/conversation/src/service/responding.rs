@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use serde_json::Value;
+use troupe_protocol::access::Role;
 use troupe_protocol::api::FormReply;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{CallForm, Scope, Turn};
@@ -124,6 +125,7 @@ fn respond(log: &mut StepLog, task: ResponderTask, ctx: &Context<ConversationAct
                     may_call: *may_call,
                     has_looked,
                     has_model: tools.router.language_models().is_any(),
+                    is_admin: principal.role.allows(Role::Admin),
                 };
                 let responder = model.as_ref().map_or(phrasebook, |model| model);
                 responder.respond(request).await

@@ -1,21 +1,21 @@
-//! What is said when a message is not understood: that, the nearest sentences that are, and how to connect a language model.
+//! What is said when a message is not understood: that, the nearest sentences that are, guesses, and how to connect a language model.
 
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
-use troupe_protocol::conversation::TurnStatus;
+use troupe_protocol::conversation::{Turn, TurnStatus};
 use troupe_protocol::text::escape_markdown;
-use troupe_router::responder::Response;
+use troupe_router::responder::{ResponderRequest, Response};
 use troupe_words::analysis;
 
 use super::follow_ups::FORMS;
 use crate::asking::{Ability, Ask, Outcome};
 use crate::matcher::{Forms, Sentence};
-use crate::talk;
+use crate::{routing, talk};
 
 const NOT_UNDERSTOOD: &str = "I did not understand this sentence.";
-const CONNECT: &str =
-    "For free wording, an administrator can connect a language model: `troupe llm connect`.";
+const CONNECT: &str = "For free wording, an administrator can connect a language model";
+const CONNECT_COMMAND: &str = ": `troupe llm connect`";
 /// A shorter example is a condition, not a sentence.
 const WORDS_MIN: usize = 4;
 const NEAREST_MAX: usize = 3;
@@ -59,18 +59,22 @@ static EXAMPLES: LazyLock<Vec<(String, &Need)>> = LazyLock::new(|| {
     FILES.iter().flat_map(examples).collect()
 });
 
-/// The outcome, or the decline in its place. `has_model`: a language model is connected, and has failed.
-pub fn explained(outcome: Option<Outcome>, ask: &Ask<'_>, has_model: bool) -> Outcome {
+/// The outcome, or the decline in its place. Guesses follow a decline unless it has a reason that no other tool would change.
+pub async fn explained(outcome: Option<Outcome>, ask: &Ask<'_>, request: ResponderRequest<'_>) -> Outcome {
     let is_unclear = |outcome: &Outcome| {
         outcome
             .ending()
             .is_some_and(|ending| ending.status == TurnStatus::NothingFits)
     };
-    let foreign = outcome
-        .as_ref()
-        .is_none_or(is_unclear)
-        .then(|| talk::in_other_language(ask))
-        .flatten();
+    let foreign = if outcome.as_ref().is_none_or(is_unclear) {
+        talk::in_other_language(ask)
+    } else {
+        None
+    };
+    let wants_guesses = outcome.as_ref().is_none_or(|outcome| outcome.wants_guesses);
+    let is_spoken = ask.turns.last().is_some_and(Turn::is_spoken);
+    // The sentence about other languages names the language model itself.
+    let has_advice = !request.has_model && !is_spoken && foreign.is_none();
     let mut outcome = match (outcome, foreign) {
         (Some(outcome), None) => outcome,
         // A quotation may say it already.
@@ -79,17 +83,22 @@ pub fn explained(outcome: Option<Outcome>, ask: &Ask<'_>, has_model: bool) -> Ou
                 .ending()
                 .is_some_and(|ending| ending.text.contains(&reason)) =>
         {
-            return outcome;
+            outcome
         }
-        (_, Some(reason)) => return Outcome::declined(reason),
+        (_, Some(reason)) => Outcome::declined(reason),
+        (None, None) if is_spoken => Outcome::declined(NOT_UNDERSTOOD),
         (None, None) => Outcome::declined(format!("{NOT_UNDERSTOOD} {}", nearest(ask))),
     };
     if let Response::Ended(ending) = &mut outcome.response
         && ending.status == TurnStatus::NothingFits
-        && !has_model
-        && !ending.text.contains("troupe llm connect")
     {
-        ending.text += &format!("\n\n{CONNECT}");
+        if wants_guesses {
+            routing::add_guesses(ending, ask).await;
+        }
+        if has_advice {
+            let command = if request.is_admin { CONNECT_COMMAND } else { "" };
+            ending.text += &format!("\n\n{CONNECT}{command}.");
+        }
     }
     outcome
 }
@@ -129,6 +138,7 @@ fn nearest(ask: &Ask<'_>) -> String {
         .map(|(_, example, _)| format!("\n- “{}”", escape_markdown(example)));
     match lines.collect::<String>() {
         none if none.is_empty() => "Ask “what can you do?” for examples.".to_owned(),
-        lines => format!("I understand sentences such as:\n{lines}"),
+        // In one paragraph, because clients that show forms show only the first.
+        lines => format!("I understand sentences such as:{lines}"),
     }
 }

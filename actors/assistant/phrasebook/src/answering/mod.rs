@@ -11,13 +11,13 @@ mod details;
 mod follow_ups;
 mod several;
 
-use troupe_router::responder::Response;
+use troupe_router::responder::{ResponderRequest, Response};
 
 use crate::asking::{Ask, Memo, Outcome};
 use crate::routing::planner::Planner;
 use crate::{databases, dates, files, git, notes, quotes, routing, sums, tables, talk};
 
-pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, has_model: bool) -> Outcome {
+pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, request: ResponderRequest<'_>) -> Outcome {
     let outcome = match by_form(ask).await {
         Some(outcome) => Some(outcome),
         None => match of_several(ask, planner).await {
@@ -25,7 +25,7 @@ pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, has_model: bool) -> Ou
             None => without_form(ask, planner).await,
         },
     };
-    declining::explained(outcome, ask, has_model)
+    declining::explained(outcome, ask, request).await
 }
 
 async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {

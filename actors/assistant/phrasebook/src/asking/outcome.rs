@@ -17,6 +17,8 @@ pub struct Outcome {
     pub response: Response,
     /// Empty to keep the memo of the turn before.
     pub memo: Option<Memo>,
+    /// Whether it declines a request that some tool may answer all the same.
+    pub wants_guesses: bool,
 }
 
 impl Outcome {
@@ -57,6 +59,7 @@ impl Outcome {
                 refused,
             },
             memo: Some(Memo::default()),
+            wants_guesses: false,
         }
     }
 
@@ -78,6 +81,27 @@ impl Outcome {
         if let Response::Ended(ending) = &mut self.response {
             ending.sources.extend(sources);
             ending.confidence = confidence;
+        }
+        self
+    }
+
+    /// A decline that guesses follow.
+    #[must_use]
+    pub fn with_guesses(mut self) -> Self {
+        self.wants_guesses = true;
+        self
+    }
+
+    /// With these paragraphs behind the answer, and before its list of sources.
+    #[must_use]
+    pub fn with_remarks(mut self, remarks: &[String]) -> Self {
+        if let Response::Ended(ending) = &mut self.response {
+            for remark in remarks {
+                if !ending.text.contains(remark.as_str()) {
+                    let before_sources = ending.text.rfind("\n\n[").unwrap_or(ending.text.len());
+                    ending.text.insert_str(before_sources, &format!("\n\n{remark}"));
+                }
+            }
         }
         self
     }
@@ -121,6 +145,7 @@ impl From<TurnEnding> for Outcome {
         Self {
             response: Response::Ended(Box::new(ending)),
             memo: None,
+            wants_guesses: false,
         }
     }
 }

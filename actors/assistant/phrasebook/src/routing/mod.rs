@@ -4,9 +4,11 @@
 //! # Layout
 //! - `arguments`: a message as the arguments of one tool; [`planner`]: language models that fill them instead
 //! - `choosing`: which tool is meant; `offers`: calls and forms; `replies`: replies to forms and to requests for approval
+//! - `guessing`: the values of the tools that are guessed after a decline
 
 mod arguments;
 mod choosing;
+mod guessing;
 mod offers;
 pub mod planner;
 mod replies;
@@ -23,6 +25,7 @@ use troupe_tools::{Arguments, SERVER_NAME, ToolDocument, form, results};
 use troupe_words::analysis;
 
 pub use choosing::called;
+pub(crate) use guessing::add_guesses;
 pub(crate) use replies::{consent, reply};
 
 use crate::asking::{self, Ask, Outcome, only};
@@ -91,7 +94,9 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
     let first = choice.candidates.first()?;
     if !first.is_evident() {
         let mut others = node.tools().iter().filter(|tool| &*tool.server != SERVER_NAME);
-        let outcome = offers::choice(&choice, &choice.offered(others.nth(1).is_none()))?;
+        let mut offered = choice.offered(others.nth(1).is_none());
+        offered.retain(|one| !node.is_denied(&one.ranked.tool));
+        let outcome = offers::choice(&choice, &offered)?;
         return Some(Routed {
             outcome,
             is_certain: false,

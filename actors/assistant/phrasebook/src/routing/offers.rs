@@ -4,8 +4,9 @@ use serde_json::Value;
 use troupe_protocol::conversation::{ToolOffer, TurnStatus};
 use troupe_protocol::routing::{Decision, Route};
 use troupe_protocol::text::{escape_markdown, shortened};
+use troupe_router::guesses;
 use troupe_router::responder::{PlannedCall, TurnEnding};
-use troupe_tools::{ToolDocument, form};
+use troupe_tools::{Arguments, ToolDocument, effect, form};
 
 use super::arguments::{Reading, ValueSource, ask_for, explained};
 use super::choosing::{Candidate, Choice};
@@ -135,50 +136,39 @@ pub fn form(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
     ending.into()
 }
 
-/// The forms of the tools that may be meant. Clients that show forms show only the first paragraph.
+/// The forms of the tools that may be meant: a question if several take the whole message, or else a decline with them as guesses.
 pub fn choice(choice: &Choice, offered: &[&Candidate]) -> Option<Outcome> {
     let first = offered.first()?;
-    let offers: Vec<ToolOffer> = offered
-        .iter()
-        .map(|one| offer(&one.ranked.tool, &one.reading, one.ranked.confidence))
-        .collect();
-    let line = |(place, offer): (usize, &ToolOffer)| {
-        format!(
-            "{}. {} ({}/{})",
-            place + 1,
-            escape_markdown(&offer.title),
-            offer.server,
-            escape_markdown(&offer.tool)
-        )
-    };
-    let lines = offers.iter().enumerate().map(line).collect::<Vec<_>>().join("\n");
     let is_tied = offered.iter().filter(|one| one.reading.is_complete()).count() > 1;
-    let (question, reply) = match offers.len() {
-        1 => (
-            "I'm not sure. Do you mean this?",
-            "Reply yes, or ask in other words.",
-        ),
-        _ if is_tied => (
-            "More than one tool can do this. Which one do you mean?",
-            "Reply with a number.",
-        ),
-        _ => (
-            "I'm not sure. Do you mean one of these?",
-            "Reply with a number, or ask in other words.",
-        ),
-    };
-    let (status, decision) = if is_tied {
-        (TurnStatus::ArgumentNeeded, Decision::Ask)
+    let mut offers = Vec::new();
+    for Candidate { ranked, reading, .. } in offered {
+        // "Cancel ticket 312" must not put 312 into the form that cancels an order.
+        let is_requested = is_tied && reading.is_complete() && reading.has_verb;
+        offers.push(if is_requested || !effect::may_change_something(&ranked.tool) {
+            offer(&ranked.tool, reading, ranked.confidence)
+        } else {
+            form::of(&ranked.tool, &Arguments::new(), ranked.confidence)
+        });
+    }
+    let decision = if is_tied {
+        Decision::Ask
     } else {
-        (TurnStatus::NothingFits, Decision::OfferNearest)
+        Decision::OfferNearest
     };
+    let mut route = ranked_route(choice, first, decision);
+    if route.arguments != offers[0].arguments {
+        route.arguments = offers[0].arguments.clone();
+        route.sources.clear();
+    }
+    let ignored = ignored(&first.reading);
+    if is_tied {
+        let question = ignored + "More than one tool can do this. Which one do you mean?";
+        return Some(guesses::ask_which(&question, offers, Some(route)).into());
+    }
     let ending = TurnEnding {
-        route: Some(ranked_route(choice, first, decision)),
+        route: Some(route),
         offers,
-        ..TurnEnding::new(
-            status,
-            format!("{}{question}\n\n{lines}\n\n{reply}", ignored(&first.reading)),
-        )
+        ..TurnEnding::new(TurnStatus::NothingFits, ignored + "I'm not sure what you mean.")
     };
-    Some(ending.into())
+    Some(Outcome::from(ending).with_guesses())
 }

@@ -4,6 +4,7 @@ use jiff::Zoned;
 use serde_json::Value;
 use troupe_protocol::conversation::{ToolOffer, Turn};
 use troupe_protocol::routing::Decision;
+use troupe_router::guesses;
 use troupe_tools::{ToolDocument, schema};
 
 use super::arguments::{FORMS, Known, Question, Reading, Role, Slot, ValueSource, WORDS, is_changing};
@@ -48,6 +49,10 @@ pub fn reply(ask: &Ask<'_>) -> Option<Outcome> {
     let offer = match (asked, consent(&ask.sentence.text)) {
         (Some(offer), _) => offer,
         (None, Some(false)) => return Some(dismissed()),
+        (None, Some(true)) if is_choice && turn.offers[0].may_change => {
+            let question = "A yes does not choose a tool that may change data. Which tool do you mean?";
+            return Some(guesses::ask_which(question, turn.offers.clone(), turn.route.clone()).into());
+        }
         (None, Some(true)) => turn.offers.first()?,
         (None, None) => chosen(&ask.sentence, turn)?,
     };

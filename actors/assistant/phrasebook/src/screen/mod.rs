@@ -17,6 +17,7 @@ pub fn answer(ask: &Ask<'_>, has_looked: bool) -> Option<Outcome> {
         let look = Outcome {
             response: Response::Look,
             memo: None,
+            wants_guesses: false,
         };
         return question::is_about_screen(&turn.question).then_some(look);
     }

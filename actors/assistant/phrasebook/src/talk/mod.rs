@@ -13,6 +13,7 @@ use troupe_words::letters::unaccented;
 
 use crate::asking::{Ask, Outcome};
 use crate::matcher::Sentence;
+use crate::routing::consent;
 pub use languages::in_other_language;
 use languages::{FORMS, KNOWN};
 pub use suggesting::suggestions;
@@ -41,9 +42,9 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     else {
         return abroad::answer(ask, &plain, &Sentence::exact(text, now)).await;
     };
-    let is_open = ask
-        .previous()
-        .is_some_and(|turn| turn.status == TurnStatus::ArgumentNeeded || !turn.offers.is_empty());
+    let is_open = ask.previous().is_some_and(|turn| {
+        turn.status == TurnStatus::ArgumentNeeded || (!turn.offers.is_empty() && consent(text).is_some())
+    });
     let reply = match kind {
         "abilities" => suggesting::introduction(ask).await,
         // "Yes" and "no" reply to a question or an offer.

@@ -20,4 +20,4 @@ pub use profile::Slot;
 pub use question::{Kind, Question};
 pub use reading::{Known, Reading, ask_for};
 pub use source::{ValueSource, explained};
-pub use vocabulary::{FORMS, Role, WORDS, is_changing, synonyms};
+pub use vocabulary::{FORMS, Role, WORDS, is_among, is_changing, synonyms};
