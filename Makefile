@@ -35,7 +35,7 @@ endif
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
 .PHONY: check check-platforms test-image test-long test-day test-catalog test-kubernetes
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-model bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-model bench-newcomer bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -196,6 +196,12 @@ bench-model: ## how many of twenty questions a small real model answers from 90 
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
 	$(CARGO) build --workspace --bins --test assistant
 	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --include-ignored --nocapture --test-threads=1 small_model:: subjects::
+
+bench-newcomer: ## what thirty questions of a newcomer get from the demo's servers without a language model, beside the last release; builds that release once
+	tests/setup models
+	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
+	$(CARGO) build --workspace --bins --test assistant
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --include-ignored --nocapture --test-threads=1 newcomer::
 
 bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
 	$(CARGO) run --profile dist -- bench company

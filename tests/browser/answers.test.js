@@ -215,6 +215,24 @@ test("a missing argument is asked for with a form", async () => {
   assertNoComplaints(page, "form");
 });
 
+test("a declined question shows guesses as forms, also after a reload, and no command to a user", async () => {
+  const { key } = await node.cli("key", "add", "newcomer", "--role", "user");
+  const page = await loggedIn(browser, node, {}, key);
+  await ask(page, "Has anybody in the accounts department ever grasped compound growth?");
+  await page.reload();
+  const article = articles(page).first();
+  await article.getByText(/only (a guess|guesses)\./).waitFor();
+  await screenshot(page, "answer-guesses");
+  await assertAccessibleInBothThemes(page, "guesses");
+  await article.locator("details").filter({ hasText: "explain_interest on office" }).getByRole("button", { name: "Call tool" }).click();
+  await articles(page).nth(1).getByRole("button", { name: "Copy answer" }).waitFor();
+  // Without its forms, the first answer shows its whole text.
+  const text = await article.textContent();
+  assert.match(text, /I called nothing/);
+  assert.doesNotMatch(text, /troupe llm/);
+  assertNoComplaints(page, "guesses");
+});
+
 test("on a phone nothing is wider than the screen", async () => {
   const page = await loggedIn(browser, node, { viewport: PHONE });
   for (const question of ["list all invoices", "explain compound interest with a formula"]) await ask(page, question);
