@@ -5,12 +5,17 @@
 //! meet in the terms `list`, `resourc` and `group`. What is indexed has more: a word that was split is there as a whole
 //! too (`GitHub`: `git`, `hub` and `github`), and Chinese, Japanese and Korean text, which is written without blanks, is
 //! there as its pairs of characters.
+//!
+//! Terms are in NFC, so a letter with a combining mark gives the same term as the composed letter.
 
+use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 use std::sync::LazyLock;
 
 use rust_stemmers::{Algorithm, Stemmer};
+use unicode_normalization::char::compose;
+use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 /// Words that say nothing about which tool is meant: function words, and the ways people ask for something.
 const STOP_WORDS: &[&str] = &[
@@ -37,10 +42,20 @@ const TEXT_BYTES_MAX: usize = 16 * 1024;
 static STOP_WORD_SET: LazyLock<HashSet<&'static str>> =
     LazyLock::new(|| STOP_WORDS.iter().copied().collect());
 
+/// A text in NFC, as people type it. Files from macOS often have accents as characters of their own.
+pub fn composed(text: &str) -> Cow<'_, str> {
+    if text.is_ascii() || is_nfc(text) {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(text.nfc().collect())
+    }
+}
+
 /// The terms of a text, in order, with repetitions.
 pub fn terms(text: &str) -> Vec<String> {
     let stemmer = Stemmer::create(Algorithm::English);
-    words(prefix(text))
+    let text = composed(prefix(text));
+    words(&text)
         .map(str::to_lowercase)
         .filter(|word| !is_stop_word(word))
         .map(|word| stemmer.stem(&word).into_owned())
@@ -50,7 +65,8 @@ pub fn terms(text: &str) -> Vec<String> {
 /// The terms under which a text is indexed, in order, with repetitions.
 pub fn index_terms(text: &str) -> Vec<String> {
     let analyser = Analyser::default();
-    runs(prefix(text))
+    let text = composed(prefix(text));
+    runs(&text)
         .flat_map(|(_, run)| analyser.terms_of_run(run))
         .collect()
 }
@@ -73,7 +89,8 @@ pub fn own_stem(word: &str) -> Option<&'static str> {
 
 /// A name as words: `git_diff-staged` and `gitDiffStaged` both give `git diff staged`.
 pub fn spaced(name: &str) -> String {
-    words(prefix(name)).collect::<Vec<_>>().join(" ")
+    let name = composed(prefix(name));
+    words(&name).collect::<Vec<_>>().join(" ")
 }
 
 /// Whether a lower-case word says nothing about which tool is meant.
@@ -95,7 +112,7 @@ impl Analyser {
     pub fn terms_of_run(&self, run: &str) -> Vec<String> {
         // People type "CO2" for "CO₂".
         let typed = |c: char| char::from_digit((c as u32).wrapping_sub('₀' as u32), 10).unwrap_or(c);
-        let run: String = run.chars().map(typed).collect();
+        let run: String = composed(run).chars().map(typed).collect();
         let (ideographic, alphabetic): (Vec<&str>, Vec<&str>) = split_run(&run)
             .into_iter()
             .filter(|piece| !piece.is_empty())
@@ -115,7 +132,7 @@ impl Analyser {
 
     /// The term of a word.
     pub fn stem(&self, word: &str) -> String {
-        self.0.stem(&word.to_lowercase()).into_owned()
+        self.0.stem(&composed(word).to_lowercase()).into_owned()
     }
 }
 
@@ -139,7 +156,8 @@ impl<Term: Copy> RepeatedWords<Term> {
     /// The terms under which a text is indexed, written by `write` when they are met first.
     pub fn index_terms(&mut self, text: &str, mut write: impl FnMut(&str) -> Term) -> Vec<Term> {
         let mut found = Vec::new();
-        for (_, run) in runs(prefix(text)) {
+        let text = composed(prefix(text));
+        for (_, run) in runs(&text) {
             if let Some(terms) = self.of_runs.get(run) {
                 found.extend_from_slice(terms);
                 continue;
@@ -167,10 +185,19 @@ fn is_ideographic(c: char) -> bool {
     matches!(c, '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{ac00}'..='\u{d7af}')
 }
 
-/// Runs of letters and digits, with where they begin.
+/// Runs of letters and digits, with where they begin. A combining mark belongs to the letter with which it composes.
 pub fn runs(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let begin_of = move |run: &str| run.as_ptr() as usize - text.as_ptr() as usize;
-    text.split(|c: char| !c.is_alphanumeric())
+    let mut letter: Option<char> = None;
+    let is_separator = move |c: char| {
+        let with_mark = match letter {
+            Some(base) if !c.is_ascii() => compose(base, c),
+            _ => None,
+        };
+        letter = with_mark.or(c.is_alphanumeric().then_some(c));
+        letter.is_none()
+    };
+    text.split(is_separator)
         .filter(|run| !run.is_empty())
         .map(move |run| (begin_of(run), run))
 }
@@ -178,8 +205,8 @@ pub fn runs(text: &str) -> impl Iterator<Item = (usize, &str)> {
 /// Runs of letters or of digits; a run of letters is split where lower case meets upper case, and before the last
 /// capital of an abbreviation (`HTTPServer` → `HTTP`, `Server`).
 pub fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_alphanumeric())
-        .flat_map(split_run)
+    runs(text)
+        .flat_map(|(_, run)| split_run(run))
         .filter(|word| !word.is_empty())
 }
 
@@ -283,6 +310,25 @@ mod tests {
     fn text_without_blanks_is_indexed_as_pairs() {
         assert_eq!(index_terms("天气预报API"), ["天气", "气预", "预报", "api"]);
         assert_eq!(index_terms("查 weather"), ["查", "weather"]);
+    }
+
+    #[test]
+    fn both_unicode_forms_give_the_same_terms() {
+        for typed in [
+            "Kündigungsfrist im Café",
+            "Việt Nam",
+            "계약 해지",
+            "ガイド",
+            "Йошкар",
+        ] {
+            let decomposed: String = typed.nfd().collect();
+            assert_ne!(decomposed, typed);
+            assert_eq!(terms(&decomposed), terms(typed));
+            assert_eq!(index_terms(&decomposed), index_terms(typed));
+            let only_stems = |text: &str| Vec::from_iter(stems(text).into_iter().map(|(_, stem)| stem));
+            assert_eq!(only_stems(&decomposed), only_stems(typed));
+        }
+        assert_eq!(stems("Ko\u{308}ln")[0].0, 0..6);
     }
 
     #[test]

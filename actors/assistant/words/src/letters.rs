@@ -59,7 +59,7 @@ pub fn in_english_letters(text: &str) -> Vec<String> {
     if text.is_ascii() {
         return found;
     }
-    let words = text.split(|letter: char| !letter.is_alphanumeric());
+    let words = analysis::runs(text).map(|(_, word)| word);
     for word in words.filter(|word| !word.is_ascii()) {
         for is_written_out in [false, true] {
             let other: String = letters(word, is_written_out).collect();
@@ -104,7 +104,7 @@ pub fn unaccented(text: &str) -> Cow<'_, str> {
 fn other_spelling<'t>(word: &str, text: &'t str) -> Option<&'t str> {
     let lower = word.to_lowercase();
     let mut other = None;
-    for said in text.split(|letter: char| !letter.is_alphanumeric()) {
+    for (_, said) in analysis::runs(text) {
         if !are_same(said, word) {
             continue;
         }
