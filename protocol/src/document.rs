@@ -1,8 +1,15 @@
 //! What people give to be read: files, the passages that they are cut into, and where they are kept.
 
+mod extensions;
+mod stale;
 mod sync;
 
-pub use sync::{SYNC_REPORT_INTERVAL, SyncFailure, SyncReport, SyncState, SyncTarget};
+pub use extensions::{has_document_extension, has_picture_extension};
+pub use stale::{StaleCollection, StaleDocument, StaleReason};
+pub use sync::{
+    NOTHING_RECOGNISED, PICTURE_DIGEST_CHARS, PictureModels, SYNC_REPORT_INTERVAL, SyncFailure, SyncReport,
+    SyncState, SyncTarget,
+};
 
 use std::fmt;
 use std::str::FromStr;
@@ -153,6 +160,10 @@ pub struct Document {
     pub notes: Vec<String>,
     /// Reason why the document cannot be read.
     pub problem: Option<Problem>,
+    /// Why the document no longer equals its file; absent if no difference is known.
+    pub stale: Option<StaleReason>,
+    /// ID of a later upload to the same path that could not be read, so that this version answers in its place.
+    pub failed_version: Option<DocumentId>,
 }
 
 fn first_version() -> u32 {
@@ -195,6 +206,9 @@ pub struct FoundPassage {
     /// Words of the query that the passage is about because its document begins with them, such as the customer of a contract.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
+    /// Why the document no longer equals its file; absent if no difference is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<StaleReason>,
 }
 
 impl FoundPassage {
@@ -235,6 +249,9 @@ pub struct DocumentList {
     /// The `offset` of the next page; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_offset: Option<usize>,
+    /// The collections of these documents whose last sync has failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stale_collections: Vec<StaleCollection>,
 }
 
 /// Passages of one document in order.
@@ -242,6 +259,9 @@ pub struct DocumentList {
 pub struct PassageList {
     /// The passages.
     pub passages: Vec<Passage>,
+    /// The collection of the document, if its last sync has failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stale_collections: Vec<StaleCollection>,
 }
 
 /// Results of a search, best first.
@@ -249,6 +269,9 @@ pub struct PassageList {
 pub struct FoundPassages {
     /// The passages.
     pub passages: Vec<FoundPassage>,
+    /// The collections of these passages whose last sync has failed. Without passages: those that were searched.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stale_collections: Vec<StaleCollection>,
 }
 
 /// An image that looks similar to a given image.

@@ -5,10 +5,15 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::StaleDocument;
 use crate::time::Timestamp;
 
 /// A sync that watches its folder reports at least so often.
 pub const SYNC_REPORT_INTERVAL: Duration = Duration::from_secs(120);
+/// The hexadecimal digits of a picture's SHA-256 hash by which a collection remembers that it has no text.
+pub const PICTURE_DIGEST_CHARS: usize = 16;
+/// Part of the problem of a file whose pictures were read without a fault, and have no text.
+pub const NOTHING_RECOGNISED: &str = "nothing was recognised in its images";
 
 /// What a sync says about itself, before and after its changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -34,12 +39,30 @@ pub struct SyncReport {
     pub failures: Vec<SyncFailure>,
     /// Whether a removal of most documents waits for a confirmation.
     pub awaits_confirmation: bool,
+    /// All documents that differ from their files, which results then mark. If absent, the marks stay until a sync is
+    /// complete. Responses leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale_documents: Option<Vec<StaleDocument>>,
+    /// The first 16 digits of the SHA-256 hash of each picture that has no text. If absent, the known ones stay.
+    /// Responses leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pictures_without_text: Option<Vec<String>>,
 }
 
 impl SyncReport {
-    /// Whether the collection equals the folder.
+    /// The files that differ, without those that Troupe cannot read: no sync would mend these.
+    pub fn stuck_files(&self) -> usize {
+        self.failed.saturating_sub(self.unreadable)
+    }
+
+    /// Whether the sync could not run, or has left a difference that matters.
+    pub fn has_failed(&self) -> bool {
+        self.error.is_some() || self.stuck_files() > 0
+    }
+
+    /// Whether the collection equals the folder, apart from files that Troupe cannot read.
     pub fn is_complete(&self) -> bool {
-        !self.is_unfinished && self.error.is_none() && self.failed == 0
+        !self.is_unfinished && !self.has_failed()
     }
 }
 
@@ -59,12 +82,27 @@ pub struct SyncState {
     pub report: SyncReport,
     /// Time of the last report.
     pub reported_at: Timestamp,
-    /// When the collection last equalled the folder.
+    /// When the collection last equalled the folder, apart from files that Troupe cannot read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub completed_at: Option<Timestamp>,
     /// Whether a sync that watched the folder no longer reports.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_silent: bool,
+    /// Whether the last sync has failed or has stopped reporting, so that the collection may be out of date.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_stale: bool,
+}
+
+/// What the models of a node can do with a picture.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PictureModels {
+    /// No model reads pictures.
+    Missing,
+    /// A model reads text, so a picture without text makes no document.
+    Text,
+    /// A further model describes or compares photos.
+    TextAndPhotos,
 }
 
 /// What a sync must know before it reads files.
@@ -83,4 +121,10 @@ pub struct SyncTarget {
     pub documents_left: usize,
     /// Bytes that the caller can still add.
     pub bytes_left: u64,
+    /// What the responding node can do with a picture.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub picture_models: Option<PictureModels>,
+    /// The pictures in which earlier syncs have found no text, as their reports named them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pictures_without_text: Vec<String>,
 }

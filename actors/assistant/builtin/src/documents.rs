@@ -7,11 +7,12 @@ use troupe_outbound::BuiltinError;
 use troupe_outbound::ResultUse;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::cited_address;
-use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
+use troupe_protocol::document::{CollectionName, Document, DocumentId, FoundPassage, SimilarPicture};
+use troupe_protocol::text::escape_markdown;
 use troupe_reading::tables::unsure::Unsure;
 use troupe_runtime::Deadline;
 
-use crate::reply::{empty_list, failed, failure, read, said, structured};
+use crate::reply::{empty_list, failed, failure, read, said, structured, with_notices};
 use crate::services::BuiltinServices;
 use crate::truncation;
 use troupe_documents::{
@@ -97,34 +98,56 @@ pub async fn search(
             return Ok(Err(format!("no text was found in {}", names.join(", "))));
         }
         if !read.is_empty() && search.collection.is_none() && analysis::index_terms(&search.text).is_empty() {
-            return Ok(Ok(beginnings(documents, &search, principal).await?));
+            let (passages, answer) = beginnings(documents, &search, principal).await?;
+            let notices = documents.stale_notices(&search.documents, principal);
+            return Ok(Ok(search_result(
+                &passages,
+                &answer,
+                BEGINNING_CONFIDENCE,
+                notices,
+            )));
         }
-        let SearchResult { passages, quoted } = documents.searcher().search(&search, principal).await?;
+        let SearchResult {
+            passages,
+            quoted,
+            stale_collections,
+        } = documents.searcher().search(&search, principal).await?;
         let (answer, confidence) = match figure(services, &search.text, &passages, principal, deadline).await
         {
             Some(figure) => figure,
             None => quoting::answer(&passages, quoted.as_ref()),
         };
-        Ok::<_, DocumentError>(Ok((passages, answer, confidence)))
-    };
-    Ok(match found.await {
-        Ok(Ok((passages, answer, confidence))) => {
-            let mut result = structured(
-                Value::String(describe(&passages)),
-                json!({ "passages": passages }),
-            );
-            // In hundredths: 0.81 rather than 0.8100000023841858
-            let confidence = f64::from((100.0 * confidence).round()) / 100.0;
-            result["_meta"] = json!({ SHORT_ANSWER: answer, CONFIDENCE: confidence });
-            if passages.is_empty() {
-                empty_list(result)
-            } else {
-                result
+        let mut notices = Vec::new();
+        for found in &passages {
+            let notice = found.stale.map(|reason| reason.describe(found.cited_name()));
+            if let Some(notice) = notice
+                && !notices.contains(&notice)
+            {
+                notices.push(notice);
             }
         }
+        notices.extend(stale_collections.iter().map(ToString::to_string));
+        Ok::<_, DocumentError>(Ok(search_result(&passages, &answer, confidence, notices)))
+    };
+    Ok(match found.await {
+        Ok(Ok(result)) => result,
         Ok(Err(unreadable)) => failed(&unreadable),
         Err(error) => failure(&error),
     })
+}
+
+fn search_result(passages: &[FoundPassage], answer: &str, confidence: f32, notices: Vec<String>) -> Value {
+    let mut result = structured(Value::String(describe(passages)), json!({ "passages": passages }));
+    // The short answer is shown in place of the whole result.
+    let mut paragraphs: Vec<String> = notices.iter().map(|notice| escape_markdown(notice)).collect();
+    paragraphs.push(answer.to_owned());
+    // In hundredths: 0.81 rather than 0.8100000023841858
+    let confidence = f64::from((100.0 * confidence).round()) / 100.0;
+    result["_meta"] = json!({ SHORT_ANSWER: paragraphs.join("\n\n"), CONFIDENCE: confidence });
+    if passages.is_empty() {
+        result = empty_list(result);
+    }
+    with_notices(result, notices)
 }
 
 /// The answer to a query of stop words, such as "what is this?": the first passages of the named documents.
@@ -132,7 +155,7 @@ async fn beginnings(
     documents: &DocumentsHandle,
     search: &SearchRequest,
     principal: &Principal,
-) -> Result<(Vec<FoundPassage>, String, f32), DocumentError> {
+) -> Result<(Vec<FoundPassage>, String), DocumentError> {
     let each = search.limit.unwrap_or(PASSAGES_DEFAULT) / search.documents.len().max(1) as u32;
     let mut passages = Vec::new();
     let mut answers = Vec::new();
@@ -145,7 +168,7 @@ async fn beginnings(
         );
         passages.extend(found);
     }
-    Ok((passages, answers.join("\n\n"), BEGINNING_CONFIDENCE))
+    Ok((passages, answers.join("\n\n")))
 }
 
 /// What the phrasebook computes from the tables among these passages, and its confidence.
@@ -210,23 +233,37 @@ pub fn list(
         offset,
     } = read(arguments)?;
     let mut listed = documents.list(collection.as_ref(), principal);
+    if let Some(name) = &collection
+        && listed.is_empty()
+        && !name.is_personal()
+        && !documents.is_collection_empty(name, principal)
+    {
+        return Ok(failure(&DocumentError::NoCollection(name.to_string())));
+    }
     if let Err(error) = retain_folder(&mut listed, folder.as_deref(), |document| {
         document.address.clone()
     }) {
         return Ok(failure(&error));
     }
+    let names = listed.iter().map(|document| &document.collection);
+    let stale_collections = documents.stale_collections(names.chain(&collection), principal);
+    let notices: Vec<String> = stale_collections.iter().map(ToString::to_string).collect();
     if listed.is_empty() {
-        return Ok(empty_list(said("There are no documents.")));
+        return Ok(with_notices(empty_list(said("There are no documents.")), notices));
     }
     let shown = |document: &Document| {
-        json!({
+        let mut row = json!({
             "id": document.id,
             "name": document.path.as_ref().unwrap_or(&document.name),
             "collection": document.collection,
             "address": document.address,
             "status": document.status,
             "pages": document.pages,
-        })
+        });
+        if let Some(reason) = document.stale {
+            row["stale"] = json!(reason);
+        }
+        row
     };
     let count = if result_use == ResultUse::Reading {
         LISTED_MAX
@@ -254,7 +291,7 @@ pub fn list(
             "list the documents within a script, which gets all of them",
         );
     }
-    Ok(result)
+    Ok(with_notices(result, notices))
 }
 
 pub async fn similar(
@@ -276,10 +313,10 @@ pub async fn similar(
                 json!({ "pictures": pictures }),
             );
             if pictures.is_empty() {
-                empty_list(result)
-            } else {
-                result
+                return Ok(empty_list(result));
             }
+            let ids: Vec<DocumentId> = pictures.iter().map(|picture| picture.document.id).collect();
+            with_notices(result, documents.stale_notices(&ids, principal))
         }
         Err(error) => failure(&error),
     })

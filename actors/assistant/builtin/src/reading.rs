@@ -3,19 +3,17 @@
 use std::fmt::Write;
 
 use serde::Deserialize;
-use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use troupe_conversation::{ConversationResult, ResultError};
 use troupe_outbound::{LocalCall, ResultUse};
-use troupe_policy::guards::{with_notice, with_structured_notice};
 use troupe_protocol::access::Principal;
+use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Code;
-use troupe_protocol::jsonrpc::RawReply;
 use troupe_reading::sql::query::RowLimit;
 use troupe_runtime::blocking;
 
 use super::results;
-use crate::reply::{empty_list, failure, refused, said, shown, structured};
+use crate::reply::{empty_list, failure, refused, said, shown, structured, with_notices};
 use crate::services::BuiltinServices;
 use crate::truncation;
 use troupe_conversation::is_result_name;
@@ -118,7 +116,11 @@ async fn list(
     if listed.is_cut {
         truncation::mark(&mut result, "name fewer documents in `documents`");
     }
-    Ok(if is_empty { empty_list(result) } else { result })
+    if is_empty {
+        result = empty_list(result);
+    }
+    let notices = documents.stale_notices(&listed.documents, principal);
+    Ok(with_notices(result, notices))
 }
 
 async fn query(
@@ -170,7 +172,8 @@ async fn query(
             &format!("only {} rows fit, so use LIMIT and OFFSET", rows.rows.len()),
         );
     }
-    Ok(result)
+    let queried: Vec<DocumentId> = sources.iter().filter_map(|source| source.document_id).collect();
+    Ok(with_notices(result, documents.stale_notices(&queried, principal)))
 }
 
 pub async fn document(
@@ -191,12 +194,14 @@ pub async fn document(
     let length = ExcerptLength::Chars(arguments.length.unwrap_or(default_length(call)));
     let read = async {
         let id = documents.find(&arguments.document, principal).await?;
-        documents.read(id, start, length, principal, deadline).await
+        let read = documents.read(id, start, length, principal, deadline).await?;
+        let mut result = excerpt_result(read.describe(), &read.excerpt, arguments.length);
+        if let Some(reason) = read.stale {
+            result["structuredContent"]["stale"] = json!(reason);
+        }
+        Ok::<_, DocumentError>(with_notices(result, documents.stale_notices(&[id], principal)))
     };
-    match read.await {
-        Ok(read) => excerpt_result(read.describe(), &read.excerpt, arguments.length),
-        Err(error) => failure(&error),
-    }
+    read.await.unwrap_or_else(|error| failure(&error))
 }
 
 pub async fn picture(
@@ -208,20 +213,14 @@ pub async fn picture(
     let deadline = call.deadline;
     let seen = async {
         let id = documents.find(&arguments.document, principal).await?;
-        documents
-            .picture(
-                id,
-                arguments.page.unwrap_or(1),
-                default_length(call),
-                principal,
-                deadline,
-            )
-            .await
+        let page = arguments.page.unwrap_or(1);
+        let seen = documents
+            .picture(id, page, default_length(call), principal, deadline)
+            .await?;
+        let result = shown(&seen.text, seen.picture);
+        Ok::<_, DocumentError>(with_notices(result, documents.stale_notices(&[id], principal)))
     };
-    match seen.await {
-        Ok(seen) => shown(&seen.text, seen.picture),
-        Err(error) => failure(&error),
-    }
+    seen.await.unwrap_or_else(|error| failure(&error))
 }
 
 pub async fn result(
@@ -251,19 +250,10 @@ pub async fn result(
         let text = format!("[{}]\n{}", excerpt.position("read_result"), excerpt.text);
         // Guards leave a result with structured content as it is; another link would lead nowhere.
         let result = excerpt_result(text, &excerpt, arguments.length);
-        notice
-            .and_then(|notice| result_with_notice(&result, notice))
-            .unwrap_or(result)
+        with_notices(result, Vec::from_iter(notice))
     };
     let read = blocking(read).await;
     read.unwrap_or_else(|panic| refused(Code::Internal, panic))
-}
-
-fn result_with_notice(result: &Value, notice: String) -> Option<Value> {
-    let RawReply::Result(told) = with_notice(RawReply::Result(to_raw_value(result).ok()?), notice) else {
-        return None;
-    };
-    serde_json::from_str(with_structured_notice(&told, None)?.get()).ok()
 }
 
 fn default_length(call: &LocalCall) -> usize {

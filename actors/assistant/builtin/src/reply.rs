@@ -1,11 +1,14 @@
 //! The arguments and results of the tools.
 
 use serde::Deserialize;
+use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use std::fmt;
 use troupe_outbound::BuiltinError;
+use troupe_policy::guards::{with_notice, with_structured_notice};
 use troupe_protocol::access::EarlierRead;
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::jsonrpc::RawReply;
 use troupe_providers::Picture;
 
 pub(crate) fn read<T: for<'de> Deserialize<'de>>(arguments: Value) -> Result<T, BuiltinError> {
@@ -20,6 +23,23 @@ pub(crate) fn said(text: &str) -> Value {
 pub(crate) fn empty_list(mut result: Value) -> Value {
     result["_meta"][EarlierRead::EMPTY_LIST] = true.into();
     result
+}
+
+/// The finished result with these notices behind its text and in its structured content. Scripts report them, too.
+pub(crate) fn with_notices(result: Value, notices: Vec<String>) -> Value {
+    if notices.is_empty() {
+        return result;
+    }
+    add_notices(&result, notices).unwrap_or(result)
+}
+
+fn add_notices(result: &Value, notices: Vec<String>) -> Option<Value> {
+    let reply = RawReply::Result(to_raw_value(result).ok()?);
+    let RawReply::Result(result) = notices.into_iter().fold(reply, with_notice) else {
+        return None;
+    };
+    let result = with_structured_notice(&result, None).unwrap_or(result);
+    serde_json::from_str(result.get()).ok()
 }
 
 pub(crate) fn failed(text: &str) -> Value {

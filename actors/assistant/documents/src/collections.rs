@@ -9,7 +9,7 @@ use troupe_runtime::clock;
 
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, PROPAGATION_TIMEOUT};
-use super::record::{CollectionRecord, DocumentRecord, Uploader};
+use super::record::{CollectionRecord, DocumentRecord, SyncRecord, Uploader};
 
 impl DocumentsHandle {
     /// The collections that the principal may search or manages, by name.
@@ -27,7 +27,7 @@ impl DocumentsHandle {
     }
 
     /// Whether the principal knows of this collection, and it has no documents.
-    pub(super) fn is_collection_empty(&self, name: &CollectionName, principal: &Principal) -> bool {
+    pub fn is_collection_empty(&self, name: &CollectionName, principal: &Principal) -> bool {
         let known = self.list_collections(principal);
         known
             .iter()
@@ -152,17 +152,14 @@ impl DocumentsHandle {
         let mut private = Vec::new();
         let mut kept = BTreeSet::new();
         for known in collections {
-            if let Some(mut sync) = trees.sync(&known.name)?
+            if let Some(sync) = trees.sync(&known.name)?
                 && identities.contains(&sync.reporter)
             {
-                sync.forget_paths();
-                sync.reporter.clear();
-                let exists = |stored: Option<CollectionRecord>| {
-                    stored
-                        .and(Some(None))
-                        .ok_or_else(|| DocumentError::NoCollection(known.name.to_string()))
+                let forget_reporter = |sync: &mut SyncRecord| {
+                    sync.forget_paths();
+                    sync.reporter.clear();
                 };
-                trees.put_sync(&known.name, &sync, exists).await?;
+                trees.change_sync(&known.name, forget_reporter).await?;
             }
             let mut changed = known.clone();
             forget(&mut changed)?;

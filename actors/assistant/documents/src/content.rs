@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
-use troupe_protocol::document::{Attachment, DocumentId};
+use troupe_protocol::document::{Attachment, DocumentId, StaleReason};
 use troupe_reading::sql::UnsureRows;
 use troupe_reading::tables::remarks;
 use troupe_reading::{Kind, Part, ReadError};
@@ -51,6 +51,7 @@ pub struct DocumentExcerpt {
     pub pages: Option<(u32, u32)>,
     /// What the text of the document lacks, and the doubts about the tables in the range.
     pub notes: Vec<String>,
+    pub stale: Option<StaleReason>,
 }
 
 impl DocumentExcerpt {
@@ -267,10 +268,12 @@ impl AttachmentReader for DocumentsHandle {
                 text: format!("The content is not available: {error}."),
                 picture: None,
             });
-            let text = format!(
-                "File {name} (in calls, use its document ID {id})\n\n{}",
-                text.trim()
-            );
+            let mut parts = vec![format!("File {name} (in calls, use its document ID {id})")];
+            if let Ok(present) = self.entry(*id, principal).await {
+                parts.extend(self.stale_notices(&[present.record.id], principal));
+            }
+            parts.push(text.trim().to_owned());
+            let text = parts.join("\n\n");
             AttachmentContent { text, picture }
         })
     }
@@ -327,5 +330,6 @@ fn excerpt(
         excerpt,
         pages,
         notes,
+        stale: entry.record.stale,
     })
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{
     CollectionName, DocumentId, FOUND_PASSAGES_DEFAULT, FOUND_PASSAGES_MAX, FoundPassage, Passage,
-    SIMILAR_PICTURES_MAX, SimilarPicture,
+    SIMILAR_PICTURES_MAX, SimilarPicture, StaleCollection,
 };
 use troupe_runtime::blocking;
 
@@ -63,6 +63,8 @@ pub struct SearchResult {
     pub passages: Vec<FoundPassage>,
     /// The statement of the first passage that answers best.
     pub quoted: Option<QuoteCandidate>,
+    /// Of the passages; without passages, of all documents that were searched.
+    pub stale_collections: Vec<StaleCollection>,
 }
 
 /// A document with its segment, if this node has loaded the segment.
@@ -116,7 +118,8 @@ impl DocumentSearcher<'_> {
         retain_folder(&mut entries, search.folder.as_deref(), |entry| {
             entry.record.address()
         })?;
-        let question = self.question(search.text.trim()).await;
+        let text = analysis::composed(search.text.trim());
+        let question = self.question(&text).await;
         let limit = search
             .limit
             .unwrap_or(FOUND_PASSAGES_DEFAULT)
@@ -161,11 +164,18 @@ impl DocumentSearcher<'_> {
                     address: entry.record.address(),
                     score: found.score,
                     subject: subject.map(|subject| subject.words.clone()),
+                    stale: entry.record.stale,
                 });
             }
         }
-        let mut found = self.read_again(search.text.trim(), passages, read_again).await;
+        let mut found = self.read_again(&text, passages, read_again).await;
         found.passages.truncate(limit);
+        let mut sources: Vec<DocumentId> = found.passages.iter().map(|one| one.passage.document_id).collect();
+        if sources.is_empty() {
+            // The answer may be in a file that a failed sync has not added.
+            sources.extend(entries.iter().map(|entry| entry.record.id));
+        }
+        found.stale_collections = self.documents.stale_collections_of(&sources, principal);
         Ok(found)
     }
 
@@ -199,6 +209,7 @@ impl DocumentSearcher<'_> {
         SearchResult {
             quoted: sure.or(closest).cloned(),
             passages: numbered.into_iter().map(|(_, found)| found).collect(),
+            stale_collections: Vec::new(),
         }
     }
 
@@ -273,6 +284,7 @@ impl DocumentSearcher<'_> {
                 address: entry.record.address(),
                 score: 0.0,
                 subject: None,
+                stale: entry.record.stale,
             }));
         }
         Ok(passages)

@@ -5,7 +5,7 @@
 //! to read a document follows from the membership, as for placed actors; when that node fails, another starts over.
 //!
 //! A document with a path has versions, each a record of its own. A replaced version keeps its blobs for old citations, and nothing else
-//! finds it.
+//! finds it. If a new version cannot be read, the one before it becomes the present one again.
 //!
 //! Text in documents is data: it is shown and cited, and approves or begins nothing.
 //!
@@ -20,9 +20,11 @@
 //! - `view`: who sees what; `handle::follower`: keeps it in line with the records
 //! - `handle`: what the rest of the node uses; `handle::upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person; `handle::sync`: how fresh they are
+//! - `staleness`: what results say about documents that may be out of date
 //! - `parts`: the way from the handle to the type for each job
 //! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
+//! - `reindexing`: new terms for the texts that an earlier release has indexed
 //! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
 //! - here: the actor, which keeps the node's blobs and segments in line with the records
 
@@ -41,6 +43,7 @@ mod handle;
 pub mod index;
 mod lookup;
 mod meaning;
+pub mod naming;
 mod notes;
 pub mod parser_process;
 mod parts;
@@ -49,7 +52,9 @@ mod produced;
 mod querying;
 pub mod quoting;
 mod record;
+mod reindexing;
 mod rerank;
+mod staleness;
 mod stand_in;
 mod vector_reconciler;
 mod view;
@@ -68,6 +73,7 @@ use troupe_runtime::Tick;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 
+pub use crate::handle::sync::FailedSync;
 pub use crate::handle::upload::NewDocument;
 pub use crate::handle::upload::file_name;
 pub use crate::querying::result_tables::{CsvFile, ResultTables};
@@ -218,7 +224,7 @@ impl DocumentsActor {
             .values()
             .map(|entry| &entry.record)
             .filter(|record| record.is_present() || record.is_awaited())
-            .filter(|record| is_unfinished(record, kind) || record.is_outdated())
+            .filter(|record| is_unfinished(record, kind) || record.is_outdated() || record.has_outdated_terms())
             .filter(|record| !self.at_work.contains(&record.id))
             .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
             // The same file is read once; later documents take what was made of it.

@@ -64,6 +64,8 @@ impl ProducedFiles {
             conversations: vec![conversation],
             version: None,
             follows_rights: false,
+            stale: None,
+            failed_version: None,
         };
         let added = self.documents.writer().store(record, new.file, principal).await?;
         Ok(Attachment {

@@ -354,11 +354,14 @@ mod tests {
                 text_version: 0,
                 encoding: None,
                 notes: Vec::new(),
+                terms_version: 0,
             }),
             passing_until: None,
             conversations: Vec::new(),
             version: None,
             follows_rights: false,
+            stale: None,
+            failed_version: None,
         }
     }
 

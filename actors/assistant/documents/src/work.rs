@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use troupe_protocol::document::NOTHING_RECOGNISED;
 use troupe_protocol::error::Problem;
 use troupe_runtime::blocking;
 
@@ -16,7 +17,10 @@ use super::index::{IndexSegment, PassageText, PassageVectors, indexed};
 use super::notes::{ReadingNotes, lacks_line_of};
 use super::parser_process::DocumentParser;
 use super::passages::DocumentText;
-use super::record::{DerivedFiles, DocumentRecord, DocumentTrees, ProcessingStage, TEXT_VERSION};
+use super::record::{
+    DerivedFiles, DocumentRecord, DocumentTrees, ProcessingStage, TERMS_VERSION, TEXT_VERSION,
+};
+use super::reindexing::renew_terms;
 use super::view::DocumentsView;
 use troupe_multimodal::embedding::Embedder;
 use troupe_multimodal::vision::PictureAnalysis;
@@ -121,6 +125,12 @@ struct ProcessingJob<'a> {
 impl ProcessingJob<'_> {
     async fn derive(&mut self, view: &DocumentsView) -> Result<DerivedFiles, ProcessingError> {
         let record = self.record;
+        if let Some(derived) = record.derived()
+            && record.has_outdated_terms()
+            && !record.is_outdated()
+        {
+            return Ok(renew_terms(derived, &self.tools.files).await?);
+        }
         let needs_vectors = self.tools.embedder.is_ready() && !record.is_produced();
         let kind = self.tools.embedder.kind();
         let twins = view
@@ -174,6 +184,7 @@ impl ProcessingJob<'_> {
             text_version,
             encoding,
             notes,
+            terms_version: TERMS_VERSION,
         })
     }
 
@@ -235,7 +246,7 @@ impl ProcessingJob<'_> {
                     Ok(seen) => {
                         let said = seen.describe();
                         if said.is_empty() && unseen.is_empty() {
-                            unseen = ", and nothing was recognised in its images".to_owned();
+                            unseen = format!(", and {NOTHING_RECOGNISED}");
                         }
                         text.text.push_str(&said);
                         text.text.push('\n');

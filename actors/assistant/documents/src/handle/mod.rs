@@ -41,6 +41,8 @@ use crate::handle::upload::Uploads;
 use crate::remove_passed;
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
+/// Each version names the present one. Only while a view is being renewed can it take further steps, or lead in a circle.
+const VERSION_STEPS_MAX: usize = 8;
 /// How long a request waits for the writes of other nodes.
 pub(super) const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for fetching a file from another node.
@@ -413,10 +415,13 @@ impl DocumentsHandle {
         principal: &Principal,
     ) -> Result<Arc<DocumentEntry>, DocumentError> {
         let mut entry = self.version(id, principal).await?;
-        while let Some(present) = entry.record.replaced_by() {
+        for _ in 0..VERSION_STEPS_MAX {
+            let Some(present) = entry.record.replaced_by() else {
+                return Ok(entry);
+            };
             entry = self.version(present, principal).await?;
         }
-        Ok(entry)
+        Err(DocumentError::NotReady(entry.record.name.clone()))
     }
 
     /// As [`entry`](Self::entry), for a request that needs the content.

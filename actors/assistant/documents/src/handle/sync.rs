@@ -1,12 +1,31 @@
-//! The node's part in the sync of a folder: the limits before it, and its reports.
+//! The node's part in the sync of a folder: the limits before it, its reports, and the syncs that have failed.
+
+use std::collections::HashMap;
 
 use troupe_protocol::access::Principal;
-use troupe_protocol::document::{CollectionName, SyncReport, SyncState, SyncTarget};
+use troupe_protocol::document::{
+    CollectionName, DocumentId, PictureModels, StaleDocument, StaleReason, SyncReport, SyncState, SyncTarget,
+};
 use troupe_runtime::clock;
+use troupe_store::BlobId;
 
 use super::DocumentsHandle;
 use crate::error::{DocumentError, SYNC_REPORT_BYTES_MAX};
 use crate::record::{CollectionRecord, CollectionRight, SyncRecord, Uploader};
+
+/// Length of the ID of a failed sync, in hexadecimal digits.
+const FAILURE_ID_CHARS: usize = 12;
+
+/// A collection whose last sync has failed, and whose warning is not dismissed.
+#[derive(Debug, Clone)]
+pub struct FailedSync {
+    /// The same on all nodes.
+    pub id: String,
+    /// Nothing if the principal may not know of the collection.
+    pub collection: Option<CollectionName>,
+    /// Without paths and errors.
+    pub state: SyncState,
+}
 
 /// What collections know about the folders that they mirror.
 #[derive(Clone, Copy)]
@@ -23,6 +42,7 @@ impl FolderSyncs<'_> {
         self,
         name: &CollectionName,
         file_bytes_max: u64,
+        picture_models: PictureModels,
         principal: &Principal,
     ) -> Result<SyncTarget, DocumentError> {
         self.documents.catch_up().await;
@@ -44,59 +64,94 @@ impl FolderSyncs<'_> {
             .trees
             .collection(name)?
             .filter(|known| known.shows_to(principal, &policy));
-        let state = match &known {
-            Some(known) => self.state(known, principal)?,
+        let mut record = match &known {
+            Some(known) => self.record_for(known, principal)?,
             None => None,
         };
+        let mut pictures_without_text = Vec::new();
+        // Other models may find something in these pictures.
+        if let Some(record) = &mut record
+            && picture_models == PictureModels::Text
+        {
+            pictures_without_text.append(&mut record.pictures_without_text);
+        }
         let left_in_cluster = capacity.documents_max.saturating_sub(view.present().count());
         Ok(SyncTarget {
             is_new: known.is_none() && !name.is_personal(),
             takes_reports: !name.is_personal(),
-            report: state.map(|state| state.report),
+            report: record.map(|record| record.report),
             file_bytes_max,
             documents_left: capacity
                 .documents_per_user_max
                 .saturating_sub(documents)
                 .min(left_in_cluster),
             bytes_left: capacity.document_bytes_per_user_max.saturating_sub(bytes),
+            picture_models: Some(picture_models),
+            pictures_without_text,
         })
     }
 
-    /// Stores the report of a sync. It creates a new collection, so that what is left out is known before the first upload.
+    /// Stores the report of a sync, and marks the documents that it names. It creates a new collection, so that what is left out is
+    /// known before the first upload. The personal collection takes only the marks.
     ///
     /// # Errors
     /// When the principal may not write to the collection, the report is too large, or the write fails.
     pub async fn report(
         self,
         name: &CollectionName,
-        report: SyncReport,
+        mut report: SyncReport,
         principal: &Principal,
     ) -> Result<(), DocumentError> {
+        let stale_documents = report.stale_documents.take();
         if name.is_personal() {
-            return Err(DocumentError::NoCollection(name.to_string()));
+            let stale = stale_documents.ok_or_else(|| DocumentError::NoCollection(name.to_string()))?;
+            return self.mark_documents(name, &stale, principal).await;
         }
+        let pictures = report.pictures_without_text.take();
         let bytes = serde_json::json!(report).to_string().len();
         if bytes > SYNC_REPORT_BYTES_MAX {
             return Err(DocumentError::ReportTooLarge(bytes));
         }
-        let trees = &self.documents.shared.tools.trees;
+        report.pictures_without_text = pictures;
         let now = clock::now();
-        let completed_at = if report.is_complete() {
-            Some(now)
-        } else {
-            trees.sync(name)?.and_then(|earlier| earlier.completed_at)
+        let next = |earlier: Option<SyncRecord>| match earlier {
+            Some(earlier) => earlier.after_report(report.clone(), principal.identity(), now),
+            None => SyncRecord::first(report.clone(), principal.identity(), now),
         };
-        let record = SyncRecord {
-            report,
-            reporter: principal.identity(),
-            reported_at: now,
-            completed_at,
-        };
+        let trees = &self.documents.shared.tools.trees;
         trees
-            .put_sync(name, &record, |known| self.admit_report(name, known, principal))
+            .put_sync(name, next, |known| self.admit_report(name, known, principal))
             .await?;
         self.documents.shared.refresh_view()?;
+        if stale_documents.is_some() || report.is_complete() {
+            let stale = stale_documents.unwrap_or_default();
+            self.mark_documents(name, &stale, principal).await?;
+        }
         Ok(())
+    }
+
+    /// Marks these documents of a collection that the principal may write to, and no others.
+    async fn mark_documents(
+        self,
+        name: &CollectionName,
+        stale: &[StaleDocument],
+        principal: &Principal,
+    ) -> Result<(), DocumentError> {
+        let reasons: HashMap<DocumentId, StaleReason> =
+            stale.iter().map(|stale| (stale.id, stale.reason)).collect();
+        let mut changes = Vec::new();
+        for entry in self.documents.view().present() {
+            let record = &entry.record;
+            let is_mirrored = record.collection == *name
+                && record.version.is_some()
+                && (!name.is_personal() || record.giver.is(principal));
+            let reason = reasons.get(&record.id).copied();
+            if is_mirrored && record.stale != reason {
+                changes.push((record.id, reason));
+            }
+        }
+        self.documents.shared.tools.trees.mark_stale(&changes).await?;
+        Ok(self.documents.shared.refresh_view()?)
     }
 
     fn admit_report(
@@ -134,24 +189,56 @@ impl FolderSyncs<'_> {
         Ok(None)
     }
 
-    /// The states of all watched folders, each with its collection if the principal may know of that.
-    pub fn watched_folders(self, principal: &Principal) -> Vec<(Option<CollectionName>, SyncState)> {
+    /// The syncs that need a warning.
+    pub fn failures(self, principal: &Principal) -> Vec<FailedSync> {
         let view = self.documents.view();
-        let mut watched = Vec::new();
+        let policy = view.policy.load_full();
+        let mut failures = Vec::new();
         for known in view.collections.values() {
-            // The status names unreadable records by itself.
-            if let Ok(Some(state)) = self.state(known, principal)
-                && state.report.is_watching
-            {
-                watched.push((
-                    known
-                        .shows_to(principal, &view.policy.load())
-                        .then(|| known.name.clone()),
+            if let Some((id, state)) = self.failure_of(known) {
+                failures.push(FailedSync {
+                    id,
+                    collection: known.shows_to(principal, &policy).then(|| known.name.clone()),
                     state,
-                ));
+                });
             }
         }
-        watched
+        failures
+    }
+
+    /// Ends the warning about a failed sync. Results still say how old the collection is.
+    ///
+    /// # Errors
+    /// When the write fails.
+    pub async fn dismiss(self, id: &str) -> Result<(), DocumentError> {
+        let view = self.documents.view();
+        let mut collections = view.collections.values();
+        let found = collections.find(|known| self.failure_of(known).is_some_and(|(own, _)| own == id));
+        if let Some(known) = found {
+            let dismiss = |record: &mut SyncRecord| record.is_dismissed = record.is_stale(clock::now());
+            let trees = &self.documents.shared.tools.trees;
+            trees.change_sync(&known.name, dismiss).await?;
+        }
+        Ok(())
+    }
+
+    /// The ID and the state of a sync that needs a warning.
+    fn failure_of(self, collection: &CollectionRecord) -> Option<(String, SyncState)> {
+        // The status names unreadable records by itself.
+        let Ok(Some(mut record)) = self.documents.shared.tools.trees.sync(&collection.name) else {
+            return None;
+        };
+        let now = clock::now();
+        if record.is_dismissed || !record.is_stale(now) {
+            return None;
+        }
+        // The name alone would let an operator confirm a guess of a private collection.
+        let identity = format!("{}\n{}", collection.name, record.report.source);
+        record.forget_paths();
+        record.report.exclude.clear();
+        let mut id = BlobId::of(identity.as_bytes()).to_string();
+        id.truncate(FAILURE_ID_CHARS);
+        Some((id, record.into_state(now)))
     }
 
     pub(crate) fn state(
@@ -159,6 +246,16 @@ impl FolderSyncs<'_> {
         collection: &CollectionRecord,
         principal: &Principal,
     ) -> Result<Option<SyncState>, DocumentError> {
+        let record = self.record_for(collection, principal)?;
+        Ok(record.map(|record| record.into_state(clock::now())))
+    }
+
+    /// The record, without paths and errors unless the principal may read the collection.
+    fn record_for(
+        self,
+        collection: &CollectionRecord,
+        principal: &Principal,
+    ) -> Result<Option<SyncRecord>, DocumentError> {
         let Some(mut record) = self.documents.shared.tools.trees.sync(&collection.name)? else {
             return Ok(None);
         };
@@ -166,6 +263,6 @@ impl FolderSyncs<'_> {
             record.forget_paths();
             record.report.exclude.clear();
         }
-        Ok(Some(record.into_state(clock::now())))
+        Ok(Some(record))
     }
 }

@@ -89,6 +89,8 @@ impl DocumentWriter<'_> {
             conversations: Vec::new(),
             version,
             follows_rights: false,
+            stale: None,
+            failed_version: None,
         };
         if let Some(collection) = self.documents.shared.tools.trees.collection(&record.collection)? {
             self.admit(&mut record, &collection, principal)?;
@@ -97,9 +99,14 @@ impl DocumentWriter<'_> {
             Some(_) => present.filter(|present| present.file == record.file),
             None => self.same_as(&record, principal),
         };
-        if let Some(same) = same
+        if let Some(mut same) = same
             && self.keeps(&same, record.passing_until).await?
         {
+            if record.version.is_some() && same.stale.take().is_some() {
+                let shared = &self.documents.shared;
+                shared.tools.trees.mark_stale(&[(same.id, None)]).await?;
+                shared.refresh_view()?;
+            }
             let has_failed = matches!(same.stage, ProcessingStage::Failed { .. });
             let has_other_encoding =
                 record.media_type.contains(CHARSET) && same.media_type != record.media_type;

@@ -102,6 +102,15 @@ impl IndexSegment {
         segment
     }
 
+    /// The same with terms that are made anew of the document's text.
+    #[must_use]
+    pub fn with_terms_of(self, text: &str) -> Self {
+        let places = (0..self.len()).filter_map(|number| self.place(number));
+        let passages: Vec<PassageText> = places.map(|place| PassageText::of(&place, text)).collect();
+        let words = InvertedIndex::build(terms_of_all(&passages, |passage| passage.text.as_str()));
+        Self { words, ..self }
+    }
+
     /// The same with vectors, one for each passage; without any when there are more or fewer.
     #[must_use]
     pub fn with_vectors(self, vectors: PassageVectors) -> Self {

@@ -10,8 +10,7 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde_json::Value;
 use troupe_protocol::access::Principal;
-use troupe_protocol::document::DocumentId;
-use troupe_protocol::document::cited_address;
+use troupe_protocol::document::{DocumentId, StaleReason, cited_address};
 use troupe_protocol::text::shortened;
 use troupe_reading::sql::query::RowLimit;
 
@@ -64,6 +63,7 @@ pub struct TableSource {
     /// How the table differs from the document.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    pub stale: Option<StaleReason>,
 }
 
 impl std::fmt::Display for TableSource {
@@ -272,6 +272,7 @@ impl DocumentTables<'_> {
                 continue;
             }
             file_bytes += record.size_bytes;
+            listing.documents.push(record.id);
             for (table, source) in self.tables_of(file, principal, deadline).await? {
                 self.add_to_listing(&mut listing, &file.1, table.table(), &source)
                     .await?;
@@ -367,6 +368,7 @@ impl DocumentTables<'_> {
                     .page_at(table.last_part_at)
                     .filter(|last| Some(*last) != page),
                 notes: [&notes[..], entry.record.notes()].concat(),
+                stale: entry.record.stale,
             };
             let database = Arc::clone(&database);
             (

@@ -68,6 +68,7 @@ impl ResultQueries<'_> {
                     page: None,
                     last_page: None,
                     notes: [&text.notes[..], &bound.table().notes[..]].concat(),
+                    stale: None,
                 };
                 tables.push((bound, source));
             }

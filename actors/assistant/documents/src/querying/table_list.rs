@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use troupe_protocol::document::DocumentId;
 use troupe_reading::sql::columns::ColumnType;
 use troupe_reading::sql::database::{Database, Layout, Table};
 use troupe_reading::sql::names;
@@ -24,6 +25,8 @@ pub struct TableListing {
     pub text: Option<String>,
     /// All tables of each document that was loaded.
     pub tables: Vec<Value>,
+    /// The documents that were loaded.
+    pub documents: Vec<DocumentId>,
     /// Whether further documents may have tables.
     pub is_cut: bool,
 }

@@ -21,8 +21,6 @@ pub use statements::{Statement, StatementShape, rows, statements};
 pub use terms::{QuestionTerm, Stems, terms};
 
 pub const NOTHING_FOUND: &str = "I found nothing about this in your documents.";
-/// What precedes a quotation with a confidence below [`SURE_MIN`].
-pub const IN_DOUBT: &str = "I am not sure that this answers your question. The closest passage says:";
 pub const SURE_MIN: f32 = 0.5;
 /// Longest beginning of a document that is quoted, in characters.
 const BEGINNING_CHARS_MAX: usize = 320;
@@ -176,9 +174,18 @@ pub fn answer(passages: &[FoundPassage], best: Option<&QuoteCandidate>) -> (Stri
     let source = escape_markdown(&source(found, &best.statement.headings));
     let quotation = format!("{text} [1]\n\n[1] {source}");
     match best.confidence() {
-        confidence if confidence < SURE_MIN => (format!("{IN_DOUBT}\n\n{quotation}"), confidence),
+        confidence if confidence < SURE_MIN => {
+            let doubt = introduce_closest(found.cited_name());
+            (format!("{doubt}\n\n{quotation}"), confidence)
+        }
         confidence => (quotation, confidence),
     }
+}
+
+/// What precedes a quotation from this document with a confidence below [`SURE_MIN`].
+pub fn introduce_closest(document: &str) -> String {
+    let document = escape_markdown(document);
+    format!("I am not sure that this answers your question. The closest passage is in {document}:")
 }
 
 /// The first sentences of the passage with which a document begins, cited by this number.
@@ -195,10 +202,13 @@ pub fn beginning(number: usize, first: &FoundPassage) -> String {
     format!("{name} begins:\n\n{text}{doubts} [{number}]\n\n[{number}] {source}")
 }
 
-/// The source of a statement below these headings, as `contract.pdf, page 4 (Terms › Notice)`.
+/// The source of a statement below these headings, as `contract.pdf, page 4 (Terms › Notice)`, with the mark of a stale document.
 pub fn source(found: &FoundPassage, headings: &[String]) -> String {
     let page = found.passage.page.map(|page| format!(", page {page}"));
-    let place = format!("{}{}", found.cited_name(), page.unwrap_or_default());
+    let mut place = format!("{}{}", found.cited_name(), page.unwrap_or_default());
+    if let Some(reason) = found.stale {
+        place.extend([", ", reason.label()]);
+    }
     match without_groups(&headings.join(BETWEEN_HEADINGS)).as_str() {
         "" => place,
         headings => format!("{place} ({headings})"),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use troupe_multimodal::embedding::OwnModel;
 use troupe_protocol::access::{KeyId, Principal};
 use troupe_protocol::document::cited_address;
-use troupe_protocol::document::{CollectionName, Document, DocumentId, DocumentStatus};
+use troupe_protocol::document::{CollectionName, Document, DocumentId, DocumentStatus, StaleReason};
 use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::time::Timestamp;
@@ -22,6 +22,8 @@ pub use trees::{ChangedRecord, DOCUMENTS_TREE, DocumentTrees};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
 pub const TEXT_VERSION: u32 = 5;
+/// The version of the terms that are made of a text. A higher one has stored texts indexed again, without reading their files.
+pub const TERMS_VERSION: u32 = 1;
 /// What stands before the encoding in a stored media type.
 pub const CHARSET: &str = "; charset=";
 const OPEN_DOCUMENT_SHEET: &str = "application/vnd.oasis.opendocument.spreadsheet";
@@ -114,6 +116,9 @@ pub struct DerivedFiles {
     /// What was not read, and what is wrong with the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// The [`TERMS_VERSION`] of the index; 0 for releases that split a word at a combining mark.
+    #[serde(default, skip_serializing_if = "has_no_version")]
+    pub terms_version: u32,
 }
 
 impl ProcessingStage {
@@ -166,6 +171,10 @@ pub struct DocumentRecord {
     /// release 0.3 could have added stay open to their givers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows_rights: bool,
+    /// How the present version differs from its file.
+    pub stale: Option<StaleReason>,
+    /// The later upload that could not be read, and in whose place this version is the present one again.
+    pub failed_version: Option<DocumentId>,
 }
 
 /// The place of a document among those with its path.
@@ -247,6 +256,12 @@ impl DocumentRecord {
             && Kind::of_media_type(&self.media_type).is_some_and(|kind| kind != Kind::Picture)
     }
 
+    /// Whether an earlier release made the terms of its index.
+    pub fn has_outdated_terms(&self) -> bool {
+        self.derived()
+            .is_some_and(|derived| derived.terms_version < TERMS_VERSION)
+    }
+
     /// Whether the document has no result yet.
     pub fn is_awaited(&self) -> bool {
         matches!(
@@ -309,6 +324,8 @@ impl DocumentRecord {
             encoding: self.derived().and_then(|derived| derived.encoding.clone()),
             notes: self.notes().to_vec(),
             problem,
+            stale: self.stale,
+            failed_version: self.failed_version,
         }
     }
 }

@@ -1,5 +1,8 @@
 //! The replicated trees that hold the records of documents and collections, and the versions of each path.
 
+mod syncs;
+mod versions;
+
 use troupe_blobs::RecordedBlobs;
 use troupe_protocol::access::RuleCaller;
 use troupe_protocol::document::{CollectionName, DocumentId};
@@ -20,8 +23,6 @@ const COLLECTIONS_TREE: &str = "document_collections";
 const PATHS_TREE: &str = "document_paths";
 const SYNCS_TREE: &str = "document_syncs";
 const SCHEMA_VERSION: u16 = 1;
-/// Versions of a document, with the present one. A further version removes the oldest.
-const VERSIONS_MAX: usize = 100;
 
 const DOCUMENTS_LIFE_CYCLE: LifeCycle =
     LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
@@ -175,30 +176,6 @@ impl DocumentTrees {
         self.write_decided(add).await
     }
 
-    /// Makes `new` the present one of these versions.
-    fn replace(
-        &self,
-        batch: &mut RecordBatch,
-        ids: &mut Vec<DocumentId>,
-        new: DocumentId,
-    ) -> Result<(), StoreError> {
-        let surplus = (ids.len() + 1).saturating_sub(VERSIONS_MAX);
-        for id in ids.drain(..surplus) {
-            self.documents.remove_into(batch, &id.to_string());
-        }
-        for key in ids.iter().map(ToString::to_string) {
-            if let Some(mut known) = self.documents.get_versioned(&key)?
-                && let Some(version) = &mut known.value.version
-            {
-                version.replaced_by = Some(new);
-                self.documents.guard_into(batch, &key, Some(known.version));
-                self.documents.put_into(batch, &key, &known.value)?;
-            }
-        }
-        ids.push(new);
-        Ok(())
-    }
-
     /// Gives all versions of a document the path of `target`. `admit` decides on the collection, and completes the present version.
     ///
     /// # Errors
@@ -246,19 +223,6 @@ impl DocumentTrees {
             Ok(())
         };
         self.write_decided(write).await
-    }
-
-    /// Sets the stage of a document, unless its encoding has changed since `read`. Returns whether the document still exists.
-    ///
-    /// # Errors
-    /// When the write fails.
-    pub async fn advance(&self, read: &DocumentRecord, stage: ProcessingStage) -> Result<bool, WriteError> {
-        let advance = |record: &mut DocumentRecord| {
-            if record.media_type == read.media_type {
-                record.stage = stage.clone();
-            }
-        };
-        self.change(read.id, advance).await
     }
 
     /// Has the file of a document read again as this media type. Returns whether the document still exists.
@@ -391,31 +355,6 @@ impl DocumentTrees {
             change(&mut known)?;
             self.collections.put_into(batch, name.as_str(), &known)?;
             Ok(known)
-        };
-        self.write_decided(write).await
-    }
-
-    /// # Errors
-    /// When the record cannot be read.
-    pub fn sync(&self, name: &CollectionName) -> Result<Option<SyncRecord>, StoreError> {
-        self.syncs.get(name.as_str())
-    }
-
-    /// Stores a report. `admit` decides on the collection as it is at the write, and returns one that is to be created.
-    ///
-    /// # Errors
-    /// When `admit` refuses, or the write fails.
-    pub async fn put_sync(
-        &self,
-        name: &CollectionName,
-        record: &SyncRecord,
-        admit: impl Fn(Option<CollectionRecord>) -> Result<Option<CollectionRecord>, DocumentError>,
-    ) -> Result<(), DocumentError> {
-        let write = |batch: &mut RecordBatch| -> Result<(), DocumentError> {
-            if let Some(new) = admit(self.guarded_collection(batch, name)?)? {
-                self.collections.put_into(batch, name.as_str(), &new)?;
-            }
-            Ok(self.syncs.put_into(batch, name.as_str(), record)?)
         };
         self.write_decided(write).await
     }

@@ -3,7 +3,7 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 
 use super::*;
-use crate::index::indexed;
+use crate::index::{PassageText, indexed};
 use crate::passages::DocumentText;
 use crate::record::DerivedFiles;
 use troupe_protocol::error::{Code, Problem};
@@ -98,4 +98,43 @@ async fn text_of_pictures_stays_on_a_node_that_cannot_read_them() {
     let (document, text) = read_again(bed_of(&store, Reranker::new(Vec::new()), blind).await, id).await;
     assert_eq!(text, earlier);
     assert!(document.notes[0].contains("no model"), "{document:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stored_text_with_decomposed_letters_is_indexed_again() {
+    let (_folder, store) = store();
+    let ada = named("ada", Role::User);
+    let text = "Die Ku\u{308}ndigungsfrist ist kurz.";
+    let earlier = bed(&store).await;
+    let added = earlier.add("vertrag.txt", text.as_bytes(), None, &ada).await;
+    let entry = Arc::clone(&earlier.documents.view().documents[&added.id]);
+    earlier.root.shutdown().await;
+    let place = entry.segment.as_ref().unwrap().place(0).unwrap();
+    let split_at_mark = PassageText {
+        text: text.replace('\u{308}', " "),
+    };
+    let segment = IndexSegment::build(0, &[place], &[split_at_mark]);
+    let tools = &earlier.documents.shared.tools;
+    let stage = ProcessingStage::Ready(DerivedFiles {
+        segment: tools.files.keep(segment.to_bytes().into()).await.unwrap(),
+        terms_version: 0,
+        ..entry.record.derived().unwrap().clone()
+    });
+    assert!(tools.trees.advance(&entry.record, stage).await.unwrap());
+
+    let bed = bed(&store).await;
+    let is_indexed_again = || {
+        let view = bed.documents.view();
+        let entry = &view.documents[&added.id];
+        entry.is_loaded() && !entry.record.has_outdated_terms()
+    };
+    eventually(PATIENCE, is_indexed_again).await.unwrap();
+    for word in [
+        "K\u{fc}ndigungsfrist",
+        "Ku\u{308}ndigungsfrist",
+        "Kuendigungsfrist",
+    ] {
+        assert_eq!(bed.find(word, &ada).await.len(), 1, "{word}");
+    }
+    bed.root.shutdown().await;
 }

@@ -74,9 +74,14 @@ async fn list_documents(
     let next_offset = (end < documents.len()).then_some(end);
     let mut documents: Vec<Document> = documents.into_iter().take(end).skip(query.offset).collect();
     owners::name_users(&state, &mut documents);
+    let names = documents.iter().map(|document| &document.collection);
+    let stale_collections = state
+        .documents
+        .stale_collections(names.chain(collection), &caller.principal);
     Ok(Json(DocumentList {
         documents,
         next_offset,
+        stale_collections,
     }))
 }
 
@@ -274,6 +279,7 @@ async fn search_documents(
         .await?;
     Ok(Json(FoundPassages {
         passages: found.passages,
+        stale_collections: found.stale_collections,
     }))
 }
 
@@ -401,12 +407,15 @@ async fn show_passages(
     ApiPath(id): ApiPath<String>,
     ApiQuery(query): ApiQuery<PassagesQuery>,
 ) -> ApiResult<Json<PassageList>> {
+    let id = document(&id)?;
     let passages = state
         .documents
         .searcher()
-        .passages(document(&id)?, query.around, &caller.principal);
-    let passages = passages.await?;
-    Ok(Json(PassageList { passages }))
+        .passages(id, query.around, &caller.principal);
+    Ok(Json(PassageList {
+        passages: passages.await?,
+        stale_collections: state.documents.stale_collections_of(&[id], &caller.principal),
+    }))
 }
 
 /// Lists images that look similar to this image, most similar first.

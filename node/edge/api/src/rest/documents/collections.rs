@@ -5,7 +5,8 @@ use crate::state::ApiState;
 use axum::{Json, extract::State};
 use http::StatusCode;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
-use troupe_protocol::document::{SyncReport, SyncTarget};
+use troupe_protocol::document::{PictureModels, SyncReport, SyncTarget};
+use troupe_protocol::routing::ModelState;
 use troupe_protocol::{
     document::{Collection, CollectionList, CollectionName, CollectionPatch, RemoveCollectionQuery},
     error::Code,
@@ -96,13 +97,24 @@ async fn show_sync_target(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<SyncTarget>> {
     let file_bytes_max = state.config.documents.file_bytes_max.count() as u64;
-    Ok(Json(
-        state
-            .documents
-            .syncs()
-            .target(&collection(&name)?, file_bytes_max, &caller.principal)
-            .await?,
-    ))
+    let name = collection(&name)?;
+    let target = state
+        .documents
+        .syncs()
+        .target(&name, file_bytes_max, picture_models(&state), &caller.principal)
+        .await?;
+    Ok(Json(target))
+}
+
+fn picture_models(state: &ApiState) -> PictureModels {
+    let vision = &state.vision;
+    if vision.reads().state == ModelState::Missing {
+        PictureModels::Missing
+    } else if vision.compares() || vision.endpoint_totals().is_some() {
+        PictureModels::TextAndPhotos
+    } else {
+        PictureModels::Text
+    }
 }
 
 /// Stores the report of a sync, and creates the collection if it does not exist.

@@ -1,0 +1,128 @@
+//! Which version of a path is the present one: the latest upload, or the version before it if that upload cannot be read.
+
+use troupe_protocol::document::{DocumentId, StaleReason};
+use troupe_reading::Kind;
+use troupe_store::{RecordBatch, StoreError, WriteError};
+
+use super::DocumentTrees;
+use crate::record::{DocumentRecord, ProcessingStage};
+
+/// Versions of a document, with the present one. A further version removes the oldest.
+const VERSIONS_MAX: usize = 100;
+
+impl DocumentTrees {
+    /// Makes `new` the present one of these versions.
+    pub(super) fn replace(
+        &self,
+        batch: &mut RecordBatch,
+        ids: &mut Vec<DocumentId>,
+        new: DocumentId,
+    ) -> Result<(), StoreError> {
+        // Each sync tries a damaged file again, and these attempts must not displace the versions that answers cite.
+        if let Some(present) = ids.last()
+            && let Some(present) = self.documents.get(&present.to_string())?
+            && let Some(failed) = present.failed_version
+            && ids.contains(&failed)
+        {
+            ids.retain(|id| *id != failed);
+            self.documents.remove_into(batch, &failed.to_string());
+        }
+        let surplus = (ids.len() + 1).saturating_sub(VERSIONS_MAX);
+        for id in ids.drain(..surplus) {
+            self.documents.remove_into(batch, &id.to_string());
+        }
+        self.mark_replaced(batch, ids, new)?;
+        ids.push(new);
+        Ok(())
+    }
+
+    /// Sets the stage of a document, unless its encoding has changed since `read`. Returns whether the document still exists.
+    ///
+    /// # Errors
+    /// When the write fails.
+    pub async fn advance(&self, read: &DocumentRecord, stage: ProcessingStage) -> Result<bool, WriteError> {
+        let key = read.id.to_string();
+        let write = |batch: &mut RecordBatch| -> Result<bool, WriteError> {
+            let Some(mut known) = self.documents.get_versioned(&key)? else {
+                return Ok(false);
+            };
+            if known.value.media_type == read.media_type {
+                known.value.stage = stage.clone();
+            }
+            // A picture that has lost its text is no damaged file, and its former text must not answer.
+            if has_failed(&known.value) && known.value.kind() != Kind::Picture {
+                self.restore_earlier_version(batch, &mut known.value)?;
+            }
+            self.documents.guard_into(batch, &key, Some(known.version));
+            self.documents.put_into(batch, &key, &known.value)?;
+            Ok(true)
+        };
+        self.write_decided(write).await
+    }
+
+    /// Has the latest version that has not failed replace a present one that has. The failed version stays, because its uploader
+    /// asks for its problem.
+    fn restore_earlier_version(
+        &self,
+        batch: &mut RecordBatch,
+        failed: &mut DocumentRecord,
+    ) -> Result<(), StoreError> {
+        let Some(version) = &mut failed.version else {
+            return Ok(());
+        };
+        let mut others = self.guarded_versions(batch, &version.key)?;
+        if others.pop() != Some(failed.id) {
+            return Ok(());
+        }
+        let mut earlier = None;
+        for id in &others {
+            if let Some(known) = self.documents.get_versioned(&id.to_string())?
+                && !has_failed(&known.value)
+            {
+                earlier = Some(known);
+            }
+        }
+        let Some(mut earlier) = earlier else {
+            return Ok(());
+        };
+        let earlier_id = earlier.value.id;
+        others.retain(|id| *id != earlier_id);
+        self.mark_replaced(batch, &others, earlier_id)?;
+        version.replaced_by = Some(earlier_id);
+        others.extend([failed.id, earlier_id]);
+        self.paths.put_into(batch, &version.key, &others)?;
+
+        if let Some(version) = &mut earlier.value.version {
+            version.replaced_by = None;
+        }
+        earlier.value.stale = Some(StaleReason::EarlierVersion);
+        earlier.value.failed_version = Some(failed.id);
+        let key = earlier_id.to_string();
+        self.documents.guard_into(batch, &key, Some(earlier.version));
+        self.documents.put_into(batch, &key, &earlier.value)
+    }
+
+    fn mark_replaced(
+        &self,
+        batch: &mut RecordBatch,
+        ids: &[DocumentId],
+        present: DocumentId,
+    ) -> Result<(), StoreError> {
+        for key in ids.iter().map(ToString::to_string) {
+            if let Some(mut known) = self.documents.get_versioned(&key)?
+                && let Some(version) = &mut known.value.version
+            {
+                version.replaced_by = Some(present);
+                known.value.stale = None;
+                known.value.failed_version = None;
+                self.documents.guard_into(batch, &key, Some(known.version));
+                self.documents.put_into(batch, &key, &known.value)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn has_failed(record: &DocumentRecord) -> bool {
+    matches!(record.stage, ProcessingStage::Failed { .. })
+}

@@ -1,0 +1,46 @@
+//! New terms for a text that an earlier release has indexed. The file is not read again, so passages, citations and vectors stay.
+
+use std::time::Duration;
+
+use troupe_reading::ReadError;
+use troupe_runtime::{Deadline, blocking};
+use troupe_words::analysis;
+
+use crate::error::DocumentError;
+use crate::files::DocumentFiles;
+use crate::index::IndexSegment;
+use crate::record::{DerivedFiles, TERMS_VERSION};
+
+/// Timeout for fetching the text and the index from another node.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The same files with present terms. Only a text with decomposed letters gets another index.
+///
+/// # Errors
+/// When a blob cannot be fetched or stored now.
+pub async fn renew_terms(
+    derived: &DerivedFiles,
+    files: &DocumentFiles,
+) -> Result<DerivedFiles, DocumentError> {
+    let deadline = Deadline::within(FETCH_TIMEOUT);
+    let text = files.get(&derived.text, deadline).await?;
+    let segment = files.get(&derived.segment, deadline).await?;
+    let reindex = move || {
+        let text = String::from_utf8_lossy(&text);
+        if analysis::composed(&text) == text {
+            return None;
+        }
+        // The loading of an index reports a damaged one.
+        let segment = IndexSegment::from_bytes(&segment)?;
+        Some(segment.with_terms_of(&text).to_bytes())
+    };
+    let reindexed = blocking(reindex)
+        .await
+        .map_err(|panic| ReadError::NotBegun(panic.to_string()))?;
+    let mut renewed = derived.clone();
+    renewed.terms_version = TERMS_VERSION;
+    if let Some(bytes) = reindexed {
+        renewed.segment = files.keep(bytes.into()).await?;
+    }
+    Ok(renewed)
+}
