@@ -85,7 +85,7 @@ enum Command {
     Stop(stop::StopArgs),
     /// Show what needs attention, then the status of the node and its cluster.
     Status,
-    /// List warnings, and dismiss those about calls.
+    /// List warnings, and dismiss those about calls and syncs.
     #[command(subcommand)]
     Warning(warning::WarningCommand),
     /// Show the latest lines of the node's log.

@@ -190,7 +190,7 @@ warning_codes! {
     Suspended = "suspended",
         "An operator has suspended an actor.";
     SyncStuck = "sync_stuck",
-        "A collection no longer follows its watched folder, because its sync fails or has stopped reporting.";
+        "A collection no longer follows its folder, because its last sync has failed or has stopped reporting.";
     TimingsDiffer = "timings_differ",
         "Two nodes refuse their link, because their timings in `[cluster]` differ.";
     ToolsHeld = "tools_held",

@@ -89,7 +89,7 @@ pub struct Attention {
     pub duration_ms: Option<u32>,
     /// The client that made most of the failed calls.
     pub client: Option<String>,
-    /// ID of a warning about calls, with which a person can dismiss it.
+    /// ID of a warning about calls or a sync, with which a person can dismiss it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// At most five of the refused clients, the most refused first.

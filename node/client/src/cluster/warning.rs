@@ -17,9 +17,9 @@ pub enum WarningCommand {
     /// List the warnings and notes of the whole cluster, the most harmful first.
     #[command(alias = "ls")]
     List,
-    /// End a warning about calls on all nodes.
+    /// End a warning about calls or a sync on all nodes.
     ///
-    /// The warning returns if further calls fail, are slow or are refused.
+    /// The warning returns if further calls fail, are slow or are refused, or if a further sync fails.
     Dismiss {
         /// ID of the warning, as `troupe status` shows it.
         id: String,

@@ -8,8 +8,8 @@ mod settings;
 pub(crate) mod setup;
 pub(crate) mod sharing;
 pub(crate) mod sponsored_keys;
+mod syncs;
 pub(crate) mod warnings;
-mod watched_folders;
 pub(crate) mod withdrawal;
 
 use std::time::Duration;
@@ -60,9 +60,10 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 )]
 async fn show_status(State(state): State<ApiState>, caller: Caller) -> Json<NodeStatus> {
     let mut status = status_of(&state).await;
+    let findings = warnings_for(&state, &caller.principal).await;
     status
         .warnings
-        .extend(warnings_for(&state, &caller.principal).await);
+        .extend(findings.into_iter().map(|found| found.warning));
     status.warnings.sort_by_key(Warning::harm_order);
     Json(status)
 }
@@ -90,14 +91,15 @@ async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller) -> ApiResu
 }
 
 /// The warnings that only a person who asks gets: they depend on what the principal may know, or need all nodes.
-pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Warning> {
+pub(crate) async fn warnings_for(state: &ApiState, principal: &Principal) -> Vec<Attention> {
     let mut warnings = findings::warnings(state, principal).await;
     warnings.extend(descendant_keys::warnings(state, principal).await);
-    warnings.extend(watched_folders::warnings(state, principal));
     let (settings, balance) = tokio::join!(settings::warning(state), state.placement.balance_note());
     warnings.extend(settings);
     warnings.extend(balance);
-    warnings
+    let mut found = syncs::warnings(state, principal);
+    found.extend(warnings.into_iter().map(Attention::from));
+    found
 }
 
 /// A new node first copies the cluster's data.

@@ -6,6 +6,7 @@ use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::call_records::CallRecordError;
 use troupe_protocol::{
     access::RuleCaller,
+    api::WarningCode,
     call_record::{CallRecordPage, CallRecordQuery, plain_name},
     console::{CallHistory, CallHistoryQuery, ClusterEventPage, ClusterEventQuery, ExpectedDuration},
     error::Code,
@@ -121,7 +122,7 @@ async fn expect_duration(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Ends a warning about calls. It returns if further calls fail, are slow or are refused.
+/// Ends a warning about calls or a sync. It returns if further calls fail, are slow or are refused, or a further sync fails.
 #[utoipa::path(
     delete, path = "/api/v1/warnings/{id}", tag = "observation", params(("id" = String, Path)),
     responses((status = 204, description = "dismissed"))
@@ -131,6 +132,20 @@ async fn dismiss_warning(
     caller: Caller,
     ApiPath(id): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
+    let syncs = state.documents.syncs();
+    if syncs
+        .failures(&caller.principal)
+        .iter()
+        .any(|failure| failure.id == id)
+    {
+        // The name of a collection may be private.
+        let subject = format!("a collection ({})", WarningCode::SyncStuck);
+        let audited = state.auditing(&caller, "warning.dismiss", &subject);
+        let dismissed = syncs.dismiss(&id).await;
+        audited.ended(&dismissed);
+        dismissed?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
     let found = state.history.warning(&id).await?;
     let subject = match &found.tool {
         Some(tool) => format!("{}/{tool} ({})", found.warning.subject, found.warning.code),

@@ -77,9 +77,7 @@ pub(super) async fn show_overview(
         overview.warnings.extend(shared.into_iter().map(Attention::from));
         overview.warnings.extend(status::call_warnings(&state).await);
         let findings = status::warnings_for(&state, &caller.principal).await;
-        overview
-            .warnings
-            .extend(findings.into_iter().map(Attention::from));
+        overview.warnings.extend(findings);
         add_servers(&state, &caller, &mut overview).await;
     }
     of_nodes.sort_by_key(|found| found.node);
