@@ -178,7 +178,10 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
             let id = id_of(client, &document).await?.to_string();
             let document = client.get(&["documents", &id], &[]).await?;
             let passages = client.get(&["documents", &id, "passages"], &[]).await?;
-            let shown = json!({ "document": document, "passages": passages["passages"] });
+            let mut shown = json!({ "document": document, "passages": passages["passages"] });
+            if let Some(stale) = passages.get("stale_collections") {
+                shown["stale_collections"] = stale.clone();
+            }
             output.show(shown, |shown: Value| describe_one(&shown))?;
         }
         DocumentCommand::Download { document, file } => download(client, &document, &file, output).await?,

@@ -3,6 +3,7 @@
 mod addresses;
 mod freshness;
 mod rights;
+mod stale;
 mod sync;
 
 use std::fs;

@@ -13,7 +13,7 @@ use troupe_tests::{Node, NodeOptions, binary, eventually};
 use super::{WITHIN, ask, cited, documents, search, write};
 use crate::documents::read;
 
-const LOCKED: &[u8] = include_bytes!("../../../../actors/assistant/reading/samples/locked.pdf");
+pub(super) const LOCKED: &[u8] = include_bytes!("../../../../actors/assistant/reading/samples/locked.pdf");
 
 pub(super) async fn sync(node: &Node, folder: &Path, options: &[&str]) -> Printed {
     let command = [

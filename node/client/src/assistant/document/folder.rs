@@ -9,21 +9,17 @@ use std::{
 };
 
 use sha2::{Digest, Sha256};
+use troupe_protocol::document::has_document_extension;
 use unicode_normalization::UnicodeNormalization;
 
 use super::filter::FileFilter;
 use crate::error::CliError;
 
-/// The node reads any text, but the keys, programs and videos in a folder must not be sent to it on trial.
-const EXTENSIONS: [&str; 37] = [
-    "pdf", "docx", "docm", "doc", "xlsx", "xlsm", "xls", "pptx", "pptm", "ppt", "odt", "ods", "odp", "rtf",
-    "html", "htm", "xhtml", "md", "markdown", "txt", "text", "rst", "adoc", "csv", "tsv", "tab", "eml",
-    "mht", "mhtml", "png", "jpg", "jpeg", "webp", "gif", "bmp", "tif", "tiff",
-];
 pub(super) const CHANGED: &str = "the file changed while it was read";
 pub(super) const EXCLUDED: &str = "excluded";
 pub(super) const UNSUPPORTED: &str = "unsupported format";
 pub(super) const EMPTY_FOLDER: &str = "empty folder";
+pub(super) const EMPTY_FILE: &str = "empty file";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LocalFile {
@@ -100,6 +96,14 @@ impl LocalFolder {
         Ok(folder)
     }
 
+    /// Whether a pattern leaves out this file, or one of its folders.
+    pub fn excludes(&self, path: &str) -> bool {
+        let folders = path.match_indices('/').map(|(end, _)| &path[..end]);
+        folders
+            .chain([path])
+            .any(|part| self.skipped.get(part) == Some(&EXCLUDED))
+    }
+
     /// Takes the entries of one folder, and returns its subfolders.
     fn list(
         &mut self,
@@ -158,12 +162,8 @@ fn examine(entry: &DirEntry, path: &str, filter: &FileFilter) -> io::Result<Fold
     if kind.is_symlink() {
         return Ok(FolderEntry::Skipped("symbolic link"));
     }
-    let extension = name
-        .rsplit_once('.')
-        .map(|(_, extension)| extension.to_lowercase());
-    let is_supported = kind.is_file()
-        && (extension.is_some_and(|extension| EXTENSIONS.contains(&extension.as_str()))
-            || filter.includes(path));
+    // The node reads any text, but the keys, programs and videos in a folder must not be sent to it on trial.
+    let is_supported = kind.is_file() && (has_document_extension(name) || filter.includes(path));
     if !is_supported && !kind.is_dir() {
         return Ok(FolderEntry::Skipped(UNSUPPORTED));
     }
@@ -175,7 +175,7 @@ fn examine(entry: &DirEntry, path: &str, filter: &FileFilter) -> io::Result<Fold
     }
     let file = LocalFile::new(entry.path(), &entry.metadata()?);
     Ok(match file.size_bytes {
-        0 => FolderEntry::Skipped("empty file"),
+        0 => FolderEntry::Skipped(EMPTY_FILE),
         _ => FolderEntry::File(file),
     })
 }

@@ -22,6 +22,7 @@ fn owners_are_users_or_keys_without_a_user() {
         &DocumentList {
             documents,
             next_offset: None,
+            stale_collections: Vec::new(),
         },
         true,
     );

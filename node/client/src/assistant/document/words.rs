@@ -2,9 +2,10 @@
 
 use std::fmt::Write;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use troupe_protocol::document::{
-    Document, DocumentList, FoundPassages, PassageList, SimilarPicture, SimilarPictures,
+    Document, DocumentList, FoundPassages, PassageList, SimilarPicture, SimilarPictures, StaleCollection,
+    StaleReason,
 };
 
 use crate::output::{Table, ago, or_dash, shortened};
@@ -32,7 +33,7 @@ pub(super) fn table(list: &DocumentList, with_owners: bool) -> String {
         };
         let cells = [
             document.id.to_string(),
-            label(document).to_owned(),
+            with_mark(label(document), document.stale),
             document.collection.to_string(),
             status,
             or_dash(document.pages),
@@ -42,7 +43,26 @@ pub(super) fn table(list: &DocumentList, with_owners: bool) -> String {
         let owner = with_owners.then(|| owner(document.user.as_ref(), &document.owner));
         table.whole_row(cells.into_iter().chain(owner));
     }
-    table.or("no documents; add one with `troupe document add FILE`")
+    let text = table.or("no documents; add one with `troupe document add FILE`");
+    with_ages(text, &list.stale_collections)
+}
+
+fn with_mark(name: &str, stale: Option<StaleReason>) -> String {
+    match stale {
+        Some(reason) => format!("{name} ({})", reason.label()),
+        None => name.to_owned(),
+    }
+}
+
+/// A result with a last line for each collection that may be out of date.
+fn with_ages(mut text: String, collections: &[StaleCollection]) -> String {
+    for collection in collections {
+        if !text.ends_with('\n') {
+            text.push('\n');
+        }
+        let _ = writeln!(text, "{collection}");
+    }
+    text
 }
 
 /// The user who owns something, or the key if that belongs to no user.
@@ -65,15 +85,15 @@ pub(super) fn describe_found(found: FoundPassages) -> String {
             text,
             "{:.2}  {}{page}{heading}  [{}]",
             found.score,
-            found.cited_name(),
+            with_mark(found.cited_name(), found.stale),
             passage.document_id
         );
         let _ = writeln!(text, "{}\n", truncated(&passage.text));
     }
     if text.is_empty() {
-        return "nothing found".to_owned();
+        text.push_str("nothing found");
     }
-    text
+    with_ages(text, &found.stale_collections)
 }
 
 pub(super) fn describe_similar(similar: SimilarPictures) -> String {
@@ -91,7 +111,7 @@ pub(super) fn describe_similar(similar: SimilarPictures) -> String {
 
 pub(super) fn describe_one(shown: &Value) -> String {
     let document = serde_json::from_value::<Document>(shown["document"].clone());
-    let passages = serde_json::from_value::<PassageList>(json!({ "passages": shown["passages"] }));
+    let passages = serde_json::from_value::<PassageList>(shown.clone());
     let Ok(document) = document else {
         return format!("{shown:#}");
     };
@@ -110,10 +130,12 @@ pub(super) fn describe_one(shown: &Value) -> String {
         .into_iter()
         .chain(encoding)
         .chain(document.notes.clone())
+        .chain(document.stale.map(|reason| reason.describe(label(&document))))
         .collect();
     let mut text = describe(DocumentList {
         documents: vec![document],
         next_offset: None,
+        stale_collections: list.stale_collections,
     });
     if !notes.is_empty() {
         let _ = writeln!(text, "\n{}", notes.join("\n"));

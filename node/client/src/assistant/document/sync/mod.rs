@@ -3,9 +3,12 @@
 //! # Layout
 //! - here: when a sync runs, and what it reports to the node
 //! - `pass`: one comparison and its changes; `outcome`: what came of it
+//! - `marks`: the documents that still differ from their files; `pictures`: those that need no upload
 
+mod marks;
 mod outcome;
 mod pass;
+mod pictures;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -15,6 +18,7 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{SYNC_REPORT_INTERVAL, SyncReport, SyncTarget};
+use troupe_protocol::error::Code;
 
 use self::outcome::SyncOutcome;
 use self::pass::{SyncMemory, SyncPass};
@@ -215,10 +219,10 @@ impl FolderMirror<'_> {
             return pass.run().await;
         }
         // Reported first, so that a sync that is killed leaves no collection that looks complete.
-        let unfinished = SyncReport {
+        let unfinished = pass.planned().to_report(SyncReport {
             is_unfinished: true,
-            ..pass.planned().to_report(self.report.clone())
-        };
+            ..self.report.clone()
+        });
         if pass.planned().plan.has_changes() && target.takes_reports {
             self.send(&unfinished).await?;
         }
@@ -230,10 +234,11 @@ impl FolderMirror<'_> {
         self.is_source = target.takes_reports;
         self.stored_exclude.clone_from(&self.report.exclude);
         let outcome = outcome?;
-        if target.takes_reports {
-            self.send(&outcome.to_report(self.report.clone())).await?;
+        match self.send(&outcome.to_report(self.report.clone())).await {
+            // The personal collection takes only the marks of a report, and on a node of release 0.5 not even these.
+            Err(error) if target.takes_reports || !error.has_code(Code::DocumentNotFound) => Err(error),
+            _ => Ok(outcome),
         }
-        Ok(outcome)
     }
 
     /// The options count for the first sync. Later ones follow the collection, so that two syncs do not undo each other's work.

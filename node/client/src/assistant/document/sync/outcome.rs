@@ -8,6 +8,8 @@ use troupe_protocol::document::{SyncFailure, SyncReport};
 use troupe_protocol::text::shortened;
 
 use super::SyncArgs;
+use super::marks::DifferingDocuments;
+use super::pictures::PicturesWithoutText;
 use crate::assistant::document::comparison::FileFailures;
 use crate::assistant::document::plan::SyncPlan;
 use crate::error::CliError;
@@ -27,6 +29,8 @@ pub(super) struct SyncOutcome {
     pub unreadable: BTreeSet<String>,
     pub skipped: BTreeMap<String, String>,
     pub awaits_confirmation: bool,
+    pub differing: DifferingDocuments,
+    pub pictures: PicturesWithoutText,
 }
 
 impl SyncOutcome {
@@ -38,6 +42,8 @@ impl SyncOutcome {
         report.awaits_confirmation = self.awaits_confirmation;
         report.failed = self.failures.len();
         report.unreadable = self.unreadable.len();
+        report.stale_documents = Some(self.differing.stale(&self.failures, report.is_unfinished));
+        report.pictures_without_text = self.pictures.to_report();
         let mut failures = Vec::from_iter(&self.failures);
         failures.sort_by_key(|(path, _)| self.unreadable.contains(*path));
         for (file, error) in failures.into_iter().take(REPORTED_FAILURES_MAX) {

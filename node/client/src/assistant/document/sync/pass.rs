@@ -7,7 +7,9 @@ use troupe_protocol::document::{Document, DocumentPatch, DocumentStatus, SyncTar
 use troupe_protocol::{error::Code, text::counted};
 
 use super::FolderMirror;
+use super::marks::DifferingDocuments;
 use super::outcome::SyncOutcome;
+use super::pictures::PicturesWithoutText;
 use crate::assistant::document::comparison::{ChecksumCache, beyond_limits, by_path};
 use crate::assistant::document::folder::{
     CHANGED, EMPTY_FOLDER, LocalFile, LocalFolder, UNSUPPORTED, composed,
@@ -26,8 +28,8 @@ const STAYS: &str = "the earlier version stays in the collection";
 #[derive(Default)]
 pub(super) struct SyncMemory {
     checksums: ChecksumCache,
-    /// Pictures in which the node has found no text, with its words.
-    pictures_without_text: BTreeMap<String, (LocalFile, String)>,
+    /// Pictures that have made no document, for whatever reason, with the node's words.
+    skipped_pictures: BTreeMap<String, (LocalFile, String)>,
 }
 
 pub(super) struct SyncPass<'a> {
@@ -51,11 +53,13 @@ impl<'a> SyncPass<'a> {
         let documents = by_path(&listed);
         let mut progress = ProgressNotes::new(mirror.output);
         let (mut plan, failures) = memory.checksums.compare(folder, &documents, &mut progress);
+        let differing = DifferingDocuments::new(&plan, folder, &documents);
+        let pictures = PicturesWithoutText::find(&plan, folder, &documents, target, &mut memory.checksums);
         let mut skipped = BTreeMap::new();
         memory
-            .pictures_without_text
+            .skipped_pictures
             .retain(|path, (file, _)| folder.files.get(path) == Some(&*file));
-        for (path, (_, reason)) in &memory.pictures_without_text {
+        for (path, (_, reason)) in &memory.skipped_pictures {
             skipped.insert(path.clone(), reason.clone());
         }
         plan.drop_steps(&skipped);
@@ -71,6 +75,8 @@ impl<'a> SyncPass<'a> {
             skipped,
             unreadable: BTreeSet::new(),
             awaits_confirmation: false,
+            differing,
+            pictures,
         };
         let mut pass = Self {
             mirror,
@@ -84,6 +90,8 @@ impl<'a> SyncPass<'a> {
             pass.warn_of_namesakes(&listed);
         }
         pass.hold_unconfirmed_removals()?;
+        pass.skip_known_pictures();
+        pass.find_failed_versions().await?;
         for (path, reason) in beyond_limits(&pass.outcome.plan, folder, target) {
             if folder.files[&path].size_bytes > target.file_bytes_max && !pass.documents.contains_key(&path) {
                 pass.outcome.unreadable.insert(path.clone());
@@ -125,6 +133,41 @@ impl<'a> SyncPass<'a> {
                 ));
             }
         }
+    }
+
+    fn skip_known_pictures(&mut self) {
+        let outcome = &mut self.outcome;
+        outcome.plan.drop_steps(&outcome.pictures.skipped);
+        for (path, reason) in &outcome.pictures.skipped {
+            outcome
+                .skipped
+                .entry(path.clone())
+                .or_insert_with(|| reason.clone());
+        }
+    }
+
+    /// A file that the node has already failed to read is unchanged, although an earlier version answers in its place.
+    async fn find_failed_versions(&mut self) -> Result<(), CliError> {
+        for path in self.outcome.plan.replace.clone() {
+            let Some(id) = self.documents[&path].failed_version else {
+                continue;
+            };
+            let failed = match self.mirror.client.get(&["documents", &id.to_string()], &[]).await {
+                Ok(answer) => upload::document_of(answer)?,
+                Err(error) if error.has_code(Code::DocumentNotFound) => continue,
+                Err(error) => return Err(error),
+            };
+            let file = &self.folder.files[&path];
+            if file.size_bytes == failed.size_bytes
+                && let Ok(checksum) = self.memory.checksums.get(&path, file)
+                && checksum == failed.sha256
+            {
+                self.outcome.plan.replace.retain(|other| *other != path);
+                self.outcome.plan.unchanged.push(path.clone());
+                self.documents.insert(path, failed);
+            }
+        }
+        Ok(())
     }
 
     fn hold_unconfirmed_removals(&mut self) -> Result<(), CliError> {
@@ -314,7 +357,7 @@ impl<'a> SyncPass<'a> {
                     .cloned(),
             );
         }
-        let mut has_unread_images = false;
+        let mut has_unread_images = self.outcome.pictures.need_model();
         for (done, path) in paths.iter().enumerate() {
             let mut document = self.documents[path].clone();
             if !document.status.is_final() && !args.dry_run {
@@ -328,6 +371,14 @@ impl<'a> SyncPass<'a> {
                     }
                 };
                 upload::print_notes(&document, output);
+                // The node loads the index of an earlier version that answers again.
+                if let Some(earlier) = document.replaced_by
+                    && document.problem.is_some()
+                    && let Err(error) = upload::read(client, earlier, output).await
+                    && fails_for_all(&error)
+                {
+                    return Err(error);
+                }
             }
             has_unread_images |= upload::has_unread_images(&document);
             let checksum = self.memory.checksums.get(path, &self.folder.files[path]);
@@ -337,8 +388,12 @@ impl<'a> SyncPass<'a> {
                     self.memory.checksums.forget(path);
                     CHANGED.to_owned()
                 }
+                Some(problem) if document.replaced_by.is_some() => {
+                    format!("{}: {}; {STAYS}", problem.code, problem.detail)
+                }
                 _ if document.replaced_by.is_some() => "another upload has replaced the document".to_owned(),
                 Some(problem) if document.media_type.starts_with("image/") => {
+                    self.outcome.pictures.remember(&document.sha256, &problem.detail);
                     self.skip_picture(path, problem.detail).await?;
                     continue;
                 }
@@ -363,7 +418,7 @@ impl<'a> SyncPass<'a> {
             self.remove_document(path).await?;
         }
         self.memory
-            .pictures_without_text
+            .skipped_pictures
             .insert(path.to_owned(), (self.folder.files[path].clone(), reason.clone()));
         self.outcome
             .plan

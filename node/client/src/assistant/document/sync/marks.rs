@@ -1,0 +1,69 @@
+//! The documents that still answer although their files are gone or have changed. The node marks them in all results. Pure.
+
+use std::collections::BTreeMap;
+
+use troupe_protocol::document::{Document, DocumentId, StaleDocument, StaleReason};
+
+use crate::assistant::document::comparison::FileFailures;
+use crate::assistant::document::folder::{CHANGED, EMPTY_FILE, EMPTY_FOLDER, LocalFolder};
+use crate::assistant::document::plan::SyncPlan;
+
+/// The documents that differ from their files before a sync changes anything.
+pub(super) struct DifferingDocuments(Vec<DifferingDocument>);
+
+struct DifferingDocument {
+    path: String,
+    id: DocumentId,
+    reason: StaleReason,
+    is_marked: bool,
+}
+
+impl DifferingDocuments {
+    pub fn new(plan: &SyncPlan, folder: &LocalFolder, documents: &BTreeMap<String, Document>) -> Self {
+        let mut differing = Vec::new();
+        let mut add = |path: &String, reason: StaleReason| {
+            let document = &documents[path];
+            differing.push(DifferingDocument {
+                path: path.clone(),
+                id: document.id,
+                reason,
+                is_marked: document.stale.is_some(),
+            });
+        };
+        for path in plan.remove.iter().filter(|path| !folder.excludes(path)) {
+            add(path, StaleReason::FileMissing);
+        }
+        for path in &plan.replace {
+            add(path, StaleReason::EarlierVersion);
+        }
+        for (path, reason) in &plan.kept {
+            if reason == EMPTY_FOLDER {
+                add(path, StaleReason::FileMissing);
+            } else if reason == EMPTY_FILE {
+                add(path, StaleReason::EarlierVersion);
+            }
+        }
+        Self(differing)
+    }
+
+    /// Removals come last, so an unfinished sync names every missing file: it may be killed before them.
+    pub fn stale(&self, failures: &FileFailures, is_unfinished: bool) -> Vec<StaleDocument> {
+        let mut stale = Vec::new();
+        for document in &self.0 {
+            let is_stale = match (failures.get(&document.path), document.reason) {
+                // The file has returned during the sync.
+                (Some(failure), StaleReason::FileMissing) => failure != CHANGED,
+                (Some(_), StaleReason::EarlierVersion) => true,
+                (None, StaleReason::FileMissing) => is_unfinished,
+                (None, StaleReason::EarlierVersion) => is_unfinished && document.is_marked,
+            };
+            if is_stale {
+                stale.push(StaleDocument {
+                    id: document.id,
+                    reason: document.reason,
+                });
+            }
+        }
+        stale
+    }
+}

@@ -1,0 +1,172 @@
+//! Every reader learns that a document or a collection may be out of date.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+use troupe_tests::Node;
+use troupe_tests::mcp::{self, Era};
+
+use super::sync::{LOCKED, ids, sync};
+use super::{ask, search, write};
+
+const CONTRACT: &[u8] = include_bytes!("../../../../actors/assistant/reading/samples/contract.pdf");
+const DOT: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
+const AGE: &str = "The collection depot may be out of date: its last complete sync was on ";
+
+async fn call(node: &Node, tool: &str, arguments: Value) -> Value {
+    let client = mcp::connect(&node.url("/mcp/servers/troupe"), Some(&node.key), Era::Modern).await;
+    json!(mcp::call(&client, tool, arguments).await.unwrap())
+}
+
+async fn sync_state(node: &Node) -> Value {
+    node.api.get("/api/v1/collections").await.ok()["collections"][0]["sync"].take()
+}
+
+/// The ID of the warning about the sync.
+async fn warning(node: &Node) -> Option<String> {
+    let overview = node.api.get("/api/v1/overview").await.ok();
+    let mut warnings = overview["warnings"].as_array().unwrap().iter();
+    let found = warnings.find(|warning| warning["code"] == "sync_stuck")?;
+    Some(found["id"].as_str().unwrap().to_owned())
+}
+
+#[tokio::test]
+async fn a_library_says_what_is_out_of_date() {
+    let node = Node::start().await;
+    let folder = node.scratch().join("depot");
+    write(&folder, "drafts/offer.md", "The kayak costs 99 euros.");
+    write(&folder, "drafts/fees.csv", "Port,Fee\nKiel,12\nRiga,9\n");
+    write(&folder, "frist.txt", "Die Ku\u{308}ndigungsfrist ist kurz.");
+    write(&folder, "contract.pdf", CONTRACT);
+    write(&folder, "locked.pdf", LOCKED);
+    write(&folder, "dot.gif", DOT);
+
+    unreadable_files_spoil_nothing(&node, &folder).await;
+    deleted_files_are_marked(&node, &folder).await;
+    a_missing_folder_warns_until_it_is_dismissed(&node, &folder).await;
+    the_earlier_version_outlasts_a_damaged_save(&node, &folder).await;
+}
+
+async fn unreadable_files_spoil_nothing(node: &Node, folder: &Path) {
+    assert_eq!(sync(node, folder, &[]).await.code, Some(1));
+    let state = sync_state(node).await;
+    assert_eq!(state["report"]["failures"][0]["file"], "locked.pdf");
+    assert_eq!(state["completed_at"], state["reported_at"]);
+    assert_eq!(warning(node).await, None);
+    let planned = sync(node, folder, &["--dry-run"]).await;
+    assert!(
+        planned.stdout.contains("0 added") && planned.stderr.contains("skipped dot.gif"),
+        "{planned:?}"
+    );
+    let found = search(&node.api, "K%C3%BCndigungsfrist").await;
+    assert!(found.contains("frist.txt") && !found.contains("stale"), "{found}");
+    let refused = call(node, "list_documents", json!({ "collection": "typo" })).await;
+    assert_eq!(refused["isError"], true, "{refused}");
+    fs::remove_file(folder.join("locked.pdf")).unwrap();
+    sync(node, folder, &[]).await.ok();
+}
+
+async fn deleted_files_are_marked(node: &Node, folder: &Path) {
+    for name in ["offer.md", "fees.csv"] {
+        fs::remove_file(folder.join("drafts").join(name)).unwrap();
+    }
+    write(folder, "sales/offer.md", "The kayak costs 120 euros.");
+    assert_eq!(sync(node, folder, &[]).await.code, Some(1));
+    assert!(warning(node).await.is_some());
+
+    let found = node.api.get("/api/v1/documents/search?q=kayak").await.ok();
+    assert_eq!(found["stale_collections"][0]["name"], "depot");
+    let passages = found["passages"].as_array().unwrap();
+    for (name, stale) in [
+        ("drafts/offer.md", json!("file_missing")),
+        ("sales/offer.md", Value::Null),
+    ] {
+        let passage = passages.iter().find(|passage| passage["name"] == name).unwrap();
+        assert_eq!(passage["stale"], stale, "{found}");
+    }
+    for (tool, arguments) in [
+        ("search_documents", json!({ "query": "kayak" })),
+        ("read_document", json!({ "document": "drafts/offer.md" })),
+        ("list_documents", json!({})),
+        ("query_tables", json!({ "sql": "SELECT sum(Fee) FROM fees" })),
+    ] {
+        let result = call(node, tool, arguments).await;
+        let structured = result["structuredContent"].to_string();
+        assert!(
+            structured.contains("file_missing") && structured.contains(AGE),
+            "{result}"
+        );
+        let text = result["content"].to_string();
+        assert_eq!(text.matches(AGE).count(), 1, "{result}");
+        assert!(
+            text.contains("no longer in its folder") || text.contains("file_missing"),
+            "{result}"
+        );
+        assert!(!result.to_string().contains(folder.to_str().unwrap()), "{result}");
+    }
+    for command in [&["search", "kayak"][..], &["list"], &["show", "drafts/offer.md"]] {
+        let printed = node.cli(&[&["document"][..], command].concat()).await.ok();
+        assert!(
+            printed.contains("drafts/offer.md (file missing)") && printed.contains(AGE),
+            "{printed}"
+        );
+    }
+    let turn = ask(&node.api, "what do my documents say about the kayak?").await;
+    assert!(turn.contains("file_missing") && turn.contains(AGE), "{turn}");
+
+    write(folder, "drafts/offer.md", "The kayak costs 99 euros.");
+    sync(node, folder, &[]).await.ok();
+    assert!(!search(&node.api, "kayak").await.contains("stale"));
+    assert_eq!(warning(node).await, None);
+}
+
+async fn a_missing_folder_warns_until_it_is_dismissed(node: &Node, folder: &Path) {
+    let completed_at = sync_state(node).await["completed_at"].take();
+    let away = node.scratch().join("away");
+    fs::rename(folder, &away).unwrap();
+    // A further failure brings a dismissed warning back.
+    for _ in 0..2 {
+        assert_eq!(sync(node, folder, &[]).await.code, Some(1));
+        let id = warning(node).await.unwrap();
+        node.cli(&["warning", "dismiss", &id]).await.ok();
+        assert_eq!(warning(node).await, None);
+    }
+    let found = node.api.get("/api/v1/documents/search?q=zeppelin").await.ok();
+    assert_eq!(found["stale_collections"][0]["completed_at"], completed_at);
+
+    let new_key = json!({ "name": "other", "role": "admin" });
+    let key = node.api.post("/api/v1/keys", &new_key).await.ok();
+    let other = node.api.with_key(key["key"].as_str());
+    let listed = other.get("/api/v1/documents?collection=depot").await.ok();
+    assert_eq!(listed, json!({ "documents": [] }));
+    fs::rename(&away, folder).unwrap();
+}
+
+async fn the_earlier_version_outlasts_a_damaged_save(node: &Node, folder: &Path) {
+    let before = ids(node).await;
+    write(folder, "contract.pdf", &CONTRACT[..CONTRACT.len() / 10]);
+    for options in [&[][..], &[], &["--dry-run"]] {
+        let synced = sync(node, folder, options).await;
+        assert!(
+            synced.code == Some(1) && synced.stderr.contains("the earlier version stays"),
+            "{synced:?}"
+        );
+        assert_eq!(ids(node).await, before);
+        let found = search(&node.api, "4,200 euros a month").await;
+        assert!(
+            found.contains("4,200") && found.contains("earlier_version"),
+            "{found}"
+        );
+        assert!(warning(node).await.is_some());
+    }
+
+    write(folder, "contract.pdf", [CONTRACT, b"\n"].concat());
+    sync(node, folder, &[]).await.ok();
+    let shown = node
+        .cli(&["document", "show", "contract.pdf", "--json"])
+        .await
+        .json();
+    assert_eq!(shown["document"]["version"], 2, "{shown}");
+    assert!(!shown.to_string().contains("stale"), "{shown}");
+}
