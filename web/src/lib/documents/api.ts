@@ -1,7 +1,7 @@
 // The library of documents over HTTP.
 import { here } from "$lib/address";
 import { del, get, path, problemOf, ProblemError, request, withQuery } from "$lib/api";
-import type { Collection, Document, FoundPassage, Passage, SimilarPicture } from "$lib/types";
+import type { Collection, Document, FoundPassages, Passage, SimilarPicture } from "$lib/types";
 
 /** File types in the file dialog. The node decides by the content. */
 export const ACCEPTED = 
@@ -24,8 +24,8 @@ export function removeDocument(id: string): Promise<void> {
   return del(path`/documents/${id}`);
 }
 
-export async function searchDocuments(q: string, folder: string, signal?: AbortSignal): Promise<FoundPassage[]> {
-  return (await get<{ passages: FoundPassage[] }>("/documents/search", { q, folder, limit: 20 }, { signal })).passages;
+export function searchDocuments(q: string, folder: string, signal?: AbortSignal): Promise<FoundPassages> {
+  return get<FoundPassages>("/documents/search", { q, folder, limit: 20 }, { signal });
 }
 
 /** A passage and its neighbours. */

@@ -15,6 +15,7 @@
   import { session } from "$lib/session.svelte";
   import { speech } from "$lib/voice/available.svelte";
   import { citationsOf, withoutSourceList } from "$lib/documents/citations";
+  import { staleNoticesOf } from "$lib/documents/stale";
   import type { ApprovalDecision, FormReply, FoundPassage, SayRequest, Turn } from "$lib/types";
   import Copy from "../../components/Copy.svelte";
   import Logo from "../../components/Logo.svelte";
@@ -123,7 +124,7 @@
       {/each}
       <ProducedFiles files={turn.calls.flatMap((call) => call.files ?? [])} />
       {#if withRows?.table}{#key withRows.table.name}<Rows table={withRows.table} tool={withRows.tool} />{/key}{/if}
-      {#if final && sources.length > 0}<Sources passages={sources} onopen={(passage) => (opened = passage)} />{/if}
+      {#if final}<Sources passages={sources} notices={staleNoticesOf(turn, answer)} onopen={(passage) => (opened = passage)} />{/if}
       {#if approval}
         {#key approval.number}<ApprovalCard turnId={turn.id} request={approval} {ondecide} />{/key}
       {:else if turn.approval}

@@ -12,7 +12,7 @@
   import { count, moment, size } from "$lib/format";
   import { poll } from "$lib/poll";
   import { owned } from "$lib/resource.svelte";
-  import type { Collection, Document, FoundPassage } from "$lib/types";
+  import type { Collection, Document, FoundPassage, FoundPassages as SearchResult } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
@@ -24,16 +24,18 @@
   import RowsFooter from "../../components/RowsFooter.svelte";
   import Table from "../../components/Table.svelte";
   import FileTray from "../chat/FileTray.svelte";
+  import CollectionAge from "./CollectionAge.svelte";
   import Collections from "./Collections.svelte";
   import FolderNavigation from "./FolderNavigation.svelte";
   import FoundPassages from "./FoundPassages.svelte";
+  import StaleMark from "./StaleMark.svelte";
 
   const LOOK_EVERY_MS = 1_500;
   const SEARCH_AFTER_MS = 200;
   const PAGE_ROWS = 100;
 
   const list = owned<{ documents: Document[]; collections: Collection[] }>();
-  const found = owned<FoundPassage[]>();
+  const found = owned<SearchResult>();
   const given = new Attachments();
   let question = $state("");
   let removing = $state.raw<Document | null>(null);
@@ -45,6 +47,7 @@
   let picker: HTMLInputElement;
 
   const rows = $derived(inFolder(list.data?.documents ?? [], folder));
+  const stale = $derived(list.data?.collections.filter(({ name, sync }) => sync?.is_stale && rows.some(({ collection }) => collection === name)) ?? []);
   const writable = $derived(list.data?.collections.filter(({ may_write }) => may_write).map(({ name }) => name) ?? []);
   const target = $derived(writable.includes(chosen) ? chosen : "");
   const isReading = $derived(list.data?.documents.some(({ status }) => status === "reading" || status === "indexing") ?? false);
@@ -101,6 +104,7 @@
       <FoundPassages {found} onopen={(passage) => (opened = passage)} />
     {:else}
       {#if folder.length > 0}<Collections collections={list.data?.collections.filter(({ name }) => name === folder[0]) ?? []} onchanged={read} />{/if}
+      {#each stale as { name, sync } (name)}<CollectionAge {name} completedAt={sync?.completed_at} />{/each}
       <section class={["panel", dropping && "outline-accent outline-2"]} aria-label="All documents">
         {#if list.error}
           <div class="p-4"><Problem error={list.error} again={read} /></div>
@@ -121,6 +125,7 @@
                 <tr>
                   <td class="max-w-80 min-w-40">
                     <a class="link block wrap-anywhere" href="/documents/{document.id}" use:link title={document.address}><bdi>{folder.length > 1 ? name.split("/").slice(folder.length - 1).join("/") : name}</bdi></a>
+                    <StaleMark reason={document.stale} />
                     {#if (document.version ?? 1) > 1}<span class="text-muted block text-xs">Version {document.version}</span>{/if}
                     {#if document.problem}<span class="text-bad block text-xs">{document.problem.detail}</span>{/if}
                     {#if document.notes}<span class="text-muted block text-xs">{document.notes.join(" ")}</span>{/if}

@@ -13,6 +13,7 @@
   import Problem from "../../components/Problem.svelte";
   import ReplacedVersion from "../../components/ReplacedVersion.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import CollectionAge from "./CollectionAge.svelte";
   import SimilarPictures from "./SimilarPictures.svelte";
 
   let { params }: { params: { id: string; passage?: string | null } } = $props();
@@ -23,6 +24,7 @@
   const shared = owned<Collection[]>();
   const id = $derived(params.id);
   const current = $derived(params.passage == null ? null : Number(params.passage));
+  const sync = $derived(shared.data?.find(({ name }) => name === known.data?.collection)?.sync);
   const isReady = $derived(known.data?.status === "ready");
 
   $effect(() => {
@@ -64,6 +66,7 @@
       <a class="btn" href={fileUrl(params.id)} download>Download</a>
     </header>
     <ReplacedVersion document={known.data} />
+    {#if known.data && sync?.is_stale}<CollectionAge name={known.data.collection} completedAt={sync.completed_at} />{/if}
     {#if known.data && isShown(known.data)}
       <img src={fileUrl(params.id)} alt={known.data.name} class="panel max-h-[60vh] w-full object-contain" />
     {/if}
