@@ -49,6 +49,7 @@ pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> Toolbo
     let documents = documents.clone();
     let calculator = calculator.clone();
     let tables = documents.clone();
+    let names = documents.clone();
     ToolboxServices {
         text_query: Arc::new(move |name, csv, sql| {
             let tables = tables.clone();
@@ -59,6 +60,7 @@ pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> Toolbo
         }),
         reranker: documents.reranker().clone(),
         documents: Arc::new(move |principal, name| documents.has(principal, name)),
+        document_matcher: Arc::new(move |principal, name| names.match_file_name(name, principal)),
         calculation: Arc::new(move |expression| {
             let calculator = calculator.clone();
             Box::pin(async move { calculator.calculate(&expression).await })

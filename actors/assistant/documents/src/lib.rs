@@ -15,6 +15,7 @@
 //! - `databases`: the tables of texts in SQLite; `querying`: SQL over them; `querying::table_list`: tables as structured content
 //! - `querying::result_tables`: the tables of tool results
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
+//! - [`naming`]: the documents and files that a question names
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_reconciler`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
 //! - `view`: who sees what; `handle::follower`: keeps it in line with the records

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::DocumentId;
+use troupe_router::responder::DocumentMatch;
 use unicode_normalization::UnicodeNormalization;
 
 use crate::error::DocumentError;
@@ -33,16 +34,23 @@ impl DocumentsHandle {
             return Ok(self.entry(id, principal).await?.record.id);
         }
         let known = self.view().nameable(principal);
-        let found = best_matches(name, &known);
-        let latest = found.first().ok_or_else(|| unknown(name, &known))?;
-        let has_one_address = found
-            .iter()
-            .all(|other| folded(&other.address()) == folded(&latest.address()));
-        let paths = found.iter().filter(|other| other.version.is_some()).count();
-        if has_one_address && paths <= 1 {
-            Ok(latest.id)
-        } else {
-            Err(ambiguous(name, &found))
+        Ok(choose_latest(name, &best_matches(name, &known), &known)?.id)
+    }
+
+    /// As [`find`](Self::find), for a word of a question. The word needs the extension, because "Node.js" does not
+    /// name `Node.js.md`.
+    pub fn match_file_name(&self, name: &str, principal: &Principal) -> DocumentMatch {
+        let known = self.view().nameable(principal);
+        let mut found = best_matches(name, &known);
+        found.retain(|record| folded(&record.address()).ends_with(&folded(name)));
+        match choose_latest(name, &found, &known) {
+            Ok(record) => DocumentMatch::One {
+                id: record.id,
+                address: record.address(),
+            },
+            Err(DocumentError::AmbiguousName { candidates, .. }) => DocumentMatch::Several(candidates),
+            Err(DocumentError::UnknownName { candidates, .. }) => DocumentMatch::Missing(candidates),
+            Err(_) => DocumentMatch::Missing(Vec::new()),
         }
     }
 
@@ -77,6 +85,24 @@ impl DocumentsHandle {
             ids.push(self.find(name, principal).await?);
         }
         Ok(ids)
+    }
+}
+
+/// The latest of the documents that a name fits, if they are uploads under one address.
+fn choose_latest<'a>(
+    name: &str,
+    found: &[&'a DocumentRecord],
+    known: &[(NamePrecedence, Arc<DocumentEntry>)],
+) -> Result<&'a DocumentRecord, DocumentError> {
+    let latest = *found.first().ok_or_else(|| unknown(name, known))?;
+    let has_one_address = found
+        .iter()
+        .all(|other| folded(&other.address()) == folded(&latest.address()));
+    let paths = found.iter().filter(|other| other.version.is_some()).count();
+    if has_one_address && paths <= 1 {
+        Ok(latest)
+    } else {
+        Err(ambiguous(name, found))
     }
 }
 
