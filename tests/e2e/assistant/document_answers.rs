@@ -159,11 +159,98 @@ async fn what_documents_do_not_say_is_not_answered() {
     }
     for (question, wanted) in [
         ("how much is the rent?", "The rent is 310 euros a month."),
-        ("how much does the sauna in the boathouse cost?", "I am not sure"),
+        (
+            "how much does the sauna in the boathouse cost?",
+            "I am not sure that this answers your question. The closest passage is in lease.md:",
+        ),
     ] {
         let said = answer(&node.api, question, Some(&lease)).await;
         assert!(said.starts_with(wanted), "{question}\n{said}");
     }
+}
+
+/// `tests/sentences/quotes/named.toml` has the wordings.
+#[tokio::test]
+async fn no_document_answers_for_one_that_is_missing_ambiguous_or_deleted() {
+    let node = Node::start().await;
+    let api = &node.api;
+    let folder = node.scratch().join("depot");
+    for (year, rent) in [("2025", 310), ("2026", 420)] {
+        let year = folder.join(year);
+        std::fs::create_dir_all(&year).unwrap();
+        std::fs::write(year.join("lease.md"), format!("The rent is {rent} euros.")).unwrap();
+        std::fs::write(year.join("fees.csv"), format!("Item,Fee\nRope,{rent}\nPaint,5\n")).unwrap();
+    }
+    let sync = [
+        "document",
+        "sync",
+        folder.to_str().unwrap(),
+        "--collection",
+        "depot",
+    ];
+    node.cli(&sync).await.ok();
+
+    for (question, name) in [
+        ("what is the rent in lease.md?", "lease.md"),
+        ("what is the total fee in fees.csv?", "fees.csv"),
+    ] {
+        let said = answer(api, question, None).await;
+        let candidates = format!("\n- depot/2025/{name}\n- depot/2026/{name}");
+        assert!(
+            said.starts_with("Several files fit") && said.contains(&candidates),
+            "{question}\n{said}"
+        );
+    }
+    let said = answer(api, "what is the rent in depot/2026/lease.md?", None).await;
+    assert_eq!(said, "The rent is 420 euros. [1]\n\n[1] depot/2026/lease.md");
+
+    // The tools of a language model refuse such names, too.
+    for name in ["lease.pdf", "lease.md"] {
+        for (tool, arguments) in [
+            (
+                "search_documents",
+                json!({ "query": "rent", "documents": [name] }),
+            ),
+            ("read_document", json!({ "document": name })),
+            ("query_tables", json!({ "documents": [name] })),
+        ] {
+            let path = format!("/api/v1/servers/troupe/tools/{tool}/call");
+            let called = api.post(&path, &json!({ "arguments": arguments })).await.ok();
+            let text = called["result"]["content"].to_string();
+            assert_eq!(called["result"]["isError"], true, "{called:#}");
+            assert!(
+                text.contains("depot/2025/lease.md") && !text.contains("euros"),
+                "{text}"
+            );
+        }
+    }
+
+    // The sync waits for a confirmation before it removes the documents of an emptied folder.
+    for name in ["lease.md", "fees.csv"] {
+        std::fs::remove_file(folder.join("2025").join(name)).unwrap();
+    }
+    assert_eq!(node.cli(&sync).await.code, Some(1));
+    for (question, is_deleted) in [
+        ("what is the rent in 2025/lease.md?", true),
+        ("what is the total fee in 2025/fees.csv?", true),
+        ("what is the rent in 2026/lease.md?", false),
+    ] {
+        let said = answer(api, question, None).await;
+        assert_eq!(
+            said.contains("no longer in its folder"),
+            is_deleted,
+            "{question}\n{said}"
+        );
+        assert_eq!(
+            said.matches("may be out of date").count(),
+            1,
+            "{question}\n{said}"
+        );
+    }
+
+    let status = node.call_tool("troupe", "cluster_status", json!({})).await;
+    assert_eq!(status["structuredContent"]["nodes"], 1, "{status:#}");
+    assert_eq!(status["structuredContent"]["nodes_down"], 0, "{status:#}");
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use troupe_protocol::document::has_document_extension;
 use troupe_protocol::text::escape_markdown;
 use troupe_words::analysis;
 
@@ -184,6 +185,8 @@ fn noun(question: &Sentence, preposition: Option<&str>) -> Option<Range<usize>> 
         .get(start..)?
         .iter()
         .take_while(|word| !analysis::terms(&word.lower).is_empty())
+        // "And pets?" does not replace the file of the question.
+        .take_while(|word| preposition.is_some() || !has_document_extension(&word.lower))
         .count();
     // "When does the pool open": the verb stays.
     let has_verb = start + length == words.len()

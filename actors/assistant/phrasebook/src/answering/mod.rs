@@ -11,7 +11,9 @@ mod details;
 mod follow_ups;
 mod several;
 
-use troupe_router::responder::{ResponderRequest, Response};
+use troupe_documents::naming::NamedFiles;
+use troupe_protocol::text::escape_markdown;
+use troupe_router::responder::{ReadCall, ResponderRequest, Response};
 
 use crate::asking::{Ask, Memo, Outcome};
 use crate::routing::planner::Planner;
@@ -109,24 +111,41 @@ async fn by_search(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
     if routed.as_ref().is_some_and(|routed| routed.is_certain) {
         return routed.map(|routed| asked(routed.outcome, ask));
     }
-    if let Some(outcome) = Box::pin(tables::answer(ask)).await {
-        return Some(asked(outcome, ask));
+    let named = Box::pin(quotes::named_files(ask)).await;
+    let mut outcome = by_sources(ask, &named, routed.map(|routed| routed.outcome)).await?;
+    // A decline, too, replaces the memo, so that "it" is not the file of an earlier answer.
+    if !named.names.is_empty() {
+        outcome = outcome.noting(|memo| memo.keep(quotes::NAMED, &named.names));
     }
-    let found = [
-        Box::pin(quotes::answer(ask)).await,
-        routed.map(|routed| routed.outcome),
-    ];
+    Some(asked(outcome, ask))
+}
+
+/// Tables, then quotations, then the tool that is not certain.
+async fn by_sources(ask: &Ask<'_>, named: &NamedFiles, mut routed: Option<Outcome>) -> Option<Outcome> {
+    if let Some(outcome) = Box::pin(tables::answer(ask, named)).await {
+        let reads = outcome.ending().into_iter().flat_map(|ending| &ending.sources);
+        let notices: Vec<String> = reads.flat_map(ReadCall::notices).map(escape_markdown).collect();
+        return Some(outcome.with_remarks(&notices));
+    }
+    if let Some(Response::Ended(ending)) = routed.as_mut().map(|routed| &mut routed.response) {
+        named.explain(ending);
+    }
+    // A search of all documents is no guess for a missing one.
+    let declined = named.reason.as_ref().map(|reason| Outcome {
+        wants_guesses: named.unresolved.is_none(),
+        ..Outcome::declined(reason)
+    });
+    let found = [Box::pin(quotes::answer(ask, named)).await, routed, declined];
     let sure = found.iter().flatten().find(|outcome| outcome.is_sure()).cloned();
     let mut outcome = sure.or(found.into_iter().flatten().next())?;
     if !outcome.is_sure()
         && ask.has_new_attachments()
+        && named.unresolved.is_none()
         && let Some(offer) = Box::pin(tables::offer_for_attachment(ask)).await
-        && let Response::Ended(ending) = &mut outcome.response
     {
-        let before_sources = ending.text.rfind("\n\n[1] ").unwrap_or(ending.text.len());
-        ending.text.insert_str(before_sources, &format!("\n\n{offer}"));
+        outcome = outcome.with_remarks(&[offer]);
     }
-    Some(asked(outcome, ask))
+    Some(outcome)
 }
 
 /// Notes the question that follow-ups change, unless the subject has.

@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - [`folders`]: listing, reading and changing the files of all servers; `request`: the forms, and the files that their slots name
+//! - [`named`]: the words of any question that may name documents or files
 //! - `browsing`: texts, folders, sizes and times; `placing`: new, renamed and moved files
 //! - `lists`: questions and changes for the lines that `entries` reads; `settings`: the same for the values that `values` reads
 
@@ -9,6 +10,7 @@ mod browsing;
 mod entries;
 pub mod folders;
 mod lists;
+pub mod named;
 mod placing;
 mod request;
 mod settings;

@@ -120,7 +120,7 @@ fn describe(text: &str) -> Option<u64> {
 }
 
 /// Whether a word ends like the name of a file.
-fn is_file(word: &str) -> bool {
+pub fn is_file(word: &str) -> bool {
     let extension = word.rsplit_once('.').map_or("", |(_, extension)| extension);
     let is_extension = extension.len() <= 10 && extension.chars().all(char::is_alphanumeric);
     is_extension && extension.contains(char::is_alphabetic) && !word.contains("://") && !word.contains('@')

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use troupe_documents::naming::NamedFiles;
 use troupe_documents::quoting;
 use troupe_documents::quoting::{QuestionTerm, QuoteCandidate, SURE_MIN, Statement, StatementShape, Stems};
 use troupe_words::analysis;
@@ -13,11 +14,13 @@ use super::sources::Sources;
 const BEFORE_MAX: usize = 5;
 
 /// Those with most terms first.
-pub fn of(question: &Question, sources: &Sources) -> Vec<QuoteCandidate> {
+pub fn of(question: &Question, sources: &Sources, files: &NamedFiles) -> Vec<QuoteCandidate> {
     let mut all = quoting::weighed(&question.terms, sources.statements.clone());
     let names = named(question, sources);
     let cue = question.key("has");
     let page = question.key("page");
+    let is_topic = question.key("show") == "topic";
+    let source = if is_topic { question.key("of") } else { "" };
     let mut found = Vec::new();
     for (at, said) in sources.statements.iter().enumerate() {
         let (before, rest) = all.split_at_mut(at);
@@ -27,6 +30,7 @@ pub fn of(question: &Question, sources: &Sources) -> Vec<QuoteCandidate> {
         let is_header = || name.ends_with(".eml") && begins("header", &said.text);
         if (rest[0].share() > 0.0 || question.terms.is_empty() || passage.is_some())
             && names.contains(&name.as_str())
+            && files.allows(&rest[0], &question.terms, source)
             && !quoting::is_concealed(said, &question.terms)
             && (page.is_empty() || passage.and_then(|found| found.passage.page) == page.parse().ok())
             && (if cue.is_empty() {
@@ -50,7 +54,7 @@ pub fn has_own(candidate: &QuoteCandidate) -> bool {
 }
 
 /// The names of the texts that have the words of the key `of`: in their names, if any does.
-fn named<'a>(question: &Question, sources: &'a Sources) -> Vec<&'a str> {
+pub fn named<'a>(question: &Question, sources: &'a Sources) -> Vec<&'a str> {
     let terms = Question::of_words(question.key("of")).terms;
     let line = question.key("line");
     let mut texts: HashMap<&str, String> = HashMap::new();

@@ -34,7 +34,7 @@ impl Question {
         let keys = found.recipe.iter();
         let keys = keys.filter_map(|(key, template)| Some((key.clone(), fill(template)?)));
         let mut recipe: Recipe = keys.collect();
-        for slot in ["name", "which", "page"] {
+        for slot in ["which", "page"] {
             recipe.extend(found.value(slot).map(|value| (slot.into(), value.into())));
         }
         // The value of a period would be only its first day.
@@ -75,6 +75,11 @@ impl Question {
             }
         }
         question
+    }
+
+    /// Lets any text answer.
+    pub fn forget_source(&mut self) {
+        self.recipe.remove("of");
     }
 
     /// A key of the recipe, with the values of the slots in it; empty if there is none.

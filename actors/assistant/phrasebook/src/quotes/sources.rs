@@ -5,6 +5,7 @@ use serde_json::json;
 use troupe_documents::quoting;
 use troupe_documents::quoting::{QuestionTerm, Statement, StatementShape, Stems};
 use troupe_protocol::document::FoundPassage;
+use troupe_protocol::text::{counted, escape_markdown};
 use troupe_router::responder::ReadCall;
 
 use super::question::begins;
@@ -12,7 +13,7 @@ use crate::asking::{Ask, Thing, Unread};
 use crate::files::folders::{self, File};
 use crate::notes;
 
-const PASSAGES_MAX: usize = 12;
+pub const PASSAGES_MAX: usize = 12;
 /// What is read of one file.
 const FILE_BYTES_MAX: usize = 32 * 1024;
 const TITLE_BYTES_MAX: usize = 60;
@@ -24,6 +25,8 @@ pub struct Sources {
     pub passages: Vec<FoundPassage>,
     pub statements: Vec<Statement>,
     pub unread: Option<Unread>,
+    /// What any answer from these sources has to say: that files were skipped, or that a collection is out of date.
+    pub remarks: Vec<String>,
 }
 
 impl Sources {
@@ -44,23 +47,36 @@ impl Sources {
             Ok(read) => {
                 let passages = Vec::deserialize(&read.result["structuredContent"]["passages"]);
                 sources.passages = passages.unwrap_or_default();
+                let mut notices = read.notices();
                 for found in sources.passages.clone() {
+                    // The notice about a document is said only with a quotation from it.
+                    let own = found.stale.map(|reason| reason.describe(found.cited_name()));
+                    notices.retain(|notice| Some(*notice) != own.as_deref());
                     let said = quoting::statements_of(std::slice::from_ref(&found));
                     sources.add(said, (found.name, read.clone(), None));
                 }
+                sources.remarks.extend(notices.into_iter().map(escape_markdown));
             }
             Err(unread) => sources.unread = Some(unread),
         }
         sources
     }
 
-    /// Adds files, first those with the terms in their names, and notes.
-    pub async fn add_others(&mut self, ask: &Ask<'_>, terms: &[QuestionTerm]) {
+    /// Adds the files with these paths. Without any, all texts, first those with the terms in their names, and notes.
+    pub async fn add_others(&mut self, ask: &Ask<'_>, terms: &[QuestionTerm], paths: &[String]) {
         let listing = folders::list(ask.tools).await;
-        let mut files: Vec<&File> = listing.files().filter(|file| file.is_text()).collect();
+        let mut files: Vec<&File> = listing.files().collect();
+        files.retain(|file| paths.is_empty() || paths.contains(&file.path));
+        let count = files.len();
+        files.retain(|file| !paths.is_empty() || file.is_text());
         let lacked = |name: Stems| terms.iter().filter(|term| term.place_in(&name) <= 0.0).count();
         files.sort_by_cached_key(|file| lacked(Stems::of(&file.name)));
-        let (texts, unread) = folders::texts(ask.tools, &files).await;
+        let (mut texts, unread) = folders::texts(ask.tools, &files).await;
+        texts.retain(|text| !text.text().contains('\0'));
+        let whole = texts.iter().filter(|text| text.text().len() <= FILE_BYTES_MAX);
+        let skipped = count - whole.count();
+        let remark = format!("I skipped {}, in whole or in part.", counted(skipped, "file"));
+        self.remarks.extend((skipped > 0).then_some(remark));
         // A single file may be no text after all.
         let unread = unread.filter(|unread| !unread.is_of_tool);
         self.unread = self.unread.take().or(listing.unread.clone()).or(unread);
@@ -71,6 +87,11 @@ impl Sources {
                 _ => quoting::statements(0, &file.name, None, text),
             };
             self.add(said, (file.name.clone(), read, Some(file.thing())));
+        }
+        if !paths.is_empty() {
+            return;
+        } else if !listing.is_complete() {
+            self.remarks.push("I could not look into all folders.".to_owned());
         }
         let (notes, unread) = notes::texts(ask).await;
         self.unread = self.unread.take().or(unread);

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use troupe_documents::quoting;
-use troupe_documents::quoting::{IN_DOUBT, QuestionTerm, QuoteCandidate, SURE_MIN, Stems};
+use troupe_documents::quoting::{QuestionTerm, QuoteCandidate, SURE_MIN, Stems};
 use troupe_protocol::text::escape_markdown;
 
 use super::choice::{self, LISTED_MAX};
 use super::question::{Question, begins};
-use super::sources::Sources;
+use super::sources::{PASSAGES_MAX, Sources};
 use super::values;
 use crate::asking::{Ask, Memo, Outcome, ThingKind, only};
 
@@ -50,21 +50,23 @@ pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
     Some(outcome.noting(|memo| memo.things.extend(file.clone())))
 }
 
-/// `doubt`: what precedes statements that may not be the answer. With another text than [`IN_DOUBT`], the message is declined.
+/// `doubt` marks statements that may not be the answer. Unless it is empty, it is the reason for which the message is declined.
 pub fn quoted(
     ask: &Ask<'_>,
     asked: &Question,
     all: &[QuoteCandidate],
     sources: &Sources,
-    doubt: &str,
+    doubt: Option<&str>,
 ) -> Outcome {
     let mut cited = BTreeMap::new();
     let mut reads = Vec::new();
     let mut memo = Memo::default();
-    let mut lines = vec![doubt.to_owned()];
+    let mut lines = Vec::new();
+    let mut names = Vec::new();
+    let mut remarks = sources.remarks.clone();
     let today = ask.sentence.now.date();
     ask.sentence.whole().clone_into(&mut memo.question);
-    if let ([best], "") = (all, doubt) {
+    if let ([best], None) = (all, doubt) {
         let said = &best.statement;
         let mut amounts = values::amounts(&best.statement.text);
         memo.quote = Some(said.quoted());
@@ -86,6 +88,7 @@ pub fn quoted(
     }
     for said in all.iter().take(LISTED_MAX).map(|one| &one.statement) {
         let (name, read, file) = &sources.all[said.source];
+        let mut name = name.as_str();
         let number = said.source + 1;
         let text = escape_markdown(&said.quoted());
         if let Some(found) = sources.passages.get(said.source) {
@@ -93,25 +96,36 @@ pub fn quoted(
             cited.entry(number).or_insert(format!("[{number}] {source}"));
             lines.push(format!("{text} [{number}]"));
             memo.keep("quotes", &[found.passage.document_id]);
+            name = found.cited_name();
+            remarks.extend(found.stale.map(|reason| escape_markdown(&reason.describe(name))));
         } else {
-            let place = [std::slice::from_ref(name), &said.headings].concat();
+            let place = [vec![name.to_owned()], said.headings.clone()].concat();
             lines.push(format!("{text} ({})", escape_markdown(&place.join(" › "))));
         }
+        names.extend((!names.contains(&name)).then_some(name));
         let file = file.clone().filter(|file| !memo.things.contains(file));
         memo.things.extend(file);
         reads.extend((!reads.contains(read)).then(|| read.clone()));
     }
     lines.extend((all.len() > LISTED_MAX).then(|| format!("There are {} more.", all.len() - LISTED_MAX)));
+    if asked.key("show") == "all" && cited.contains_key(&PASSAGES_MAX) {
+        remarks.push(format!("I read only {PASSAGES_MAX} passages of your documents."));
+    }
+    if let Some(reason) = doubt {
+        let closest = quoting::introduce_closest(&names.join(" and "));
+        lines.insert(0, format!("{reason}\n\n{closest}"));
+    }
     let confidence = match all {
-        _ if !doubt.is_empty() => CLOSEST,
+        _ if doubt.is_some() => CLOSEST,
         [best] => best.confidence().max(BY_FORM),
         _ => WITH_RIVAL,
     };
     lines.push(cited.into_values().collect::<Vec<_>>().join("\n"));
     let outcome = match (doubt, lines.join("\n\n")) {
-        ("" | IN_DOUBT, text) => Outcome::said(text.trim()),
+        (None | Some(""), text) => Outcome::said(text.trim()),
         (_, text) => Outcome::declined(text.trim()),
     };
     let memo = Some(memo);
-    Outcome { memo, ..outcome }.with_sources(reads, confidence)
+    let outcome = Outcome { memo, ..outcome }.with_remarks(&remarks);
+    outcome.with_sources(reads, confidence)
 }

@@ -15,7 +15,8 @@ mod recipes;
 pub mod schema;
 pub mod sources;
 
-use troupe_protocol::document::DocumentId;
+use troupe_documents::naming::NamedFiles;
+use troupe_protocol::document::{DocumentId, has_document_extension};
 use troupe_protocol::text::escape_markdown;
 use troupe_words::thesaurus;
 
@@ -26,6 +27,7 @@ use schema::{Miss, Table};
 
 use crate::asking::{Ask, Outcome};
 use crate::english;
+use crate::files::named;
 
 /// Longest question, in words.
 const WORDS_MAX: usize = 40;
@@ -34,26 +36,40 @@ const TABLES_MAX: usize = 24;
 /// Other tables whose result an answer names.
 const OTHERS_MAX: usize = 2;
 
-pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
+pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
     let last: Option<Last> = ask.memo.own(SUBJECT);
     if let Some(last) = last
         && FORMS.longest("follow_up", &ask.sentence, 0).is_some()
+        && document_names(ask).is_empty()
     {
         return follow_up(ask, last).await;
     }
     if !(1..=WORDS_MAX).contains(&ask.sentence.words.len()) {
         return None;
     }
+    if named.has_sources() {
+        let (tables, unread) = of_named(ask, named).await;
+        return among(ask, tables, None).await.or(unread);
+    }
+    // A list of files may have a row about a file that the person lacks.
+    let cell = named.unresolved.as_deref();
     if !ask.attachments().is_empty() {
-        let outcome = among(ask, attached(ask).await).await;
+        let outcome = among(ask, attached(ask).await, cell).await;
         if outcome.is_some() || ask.has_new_attachments() {
             return outcome;
         }
     }
     let (tables, unread) = elsewhere(ask).await;
-    among(ask, tables)
-        .await
-        .or(if asks_for_figure(ask) { unread } else { None })
+    let outcome = among(ask, tables, cell).await;
+    let needs_table = cell.is_none() && asks_for_figure(ask);
+    outcome.or(if needs_table { unread } else { None })
+}
+
+fn document_names<'a>(ask: &'a Ask<'_>) -> Vec<&'a str> {
+    let words = named::file_words(&ask.sentence, &(0..0))
+        .into_iter()
+        .map(|found| found.word);
+    words.filter(|word| has_document_extension(word)).collect()
 }
 
 /// The same for the tables of these documents alone. It must not call `search_documents`, which calls this.
@@ -62,16 +78,42 @@ pub async fn in_documents(ask: &Ask<'_>, documents: &[DocumentId]) -> Option<Out
     if ids.is_empty() || ask.sentence.words.len() > WORDS_MAX {
         return None;
     }
-    among(ask, documents::tables(ask, &ids, TABLES_MAX).await.ok()?).await
+    let mut tables = documents::tables(ask, &ids, TABLES_MAX).await.ok()?;
+    let wanted = document_names(ask);
+    tables.retain(|table| wanted.iter().all(|name| names::has(&table.origin, name)));
+    among(ask, tables, None).await
 }
 
-/// The search of the texts reports an attachment that cannot be read.
 async fn attached<'a>(ask: &Ask<'a>) -> Vec<Table<'a>> {
     let ids: Vec<String> = ask.attachments().iter().map(|file| file.id.to_string()).collect();
+    of_documents(ask, &ids).await
+}
+
+/// The tables of the named documents and files, and the answer for a file that cannot be read.
+async fn of_named<'a>(ask: &Ask<'a>, named: &NamedFiles) -> (Vec<Table<'a>>, Option<Outcome>) {
+    let mut tables = of_documents(ask, &named.documents).await;
+    if !named.paths.is_empty() {
+        let asked = sources::words::Asked::of(ask.sentence.whole());
+        match sources::sheets::tables(ask.tools, &asked, &named.paths, 0).await {
+            Ok(found) => tables.extend(found),
+            Err(unread) => return (Vec::new(), Some(unread.into())),
+        }
+    }
+    // The folders of a full path need a place, too.
+    if let [name] = named.names.as_slice() {
+        for table in tables.iter_mut().filter(|table| !names::has(&table.title, name)) {
+            table.title += &format!(" {name}");
+        }
+    }
+    (tables, None)
+}
+
+/// The search of the texts reports a document that cannot be read.
+async fn of_documents<'a>(ask: &Ask<'a>, ids: &[String]) -> Vec<Table<'a>> {
     if ids.is_empty() {
         return Vec::new();
     }
-    let mut tables = documents::tables(ask, &ids, TABLES_MAX).await.unwrap_or_default();
+    let mut tables = documents::tables(ask, ids, TABLES_MAX).await.unwrap_or_default();
     if let [only] = tables.as_mut_slice() {
         only.is_alone = true;
     }
@@ -104,8 +146,8 @@ fn asks_for_figure(ask: &Ask<'_>) -> bool {
     })
 }
 
-/// The answer of the table that fits best.
-pub async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>) -> Option<Outcome> {
+/// The answer of the table that fits best, among those that have this `cell`.
+async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>, cell: Option<&str>) -> Option<Outcome> {
     tables.sort_by_key(|table| !table.is_named);
     tables.truncate(TABLES_MAX);
     let mut found = Vec::new();
@@ -117,6 +159,14 @@ pub async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>) -> Option<Outcome>
         }
     }
     tables.retain(|table| !table.columns.is_empty());
+    if let Some(cell) = cell {
+        let is_cell = |value: &String| value.eq_ignore_ascii_case(cell);
+        tables.retain(|table| {
+            table
+                .visible()
+                .any(|(_, column)| column.values.iter().any(is_cell))
+        });
+    }
     for table in &tables {
         match Box::pin(in_any_words(ask, table, &tables)).await {
             Ok(finding) => found.push((table, finding.or_withheld())),
@@ -255,6 +305,7 @@ async fn follow_up(ask: &Ask<'_>, last: Last) -> Option<Outcome> {
     let before = ask.with(&last.question);
     let is_it = |table: &Table<'_>| table.origin == last.origin;
     let mut tables: Vec<Table<'_>> = attached(&before).await;
+    tables.extend(of_named(&before, &named::resolve(&before, 0..0).await).await.0);
     if !tables.iter().any(is_it) {
         let unread;
         (tables, unread) = elsewhere(&before).await;

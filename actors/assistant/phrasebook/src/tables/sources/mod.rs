@@ -2,11 +2,11 @@
 //!
 //! # Layout
 //! - here: the choice among all sources; [`words`]: the words by which they are chosen
-//! - [`database`]: SQLite servers; [`joins`]: their tables for a question; `sheets`: CSV files
+//! - [`database`]: SQLite servers; [`joins`]: their tables for a question; [`sheets`]: CSV files
 
 pub mod database;
 pub mod joins;
-mod sheets;
+pub mod sheets;
 pub mod words;
 
 use crate::asking::{Ask, Unread};
@@ -20,10 +20,6 @@ const TABLES_MAX: usize = 4;
 pub async fn tables<'a>(ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
     let sentence = &ask.sentence;
     let asked = words::Asked::of(&format!("{} {}", sentence.whole(), recipes::implied(sentence)));
-    let mut words = sentence.words.iter();
-    if let Some(at) = words.position(|word| sheets::is_sheet(&word.lower)) {
-        return sheets::tables(ask.tools, &asked, Some(sentence.written(at..at + 1)), 0).await;
-    }
     let mut ranked = Vec::new();
     let mut unread = None;
     for database in database::all(ask.tools).await {
@@ -37,6 +33,6 @@ pub async fn tables<'a>(ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
     let mut tables: Vec<_> = tables.map(|(_, table)| table).take(TABLES_MAX).collect();
     // A table that is named goes before a file with the same words.
     let words_min = (best.0 + u32::from(best.2)).max(1);
-    tables.extend(sheets::tables(ask.tools, &asked, None, words_min).await?);
+    tables.extend(sheets::tables(ask.tools, &asked, &[], words_min).await?);
     unread.filter(|_| tables.is_empty()).map_or(Ok(tables), Err)
 }

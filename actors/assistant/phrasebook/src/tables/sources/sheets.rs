@@ -41,25 +41,18 @@ impl Sheet<'_> {
     }
 }
 
-pub fn is_sheet(name: &str) -> bool {
-    let name = name.to_lowercase();
-    name.ends_with(".csv") || name.ends_with(".tsv")
-}
-
-/// The file with this name, or else those with most words of the question, at least `words_min`.
+/// Of the files with these paths, or else of all, those with most words of the question, at least `words_min`.
 pub async fn tables<'a>(
     tools: &'a Tools<'a>,
     asked: &Asked,
-    name: Option<&str>,
+    paths: &[String],
     words_min: u32,
 ) -> Result<Vec<Table<'a>>, Unread> {
     let listing = folders::list(tools).await;
-    let mut files: Vec<&File> = name.map_or_else(|| listing.files().collect(), |name| listing.named(name));
-    if files.is_empty() {
-        // The name may have spaces.
-        files.extend(listing.files().filter(|file| asked.has(file.own_name())));
-    }
-    files.retain(|file| is_sheet(&file.path) && (name.is_some() || file.is_text()));
+    let is_named = !paths.is_empty();
+    let mut files: Vec<&File> = listing.files().collect();
+    files.retain(|file| paths.contains(&file.path) || (!is_named && file.is_text()));
+    files.retain(|file| matches!(file.extension().as_str(), "csv" | "tsv"));
     files.sort_by_key(|file| Reverse(asked.in_name(&file.name).count_ones()));
     files.truncate(FILES_MAX);
     let (texts, mut unread) = folders::texts(tools, &files).await;
@@ -75,16 +68,14 @@ pub async fn tables<'a>(
         for mut table in listed(&found.unwrap_or_default(), &source) {
             table.title = path.clone();
             table.origin = path.clone();
-            table.is_named = name.is_some();
+            table.is_named = is_named;
             tables.push(table);
         }
     }
-    let unread = if name.is_some() && tables.is_empty() {
-        unread.or(listing.unread)
-    } else {
-        None
-    };
-    unread.map_or(Ok(tables), Err)
+    match unread {
+        Some(unread) if is_named && tables.is_empty() => Err(unread),
+        _ => Ok(tables),
+    }
 }
 
 /// How many words of the question a file has in its path, its header and its cells.
