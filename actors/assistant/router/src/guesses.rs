@@ -2,7 +2,7 @@
 //! Nothing is called. Pure.
 //!
 //! Guesses are ordinary offers behind a route that offers the nearest tools, so every client and node that knows forms can show and
-//! run them. The first paragraph of the answer stays as it is, because clients that show forms show only that.
+//! run them. The reason for the decline becomes one paragraph, because clients that show forms show only the first.
 
 use std::sync::Arc;
 
@@ -71,18 +71,68 @@ pub fn add_guesses(ending: &mut TurnEnding, request: &GuessRequest<'_>) {
     for search in &searches {
         push_new(offers, search.clone());
     }
+    if ending.route.is_none() {
+        ending.route = ending.offers.first().map(|first| route_to(first, request.ranked));
+    }
+    name_guesses(ending, request.turn.is_spoken(), &searches);
+}
+
+/// Names the offers of a decline in its text. `searches` are those of them that search for the question.
+pub fn name_guesses(ending: &mut TurnEnding, is_spoken: bool, searches: &[ToolOffer]) {
     let Some(first) = ending.offers.first() else {
         return;
     };
-    ending
-        .route
-        .get_or_insert_with(|| route_to(first, request.ranked));
-    let guesses = if request.turn.is_spoken() {
-        spoken_guesses(first, &ending.offers, &searches)
+    let guesses = if is_spoken {
+        spoken_guesses(first, &ending.offers, searches)
     } else {
         written_guesses(first, &ending.offers)
     };
-    ending.text += &format!("\n\n{guesses}");
+    let reason = ending.text.replace("\n\n", "  \n");
+    ending.text = format!("{reason}\n\n{guesses}");
+}
+
+/// Adds how free wording would be understood. Only an administrator can use the command.
+pub fn advise_language_model(ending: &mut TurnEnding, is_admin: bool) {
+    ending.text += "\n\nFor free wording, an administrator can connect a language model";
+    ending.text += if is_admin { ": `troupe llm connect`." } else { "." };
+}
+
+/// A tool that may be meant, with the values that the request has for it.
+pub struct NearTool<'a> {
+    pub tool: &'a ToolDocument,
+    pub offer: ToolOffer,
+    /// Whether the request has the tool's verb and all its values, and nothing else.
+    pub is_requested: bool,
+}
+
+/// The end of a turn in which no tool is evident: a question if the route says that several take the whole request, or else a
+/// decline. The route leads to the first tool, and the text begins with `remark`.
+pub fn offer_near_tools(near_tools: Vec<NearTool<'_>>, mut route: Route, remark: &str) -> TurnEnding {
+    let is_tied = route.decision == Decision::Ask;
+    let mut offers = Vec::new();
+    for near in near_tools {
+        let keeps_values = !near.offer.may_change || (is_tied && near.is_requested);
+        if keeps_values {
+            offers.push(near.offer);
+            continue;
+        }
+        // "Cancel ticket 312" must not put 312 into the form that cancels an order.
+        if offers.is_empty() {
+            route.arguments = Value::Object(Arguments::new());
+            route.sources.clear();
+        }
+        offers.push(form::of(near.tool, &Arguments::new(), near.offer.confidence));
+    }
+    if is_tied {
+        let question = format!("{remark}More than one tool can do this. Which one do you mean?");
+        return ask_which(&question, offers, Some(route));
+    }
+    let text = format!("{remark}I'm not sure what you mean.");
+    TurnEnding {
+        route: Some(route),
+        offers,
+        ..TurnEnding::new(TurnStatus::NothingFits, text)
+    }
 }
 
 /// The end of a turn that asks which of these tools is meant.

@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 use troupe_protocol::conversation::ToolOffer;
-use troupe_protocol::text::shortened;
+use troupe_protocol::text::{escape_markdown, shortened};
 
 use super::effect::may_change_something;
 use super::results::capitalised;
+use super::schema::Parameter;
 use super::{Arguments, ToolDocument, schema};
 use troupe_words::analysis;
 
@@ -13,6 +14,12 @@ use troupe_words::analysis;
 const PURPOSE_CHARS_MAX: usize = 140;
 /// Largest schema that an offer contains, in bytes of JSON: one record of the store holds all offers of a turn.
 const SCHEMA_BYTES_MAX: usize = 12 * 1024;
+/// Longest description of an argument that a question for it repeats, in bytes.
+const DESCRIBED_BYTES_MAX: usize = 200;
+/// Most allowed values that it lists.
+const CHOICES_MAX: usize = 8;
+/// Longest quotation of words that a form has no place for, in characters.
+const IGNORED_CHARS_MAX: usize = 160;
 
 /// A tool as a form, with the arguments that are known.
 pub fn of(tool: &ToolDocument, arguments: &Arguments, confidence: f32) -> ToolOffer {
@@ -81,6 +88,48 @@ fn fitting(mut schema: Value, arguments: &Arguments) -> Value {
     let properties: serde_json::Map<String, Value> =
         properties.map(|name| (name.clone(), json!({}))).collect();
     json!({"type": "object", "properties": properties, "required": required})
+}
+
+/// The sentence on the parts of a request that a form has no place for, with a space behind it. Empty if there are none.
+pub fn describe_ignored(parts: &[&str]) -> String {
+    if parts.is_empty() {
+        return String::new();
+    }
+    let quoted = shortened(&parts.join("”, “"), IGNORED_CHARS_MAX);
+    format!("I ignored “{}”. ", escape_markdown(&quoted))
+}
+
+/// The question for these arguments.
+pub fn ask_for(input_schema: &Value, names: &[String]) -> String {
+    let parameters = schema::parameters(input_schema);
+    let missing = parameters
+        .iter()
+        .filter(|parameter| names.iter().any(|name| name == parameter.name));
+    let wanted: Vec<String> = missing.map(describe_parameter).collect();
+    match wanted.split_last() {
+        Some((last, others))
+            if !others.is_empty() && wanted.iter().all(|text| !text.contains([',', '('])) =>
+        {
+            format!("Please tell me {} and {last}.", others.join(", "))
+        }
+        _ => format!("Please tell me {}.", wanted.join("; ")),
+    }
+}
+
+fn describe_parameter(parameter: &Parameter<'_>) -> String {
+    let mut text = format!("the {}", analysis::spaced(parameter.name).to_lowercase());
+    let description = parameter.description.trim().trim_end_matches('.');
+    if (1..=DESCRIBED_BYTES_MAX).contains(&description.len()) {
+        text += &format!(" ({description})");
+    }
+    if (1..=CHOICES_MAX).contains(&parameter.choices.len()) {
+        let plain = |value: &&Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        text += &format!(
+            ", one of {}",
+            parameter.choices.iter().map(plain).collect::<Vec<_>>().join(", ")
+        );
+    }
+    text
 }
 
 /// A form that a person has filled in.

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use troupe_protocol::conversation::{Turn, TurnStatus};
 use troupe_protocol::text::escape_markdown;
+use troupe_router::guesses;
 use troupe_router::responder::{ResponderRequest, Response};
 use troupe_words::analysis;
 
@@ -14,8 +15,6 @@ use crate::matcher::{Forms, Sentence};
 use crate::{routing, talk};
 
 const NOT_UNDERSTOOD: &str = "I did not understand this sentence.";
-const CONNECT: &str = "For free wording, an administrator can connect a language model";
-const CONNECT_COMMAND: &str = ": `troupe llm connect`";
 /// A shorter example is a condition, not a sentence.
 const WORDS_MIN: usize = 4;
 const NEAREST_MAX: usize = 3;
@@ -61,12 +60,9 @@ static EXAMPLES: LazyLock<Vec<(String, &Need)>> = LazyLock::new(|| {
 
 /// The outcome, or the decline in its place. Guesses follow a decline unless it has a reason that no other tool would change.
 pub async fn explained(outcome: Option<Outcome>, ask: &Ask<'_>, request: ResponderRequest<'_>) -> Outcome {
-    let is_unclear = |outcome: &Outcome| {
-        outcome
-            .ending()
-            .is_some_and(|ending| ending.status == TurnStatus::NothingFits)
-    };
-    let foreign = if outcome.as_ref().is_none_or(is_unclear) {
+    let ending = outcome.as_ref().and_then(Outcome::ending);
+    let is_declined = ending.is_some_and(|ending| ending.status == TurnStatus::NothingFits);
+    let foreign = if outcome.is_none() || is_declined {
         talk::in_other_language(ask)
     } else {
         None
@@ -75,16 +71,10 @@ pub async fn explained(outcome: Option<Outcome>, ask: &Ask<'_>, request: Respond
     let is_spoken = ask.turns.last().is_some_and(Turn::is_spoken);
     // The sentence about other languages names the language model itself.
     let has_advice = !request.has_model && !is_spoken && foreign.is_none();
+    // A quotation may say it already.
+    let foreign = foreign.filter(|reason| ending.is_none_or(|ending| !ending.text.contains(reason)));
     let mut outcome = match (outcome, foreign) {
         (Some(outcome), None) => outcome,
-        // A quotation may say it already.
-        (Some(outcome), Some(reason))
-            if outcome
-                .ending()
-                .is_some_and(|ending| ending.text.contains(&reason)) =>
-        {
-            outcome
-        }
         (_, Some(reason)) => Outcome::declined(reason),
         (None, None) if is_spoken => Outcome::declined(NOT_UNDERSTOOD),
         (None, None) => Outcome::declined(format!("{NOT_UNDERSTOOD} {}", nearest(ask))),
@@ -94,10 +84,11 @@ pub async fn explained(outcome: Option<Outcome>, ask: &Ask<'_>, request: Respond
     {
         if wants_guesses {
             routing::add_guesses(ending, ask).await;
+        } else {
+            guesses::name_guesses(ending, is_spoken, &[]);
         }
         if has_advice {
-            let command = if request.is_admin { CONNECT_COMMAND } else { "" };
-            ending.text += &format!("\n\n{CONNECT}{command}.");
+            guesses::advise_language_model(ending, request.is_admin);
         }
     }
     outcome
@@ -138,7 +129,6 @@ fn nearest(ask: &Ask<'_>) -> String {
         .map(|(_, example, _)| format!("\n- “{}”", escape_markdown(example)));
     match lines.collect::<String>() {
         none if none.is_empty() => "Ask “what can you do?” for examples.".to_owned(),
-        // In one paragraph, because clients that show forms show only the first.
-        lines => format!("I understand sentences such as:{lines}"),
+        lines => format!("I understand sentences such as:\n{lines}"),
     }
 }

@@ -127,8 +127,11 @@ async fn by_sources(ask: &Ask<'_>, named: &NamedFiles, mut routed: Option<Outcom
         let notices: Vec<String> = reads.flat_map(ReadCall::notices).map(escape_markdown).collect();
         return Some(outcome.with_remarks(&notices));
     }
-    if let Some(Response::Ended(ending)) = routed.as_mut().map(|routed| &mut routed.response) {
+    if let Some(routed) = &mut routed
+        && let Response::Ended(ending) = &mut routed.response
+    {
         named.explain(ending);
+        routed.wants_guesses &= named.unresolved.is_none();
     }
     // A search of all documents is no guess for a missing one.
     let declined = named.reason.as_ref().map(|reason| Outcome {

@@ -85,13 +85,6 @@ impl Outcome {
         self
     }
 
-    /// A decline that guesses follow.
-    #[must_use]
-    pub fn with_guesses(mut self) -> Self {
-        self.wants_guesses = true;
-        self
-    }
-
     /// With these paragraphs behind the answer, and before its list of sources.
     #[must_use]
     pub fn with_remarks(mut self, remarks: &[String]) -> Self {

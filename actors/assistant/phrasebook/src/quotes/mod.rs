@@ -143,8 +143,8 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
     }
     let reason = if is_closed { NO_PASSAGE } else { NOT_UNDERSTOOD };
     let mut declined = Outcome::declined(named.reason.as_deref().unwrap_or(reason));
-    // Another tool of the file's server may know more.
-    declined.wants_guesses = !named.paths.is_empty();
+    // Another tool of the file's server may know more, and "the wiki" may be a server.
+    declined.wants_guesses = !named.paths.is_empty() || !is_chosen;
     let is_declined = (is_closed || (is_chosen && is_question)) && abroad.is_none();
     let nothing = is_declined.then(|| declined.with_remarks(&sources.remarks));
     let unread = if is_question { sources.unread } else { None };

@@ -139,7 +139,7 @@ fn by_name(ask: &Ask<'_>) -> Option<Outcome> {
         Outcome::calls(vec![asking::call(tool, none, subject)])
     } else {
         Outcome::form(
-            arguments::ask_for(&tool.input_schema.read(), &missing),
+            form::ask_for(&tool.input_schema.read(), &missing),
             tool,
             none,
             subject,

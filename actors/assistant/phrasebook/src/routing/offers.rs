@@ -4,18 +4,18 @@ use serde_json::Value;
 use troupe_protocol::conversation::{ToolOffer, TurnStatus};
 use troupe_protocol::routing::{Decision, Route};
 use troupe_protocol::text::{escape_markdown, shortened};
-use troupe_router::guesses;
+use troupe_router::guesses::{self, NearTool};
 use troupe_router::responder::{PlannedCall, TurnEnding};
-use troupe_tools::{Arguments, ToolDocument, effect, form};
+use troupe_tools::{ToolDocument, form};
 
-use super::arguments::{Reading, ValueSource, ask_for, explained};
+use super::arguments::{Reading, ValueSource, explained};
 use super::choosing::{Candidate, Choice};
 use crate::asking::Outcome;
 
 /// Candidates that a route lists.
 const EXPLAINED_TOOLS_MAX: usize = 5;
-/// Longest quotation of words without a place, in characters.
-const UNPLACED_CHARS_MAX: usize = 160;
+/// Longest name of an unknown place that is repeated, in characters.
+const PLACE_CHARS_MAX: usize = 160;
 
 /// The route to a tool with the arguments of a reading.
 pub fn route(tool: &ToolDocument, reading: &Reading, why: String, confidence: f32) -> Route {
@@ -34,23 +34,7 @@ pub fn route(tool: &ToolDocument, reading: &Reading, why: String, confidence: f3
 /// The route to a candidate, with the others that were considered.
 pub fn ranked_route(choice: &Choice, chosen: &Candidate, decision: Decision) -> Route {
     let ranked = &chosen.ranked;
-    let meaning = ranked
-        .dense
-        .map(|cosine| format!(", semantic score {cosine:.2}"))
-        .unwrap_or_default();
-    let scores = format!(
-        "keyword score {:.2}{meaning}, confidence {:.0} %",
-        ranked.lexical,
-        ranked.confidence * 100.0
-    );
-    let tool = format!("{}/{}", ranked.tool.server, ranked.tool.name);
-    let why = match decision {
-        Decision::Call => format!("{tool} is the best match ({scores})."),
-        Decision::Ask => format!("{tool} matches ({scores}), but another tool matches about as well."),
-        _ => {
-            format!("{tool} is the closest match, but not close enough to call it without asking ({scores}).")
-        }
-    };
+    let why = ranked.explain(decision);
     let others = choice
         .candidates
         .iter()
@@ -98,20 +82,8 @@ fn offer(tool: &ToolDocument, reading: &Reading, confidence: f32) -> ToolOffer {
 /// The sentence on the words without a place, with a space behind it.
 fn ignored(reading: &Reading) -> String {
     let further = reading.further.iter().map(|(_, _, words)| words);
-    let parts: Vec<&str> = reading
-        .unplaced
-        .iter()
-        .chain(further)
-        .map(String::as_str)
-        .collect();
-    if parts.is_empty() {
-        String::new()
-    } else {
-        format!(
-            "I ignored “{}”. ",
-            escape_markdown(&shortened(&parts.join("”, “"), UNPLACED_CHARS_MAX))
-        )
-    }
+    let parts = reading.unplaced.iter().chain(further).map(String::as_str);
+    form::describe_ignored(&parts.collect::<Vec<_>>())
 }
 
 /// The form of the tool that is meant, with the question for what it lacks.
@@ -119,13 +91,13 @@ pub fn form(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
     let text = match &reading.unknown_place {
         Some(place) => format!(
             "I don't know the time zone of {}. Please name a larger city near it, or a time zone such as Europe/Paris.",
-            escape_markdown(&shortened(place, UNPLACED_CHARS_MAX))
+            escape_markdown(&shortened(place, PLACE_CHARS_MAX))
         ),
         None if reading.missing.is_empty() => format!(
             "{}Nothing was called. Check the form and run it, or reply yes.",
             ignored(reading)
         ),
-        None => ignored(reading) + &ask_for(&tool.input_schema.read(), &reading.missing),
+        None => ignored(reading) + &form::ask_for(&tool.input_schema.read(), &reading.missing),
     };
     let ending = TurnEnding {
         offers: vec![offer(tool, reading, route.confidence)],
@@ -140,35 +112,20 @@ pub fn form(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
 pub fn choice(choice: &Choice, offered: &[&Candidate]) -> Option<Outcome> {
     let first = offered.first()?;
     let is_tied = offered.iter().filter(|one| one.reading.is_complete()).count() > 1;
-    let mut offers = Vec::new();
-    for Candidate { ranked, reading, .. } in offered {
-        // "Cancel ticket 312" must not put 312 into the form that cancels an order.
-        let is_requested = is_tied && reading.is_complete() && reading.has_verb;
-        offers.push(if is_requested || !effect::may_change_something(&ranked.tool) {
-            offer(&ranked.tool, reading, ranked.confidence)
-        } else {
-            form::of(&ranked.tool, &Arguments::new(), ranked.confidence)
-        });
-    }
     let decision = if is_tied {
         Decision::Ask
     } else {
         Decision::OfferNearest
     };
-    let mut route = ranked_route(choice, first, decision);
-    if route.arguments != offers[0].arguments {
-        route.arguments = offers[0].arguments.clone();
-        route.sources.clear();
-    }
-    let ignored = ignored(&first.reading);
-    if is_tied {
-        let question = ignored + "More than one tool can do this. Which one do you mean?";
-        return Some(guesses::ask_which(&question, offers, Some(route)).into());
-    }
-    let ending = TurnEnding {
-        route: Some(route),
-        offers,
-        ..TurnEnding::new(TurnStatus::NothingFits, ignored + "I'm not sure what you mean.")
-    };
-    Some(Outcome::from(ending).with_guesses())
+    let near_tools = offered.iter().map(|one| NearTool {
+        tool: &one.ranked.tool,
+        offer: offer(&one.ranked.tool, &one.reading, one.ranked.confidence),
+        is_requested: one.reading.is_complete() && one.reading.has_verb,
+    });
+    let route = ranked_route(choice, first, decision);
+    let ending = guesses::offer_near_tools(near_tools.collect(), route, &ignored(&first.reading));
+    Some(Outcome {
+        wants_guesses: !is_tied,
+        ..Outcome::from(ending)
+    })
 }

@@ -83,6 +83,29 @@ impl RankedTool {
         }
     }
 
+    /// Why a route with this decision leads to it.
+    pub fn explain(&self, decision: Decision) -> String {
+        let meaning = self
+            .dense
+            .map(|cosine| format!(", semantic score {cosine:.2}"))
+            .unwrap_or_default();
+        let scores = format!(
+            "keyword score {:.2}{meaning}, confidence {:.0} %",
+            self.lexical,
+            self.confidence * 100.0
+        );
+        let tool = format!("{}/{}", self.tool.server, self.tool.name);
+        match decision {
+            Decision::Call => format!("{tool} is the best match ({scores})."),
+            Decision::Ask => format!("{tool} matches ({scores}), but another tool matches about as well."),
+            _ => {
+                format!(
+                    "{tool} is the closest match, but not close enough to call it without asking ({scores})."
+                )
+            }
+        }
+    }
+
     /// As the answer to a search.
     pub fn to_match(&self) -> ToolMatch {
         ToolMatch {

@@ -18,6 +18,6 @@ mod vocabulary;
 
 pub use profile::Slot;
 pub use question::{Kind, Question};
-pub use reading::{Known, Reading, ask_for};
+pub use reading::{Known, Reading};
 pub use source::{ValueSource, explained};
 pub use vocabulary::{FORMS, Role, WORDS, is_among, is_changing, synonyms};

@@ -5,7 +5,6 @@ use std::ops::Range;
 use jiff::Timestamp;
 use serde_json::Value;
 use troupe_tools::schema;
-use troupe_tools::schema::Parameter;
 use troupe_tools::{Arguments, ToolDocument, effect};
 use troupe_words::analysis;
 
@@ -14,11 +13,6 @@ use super::question::{Kind, Question};
 use super::sheet::Sheet;
 use super::source::ValueSource;
 use super::vocabulary::{Role, WORDS, is_among, is_changing};
-
-/// Longest description of an argument that a question for it repeats, in bytes.
-const DESCRIBED_BYTES_MAX: usize = 200;
-/// Most allowed values that it lists.
-const CHOICES_MAX: usize = 8;
 
 /// What the conversation knows beside the message.
 #[derive(Debug, Clone, Default)]
@@ -257,37 +251,4 @@ fn runs(sheet: &Sheet<'_>) -> Vec<Range<usize>> {
         }
     }
     runs
-}
-
-/// The question for these arguments.
-pub fn ask_for(input_schema: &Value, names: &[String]) -> String {
-    let parameters = schema::parameters(input_schema);
-    let missing = parameters
-        .iter()
-        .filter(|parameter| names.iter().any(|name| name == parameter.name));
-    let wanted: Vec<String> = missing.map(described).collect();
-    match wanted.split_last() {
-        Some((last, others))
-            if !others.is_empty() && wanted.iter().all(|text| !text.contains([',', '('])) =>
-        {
-            format!("Please tell me {} and {last}.", others.join(", "))
-        }
-        _ => format!("Please tell me {}.", wanted.join("; ")),
-    }
-}
-
-fn described(parameter: &Parameter<'_>) -> String {
-    let mut text = format!("the {}", analysis::spaced(parameter.name).to_lowercase());
-    let description = parameter.description.trim().trim_end_matches('.');
-    if (1..=DESCRIBED_BYTES_MAX).contains(&description.len()) {
-        text += &format!(" ({description})");
-    }
-    if (1..=CHOICES_MAX).contains(&parameter.choices.len()) {
-        let plain = |value: &&Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        text += &format!(
-            ", one of {}",
-            parameter.choices.iter().map(plain).collect::<Vec<_>>().join(", ")
-        );
-    }
-    text
 }

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use troupe_protocol::routing::PlannerKind;
-use troupe_tools::{Arguments, ToolDocument};
+use troupe_tools::{Arguments, ToolDocument, form};
 
 use crate::matcher::Sentence;
-use crate::routing::arguments::{Known, Question, Reading, ValueSource, ask_for};
+use crate::routing::arguments::{Known, Question, Reading, ValueSource};
 
 /// What is known beside the question.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -123,7 +123,7 @@ impl RulesPlanner {
         let question = match (missing.is_empty(), unplaced.is_empty()) {
             (true, true) => return Plan::Filled(filled),
             (true, false) => format!("No argument takes “{}”.", unplaced.join("”, “")),
-            (false, _) => ask_for(&request.tool.input_schema.read(), &missing),
+            (false, _) => form::ask_for(&request.tool.input_schema.read(), &missing),
         };
         Plan::Missing {
             filled,

@@ -2,8 +2,8 @@
 //! required ones asked for. Pure.
 
 use super::{Filled, Plan, schema};
-use crate::routing::arguments::ask_for;
 use troupe_tools::document::ToolDocument;
+use troupe_tools::form;
 
 /// The plan with what can be kept of these arguments.
 pub fn without_faults(tool: &ToolDocument, mut filled: Filled) -> Plan {
@@ -18,7 +18,7 @@ pub fn without_faults(tool: &ToolDocument, mut filled: Filled) -> Plan {
         .map(|parameter| parameter.name.to_owned())
         .collect();
     if !names.is_empty() {
-        let question = ask_for(&input_schema, &names);
+        let question = form::ask_for(&input_schema, &names);
         return Plan::Missing {
             filled,
             names,
