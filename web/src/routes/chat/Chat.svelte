@@ -261,7 +261,7 @@
         <Thread {conversation} {title} onsay={say} ondecide={decide} onedit={(turn) => composer?.edit(turn.id, turn.question)} />
       {/key}
     {:else}
-      <Welcome onask={ask} />
+      <Welcome {listening} usesAllTools={!forNew.virtual_server} onask={ask} />
     {/if}
     {#if conversation}
       {@const id = conversation.id}
@@ -277,7 +277,7 @@
       </div>
     {/if}
     {#key conversation?.id ?? NEW}
-      <Composer bind:this={composer} draftKey={conversation?.id ?? NEW} busy={conversation?.open !== undefined || conversation?.sending != null} {listening} {attachments} onready={filesRead} onsay={sayWithFiles} onstop={stop}>
+      <Composer bind:this={composer} draftKey={conversation?.id ?? NEW} busy={conversation?.open !== undefined || conversation?.sending != null} offersVoice={conversation !== null} {listening} {attachments} onready={filesRead} onsay={sayWithFiles} onstop={stop}>
         {#snippet choices()}
           <ToolChoice chosen={chosen && (chosen.virtual_server ?? null)} onchoose={(virtual_server) => choose({ virtual_server })} />
           <ModelPicker chosen={chosen && (chosen.model ?? null)} onchoose={(model) => choose({ model })} />

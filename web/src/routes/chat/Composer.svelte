@@ -4,7 +4,6 @@
   import Square from "@lucide/svelte/icons/square";
   import { type Snippet, untrack } from "svelte";
   import { keepDraft, readDraft } from "$lib/chat/drafts";
-  import { modelChoices } from "$lib/chat/models";
   import type { Attachments } from "$lib/documents/attachments.svelte";
   import { count } from "$lib/format";
   import { session } from "$lib/session.svelte";
@@ -20,6 +19,7 @@
   let {
     draftKey,
     busy,
+    offersVoice,
     listening,
     attachments,
     onready,
@@ -29,6 +29,8 @@
   }: {
     draftKey: string;
     busy: boolean;
+    /** Whether administrators install missing speech models here. The empty chat has its own offer. */
+    offersVoice: boolean;
     listening: Listening;
     attachments: Attachments;
     onready: () => Promise<boolean>;
@@ -130,7 +132,7 @@
         bind:value={text}
         rows="1"
         class="placeholder:text-faint field-sizing-content max-h-56 min-h-9 flex-1 resize-none bg-transparent py-1.5 leading-relaxed outline-none"
-        placeholder={modelChoices.data && (modelChoices.data.length > 0 ? "Ask anything" : "Sums, dates, files, tools")}
+        placeholder="Ask a question"
         aria-label="Message"
         aria-describedby="composer-hint"
         aria-invalid={tooLong || undefined}
@@ -141,7 +143,7 @@
       {#if speech.listens}
         <MicrophoneButton {listening} />
         <VoiceMenu />
-      {:else if speech.listens === false && session.may("admin")}
+      {:else if offersVoice && speech.listens === false && session.may("admin")}
         <VoiceSetup />
       {/if}
       {#if busy}

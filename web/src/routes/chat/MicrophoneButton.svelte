@@ -4,13 +4,15 @@
   import type { Listening } from "$lib/voice/listening.svelte";
   import { voiceSettings } from "$lib/voice/settings.svelte";
 
-  let { listening }: { listening: Listening } = $props();
+  let { listening, large = false }: { listening: Listening; large?: boolean } = $props();
 
   const HELD_MS = 400;
   /** When the press that started it began, while its click has not come yet. */
   let pressedAt: number | null = null;
   const on = $derived(listening.stage === "starting" || listening.stage === "listening");
-  const label = $derived(on ? "Stop listening" : "Speak");
+  const label = $derived(on ? "Stop listening" : large ? "Ask by voice" : "Speak");
+  /** From 0 to 1. The ring of the large button grows with it. */
+  const level = $derived(listening.levels.at(-1) ?? 0);
 
   function pressed(event: PointerEvent) {
     pressedAt = null;
@@ -34,7 +36,8 @@
 
 <button
   type="button"
-  class={["btn btn-icon touch-none rounded-xl select-none", on ? "btn-primary" : "btn-quiet"]}
+  class={["btn touch-none select-none", large ? "btn-microphone" : "btn-icon rounded-xl", on || large ? "btn-primary" : "btn-quiet"]}
+  style:--level={large && on ? 0.3 + 0.7 * level : undefined}
   aria-label={label}
   title={on ? label : voiceSettings.values.handsFree ? "Speak: press once" : "Speak: hold the button, or press it to start and stop"}
   disabled={listening.stage === "understanding"}
@@ -44,5 +47,5 @@
   onclick={clicked}
   oncontextmenu={(event) => pressedAt !== null && event.preventDefault()}
 >
-  <Mic class="size-4" aria-hidden="true" />
+  <Mic class={large ? "size-10" : "size-4"} aria-hidden="true" />
 </button>

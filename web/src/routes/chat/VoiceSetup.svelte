@@ -1,24 +1,22 @@
 <script lang="ts">
   // The microphone button of a node without speech models, for administrators: they can install them.
-  import MicOff from "@lucide/svelte/icons/mic-off";
+  import Mic from "@lucide/svelte/icons/mic";
   import { toasts } from "$lib/toasts.svelte";
-  import { speech } from "$lib/voice/available.svelte";
   import Dialog from "../../components/Dialog.svelte";
   import InstallModels from "../../components/InstallModels.svelte";
 
   let open = $state(false);
 
-  async function installed() {
+  function installed() {
     open = false;
     toasts.ok("Voice is installed");
-    await speech.look();
   }
 </script>
 
-<button type="button" class="btn btn-quiet btn-icon rounded-xl" aria-label="Set up voice" title="Set up voice" onclick={() => (open = true)}><MicOff class="size-4" aria-hidden="true" /></button>
+<button type="button" class="btn btn-quiet btn-icon rounded-xl" aria-label="Set up voice" title="Set up voice" onclick={() => (open = true)}><Mic class="size-4" aria-hidden="true" /></button>
 {#if open}
-  <Dialog title="Voice is not installed" onclose={() => (open = false)}>
-    <p class="mb-4 text-sm leading-relaxed">With voice, people can speak their questions and listen to the answers, in English. This node processes all audio; no audio leaves the node.</p>
+  <Dialog title="Set up voice" onclose={() => (open = false)}>
+    <p class="mb-4 text-sm leading-relaxed">With voice, people can speak their questions and listen to the answers, in English. The models run on every node, so no audio leaves your machines.</p>
     <InstallModels feature="speech" primary oninstalled={installed} />
   </Dialog>
 {/if}
