@@ -1,6 +1,7 @@
 // Measures a long chat beside a short one: the time to open it, and the longest frame while a long answer arrives. Checks no limit.
 import { conversation, receiveReport, scrollToFirstTurn } from "./support/chat.js";
 import { launch } from "./support/chromium.js";
+import { standInForLocalModels } from "./support/model.js";
 import { TroupeNode, servers } from "./support/node.js";
 
 const TURNS = [10, 200];
@@ -25,6 +26,7 @@ async function tasksMs(browser, page, work) {
 async function round(browser, node, id) {
   const page = await browser.newPage({ viewport: { width: 1360, height: 860 } });
   page.setDefaultTimeout(120_000);
+  await standInForLocalModels(page);
   await page.goto((await node.loginLink()).replace("#/login", "#/chat"));
   await page.getByRole("button", { name: "What can you do?" }).waitFor();
   const opening = await tasksMs(browser, page, async () => {

@@ -1,7 +1,7 @@
 // Chat: a question in words, its answer by a real server, the route it took and its trace.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
+import { assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
 import { TroupeNode, assertEventually, servers } from "./support/node.js";
 
 let node;
@@ -99,6 +99,22 @@ test("a question that was not sent stays in the message field", async () => {
   await assertEventually(async () => assert.equal(await field.inputValue(), "what time is it in Tokyo?"));
 });
 
+test("a question that waits for its file stays a draft when the chat is left", async () => {
+  const page = await loggedIn(browser, node);
+  const held = new Promise((hold) => page.route("**/api/v1/documents?name=*", hold));
+  await page.locator("input[type=file]").first().setInputFiles({ name: "notes.txt", mimeType: "text/plain", buffer: Buffer.from("The boat is in Kiel.") });
+  await held;
+  const field = page.getByRole("textbox", { name: "Message" });
+  await field.fill("Where is the boat?");
+  await page.keyboard.press("Enter");
+  await page.getByText("Processing the files").waitFor();
+  await visit(page, "/documents");
+  await page.getByText(/^Message not sent: you left the conversation/).waitFor();
+  await visit(page, "/chat");
+  assert.equal(await field.inputValue(), "Where is the boat?");
+  assertNoComplaints(page, "a chat that was left");
+});
+
 test("a double click on an example asks once", async () => {
   const page = await loggedIn(browser, node);
   const conversations = async () => (await node.get("/api/v1/conversations?limit=500")).items.length;
@@ -162,8 +178,9 @@ test("the page reports a lost node, and recovers with it", async () => {
 
 test("without speech models, administrators can install them and others see no microphone", async () => {
   const page = await loggedIn(browser, node);
+  await ask(page, "what time is it in Tokyo?");
   await page.getByRole("button", { name: "Set up voice" }).click();
-  const dialog = page.getByRole("dialog", { name: "Voice is not installed" });
+  const dialog = page.getByRole("dialog", { name: "Set up voice" });
   await dialog.getByRole("button", { name: /^Install \(\d+\.?\d*\sMB\)$/ }).waitFor();
   await screenshot(page, "voice-setup");
 

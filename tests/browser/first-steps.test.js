@@ -66,11 +66,10 @@ for (const [role, home] of Object.entries({ admin: "console", operator: "console
   });
 }
 
-test("a login code leaves the address of any page, and the chat says what it can do without a model", async () => {
+test("a login code leaves the address of any page", async () => {
   const page = await loggedIn(browser, node);
   await page.waitForURL(/#\/chat$/);
-  await page.getByText("Without a language model, Troupe understands").waitFor();
-  await page.getByPlaceholder("Sums, dates, files, tools").waitFor();
+  await page.getByRole("heading", { name: "What would you like to do?" }).waitFor();
 });
 
 test("a client is connected with a copied configuration, and its step gets a tick", async () => {

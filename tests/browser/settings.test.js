@@ -29,7 +29,7 @@ after(async () => {
 
 test("a language model is connected from the first page, and answers", async () => {
   const page = await loggedIn(browser, node);
-  await page.getByRole("link", { name: "connect a language model" }).click();
+  await page.getByRole("link", { name: "Connect a language model" }).click();
   const panel = page.getByRole("region", { name: "Language model" });
   await panel.getByText("No language model is connected").waitFor();
   await assertAccessibleInBothThemes(page, "settings without a language model");

@@ -5,12 +5,15 @@ import { createReadStream, readFileSync, readdirSync, symlinkSync, writeFileSync
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, screenshot, visit } from "./support/browser.js";
+import { longTest } from "./support/long.js";
 import { MODEL_KEY, ScriptedModel, calling } from "./support/model.js";
 import { TroupeNode, eventually, servers, whyAbsent } from "./support/node.js";
 
 const QUESTION = "What time is it in Tokyo?";
 const SAMPLE_RATE_HZ = 24_000;
+/** Three nodes check and load their models on one machine. */
+const INSTALLED_WITHIN_MS = 300_000;
 const FAKE_DEVICE = "--use-fake-device-for-media-stream";
 /** Allows the microphone, or refuses it with `=deny`. The headless shell has no permission for it. */
 const ANSWER_TO_PROMPTS = "--use-fake-ui-for-media-stream";
@@ -71,8 +74,8 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
   });
 
   /** Its audio repeats until the test ends the loop of `globalThis.audio`, so that no answer ends before the test has seen it. */
-  async function pageWithMicrophone(at = node) {
-    const page = await loggedIn(browser, at);
+  async function pageWithMicrophone(at = node, key = undefined) {
+    const page = await loggedIn(browser, at, {}, key);
     await page.evaluate(() => {
       globalThis.Audio = class extends Audio {
         constructor(source) {
@@ -140,26 +143,96 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     assertNoComplaints(page, "hands-free");
   });
 
-  test("the microphone button leads from a new node to a spoken answer", async (t) => {
-    let allowDownloads;
-    const allowed = new Promise((resolve) => (allowDownloads = resolve));
-    const mirror = createServer((request, response) => allowed.then(() => createReadStream(join(node.models, request.url)).pipe(response)));
-    await new Promise((resolve) => mirror.listen(0, "127.0.0.1", resolve));
-    t.after(() => mirror.close());
-    const fresh = await TroupeNode.startWith(() => ({ TROUPE_MODELS_MIRROR_URL: `http://127.0.0.1:${mirror.address().port}` }));
-    t.after(() => fresh.stop());
-    await fresh.addServer("time", servers.time);
-    // The tests have the library of ONNX Runtime, but not the archive that a node would download.
+  /** A mirror of the tests' models. It answers only after `release`, so that the test sees the progress. */
+  async function startMirror(t) {
+    const mirror = { requests: 0 };
+    const released = new Promise((resolve) => (mirror.release = resolve));
+    const server = createServer(async (request, response) => {
+      mirror.requests++;
+      await released;
+      createReadStream(join(node.models, request.url)).pipe(response);
+    });
+    await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+    t.after(() => server.close());
+    return Object.assign(mirror, { settings: { TROUPE_MODELS_MIRROR_URL: `http://127.0.0.1:${server.address().port}` } });
+  }
+
+  /** The tests have the library of ONNX Runtime, but not the archive that a node would download. */
+  function linkRuntime(fresh) {
     const runtime = readdirSync(node.models).find((name) => name.startsWith("libonnxruntime"));
     symlinkSync(join(node.models, runtime), join(fresh.models, runtime));
+  }
+
+  longTest("on three new nodes, one click in the empty chat leads to a spoken answer and a search by meaning at each", async (t) => {
+    const mirror = await startMirror(t);
+    const nodes = [];
+    t.after(() => Promise.all(nodes.map((member) => member.stop())));
+    await TroupeNode.startCluster(nodes, mirror.settings);
+    nodes.forEach(linkRuntime);
+    // Each node has its own administrator, and documents are private.
+    const { key } = nodes[1];
+    const admin = await loggedIn(browser, nodes[1], { route: "/documents" }, key);
+    const texts = { "garage.txt": "The mechanic repaired the brakes of our car.", "recipe.txt": "Stir flour, milk and two eggs." };
+    await admin.getByRole("heading", { name: "Documents", level: 1 }).waitFor();
+    await admin.locator("input[type=file]").setInputFiles(Object.entries(texts).map(([name, text]) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) })));
+    for (const name of Object.keys(texts)) await admin.getByRole("row", { name }).getByText("ready").waitFor();
+    // No word of the search is in a document.
+    const search = "pancake batter";
+    async function isFound({ base }) {
+      const answer = await fetch(`${base}/api/v1/documents/search?q=${encodeURIComponent(search)}`, { headers: { authorization: `Bearer ${key}` } });
+      return /two eggs/.test((await answer.json()).passages[0]?.text);
+    }
+    assert.equal(await isFound(nodes[1]), false);
+
+    await visit(admin, "/chat");
+    const install = admin.getByRole("button", { name: /^Install .* on 3 nodes/ });
+    await install.waitFor();
+    await assertAccessibleOnAllScreens(admin, "welcome-new-cluster");
+    assert.equal(mirror.requests, 0, "nothing is downloaded unasked");
+    await install.click();
+    await admin.getByRole("progressbar", { name: "Download" }).waitFor();
+    await assertAccessibleOnAllScreens(admin, "welcome-installing");
+    mirror.release();
+    await admin.getByText("Installed", { exact: true }).waitFor({ timeout: INSTALLED_WITHIN_MS });
+    await admin.getByRole("button", { name: "Ask by voice" }).waitFor();
+    await assertAccessibleOnAllScreens(admin, "welcome-installed");
+    assertNoComplaints(admin, "the installation");
+    await admin.close();
+
+    for (const member of nodes) {
+      const page = await pageWithMicrophone(member, key);
+      await page.getByRole("button", { name: "Ask by voice" }).hover();
+      await page.mouse.down();
+      await page.locator("form bdi").getByText(/tokyo/i).waitFor();
+      await screenshot(page, "welcome-listening");
+      await page.mouse.up();
+      await page.getByRole("article").getByText(/It is \d\d:\d\d in Tokyo/).waitFor();
+      await eventually(`the first sound at ${member.name}`, 60_000, () => page.evaluate(() => globalThis.audio?.currentTime > 0));
+
+      await eventually(`the vectors at ${member.name}`, 60_000, () => isFound(member));
+      await visit(page, "/documents");
+      await page.getByLabel("Search in all documents").fill(search);
+      await page.getByRole("region", { name: "Found passages" }).getByRole("button").first().getByText(/two eggs/).waitFor();
+      assertNoComplaints(page, `voice and search at ${member.name}`);
+      await page.close();
+    }
+  });
+
+  test("the large microphone leads from a new node to a spoken answer", async (t) => {
+    const mirror = await startMirror(t);
+    const fresh = await TroupeNode.startWith(() => mirror.settings);
+    t.after(() => fresh.stop());
+    await fresh.addServer("time", servers.time);
+    linkRuntime(fresh);
 
     const page = await pageWithMicrophone(fresh);
     await page.evaluate(() => void Object.defineProperty(navigator, "languages", { value: ["de"] }));
+    await page.getByRole("button", { name: /^Install/ }).waitFor();
     await page.getByRole("button", { name: "Set up voice" }).click();
-    await page.getByRole("dialog").getByRole("button", { name: /^Install/ }).click();
+    await page.keyboard.press("Enter"); // the focus is at the installation
     await page.getByRole("progressbar", { name: "Download" }).waitFor();
-    allowDownloads();
-    await page.getByRole("button", { name: "Speak" }).hover();
+    mirror.release();
+    await page.getByRole("button", { name: "Ask by voice" }).hover();
     await page.mouse.down();
     await page.getByText(/only English.*whisper-base/).waitFor();
     await page.locator("form bdi").getByText(/tokyo/i).waitFor();

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach } from "node:test";
+import { standInForLocalModels } from "./model.js";
 
 export { launch } from "./chromium.js";
 
@@ -23,9 +24,10 @@ beforeEach(() => void contextsOfTests.push([]));
 afterEach(() => Promise.all(contextsOfTests.pop().map((context) => context.close())));
 
 /** Opens a page without cookies, until the test ends. `page.complaints` collects its errors and warnings. */
-export async function open(browser, { theme = "light", viewport = DESKTOP } = {}) {
+export async function open(browser, { theme = "light", viewport = DESKTOP, localModelServers } = {}) {
   const context = await browser.newContext({ viewport, colorScheme: theme, reducedMotion: "reduce" });
   contextsOfTests.at(-1).push(context);
+  await standInForLocalModels(context, localModelServers);
   const page = await context.newPage();
   page.setDefaultTimeout(60_000);
   page.complaints = [];

@@ -17,10 +17,26 @@ async function stream(response, pieces) {
   response.end("data: [DONE]\n\n");
 }
 
+/**
+ * The empty chat of an administrator has the node look for language models at the usual ports of this machine. Those ports are not the
+ * test's, so the pages of `target` get `servers` instead. A route would send each request of each test through Playwright.
+ */
+export function standInForLocalModels(target, servers = []) {
+  return target.addInitScript((servers) => {
+    const send = globalThis.fetch;
+    globalThis.localModelSearches = 0;
+    globalThis.fetch = async (url, options) => {
+      if (!String(url).endsWith("/api/v1/language-model/local")) return send(url, options);
+      globalThis.localModelSearches++;
+      return Response.json(servers);
+    };
+  }, servers);
+}
+
 export class ScriptedModel {
   /** `reply` returns the message for a request. The model passes Troupe's trial by itself. */
   static async start(reply, contextTokens = 128_000) {
-    const scripted = Object.assign(new ScriptedModel(), { reply, contextTokens });
+    const scripted = Object.assign(new ScriptedModel(), { reply, contextTokens, needsKey: true });
     scripted.server = createServer((request, response) => void scripted.answer(request, response));
     await new Promise((listening) => scripted.server.listen(0, "127.0.0.1", listening));
     scripted.url = `http://127.0.0.1:${scripted.server.address().port}/v1`;
@@ -34,7 +50,7 @@ export class ScriptedModel {
       response.writeHead(status, { "content-type": "application/json" });
       response.end(JSON.stringify(value));
     };
-    if (request.headers.authorization !== `Bearer ${MODEL_KEY}`) return send(401, { error: { message: "Incorrect API key" } });
+    if (this.needsKey && request.headers.authorization !== `Bearer ${MODEL_KEY}`) return send(401, { error: { message: "Incorrect API key" } });
     if (request.method === "GET") return send(request.url === "/v1/models" ? 200 : 404, { data: [{ id: "scripted", context_length: this.contextTokens }] });
     const { messages, tools = [] } = JSON.parse(body);
     const names = tools.map((tool) => tool.function.name);

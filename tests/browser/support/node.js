@@ -26,6 +26,7 @@ export const servers = {
   everything: [join(CACHE, "npm/node_modules/.bin/mcp-server-everything"), "stdio"],
   troubled: [join(CACHE, "pypi/bin/python"), join(TESTS, "servers/troubled.py")],
   office: ["node", join(TESTS, "servers/office.mjs"), join(CACHE, "npm")],
+  team: ["node", join(TESTS, "servers/team.mjs"), join(CACHE, "npm")],
   studio: ["node", join(TESTS, "servers/studio.mjs"), join(CACHE, "npm")],
 };
 
