@@ -1,11 +1,12 @@
 //! A tool's result as text: text unchanged, JSON as lists and tables, other content by its type. Nothing is added to it.
 //!
 //! # Layout
-//! - [`values`]: JSON; `python`: results of Python servers that are no JSON
+//! - [`values`]: JSON; [`shapes`]: its common shapes in words; `python`: results of Python servers that are no JSON
 //! - [`data`]: a result as a value; [`table`]: its rows
 
 pub mod data;
 mod python;
+pub mod shapes;
 pub mod table;
 pub mod values;
 
