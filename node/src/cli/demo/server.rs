@@ -15,6 +15,7 @@ use troupe_protocol::{
     jsonrpc::code,
     mcp::{ProtocolVersion, method},
 };
+use troupe_words::analysis::terms;
 
 use super::{
     examples::{Examples, Fields, Server, Tool},
@@ -129,12 +130,21 @@ fn call(tool: &Tool, table: &mut [Fields], arguments: &Value) -> Result<Value, S
             .as_str()
             .map_or_else(|| value.to_string(), str::to_lowercase)
     };
+    let count_query_terms = |row: &Fields| {
+        let row_terms = Vec::from_iter(row.values().flat_map(|value| terms(&plain(value))));
+        let query_terms = terms(arguments["query"].as_str().unwrap_or_default());
+        query_terms.iter().filter(|term| row_terms.contains(term)).count()
+    };
+    let most_query_terms = table.iter().map(count_query_terms).max().unwrap_or(0);
     let is_match = |row: &Fields| {
         let mut names = tool.required.keys().chain(tool.optional.keys());
         names.all(|name| match (&arguments[name], row.get(name)) {
             (Value::Null, _) => true,
             (wanted, Some(value)) => plain(value) == plain(wanted),
-            (wanted, None) => row.values().any(|value| plain(value).contains(&plain(wanted))),
+            (wanted, None) => {
+                let has_phrase = row.values().any(|value| plain(value).contains(&plain(wanted)));
+                has_phrase || (most_query_terms > 0 && count_query_terms(row) == most_query_terms)
+            }
         })
     };
     let mut found = Vec::new();
@@ -177,6 +187,16 @@ mod tests {
             );
             assert!(found.is_ok(), "{} {arguments}: {found:?}", traffic.tool);
         }
+    }
+
+    #[test]
+    fn a_search_finds_the_page_with_most_of_its_words() {
+        let examples = Examples::read().unwrap();
+        let wiki = examples.server("wiki").unwrap();
+        let tool = wiki.tool("search_wiki").unwrap();
+        let search = |query: &str| call(tool, &mut wiki.table(), &json!({ "query": query }));
+        assert_eq!(search("Can customers return gear?").unwrap()["page"], "Returns");
+        assert!(search("What is a joke?").is_err());
     }
 
     #[test]
