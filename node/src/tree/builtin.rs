@@ -50,6 +50,7 @@ pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> Toolbo
     let calculator = calculator.clone();
     let tables = documents.clone();
     let names = documents.clone();
+    let library = documents.clone();
     ToolboxServices {
         text_query: Arc::new(move |name, csv, sql| {
             let tables = tables.clone();
@@ -61,6 +62,7 @@ pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> Toolbo
         reranker: documents.reranker().clone(),
         documents: Arc::new(move |principal, name| documents.has(principal, name)),
         document_matcher: Arc::new(move |principal, name| names.match_file_name(name, principal)),
+        closest_documents: Arc::new(move |principal, name| library.closest_names(name, principal)),
         calculation: Arc::new(move |expression| {
             let calculator = calculator.clone();
             Box::pin(async move { calculator.calculate(&expression).await })

@@ -43,15 +43,22 @@ impl DocumentsHandle {
         let known = self.view().nameable(principal);
         let mut found = best_matches(name, &known);
         found.retain(|record| folded(&record.address()).ends_with(&folded(name)));
+        if found.is_empty() {
+            return DocumentMatch::Missing;
+        }
         match choose_latest(name, &found, &known) {
             Ok(record) => DocumentMatch::One {
                 id: record.id,
                 address: record.address(),
             },
             Err(DocumentError::AmbiguousName { candidates, .. }) => DocumentMatch::Several(candidates),
-            Err(DocumentError::UnknownName { candidates, .. }) => DocumentMatch::Missing(candidates),
-            Err(_) => DocumentMatch::Missing(Vec::new()),
+            Err(_) => DocumentMatch::Missing,
         }
+    }
+
+    /// The names of the listed documents that are closest to this one.
+    pub fn closest_names(&self, name: &str, principal: &Principal) -> Vec<String> {
+        closest(name, &self.view().nameable(principal))
     }
 
     /// As [`find`](Self::find), among the documents that lists show. It never chooses the latest, because a removal may follow.
@@ -156,6 +163,13 @@ fn best_matches<'a>(
 }
 
 fn unknown(name: &str, known: &[(NamePrecedence, Arc<DocumentEntry>)]) -> DocumentError {
+    DocumentError::UnknownName {
+        name: name.to_owned(),
+        candidates: closest(name, known),
+    }
+}
+
+fn closest(name: &str, known: &[(NamePrecedence, Arc<DocumentEntry>)]) -> Vec<String> {
     let wanted = folded(name);
     let mut listed: Vec<&DocumentRecord> = known
         .iter()
@@ -169,14 +183,11 @@ fn unknown(name: &str, known: &[(NamePrecedence, Arc<DocumentEntry>)]) -> Docume
         )
     });
     listed.dedup_by_key(|record| record.address());
-    DocumentError::UnknownName {
-        name: name.to_owned(),
-        candidates: listed
-            .iter()
-            .take(CANDIDATES_MAX)
-            .map(|record| record.cited_name())
-            .collect(),
-    }
+    listed
+        .iter()
+        .take(CANDIDATES_MAX)
+        .map(|record| record.cited_name())
+        .collect()
 }
 
 /// Offers the addresses, and the ID where an address would be refused again.

@@ -95,8 +95,8 @@ impl NamedFiles {
             }
             DocumentMatch::One { address, .. } => candidates.push(address),
             DocumentMatch::Several(addresses) => candidates.extend(addresses),
-            DocumentMatch::Missing(_) if candidates.is_empty() => return false,
-            DocumentMatch::Missing(_) => self.paths.extend_from_slice(&candidates),
+            DocumentMatch::Missing if candidates.is_empty() => return false,
+            DocumentMatch::Missing => self.paths.extend_from_slice(&candidates),
         }
         self.names.push(name.to_owned());
         if candidates.len() > 1 {
@@ -111,16 +111,12 @@ impl NamedFiles {
     }
 
     fn add_unknown(&mut self, word: &str, lookup: &NameLookup<'_>) {
-        let mut others = lookup.file_names.clone();
-        if let DocumentMatch::Missing(documents) = lookup.tools.match_document(word) {
-            others.extend(documents);
-        }
         let shown = escape_markdown(word);
         let wanted = without_folders(word);
         // ".pdf" is a type of file.
         if !has_document_extension(word) || wanted.starts_with('.') {
             self.words.push(word.to_lowercase());
-            if !others.is_empty() {
+            if !lookup.file_names.is_empty() || lookup.tools.has_document(None) {
                 self.reason = Some(format!(
                     "I found no answer about “{shown}”, and no file with this name."
                 ));
@@ -131,6 +127,8 @@ impl NamedFiles {
         if !lookup.is_complete {
             reason += " I could not look into all folders.";
         }
+        let mut others = lookup.file_names.clone();
+        others.extend(lookup.tools.closest_documents(word));
         if !others.is_empty() {
             others.sort_by_cached_key(|other| strsim::levenshtein(&without_folders(other), &wanted));
             reason += " The closest names are:";

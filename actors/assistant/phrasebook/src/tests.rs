@@ -86,7 +86,11 @@ impl Toolbox for NoTools {
     }
 
     fn match_document(&self, _: &str) -> DocumentMatch {
-        DocumentMatch::Missing(Vec::new())
+        DocumentMatch::Missing
+    }
+
+    fn closest_documents(&self, _: &str) -> Vec<String> {
+        Vec::new()
     }
 
     fn read<'a>(&'a self, _: &'a ToolDocument, _: Arguments) -> BoxFuture<'a, Result<ReadCall, Problem>> {

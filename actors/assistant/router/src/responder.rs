@@ -104,6 +104,9 @@ pub trait Toolbox: Send + Sync {
     /// What the name, path or address of a file means among the documents that the person's tools can read.
     fn match_document(&self, name: &str) -> DocumentMatch;
 
+    /// The names of those documents that are closest to this one. It compares with all of them, which is slow.
+    fn closest_documents(&self, name: &str) -> Vec<String>;
+
     /// Calls a tool that changes nothing and needs no approval; other tools are refused. Equal calls are made once.
     fn read<'a>(
         &'a self,
@@ -134,8 +137,7 @@ pub enum DocumentMatch {
     },
     /// The names that tell the documents apart.
     Several(Vec<String>),
-    /// The closest names of other documents.
-    Missing(Vec<String>),
+    Missing,
 }
 
 /// A call that has only read, with its result.

@@ -34,6 +34,8 @@ const RERANK_TIMEOUT: Duration = Duration::from_secs(8);
 pub type DocumentLookup = Arc<dyn Fn(&Principal, Option<&str>) -> bool + Send + Sync>;
 /// What the name of a file means among the documents that a person can read.
 pub type DocumentMatcher = Arc<dyn Fn(&Principal, &str) -> DocumentMatch + Send + Sync>;
+/// The names of the documents that a person can read and that are closest to a name.
+pub type ClosestDocuments = Arc<dyn Fn(&Principal, &str) -> Vec<String> + Send + Sync>;
 /// The result of `troupe/calculate` for an expression.
 pub type Calculation = Arc<dyn Fn(String) -> BoxFuture<'static, serde_json::Value> + Send + Sync>;
 /// The structured content of `troupe/query_tables` for the name and the text of a CSV file, and a statement.
@@ -48,6 +50,7 @@ pub type TextQuery = Arc<
 pub struct ToolboxServices {
     pub documents: DocumentLookup,
     pub document_matcher: DocumentMatcher,
+    pub closest_documents: ClosestDocuments,
     pub reranker: Reranker,
     pub calculation: Calculation,
     pub text_query: TextQuery,
@@ -170,6 +173,21 @@ impl TurnTools {
             duration_ms: began.elapsed().as_millis() as u64,
         })
     }
+
+    /// The principal that looks up the names of documents. An answer shows names, so it needs a tool whose error would show them too.
+    fn document_reader(&self) -> Option<Principal> {
+        let is_permitted = |tool: &str| {
+            let tool = self.tool(SERVER_NAME, tool);
+            tool.is_some_and(|tool| self.policy.of(&tool) != Approval::Deny)
+        };
+        if !is_permitted("search_documents") && !is_permitted("query_tables") {
+            return None;
+        }
+        Some(Principal {
+            calls_document_tool: true,
+            ..self.calling_principal()
+        })
+    }
 }
 
 impl Toolbox for TurnTools {
@@ -207,19 +225,17 @@ impl Toolbox for TurnTools {
     }
 
     fn match_document(&self, name: &str) -> DocumentMatch {
-        // The answer shows names, so it needs a tool whose error would show them too.
-        let is_permitted = |tool: &str| {
-            let tool = self.tool(SERVER_NAME, tool);
-            tool.is_some_and(|tool| self.policy.of(&tool) != Approval::Deny)
-        };
-        if !is_permitted("search_documents") && !is_permitted("query_tables") {
-            return DocumentMatch::Missing(Vec::new());
+        match self.document_reader() {
+            Some(reader) => (self.services.document_matcher)(&reader, name),
+            None => DocumentMatch::Missing,
         }
-        let reader = Principal {
-            calls_document_tool: true,
-            ..self.calling_principal()
-        };
-        (self.services.document_matcher)(&reader, name)
+    }
+
+    fn closest_documents(&self, name: &str) -> Vec<String> {
+        match self.document_reader() {
+            Some(reader) => (self.services.closest_documents)(&reader, name),
+            None => Vec::new(),
+        }
     }
 
     fn read<'a>(

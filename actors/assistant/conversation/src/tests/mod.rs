@@ -179,7 +179,8 @@ async fn node_with(
         phrasebook: Arc::new(phrases::Phrases),
         for_tools: ToolboxServices {
             documents: Arc::new(|_, _| false),
-            document_matcher: Arc::new(|_, _| troupe_router::responder::DocumentMatch::Missing(Vec::new())),
+            document_matcher: Arc::new(|_, _| troupe_router::responder::DocumentMatch::Missing),
+            closest_documents: Arc::new(|_, _| Vec::new()),
             reranker: Reranker::new(Vec::new()),
             text_query: Arc::new(|_, _, _| Box::pin(std::future::pending())),
             calculation: Arc::new(|_| Box::pin(std::future::pending())),
