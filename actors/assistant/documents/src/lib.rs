@@ -25,7 +25,7 @@
 //! - `parts`: the way from the handle to the type for each job
 //! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
-//! - `reindexing`: new terms for the texts that an earlier release has indexed
+//! - `reindexing`: new terms for the texts that an earlier release has indexed; `term_renewal`: the job that stores them
 //! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
 //! - here: the actor, which keeps the node's blobs and segments in line with the records
 
@@ -57,6 +57,7 @@ mod reindexing;
 mod rerank;
 mod staleness;
 mod stand_in;
+mod term_renewal;
 mod vector_reconciler;
 mod view;
 mod work;
@@ -126,6 +127,8 @@ pub enum DocumentsMessage {
     Settled(ReconcileResult),
     /// The work on a document has ended, and whether it is to be retried.
     WorkEnded(DocumentId, bool),
+    /// The renewal of terms has ended, and whether it is to be retried.
+    RenewalEnded(bool),
     /// The documents that this node reads in place of others.
     StandIn(HashSet<DocumentId>),
     /// Time to retry what failed.
@@ -153,6 +156,7 @@ struct DocumentsActor {
     settled: HashSet<BlobId>,
     /// Those of them that were needed in memory.
     indexes: HashSet<BlobId>,
+    is_renewing_terms: bool,
     is_settling: bool,
     settle_again: bool,
     later: Option<TimerHandle>,
@@ -166,6 +170,7 @@ impl DocumentsActor {
             stood_in: HashSet::new(),
             settled: HashSet::new(),
             indexes: HashSet::new(),
+            is_renewing_terms: false,
             is_settling: false,
             settle_again: false,
             later: None,
@@ -213,6 +218,7 @@ impl DocumentsActor {
 
     /// Starts reading documents that are assigned to this node: first those that cannot be searched yet, small ones first.
     fn work(&mut self, ctx: &Context<Self>) {
+        self.renew_terms(ctx);
         if self.at_work.len() > WORKERS_MAX {
             return;
         }
@@ -225,7 +231,7 @@ impl DocumentsActor {
             .values()
             .map(|entry| &entry.record)
             .filter(|record| record.is_present() || record.is_awaited())
-            .filter(|record| is_unfinished(record, kind) || record.is_outdated() || record.has_outdated_terms())
+            .filter(|record| is_unfinished(record, kind) || record.is_outdated())
             .filter(|record| !self.at_work.contains(&record.id))
             .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
             // The same file is read once; later documents take what was made of it.
@@ -419,6 +425,14 @@ impl Actor for DocumentsActor {
                     }
                 }
                 // A loaded index may have replaced an earlier one.
+                self.settle(false, ctx);
+            }
+            DocumentsMessage::RenewalEnded(is_retried) => {
+                if is_retried {
+                    ctx.send_after(AGAIN_AFTER, DocumentsMessage::RenewalEnded(false));
+                }
+                self.is_renewing_terms = is_retried;
+                self.shared.refresh_view()?;
                 self.settle(false, ctx);
             }
             DocumentsMessage::WorkEnded(id, is_retried) => {

@@ -11,8 +11,9 @@ use crate::files::DocumentFiles;
 use crate::index::IndexSegment;
 use crate::record::{DerivedFiles, TERMS_VERSION};
 
-/// Timeout for fetching the text and the index from another node.
-const FETCH_TIMEOUT: Duration = Duration::from_secs(120);
+/// Timeout for fetching the text and the index from another node. It is short, because the new indexes of other documents wait for
+/// their records meanwhile.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The same files with present terms. Only a text with decomposed letters gets another index.
 ///

@@ -125,6 +125,7 @@ struct ProcessingJob<'a> {
 impl ProcessingJob<'_> {
     async fn derive(&mut self, view: &DocumentsView) -> Result<DerivedFiles, ProcessingError> {
         let record = self.record;
+        // Vectors are added only to an index with present terms.
         if let Some(derived) = record.derived()
             && record.has_outdated_terms()
             && !record.is_outdated()

@@ -203,11 +203,19 @@ async fn download(client: &Client, document: &str, file: &Path, output: Output) 
             file.display()
         )));
     }
-    let id = id_of(client, document).await?.to_string();
+    let found = match document.parse::<DocumentId>() {
+        Ok(id) => upload::document_of(client.get(&["documents", &id.to_string()], &[]).await?)?,
+        Err(_) => look_up(client, document).await?,
+    };
+    let id = found.id.to_string();
     let size_bytes = client
         .download(&["documents", &id, "file"], &[], HeaderMap::new(), file)
         .await?;
-    let saved = json!({ "file": file.to_string_lossy(), "size_bytes": size_bytes });
+    let mut saved = json!({ "file": file.to_string_lossy(), "size_bytes": size_bytes });
+    if let Some(stale) = found.stale {
+        saved["stale"] = json!(stale);
+        output.note(&stale.describe(cited_address(&found.address)));
+    }
     output.show(saved, |_: Value| format!("saved {}", file.display()))
 }
 

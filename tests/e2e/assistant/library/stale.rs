@@ -23,6 +23,13 @@ async fn sync_state(node: &Node) -> Value {
     node.api.get("/api/v1/collections").await.ok()["collections"][0]["sync"].take()
 }
 
+async fn look_up(node: &Node, name: &str) -> Value {
+    node.api
+        .get(&format!("/api/v1/documents/lookup?name={name}"))
+        .await
+        .ok()
+}
+
 /// The ID of the warning about the sync.
 async fn warning(node: &Node) -> Option<String> {
     let overview = node.api.get("/api/v1/overview").await.ok();
@@ -46,6 +53,9 @@ async fn a_library_says_what_is_out_of_date() {
     deleted_files_are_marked(&node, &folder).await;
     a_missing_folder_warns_until_it_is_dismissed(&node, &folder).await;
     the_earlier_version_outlasts_a_damaged_save(&node, &folder).await;
+    a_renamed_damaged_file_keeps_its_versions(&node, &folder).await;
+    removed_text_does_not_answer_again(&node, &folder).await;
+    the_personal_collection_marks_deleted_files(&node).await;
 }
 
 async fn unreadable_files_spoil_nothing(node: &Node, folder: &Path) {
@@ -161,12 +171,80 @@ async fn the_earlier_version_outlasts_a_damaged_save(node: &Node, folder: &Path)
         assert!(warning(node).await.is_some());
     }
 
-    write(folder, "contract.pdf", [CONTRACT, b"\n"].concat());
+    let copy = node.scratch().join("copy.pdf");
+    let download = [
+        "document",
+        "download",
+        "contract.pdf",
+        copy.to_str().unwrap(),
+        "--json",
+    ];
+    assert_eq!(node.cli(&download).await.json()["stale"], "earlier_version");
+
+    // The report of an unfinished sync may be older than the mark.
+    let mut report = sync_state(node).await["report"].take();
+    report["is_unfinished"] = json!(true);
+    report["stale_documents"] = json!([]);
+    node.api.put("/api/v1/collections/depot/sync", &report).await.ok();
+    assert_eq!(look_up(node, "contract.pdf").await["stale"], "earlier_version");
+}
+
+async fn a_renamed_damaged_file_keeps_its_versions(node: &Node, folder: &Path) {
+    let before = look_up(node, "contract.pdf").await;
+    fs::rename(folder.join("contract.pdf"), folder.join("lease.pdf")).unwrap();
+    let synced = sync(node, folder, &[]).await;
+    assert!(synced.stderr.contains("the earlier version stays"), "{synced:?}");
+    let moved = look_up(node, "lease.pdf").await;
+    assert_eq!(moved["id"], before["id"]);
+    assert_eq!(moved["stale"], "earlier_version");
+
+    write(folder, "lease.pdf", [CONTRACT, b"\n"].concat());
     sync(node, folder, &[]).await.ok();
+    let failed = format!("/api/v1/documents/{}", moved["failed_version"].as_str().unwrap());
+    assert_eq!(node.api.get(&failed).await.ok()["version"], 2);
     let shown = node
-        .cli(&["document", "show", "contract.pdf", "--json"])
+        .cli(&["document", "show", "lease.pdf", "--json"])
         .await
         .json();
-    assert_eq!(shown["document"]["version"], 2, "{shown}");
+    assert_eq!(shown["document"]["version"], 3, "{shown}");
     assert!(!shown.to_string().contains("stale"), "{shown}");
+}
+
+async fn removed_text_does_not_answer_again(node: &Node, folder: &Path) {
+    write(folder, "sales/offer.md", "\n");
+    sync(node, folder, &[]).await;
+    let found = search(&node.api, "kayak").await;
+    assert!(
+        !found.contains("120 euros") && !found.contains("stale"),
+        "{found}"
+    );
+    assert_eq!(warning(node).await, None);
+}
+
+async fn the_personal_collection_marks_deleted_files(node: &Node) {
+    let sync_personal = async |folder: &Path| {
+        let path = folder.to_str().unwrap();
+        node.cli(&["document", "sync", path, "--collection", "personal"])
+            .await
+    };
+    let folder = node.scratch().join("notes");
+    for name in ["canoe.md", "oar.md", "sail.md"] {
+        write(&folder, name, format!("This is {name}."));
+    }
+    sync_personal(&folder).await.ok();
+
+    let wrong = node.scratch().join("wrong");
+    write(&wrong, "raft.md", "The raft is blue.");
+    sync_personal(&wrong).await.failed();
+    assert_eq!(look_up(node, "canoe.md").await["stale"], Value::Null);
+
+    for name in ["canoe.md", "oar.md"] {
+        fs::remove_file(folder.join(name)).unwrap();
+    }
+    sync_personal(&folder).await.failed();
+    assert_eq!(look_up(node, "canoe.md").await["stale"], "file_missing");
+
+    write(&folder, "canoe.md", "This is canoe.md.");
+    sync_personal(&folder).await.ok();
+    assert_eq!(look_up(node, "canoe.md").await["stale"], Value::Null);
 }

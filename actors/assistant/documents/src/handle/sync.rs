@@ -105,7 +105,9 @@ impl FolderSyncs<'_> {
         let stale_documents = report.stale_documents.take();
         if name.is_personal() {
             let stale = stale_documents.ok_or_else(|| DocumentError::NoCollection(name.to_string()))?;
-            return self.mark_documents(name, &stale, principal).await;
+            return self
+                .mark_documents(name, &stale, report.is_unfinished, principal)
+                .await;
         }
         let pictures = report.pictures_without_text.take();
         let bytes = serde_json::json!(report).to_string().len();
@@ -125,7 +127,8 @@ impl FolderSyncs<'_> {
         self.documents.shared.refresh_view()?;
         if stale_documents.is_some() || report.is_complete() {
             let stale = stale_documents.unwrap_or_default();
-            self.mark_documents(name, &stale, principal).await?;
+            self.mark_documents(name, &stale, report.is_unfinished, principal)
+                .await?;
         }
         Ok(())
     }
@@ -135,6 +138,7 @@ impl FolderSyncs<'_> {
         self,
         name: &CollectionName,
         stale: &[StaleDocument],
+        is_unfinished: bool,
         principal: &Principal,
     ) -> Result<(), DocumentError> {
         let reasons: HashMap<DocumentId, StaleReason> =
@@ -146,7 +150,10 @@ impl FolderSyncs<'_> {
                 && record.version.is_some()
                 && (!name.is_personal() || record.giver.is(principal));
             let reason = reasons.get(&record.id).copied();
-            if is_mirrored && record.stale != reason {
+            // An unfinished sync repeats what it knew at its start, and an upload may have failed since.
+            let stays =
+                is_unfinished && reason.is_none() && record.stale == Some(StaleReason::EarlierVersion);
+            if is_mirrored && record.stale != reason && !stays {
                 changes.push((record.id, reason));
             }
         }

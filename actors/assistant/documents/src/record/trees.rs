@@ -160,13 +160,12 @@ impl DocumentTrees {
             }
             if let Some(version) = &mut document.version {
                 let mut ids = self.guarded_versions(batch, &version.key)?;
-                version.number = match self.present(&version.key)? {
-                    Some(present) if present.file == document.file => return Ok(present),
-                    present => present
-                        .and_then(|present| present.version)
-                        .map_or(1, |known| known.number + 1),
-                };
-                self.replace(batch, &mut ids, document.id)?;
+                if let Some(present) = self.present(&version.key)?
+                    && present.file == document.file
+                {
+                    return Ok(present);
+                }
+                version.number = self.replace(batch, &mut ids, document.id, &document.file)?;
                 self.paths.put_into(batch, &version.key, &ids)?;
             }
             self.documents

@@ -149,8 +149,12 @@ fn files_of(
             continue;
         }
         let folder = read_folder(given, failures, output);
-        let (plan, unread) =
-            ChecksumCache::default().compare(&folder, &by_path(known), &mut ProgressNotes::new(output));
+        let (plan, unread) = ChecksumCache::default().compare(
+            &folder,
+            &by_path(known),
+            &BTreeMap::new(),
+            &mut ProgressNotes::new(output),
+        );
         failures.extend(
             unread
                 .iter()

@@ -32,15 +32,17 @@ impl ChecksumCache {
         self.0.remove(path);
     }
 
-    /// Returns the plan, and the files that cannot be read.
+    /// Returns the plan, and the files that cannot be read. `failed_versions`: the uploads in whose place documents answer, by path.
     pub fn compare(
         &mut self,
         folder: &LocalFolder,
         documents: &BTreeMap<String, Document>,
+        failed_versions: &BTreeMap<String, Document>,
         progress: &mut ProgressNotes,
     ) -> (SyncPlan, FileFailures) {
         self.0.retain(|path, _| folder.files.contains_key(path));
-        let sizes: HashSet<u64> = documents.values().map(|document| document.size_bytes).collect();
+        let versions = documents.values().chain(failed_versions.values());
+        let sizes: HashSet<u64> = versions.map(|document| document.size_bytes).collect();
         let mut failures = folder.failures.clone();
         let mut checksums = Checksums::new();
         for (done, (path, file)) in folder.files.iter().enumerate() {
@@ -62,12 +64,17 @@ impl ChecksumCache {
                 unread.insert(path.clone(), (*reason).to_owned());
             }
         }
-        let known = documents
-            .iter()
-            .map(|(path, document)| (path.clone(), document.sha256.clone()))
-            .collect();
-        (SyncPlan::new(&checksums, &unread, &known), failures)
+        let mut plan = SyncPlan::new(&checksums, &unread, &checksums_of(documents));
+        plan.find_moves(&checksums, &checksums_of(failed_versions));
+        (plan, failures)
     }
+}
+
+fn checksums_of(documents: &BTreeMap<String, Document>) -> Checksums {
+    documents
+        .iter()
+        .map(|(path, document)| (path.clone(), document.sha256.clone()))
+        .collect()
 }
 
 /// The documents that have a path.

@@ -30,25 +30,29 @@ impl SyncPlan {
                 Some(_) => plan.replace.push(path.clone()),
             }
         }
-        let mut vanished: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
         for path in documents.keys().filter(|path| !files.contains_key(*path)) {
             let folders = path.match_indices('/').map(|(end, _)| &path[..end]);
             let reason = folders.chain([path.as_str()]).find_map(|part| unread.get(part));
-            // A move often leaves an empty folder behind.
-            if reason.is_none_or(|reason| reason == EMPTY_FOLDER) {
-                vanished.entry(&documents[path]).or_default().push(path);
-            }
             match reason {
                 Some(reason) => plan.kept.push((path.clone(), reason.clone())),
                 None => plan.remove.push(path.clone()),
             }
         }
-        plan.find_moves(files, &vanished);
+        plan.find_moves(files, documents);
         plan
     }
 
-    /// With several files of the same bytes, it would be a guess which went where.
-    fn find_moves(&mut self, files: &Checksums, vanished: &BTreeMap<&String, Vec<&String>>) {
+    /// Turns an addition and a removal into a move if the file has the checksum that `documents` gives for the former path. With
+    /// several files of the same bytes, it would be a guess which went where.
+    pub fn find_moves(&mut self, files: &Checksums, documents: &Checksums) {
+        // A move often leaves an empty folder behind.
+        let in_empty_folders = self.kept.iter().filter(|(_, reason)| reason == EMPTY_FOLDER);
+        let mut vanished: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
+        for path in self.remove.iter().chain(in_empty_folders.map(|(path, _)| path)) {
+            if let Some(checksum) = documents.get(path) {
+                vanished.entry(checksum).or_default().push(path);
+            }
+        }
         let mut appeared: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
         for path in &self.add {
             appeared.entry(&files[path]).or_default().push(path);

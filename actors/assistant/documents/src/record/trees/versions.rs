@@ -1,31 +1,41 @@
 //! Which version of a path is the present one: the latest upload, or the version before it if that upload cannot be read.
 
-use troupe_protocol::document::{DocumentId, StaleReason};
+use troupe_protocol::document::{DocumentId, NOTHING_RECOGNISED, StaleReason};
 use troupe_reading::Kind;
-use troupe_store::{RecordBatch, StoreError, WriteError};
+use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
 
 use super::DocumentTrees;
-use crate::record::{DocumentRecord, ProcessingStage};
+use crate::error::DocumentError;
+use crate::record::{DerivedFiles, DocumentRecord, ProcessingStage};
 
 /// Versions of a document, with the present one. A further version removes the oldest.
 const VERSIONS_MAX: usize = 100;
 
 impl DocumentTrees {
-    /// Makes `new` the present one of these versions.
+    /// Makes `new`, which has this file, the present one of these versions. Returns its number.
     pub(super) fn replace(
         &self,
         batch: &mut RecordBatch,
         ids: &mut Vec<DocumentId>,
         new: DocumentId,
-    ) -> Result<(), StoreError> {
+        file: &BlobId,
+    ) -> Result<u32, StoreError> {
         // Each sync tries a damaged file again, and these attempts must not displace the versions that answers cite.
         if let Some(present) = ids.last()
             && let Some(present) = self.documents.get(&present.to_string())?
             && let Some(failed) = present.failed_version
-            && ids.contains(&failed)
+            && let Some(attempt) = self.documents.get(&failed.to_string())?
+            && attempt.file == *file
         {
             ids.retain(|id| *id != failed);
             self.documents.remove_into(batch, &failed.to_string());
+        }
+        // A failed version has a higher number than the one that answers in its place.
+        let mut highest = 0;
+        for key in ids.iter().map(ToString::to_string) {
+            if let Some(version) = self.documents.get(&key)?.and_then(|known| known.version) {
+                highest = highest.max(version.number);
+            }
         }
         let surplus = (ids.len() + 1).saturating_sub(VERSIONS_MAX);
         for id in ids.drain(..surplus) {
@@ -33,7 +43,7 @@ impl DocumentTrees {
         }
         self.mark_replaced(batch, ids, new)?;
         ids.push(new);
-        Ok(())
+        Ok(highest + 1)
     }
 
     /// Sets the stage of a document, unless its encoding has changed since `read`. Returns whether the document still exists.
@@ -49,13 +59,36 @@ impl DocumentTrees {
             if known.value.media_type == read.media_type {
                 known.value.stage = stage.clone();
             }
-            // A picture that has lost its text is no damaged file, and its former text must not answer.
-            if has_failed(&known.value) && known.value.kind() != Kind::Picture {
+            if has_failed(&known.value) && !is_blank(&known.value) {
                 self.restore_earlier_version(batch, &mut known.value)?;
             }
             self.documents.guard_into(batch, &key, Some(known.version));
             self.documents.put_into(batch, &key, &known.value)?;
             Ok(true)
+        };
+        self.write_decided(write).await
+    }
+
+    /// Gives documents another text and index in one write, unless theirs have changed since these records were read.
+    ///
+    /// # Errors
+    /// When the write fails.
+    pub async fn replace_derived(
+        &self,
+        changes: &[(&DocumentRecord, DerivedFiles)],
+    ) -> Result<(), WriteError> {
+        let write = |batch: &mut RecordBatch| -> Result<(), WriteError> {
+            for (read, derived) in changes {
+                let key = read.id.to_string();
+                if let Some(mut known) = self.documents.get_versioned(&key)?
+                    && known.value.stage == read.stage
+                {
+                    known.value.stage = ProcessingStage::Ready(derived.clone());
+                    self.documents.guard_into(batch, &key, Some(known.version));
+                    self.documents.put_into(batch, &key, &known.value)?;
+                }
+            }
+            Ok(())
         };
         self.write_decided(write).await
     }
@@ -76,9 +109,12 @@ impl DocumentTrees {
         }
         let mut earlier = None;
         for id in &others {
-            if let Some(known) = self.documents.get_versioned(&id.to_string())?
-                && !has_failed(&known.value)
-            {
+            let Some(known) = self.documents.get_versioned(&id.to_string())? else {
+                continue;
+            };
+            if is_blank(&known.value) {
+                earlier = None;
+            } else if !has_failed(&known.value) {
                 earlier = Some(known);
             }
         }
@@ -125,4 +161,15 @@ impl DocumentTrees {
 
 fn has_failed(record: &DocumentRecord) -> bool {
     matches!(record.stage, ProcessingStage::Failed { .. })
+}
+
+/// Whether a version has failed only because it has no text. Its file is not damaged, and the text before it must not answer.
+fn is_blank(record: &DocumentRecord) -> bool {
+    let ProcessingStage::Failed { problem, .. } = &record.stage else {
+        return false;
+    };
+    // A record keeps only the words of an error. They go on if a part of the file was not read.
+    let endings = [String::new(), format!(", and {NOTHING_RECOGNISED}")];
+    let details = endings.map(|ending| DocumentError::NoText(ending).to_string());
+    record.kind() == Kind::Picture || details.contains(&problem.detail)
 }

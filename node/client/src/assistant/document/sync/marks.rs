@@ -8,26 +8,23 @@ use crate::assistant::document::comparison::FileFailures;
 use crate::assistant::document::folder::{CHANGED, EMPTY_FILE, EMPTY_FOLDER, LocalFolder};
 use crate::assistant::document::plan::SyncPlan;
 
-/// The documents that differ from their files before a sync changes anything.
+/// The documents that differ from their files before a sync changes anything, and those that answer again during it.
 pub(super) struct DifferingDocuments(Vec<DifferingDocument>);
 
 struct DifferingDocument {
     path: String,
     id: DocumentId,
     reason: StaleReason,
-    is_marked: bool,
 }
 
 impl DifferingDocuments {
     pub fn new(plan: &SyncPlan, folder: &LocalFolder, documents: &BTreeMap<String, Document>) -> Self {
         let mut differing = Vec::new();
         let mut add = |path: &String, reason: StaleReason| {
-            let document = &documents[path];
             differing.push(DifferingDocument {
                 path: path.clone(),
-                id: document.id,
+                id: documents[path].id,
                 reason,
-                is_marked: document.stale.is_some(),
             });
         };
         for path in plan.remove.iter().filter(|path| !folder.excludes(path)) {
@@ -46,6 +43,15 @@ impl DifferingDocuments {
         Self(differing)
     }
 
+    /// Adds the version that answers in place of the unreadable file at this path.
+    pub fn add_earlier_version(&mut self, path: &str, id: DocumentId) {
+        self.0.push(DifferingDocument {
+            path: path.to_owned(),
+            id,
+            reason: StaleReason::EarlierVersion,
+        });
+    }
+
     /// Removals come last, so an unfinished sync names every missing file: it may be killed before them.
     pub fn stale(&self, failures: &FileFailures, is_unfinished: bool) -> Vec<StaleDocument> {
         let mut stale = Vec::new();
@@ -55,7 +61,7 @@ impl DifferingDocuments {
                 (Some(failure), StaleReason::FileMissing) => failure != CHANGED,
                 (Some(_), StaleReason::EarlierVersion) => true,
                 (None, StaleReason::FileMissing) => is_unfinished,
-                (None, StaleReason::EarlierVersion) => is_unfinished && document.is_marked,
+                (None, StaleReason::EarlierVersion) => false,
             };
             if is_stale {
                 stale.push(StaleDocument {

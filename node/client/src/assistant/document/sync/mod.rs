@@ -4,7 +4,9 @@
 //! - here: when a sync runs, and what it reports to the node
 //! - `pass`: one comparison and its changes; `outcome`: what came of it
 //! - `marks`: the documents that still differ from their files; `pictures`: those that need no upload
+//! - `failed_versions`: the uploads in whose place earlier versions answer
 
+mod failed_versions;
 mod marks;
 mod outcome;
 mod pass;

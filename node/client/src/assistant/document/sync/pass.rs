@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, stream};
-use troupe_protocol::document::{Document, DocumentPatch, DocumentStatus, SyncTarget};
+use troupe_protocol::document::{Document, DocumentPatch, DocumentStatus, SyncReport, SyncTarget};
 use troupe_protocol::{error::Code, text::counted};
 
-use super::FolderMirror;
 use super::marks::DifferingDocuments;
 use super::outcome::SyncOutcome;
 use super::pictures::PicturesWithoutText;
+use super::{FolderMirror, failed_versions};
 use crate::assistant::document::comparison::{ChecksumCache, beyond_limits, by_path};
 use crate::assistant::document::folder::{
     CHANGED, EMPTY_FOLDER, LocalFile, LocalFolder, UNSUPPORTED, composed,
@@ -38,6 +38,8 @@ pub(super) struct SyncPass<'a> {
     memory: &'a mut SyncMemory,
     /// By path, as the changes have left them so far.
     documents: BTreeMap<String, Document>,
+    /// By the paths before the changes.
+    failed_versions: BTreeMap<String, Document>,
     outcome: SyncOutcome,
     progress: ProgressNotes,
 }
@@ -51,8 +53,12 @@ impl<'a> SyncPass<'a> {
     ) -> Result<Self, CliError> {
         let listed = list(mirror.client, &mirror.args.collection).await?;
         let documents = by_path(&listed);
+        let failed_versions = failed_versions::fetch(mirror.client, &documents).await?;
         let mut progress = ProgressNotes::new(mirror.output);
-        let (mut plan, failures) = memory.checksums.compare(folder, &documents, &mut progress);
+        let (mut plan, failures) =
+            memory
+                .checksums
+                .compare(folder, &documents, &failed_versions, &mut progress);
         let differing = DifferingDocuments::new(&plan, folder, &documents);
         let pictures = PicturesWithoutText::find(&plan, folder, &documents, target, &mut memory.checksums);
         let mut skipped = BTreeMap::new();
@@ -83,15 +89,21 @@ impl<'a> SyncPass<'a> {
             folder,
             memory,
             documents,
+            failed_versions,
             outcome,
             progress,
         };
         if mirror.is_first {
             pass.warn_of_namesakes(&listed);
         }
-        pass.hold_unconfirmed_removals()?;
+        if let Err(refusal) = pass.hold_unconfirmed_removals() {
+            if !target.takes_reports {
+                pass.mark_missing_files().await;
+            }
+            return Err(refusal);
+        }
         pass.skip_known_pictures();
-        pass.find_failed_versions().await?;
+        pass.keep_failed_versions();
         for (path, reason) in beyond_limits(&pass.outcome.plan, folder, target) {
             if folder.files[&path].size_bytes > target.file_bytes_max && !pass.documents.contains_key(&path) {
                 pass.outcome.unreadable.insert(path.clone());
@@ -147,27 +159,34 @@ impl<'a> SyncPass<'a> {
     }
 
     /// A file that the node has already failed to read is unchanged, although an earlier version answers in its place.
-    async fn find_failed_versions(&mut self) -> Result<(), CliError> {
+    fn keep_failed_versions(&mut self) {
         for path in self.outcome.plan.replace.clone() {
-            let Some(id) = self.documents[&path].failed_version else {
-                continue;
-            };
-            let failed = match self.mirror.client.get(&["documents", &id.to_string()], &[]).await {
-                Ok(answer) => upload::document_of(answer)?,
-                Err(error) if error.has_code(Code::DocumentNotFound) => continue,
-                Err(error) => return Err(error),
-            };
-            let file = &self.folder.files[&path];
-            if file.size_bytes == failed.size_bytes
-                && let Ok(checksum) = self.memory.checksums.get(&path, file)
-                && checksum == failed.sha256
-            {
+            if let Some(failed) = self.failed_version_like(&path, &path) {
                 self.outcome.plan.replace.retain(|other| *other != path);
                 self.outcome.plan.unchanged.push(path.clone());
                 self.documents.insert(path, failed);
             }
         }
-        Ok(())
+    }
+
+    /// The failed version of the document at `former`, if it equals the file at `path`.
+    fn failed_version_like(&mut self, path: &str, former: &str) -> Option<Document> {
+        let failed = self.failed_versions.get(former)?;
+        let checksum = self.memory.checksums.get(path, &self.folder.files[path]).ok()?;
+        (checksum == failed.sha256).then(|| failed.clone())
+    }
+
+    /// The personal collection does not know its folder. One without any known file is taken for a wrong folder.
+    async fn mark_missing_files(&self) {
+        let plan = &self.outcome.plan;
+        if plan.unchanged.len() + plan.moves.len() + plan.replace.len() > 0 {
+            let report = self.outcome.to_report(SyncReport {
+                is_unfinished: true,
+                ..self.mirror.report.clone()
+            });
+            // The person must see the refusal, also from a node that takes no marks.
+            let _ = self.mirror.send(&report).await;
+        }
     }
 
     fn hold_unconfirmed_removals(&mut self) -> Result<(), CliError> {
@@ -256,7 +275,9 @@ impl<'a> SyncPass<'a> {
                 .await
             {
                 Ok(moved) => {
-                    self.documents.insert(path.clone(), upload::document_of(moved)?);
+                    let moved = upload::document_of(moved)?;
+                    let document = self.failed_version_like(path, former).unwrap_or(moved);
+                    self.documents.insert(path.clone(), document);
                 }
                 Err(error) => {
                     self.fail(path.clone(), error)?;
@@ -379,6 +400,11 @@ impl<'a> SyncPass<'a> {
                 {
                     return Err(error);
                 }
+            }
+            if let Some(earlier) = document.replaced_by
+                && document.problem.is_some()
+            {
+                self.outcome.differing.add_earlier_version(path, earlier);
             }
             has_unread_images |= upload::has_unread_images(&document);
             let checksum = self.memory.checksums.get(path, &self.folder.files[path]);
