@@ -53,6 +53,8 @@ pub struct NamedFiles {
     pub unresolved: Option<String>,
     /// What is said if nothing answers, as one paragraph of Markdown. Clients that show forms show no further one.
     pub reason: Option<String>,
+    /// Whether the names are those of the question before.
+    pub is_inherited: bool,
 }
 
 impl NamedFiles {
@@ -79,6 +81,20 @@ impl NamedFiles {
     /// Whether the question names files, and each name fits one.
     pub fn has_sources(&self) -> bool {
         self.unresolved.is_none() && !self.names.is_empty()
+    }
+
+    /// A search of all documents is no guess for a missing one. But the "it" of "is it raining?" may mean no file at all.
+    pub fn allows_guesses(&self) -> bool {
+        self.unresolved.is_none() || self.is_inherited
+    }
+
+    /// A text without the names. They choose the sources, and a statement that repeats their words is no better for it.
+    pub fn remove_names(&self, text: &str) -> String {
+        let mut rest = text.to_owned();
+        for name in &self.names {
+            rest = rest.replace(name.as_str(), "");
+        }
+        rest
     }
 
     /// Returns whether any document or file has this name.

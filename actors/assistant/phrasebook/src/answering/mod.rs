@@ -131,11 +131,10 @@ async fn by_sources(ask: &Ask<'_>, named: &NamedFiles, mut routed: Option<Outcom
         && let Response::Ended(ending) = &mut routed.response
     {
         named.explain(ending);
-        routed.wants_guesses &= named.unresolved.is_none();
+        routed.wants_guesses &= named.allows_guesses();
     }
-    // A search of all documents is no guess for a missing one.
     let declined = named.reason.as_ref().map(|reason| Outcome {
-        wants_guesses: named.unresolved.is_none(),
+        wants_guesses: named.allows_guesses(),
         ..Outcome::declined(reason)
     });
     let found = [Box::pin(quotes::answer(ask, named)).await, routed, declined];

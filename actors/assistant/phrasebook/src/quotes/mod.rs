@@ -15,7 +15,7 @@ mod wording;
 
 use serde_json::json;
 use troupe_documents::naming::NamedFiles;
-use troupe_documents::quoting::weighed;
+use troupe_documents::quoting::{QuoteCandidate, weighed};
 use troupe_protocol::text::escape_markdown;
 use troupe_router::responder::ReadCall;
 use troupe_words::nouns;
@@ -48,12 +48,13 @@ pub async fn named_files(ask: &Ask<'_>) -> NamedFiles {
     // The text may be a part of the message, or a completed follow-up.
     let message = ask.turns.last().map_or("", |turn| turn.question.as_str());
     let goes_on = begins("continuing", message)
-        || (!found.is_empty() && contains("referring", text))
+        || refers_back(text)
         || earlier.iter().any(|name| message.contains(name));
     if named.names.is_empty() && !earlier.is_empty() && goes_on && !ask.has_new_attachments() {
         let own_words = named.words;
         named = named::resolve(&ask.with(&format!("“{}”", earlier.join("” “"))), 0..0).await;
         named.words = own_words;
+        named.is_inherited = true;
     }
     // "Ping example.com" asks for no text.
     let is_question = !found.is_empty() || begins("asking", text) || message.contains('?');
@@ -61,6 +62,15 @@ pub async fn named_files(ask: &Ask<'_>) -> NamedFiles {
         named.reason = None;
     }
     named
+}
+
+/// Whether a text has a pronoun, or points to a text: "that file", but not "the file".
+fn refers_back(text: &str) -> bool {
+    let sentence = words(text);
+    let points_to_text = |at: usize| {
+        FORMS.longest("this", &sentence, at) > Some(at + 1) && begins("this", sentence.written(at..at + 1))
+    };
+    contains("referring", text) || (0..sentence.words.len()).any(points_to_text)
 }
 
 pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
@@ -72,9 +82,11 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
     let is_attached = ask.has_new_attachments();
     let is_asked = !found.is_empty() || begins("asking", text) || abroad.is_some();
     let changes = found.is_empty() && contains("changing", text);
-    let mut questions: Vec<_> = found.iter().take(READINGS_MAX).map(Question::of_form).collect();
+    let forms = found.iter().take(READINGS_MAX);
+    let mut questions: Vec<_> = forms.map(|form| Question::of_form(form, named)).collect();
     let is_closed = questions.iter().any(|one| !one.key("else").is_empty());
-    questions.extend(Some(Question::of_words(text)).filter(|plain| !is_closed && !plain.terms.is_empty()));
+    let plain = Question::of_words(&named.remove_names(text));
+    questions.extend((!is_closed && !plain.terms.is_empty()).then_some(plain));
     let first = questions.first()?;
     let is_request = !is_asked && (changes || begins("request", text));
     if is_request || text.len() > READ_BYTES_MAX || named.unresolved.is_some() {
@@ -101,11 +113,6 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
     } else if !named.paths.is_empty() || (!is_chosen && !refers) {
         sources.add_others(ask, &first.terms, &named.paths).await;
     }
-    // The folders of a full path need a place, too.
-    for said in &mut sources.statements {
-        said.context
-            .extend(named.names.iter().flat_map(|name| [" ", name.as_str()]));
-    }
     let mut is_guess = false;
     // "My documents" are all texts. If no text is called "the contract", any may be it.
     if let Some(source) = found.first().and_then(|form| form.text("source"))
@@ -118,6 +125,11 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
         }
     }
     let is_question = is_asked || is_attached || ask.sentence.text.contains('?');
+    let earlier: Vec<String> = ask.memo.own(NAMED).unwrap_or_default();
+    let is_other_file = |one: &QuoteCandidate| {
+        let source = &sources.all[one.statement.source].0;
+        !is_chosen && !earlier.is_empty() && !earlier.iter().any(|name| name.ends_with(source))
+    };
     for question in &questions {
         let (quoted, is_sure) = match (question.key("show"), wording::whole(question, &sources)) {
             (_, Some(outcome)) => return Some(outcome.with_remarks(&sources.remarks)),
@@ -126,6 +138,8 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
         };
         // Nothing before says what "and the bakery?" asks for.
         let is_sure = is_sure && !is_guess && (!begins("continuing", text) || begins("asking_on", text));
+        // A question may still mean the file of the one before, in any words.
+        let is_sure = is_sure && !quoted.iter().any(is_other_file);
         let Some(best) = quoted.first() else { continue };
         let is_near = best.share() >= CLOSEST_SHARE_MIN || best.logit > Some(0.0) || best.own.is_empty();
         let is_shown = (is_near || is_attached || abroad.is_some()) && is_question && !changes;
@@ -144,7 +158,7 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
     let reason = if is_closed { NO_PASSAGE } else { NOT_UNDERSTOOD };
     let mut declined = Outcome::declined(named.reason.as_deref().unwrap_or(reason));
     // Another tool of the file's server may know more, and "the wiki" may be a server.
-    declined.wants_guesses = !named.paths.is_empty() || !is_chosen;
+    declined.wants_guesses = !named.paths.is_empty() || !is_chosen || named.is_inherited;
     let is_declined = (is_closed || (is_chosen && is_question)) && abroad.is_none();
     let nothing = is_declined.then(|| declined.with_remarks(&sources.remarks));
     let unread = if is_question { sources.unread } else { None };
@@ -153,8 +167,7 @@ pub async fn answer(ask: &Ask<'_>, named: &NamedFiles) -> Option<Outcome> {
 
 /// Whether some words have no name but those of the named files: "the attached file", "the document plan.md".
 fn is_kind_of_text(source: &str, named: &NamedFiles) -> bool {
-    let without = |rest: String, name: &String| rest.replace(name.as_str(), "");
-    let rest = named.names.iter().fold(source.to_owned(), without);
+    let rest = named.remove_names(source);
     let mut terms = Question::of_words(&rest).terms.into_iter();
     FORMS.is("this", &words(&rest)) || terms.all(|term| begins("text", &nouns::singular(&term.written)))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use jiff::Zoned;
+use troupe_documents::naming::NamedFiles;
 use troupe_documents::quoting;
 use troupe_documents::quoting::QuestionTerm;
 
@@ -29,7 +30,7 @@ pub struct Question {
 }
 
 impl Question {
-    pub fn of_form(found: &Found<'_, Recipe>) -> Self {
+    pub fn of_form(found: &Found<'_, Recipe>, named: &NamedFiles) -> Self {
         let fill = |template: &str| found.filled(template, |_| Some(String::new()));
         let keys = found.recipe.iter();
         let keys = keys.filter_map(|(key, template)| Some((key.clone(), fill(template)?)));
@@ -39,7 +40,7 @@ impl Question {
         }
         // The value of a period would be only its first day.
         recipe.extend(found.text("when").map(|when| ("when".into(), when.into())));
-        let seek = Self::of_words(recipe.get("seek").map_or("", String::as_str));
+        let seek = Self::of_words(&named.remove_names(recipe.get("seek").map_or("", String::as_str)));
         Self { recipe, ..seek }
     }
 
