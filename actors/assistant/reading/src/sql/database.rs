@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use rusqlite::types::Value;
 use rusqlite::{Connection, Statement};
 use troupe_protocol::text::{counted, shortened};
+use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use super::columns::{Column, ColumnType};
 use super::names::{Taken, quoted};
@@ -42,12 +43,23 @@ pub enum Layout {
     Records,
 }
 
+impl Layout {
+    /// People type "ö" as one character, and some programs save it as two. A value for programs, such as a path, keeps its form.
+    pub fn normalize(self, text: Cow<'_, str>) -> Cow<'_, str> {
+        if self == Self::Records || is_nfc(&text) {
+            return text;
+        }
+        text.nfc().collect()
+    }
+}
+
 pub struct Database {
     /// The address under which connections of this process attach it.
     pub uri: String,
     /// In SQL, the first is `t0`.
     pub tables: Vec<Table>,
     pub bytes: usize,
+    pub layout: Layout,
     /// The database exists while a connection to it is open.
     _connection: Mutex<Connection>,
 }
@@ -114,6 +126,7 @@ impl Database {
             uri,
             tables,
             bytes: bytes as usize,
+            layout,
             _connection: Mutex::new(connection),
         })
     }
@@ -141,6 +154,7 @@ fn load(
     number: usize,
 ) -> rusqlite::Result<Table> {
     let header = values_of(cells(written.header));
+    let header: Vec<_> = header.into_iter().map(|name| layout.normalize(name)).collect();
     let survey = Survey::of(written.rows(text, layout), &header, layout);
     let notation = survey.notation();
     let types = survey.columns();
@@ -183,7 +197,7 @@ fn load(
         }
         values.push(Value::Integer(row.at as i64));
         for (at, column) in types.iter().enumerate() {
-            let cell = row.cells.get(at).map_or("", |cell| &**cell);
+            let cell = &*layout.normalize(row.cells.get(at).map_or("", |cell| &**cell).into());
             let own = if column.kind != ColumnType::Text {
                 stored.get(at)
             } else {

@@ -11,8 +11,9 @@ use rusqlite::limits::Limit;
 use rusqlite::types::ValueRef;
 use rusqlite::{Batch, Connection, ErrorCode};
 use serde_json::Value;
+use unicode_normalization::is_nfc;
 
-use super::database::{Database, HEAP_BYTES_MAX, Table};
+use super::database::{Database, HEAP_BYTES_MAX, Layout, Table};
 use super::functions::add_functions;
 use super::names::quoted;
 use crate::tables::markdown::{push_row, push_rule};
@@ -149,6 +150,14 @@ pub fn run_up_to(sql: &str, tables: &[Bound], within: Duration, limit: RowLimit)
     add_functions(&connection)?;
     restrict(&mut connection, Instant::now() + within)?;
 
+    // The statement gets the form of the cells, unless that would change a name or a record's value.
+    let is_normalized = |table: &Bound| table.database.layout == Layout::Document && is_nfc(&table.name);
+    let layout = if tables.iter().all(is_normalized) {
+        Layout::Document
+    } else {
+        Layout::Records
+    };
+    let sql = &*layout.normalize(sql.into());
     let mut statements = Batch::new(&connection, sql);
     let mut statement = statements.next()?.ok_or(QueryError::NotOneStatement)?;
     if !statement.readonly() {

@@ -270,3 +270,17 @@ fn doubt_about_one_part_holds_for_the_whole_table() {
     }
     assert!(within("Fees").is_empty() && within("East").is_empty());
 }
+
+#[test]
+fn text_in_either_unicode_form_is_found() {
+    let forms = [("Größe", "Köln"), ("Gro\u{308}ße", "Ko\u{308}ln")];
+    for (column, city) in forms {
+        let table = table(&format!(
+            "| City | {column} |\n| --- | --- |\n| {city} | 4 |\n| Kiel | 2 |\n"
+        ));
+        for (column, city) in forms {
+            let sql = format!("SELECT \"{column}\" FROM t WHERE City = '{city}'");
+            assert_eq!(rows(&table, &sql), json!([[4]]), "{sql}");
+        }
+    }
+}
