@@ -150,6 +150,12 @@ pub async fn run(
             };
             output.note(&format!("{advice}:\n{}", commands.join("\n")));
         }
+        for offer in offers.iter().filter(|offer| offer.may_change) {
+            output.note(&format!(
+                "{}/{} may change data. Running its command approves the call.",
+                offer.server, offer.tool
+            ));
+        }
     }
     Ok(if failed {
         ExitCode::FAILURE

@@ -42,8 +42,8 @@ pub enum FetchError {
     NoAddress(String, String),
     /// The server does not provide the file.
     #[error(
-        "cannot download {url}: {reason}. If this machine has no internet access, set models.mirror_url to the URL of a \
-         mirror"
+        "cannot download {url}: {reason}. On a machine without internet access, models.mirror_url must name a mirror \
+         that has this file"
     )]
     Refused { url: String, reason: String },
     /// The digest of the downloaded file does not match.
