@@ -55,6 +55,8 @@ pub struct NamedFiles {
     pub reason: Option<String>,
     /// Whether the names are those of the question before.
     pub is_inherited: bool,
+    /// Whether the message asks something, and requests no action.
+    pub is_question: bool,
 }
 
 impl NamedFiles {
@@ -155,14 +157,18 @@ impl NamedFiles {
         self.reason = Some(reason);
     }
 
-    /// Puts the reason into an ending that has no answer. Its forms stay, because a tool may create the file, or find it
-    /// in another place.
+    /// Puts the reason into an ending that has no answer. The forms of a request stay, because a tool may create the
+    /// file, or find it in another place.
     pub fn explain(&self, ending: &mut TurnEnding) {
         let Some(reason) = &self.reason else { return };
         if ending.status == TurnStatus::NothingFits {
             ending.text.clone_from(reason);
         } else if self.unresolved.is_some() && ending.offers.iter().all(|offer| !offer.may_change) {
-            ending.text = format!("{reason}\n\n{}", ending.text);
+            if self.is_question {
+                *ending = TurnEnding::new(TurnStatus::NothingFits, reason.clone());
+            } else {
+                ending.text = format!("{reason}\n\n{}", ending.text);
+            }
         }
     }
 

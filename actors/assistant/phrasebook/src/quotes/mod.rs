@@ -57,8 +57,8 @@ pub async fn named_files(ask: &Ask<'_>) -> NamedFiles {
         named.is_inherited = true;
     }
     // "Ping example.com" asks for no text.
-    let is_question = !found.is_empty() || begins("asking", text) || message.contains('?');
-    if !is_question && named.unresolved.is_none() {
+    named.is_question = !found.is_empty() || begins("asking", text) || message.contains('?');
+    if !named.is_question && named.unresolved.is_none() {
         named.reason = None;
     }
     named
