@@ -414,6 +414,36 @@ fn the_top_level_modules_of_every_crate_are_free_of_circles() {
 }
 
 #[test]
+fn the_modules_on_the_way_of_a_call_are_free_of_circles() {
+    let folder = "actors/servers/connections/src/upstream";
+    let mut modules = Vec::new();
+    for (path, code) in sources(folder) {
+        let mut below = path
+            .strip_prefix(root().join(folder))
+            .expect("a path in the folder");
+        if below == Path::new("mod.rs") {
+            below = Path::new("lib.rs");
+        }
+        let mut code = code.replace("crate::upstream::", "crate::");
+        // The one real circle: a long call branches off from the steps of a call, and its runner takes the same steps.
+        if below.starts_with("long") {
+            code = code.replace("crate::call::", "");
+        }
+        modules.push((below.to_owned(), code));
+    }
+    let files: Vec<_> = modules
+        .iter()
+        .map(|(path, code)| (path.as_path(), code.as_str()))
+        .collect();
+    assert!(uses_of_modules(&files)["call"].contains("pooled_server"));
+    let circles = circles(&files);
+    assert!(
+        circles.is_empty(),
+        "modules of {folder} use each other: {circles:#?}"
+    );
+}
+
+#[test]
 fn circles_are_found_however_they_are_written() {
     let in_circles = |back: &str| {
         let files = [

@@ -139,6 +139,46 @@ const MOVED_MODULES: &[(&str, &str)] = &[
         "troupe_connections::upstream::placed::keeping",
         "troupe_connections::upstream::placed::pinning",
     ),
+    (
+        "troupe_connections::upstream::call::lists::handle",
+        "troupe_connections::upstream::pool::list_news",
+    ),
+    (
+        "troupe_connections::upstream::call::lists::stored",
+        "troupe_connections::upstream::stored_lists",
+    ),
+    (
+        "troupe_connections::upstream::call::pooled_server",
+        "troupe_connections::upstream::pooled_server",
+    ),
+    (
+        "troupe_connections::upstream::credentials::account::exchange",
+        "troupe_connections::upstream::pool::token_exchange",
+    ),
+    (
+        "troupe_connections::upstream::placed::finishing",
+        "troupe_connections::upstream::pool::finishing",
+    ),
+    (
+        "troupe_connections::upstream::placed::host",
+        "troupe_connections::upstream::host",
+    ),
+    (
+        "troupe_connections::upstream::placed::remote",
+        "troupe_connections::upstream::remote",
+    ),
+    (
+        "troupe_connections::upstream::session::store",
+        "troupe_connections::upstream::pool::sessions",
+    ),
+    (
+        "troupe_connections::upstream::session::usage",
+        "troupe_connections::upstream::pooled_server::session_use",
+    ),
+    (
+        "troupe_connections::upstream::to_client::watch",
+        "troupe_connections::upstream::watch",
+    ),
     ("troupe_placement::keeper", "troupe_placement::reconciler"),
     ("troupe_placement::shared", "troupe_placement::context"),
     ("troupe_policy::kept", "troupe_policy::stored_results"),
@@ -306,6 +346,21 @@ mod tests {
             "info,troupe_actors=off",
             "troupe_store",
             Level::ERROR
+        ));
+    }
+
+    #[test]
+    fn module_names_of_version_0_5_still_work() {
+        let placed = "info,troupe_connections::upstream::placed=debug";
+        assert!(is_logged!(
+            placed,
+            "troupe_connections::upstream::remote::relay",
+            Level::DEBUG
+        ));
+        assert!(!is_logged!(
+            placed,
+            "troupe_connections::upstream::stored_lists",
+            Level::DEBUG
         ));
     }
 

@@ -9,8 +9,8 @@ use troupe_protocol::text::PRIVATE;
 use troupe_protocol::upstream::{LogLine, UpstreamState};
 use troupe_runtime::OpaqueArc;
 
-use super::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pooled_server::PooledServer;
 
 /// Describes servers without what the audience may not see.
 #[derive(Clone, Copy)]

@@ -8,7 +8,7 @@ use troupe_outbound::http_error::HttpError;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
 
-use super::call::retry;
+use crate::upstream::retry;
 use troupe_server_log::LogRing;
 
 /// A failure of a transport, without the server's name and the method.

@@ -12,7 +12,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::LogLine;
 use troupe_server_log::LogRing;
 
-use crate::upstream::call::connection_key::ConnectionIdentity;
+use crate::upstream::connection_key::ConnectionIdentity;
 
 /// Maximum number of private logs whose connection has ended; the oldest is removed first.
 const ENDED_LOGS_MAX: usize = 128;

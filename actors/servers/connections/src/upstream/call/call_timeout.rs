@@ -7,22 +7,14 @@ use troupe_protocol::mcp::{method, names};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::OpaqueArc;
 
-use super::connection_pool::UpstreamConnectionPool;
+use crate::upstream::in_flight::options::CallTimeout;
 use crate::upstream::long;
+use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::transport::endpoint::{CALL_TIMEOUT_MS_DEFAULT, UpstreamSettings};
 use troupe_protocol::mcp::frame;
 
 /// Agents wait for builds, tests and queries that report no progress.
 const AGENT_TIMEOUT_MS: u64 = 600_000;
-
-/// The timeouts of a call.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CallTimeout {
-    /// Without a response or progress.
-    pub idle: Duration,
-    /// In total, whatever progress the server reports.
-    pub total: Duration,
-}
 
 /// Looks up how long requests to servers may take.
 #[derive(Clone, Copy)]

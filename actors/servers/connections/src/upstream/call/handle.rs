@@ -1,70 +1,55 @@
 //! The handle of all servers, for the rest of the node.
 
 use std::collections::HashMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
 use tokio::sync::broadcast;
-use troupe_cluster::{ActorLocation, ClusterHandle};
+use troupe_cluster::ActorLocation;
 use troupe_outbound::{BuiltinServer, UpstreamError};
 use troupe_policy::{CallGate, CallSource};
 use troupe_protocol::cluster::Membership;
-use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
-use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System, boxed, boxed_future};
+use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
 
-use super::calls::CallTable;
-use super::connection_key::{ConnectionIdentity, OnBehalfOf};
-use super::connection_pool::UpstreamConnectionPool;
-use crate::upstream::credentials::account::{AccountBearers, RejectedAccounts, TokenExchanges};
-use crate::upstream::lifecycle::starter::ConnectionStarter;
-use crate::upstream::logs::ServerLogs;
-use crate::upstream::long::LongCallRunners;
-use crate::upstream::messages::UpstreamEvent;
-use crate::upstream::placed::address_of;
-use crate::upstream::placed::{self, FinishingServers, PlacedServer, RemoteStatuses, UpstreamsHost};
-use crate::upstream::session::serve_window_reports;
-use crate::upstream::to_client::watch::{ResourceWatch, WatchError};
+use crate::upstream::connection_key::{ConnectionIdentity, OnBehalfOf, address_of};
+use crate::upstream::events::UpstreamEvent;
+use crate::upstream::in_flight::CallTable;
+use crate::upstream::placed::PlacedServer;
+use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::transport::builtin::BuiltinConnection;
-use crate::upstream::transport::endpoint::UpstreamSettings;
-use troupe_logins::{BearerTokens, Logins};
-use troupe_outbound::sources::{SecretSource, ServerSource};
+use crate::upstream::watch::{ResourceWatch, WatchError};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
+pub(in crate::upstream) mod accounts;
 mod error_message;
 pub(crate) mod guarded;
 mod instructions;
 mod lists;
 pub(crate) mod logins;
 mod notices;
+mod parts;
 mod permits;
 pub(crate) mod placement;
 pub(crate) mod preparation;
 mod requests;
+mod sandboxes;
 mod screened;
 mod server;
+mod sessions;
 mod sharing;
+mod stored_lists;
 pub(crate) mod trials;
+pub(in crate::upstream) mod windows;
 
 pub(in crate::upstream) use error_message::cause_of_unsent;
-pub(super) use instructions::StoredInstructions;
 pub use placement::HomeProcesses;
 pub(in crate::upstream) use server::CallTarget;
 pub use server::{OwnProblem, UpstreamHandle};
 pub use trials::{ConnectionTest, PathUse};
-
-/// Capacity of the event channel: events buffered for a slow subscriber.
-const EVENTS_MAX: usize = 1_024;
-/// Capacity of the starter's mailbox.
-const STARTER_MESSAGES_MAX: u32 = 4_096;
-/// The last segment of the starter's path: no server can have this name.
-const STARTER: &str = ".starter";
-/// The same for the actor of long calls.
-const RUNNERS_MESSAGES_MAX: u32 = 4_096;
-const RUNNERS: &str = ".long_calls";
 
 /// Handle of all registered servers. Cheap to clone.
 #[derive(Clone)]
@@ -106,72 +91,6 @@ impl UpstreamsHandle {
         self.source.clone()
     }
 
-    /// Builds the supervisor of all upstream actors at `path`, and the handle to them.
-    pub fn build(
-        system: &System,
-        path: ActorPath,
-        settings: UpstreamSettings,
-        servers: Arc<dyn ServerSource>,
-        secrets: Arc<dyn SecretSource>,
-        cluster: ClusterHandle,
-    ) -> (Self, ChildSpec) {
-        let starter = Mailbox::new(system, path.child(STARTER), STARTER_MESSAGES_MAX);
-        let runners = Mailbox::new(system, path.child(RUNNERS), RUNNERS_MESSAGES_MAX);
-        let supervisor = SupervisorSpec::new(system, path).stops_together();
-        let connection_pool = OpaqueArc::new(UpstreamConnectionPool {
-            system: system.clone(),
-            gate: Arc::default(),
-            settings: Arc::new(settings),
-            servers: Arc::clone(&servers),
-            logins: Logins::new(Arc::clone(&secrets)),
-            bearers: Arc::new(BearerTokens::new(
-                servers,
-                Arc::clone(&secrets),
-                cluster.clone(),
-                |server| address_of(server, &ConnectionIdentity::Everybody),
-            )),
-            secrets,
-            supervisor: supervisor.handle(),
-            events: broadcast::Sender::new(EVENTS_MAX),
-            shared: ArcSwap::default(),
-            dedicated: ArcSwap::default(),
-            remotes: ArcSwap::default(),
-            remote_statuses: RemoteStatuses::default(),
-            news: Arc::default(),
-            cluster,
-            leaving: Arc::default(),
-            finishing: FinishingServers::default(),
-            processes: Default::default(),
-            watches: Arc::default(),
-            announced_list_changes: Arc::default(),
-            logs: ServerLogs::default(),
-            builtins: ArcSwap::default(),
-            account_bearers: AccountBearers::default(),
-            rejected_accounts: RejectedAccounts::default(),
-            exchanges: TokenExchanges::default(),
-            account_secrets: Default::default(),
-            ui_url: OnceLock::new(),
-            starter: starter.clone(),
-            runners: runners.clone(),
-            open_sessions: OnceLock::new(),
-            open_windows: Arc::default(),
-            stored_instructions: OnceLock::new(),
-        });
-        UpstreamsHost::register(&connection_pool);
-        serve_window_reports(&connection_pool);
-        let of_starter = connection_pool.clone();
-        let child = ChildSpec::actor(starter, move || ConnectionStarter::new(of_starter.clone()));
-        let of_runners = connection_pool.clone();
-        let runners = ChildSpec::actor(runners, move || LongCallRunners(of_runners.clone()));
-        (
-            Self {
-                connection_pool,
-                source: CallSource::default(),
-            },
-            ChildSpec::supervisor(supervisor.child(child).child(runners)),
-        )
-    }
-
     /// This node's connections for single principals or sessions, and their limit, at the server that is closest to it.
     pub fn connection_usage(&self) -> Option<(ServerName, usize, usize)> {
         let pool = &self.connection_pool;
@@ -192,7 +111,7 @@ impl UpstreamsHandle {
     pub(in crate::upstream) fn pooled_server(
         &self,
         name: &ServerName,
-    ) -> Option<Arc<super::pooled_server::PooledServer>> {
+    ) -> Option<Arc<crate::upstream::pooled_server::PooledServer>> {
         self.connection_pool.pooled_server(name)
     }
 
@@ -303,8 +222,7 @@ impl UpstreamsHandle {
         }
         let connection_key = upstream.connection_key();
         let name = upstream.name();
-        crate::upstream::to_client::watch::watch(&self.connection_pool, name, connection_key, uri, deadline)
-            .await
+        crate::upstream::watch::watch(&self.connection_pool, name, connection_key, uri, deadline).await
     }
 
     /// The node that runs a server; `None` for a server to which every node has its own connection.
@@ -314,7 +232,7 @@ impl UpstreamsHandle {
         is_placed.then(|| {
             connection_pool
                 .cluster
-                .locate(&placed::address_of(name, &ConnectionIdentity::Everybody))
+                .locate(&address_of(name, &ConnectionIdentity::Everybody))
         })
     }
 
@@ -322,7 +240,7 @@ impl UpstreamsHandle {
     pub fn node_of(&self, name: &ServerName, membership: &Membership) -> Option<NodeId> {
         let is_one =
             self.connection_pool.is_placed(name) && !self.connection_pool.personal().is_personal(name);
-        is_one.then(|| placed::address_of(name, &ConnectionIdentity::Everybody).owner(membership))?
+        is_one.then(|| address_of(name, &ConnectionIdentity::Everybody).owner(membership))?
     }
 
     /// The state of the connection from a node to a server, if that node has reported one.

@@ -9,9 +9,9 @@ use troupe_policy::CallContext;
 use troupe_protocol::error::Code;
 use troupe_runtime::{Deadline, trace};
 
-use super::connection_key::OnBehalfOf;
 use super::handle::{UpstreamHandle, UpstreamsHandle, cause_of_unsent};
-use super::pooled_server::outcome_of;
+use crate::upstream::connection_key::OnBehalfOf;
+use crate::upstream::pooled_server::outcome_of;
 
 impl UpstreamsHandle {
     /// As [`Self::get_for`], [for a call](Self::connecting) that arrived at `began`.

@@ -10,10 +10,10 @@ use troupe_outbound::{EraPolicy, UpstreamError};
 use troupe_protocol::mcp::{Era, Profile};
 use troupe_runtime::{Deadline, boxed};
 
-use super::connection_key::OnBehalfOf;
 use super::handle::{CallTarget, UpstreamHandle, UpstreamsHandle};
-use super::pooled_server::PooledServer;
+use crate::upstream::connection_key::OnBehalfOf;
 use crate::upstream::placed::PlacedServer;
+use crate::upstream::pooled_server::PooledServer;
 
 /// Chooses and opens the connection of an era.
 #[derive(Clone, Copy)]

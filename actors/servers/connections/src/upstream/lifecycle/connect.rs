@@ -5,29 +5,25 @@ use std::sync::Arc;
 use secrecy::ExposeSecret;
 use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Document, OpenApiAccess, OpenApiServer};
-use troupe_outbound::{BuiltinServer, ConnectOptions, EraPolicy, caller_name, http_client};
-use troupe_protocol::mcp::{Era, Profile, method};
+use troupe_outbound::UpstreamError;
+use troupe_outbound::{BuiltinServer, EraPolicy, caller_name, http_client};
+use troupe_protocol::mcp::{Era, method};
+use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
-use super::startup::Startup;
-use crate::upstream::call::calls::CallTable;
-use crate::upstream::call::connection_key::ConnectionIdentity;
-use crate::upstream::call::processes::ServerProcesses;
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::session::ResumableSession;
 use crate::upstream::transport::connection::{Connection, TransportLink};
-use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
-use crate::upstream::transport::endpoint::{ResolvedEndpoint, UpstreamSettings};
+use crate::upstream::transport::connection_context::ConnectionContext;
+use crate::upstream::transport::dependencies::ConnectionDependencies;
+use crate::upstream::transport::endpoint::ResolvedEndpoint;
 use crate::upstream::transport::http::{HttpLink, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
-use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
 use troupe_processes::environment::inherited_passwords;
 use troupe_processes::process::SpawnError;
 use troupe_protocol::mcp::frame::Dialect;
-use troupe_server_log::LogRing;
 
 /// Maximum number of log lines about unusable parts of a document.
 const NOTES_MAX: usize = 50;
@@ -75,36 +71,6 @@ impl From<SpawnError> for ConnectFailure {
             SpawnError::NotFound { command, path } => Self::CommandNotFound { command, path },
             refused => Self::Other(TransportFailure::NotSent(refused.to_string())),
         }
-    }
-}
-
-/// The parts that all connections to one server need.
-#[derive(Clone)]
-pub(in crate::upstream) struct ConnectionDependencies {
-    pub calls: Arc<CallTable>,
-    pub log: Arc<LogRing>,
-    pub on_notice: OnNotice,
-    pub settings: Arc<UpstreamSettings>,
-    /// The capabilities of the clients that use the connection.
-    pub profile: Profile,
-    /// Whether the connection must use the legacy generation.
-    pub is_legacy: bool,
-    pub identity: ConnectionIdentity,
-    /// The MCP session that an earlier connection of these clients has left at the server.
-    pub session: Option<ResumableSession>,
-    pub options: ConnectOptions,
-    pub startup: Arc<Startup>,
-    /// `None` for a trial, which uses none of the server's files.
-    pub processes: Option<Arc<ServerProcesses>>,
-    pub install_attempt: InstallAttempt,
-    /// Present in the trial of a sandboxed server.
-    pub test: Option<Arc<TestRun>>,
-}
-
-impl ConnectionDependencies {
-    /// Whether the process serves clients with any capabilities.
-    pub fn is_for_all_clients(&self) -> bool {
-        self.options.has_one_process && (!self.is_legacy || self.profile == Profile::all_shared())
     }
 }
 
@@ -468,5 +434,17 @@ async fn connect_sse(
             link.close().await;
             Err(failure)
         }
+    }
+}
+
+/// The failed attempt to connect as an error for callers.
+pub(in crate::upstream) fn connect_error(server: &ServerName, failure: ConnectFailure) -> UpstreamError {
+    match failure {
+        ConnectFailure::CommandNotFound { command, path } => UpstreamError::CommandNotFound { command, path },
+        ConnectFailure::Other(TransportFailure::NeedsLogin) => UpstreamError::NeedsLogin(server.clone()),
+        ConnectFailure::Other(failure) => UpstreamError::Unreachable {
+            server: server.clone(),
+            reason: failure.reason(),
+        },
     }
 }

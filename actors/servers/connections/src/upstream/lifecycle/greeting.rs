@@ -8,11 +8,12 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, Profile, ProtocolVersion, method};
 use troupe_protocol::upstream::UpstreamInfo;
 
-use super::connect::{ConnectionDependencies, is_worth_another};
+use super::connect::is_worth_another;
 use super::era::{DiscoverOutcome, judge_discover, judge_initialize, version_instead};
-use crate::upstream::call::calls::{self, NewCall, OpenCall};
 use crate::upstream::failure::TransportFailure;
+use crate::upstream::in_flight::{NewCall, OpenCall, skip_call_ids};
 use crate::upstream::session::ResumableSession;
+use crate::upstream::transport::dependencies::ConnectionDependencies;
 use crate::upstream::transport::http::{EncodedRequest, HttpLink, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
 use troupe_protocol::mcp::frame;
@@ -257,7 +258,7 @@ async fn resume_http(
     let dialect = Dialect { version };
     link.set_dialect(dialect);
     link.resume_session(&session.id)?;
-    calls::skip_call_ids();
+    skip_call_ids();
     let call = begin(dependencies, method::PING).map_err(|(_, failure)| failure)?;
     let line = dialect.request(call.id, method::PING, None, &ClientCapabilities::default(), false);
     link.call(EncodedRequest::plain(call.id, method::PING, line))

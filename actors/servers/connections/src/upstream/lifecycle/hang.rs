@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::pooled_server::PooledServer;
 use crate::upstream::transport::connection_context::ConnectionContext;
 
 /// Silence is counted in steps, so that a stall of the node is only one of them.

@@ -4,8 +4,7 @@
 //! - `starter`: the actor that starts and stops the others, on demand and as the registry changes
 //! - `actor`: the actor of one server, which connects and reconnects; `state` decides when; `attempt`: one attempt
 //! - `connect`, `era`, `greeting`: connecting, protocol detection and handshake; `trial`: a test before a server is registered
-//! - `startup`: progress and timeout of a start; package tools such as `npx` install servers first
-//! - `web_server`: detects programs that are web servers instead of MCP servers over stdio
+//! - `without_account`: what stands in for a server that needs an account
 //! - `hang`: replaces a process that no longer responds; `crashes`: counts the ends of a process
 
 pub(super) mod actor;
@@ -16,7 +15,6 @@ pub(super) mod era;
 pub(super) mod greeting;
 pub(super) mod hang;
 pub(super) mod starter;
-pub(super) mod startup;
 pub(super) mod state;
 pub(super) mod trial;
-pub(super) mod web_server;
+pub(super) mod without_account;

@@ -14,15 +14,18 @@ use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, OpaqueArc, StartChildError};
 
 use super::actor::UpstreamActor;
-use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::lists::keep_lists;
-use crate::upstream::call::pooled_server::{ConnectionState, PooledServer};
-use crate::upstream::credentials::account::tool_list::may_have_login;
-use crate::upstream::messages::{StarterMessage, UpstreamEvent, UpstreamMessage};
-use crate::upstream::placed;
-use crate::upstream::session::{self, SessionEnd};
-use crate::upstream::to_client::watch;
+use super::without_account::may_have_login;
+use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, address_of};
+use crate::upstream::events::UpstreamEvent;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pool::list_news::keep_lists;
+use crate::upstream::pool::messages::StarterMessage;
+use crate::upstream::pool::sessions::remove_unused;
+use crate::upstream::pooled_server::messages::UpstreamMessage;
+use crate::upstream::pooled_server::session_use::SessionEnd;
+use crate::upstream::pooled_server::{ConnectionState, PooledServer};
+use crate::upstream::transport::endpoint::is_process;
+use crate::upstream::{placed, watch};
 use troupe_outbound::sources::{RegisteredServer, SecretChange, ServerChange};
 use troupe_packages::package_locks;
 
@@ -84,11 +87,8 @@ impl ConnectionStarter {
         identity: &ConnectionIdentity,
         transport: &Transport,
     ) -> Result<(), UpstreamError> {
-        let location = self
-            .connection_pool
-            .cluster
-            .locate(&placed::address_of(name, identity));
-        let is_placed = placed::is_process(transport) || self.connection_pool.personal().is_personal(name);
+        let location = self.connection_pool.cluster.locate(&address_of(name, identity));
+        let is_placed = is_process(transport) || self.connection_pool.personal().is_personal(name);
         if !is_placed || matches!(location, ActorLocation::Here(_)) {
             return Ok(());
         }
@@ -180,7 +180,7 @@ impl ConnectionStarter {
             .child(format_args!("{name}{}", connection_key.path_suffix()));
         let mailbox = Mailbox::new(&connection_pool.system, path, MESSAGES_MAX);
         let pooled_server = PooledServer::new(
-            connection_pool,
+            &connection_pool.node_services(),
             name.clone(),
             connection_key.clone(),
             mailbox.clone(),
@@ -227,7 +227,7 @@ impl ConnectionStarter {
             if self.connection_pool.pooled_server(&name).is_some() || !self.connection_pool.is_placed(&name) {
                 continue;
             }
-            let address = placed::address_of(&name, &ConnectionIdentity::Everybody);
+            let address = address_of(&name, &ConnectionIdentity::Everybody);
             match self.connection_pool.cluster.locate(&address) {
                 ActorLocation::Here(_) => match self.ensure(name.clone(), ConnectionKey::SHARED, ctx).await {
                     Ok(pooled_server) => {
@@ -501,7 +501,7 @@ impl Actor for ConnectionStarter {
         let locks = self.connection_pool.settings.package_locks.clone();
         ctx.spawn_untraced("remove package locks", package_locks::remove_outdated(locks));
         let connection_pool = self.connection_pool.clone();
-        ctx.spawn_untraced("remove unused sessions", session::remove_unused(connection_pool));
+        ctx.spawn_untraced("remove unused sessions", remove_unused(connection_pool));
         self.follow_all().await;
         self.end_idle(ctx);
         Ok(())

@@ -6,10 +6,10 @@ use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{ListKind, ToolDescriptor};
 use troupe_runtime::Deadline;
 
-use super::connect::ConnectionDependencies;
-use crate::upstream::call::lists::{ITEMS_MAX, PAGES_MAX, params_with_cursor, read_page};
 use crate::upstream::failure::TransportFailure;
+use crate::upstream::pooled_server::lists::{ITEMS_MAX, PAGES_MAX, params_with_cursor, read_page};
 use crate::upstream::transport::connection::Connection;
+use crate::upstream::transport::dependencies::ConnectionDependencies;
 
 /// The server's tools, from all pages of its list.
 pub(in crate::upstream) async fn tools(

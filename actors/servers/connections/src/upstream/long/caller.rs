@@ -20,13 +20,15 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::runner::dispatch;
-use super::{LongCallRequest, READ_TIMEOUT, RunnerEnd, TIMEOUT, denied, questions};
-use crate::upstream::call::connection_key::ConnectionKey;
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use super::{READ_TIMEOUT, TIMEOUT, denied, questions};
 use crate::upstream::call::handle::{UpstreamHandle, UpstreamsHandle};
-use crate::upstream::call::retry::{self, RETRIES_MAX};
-use crate::upstream::messages::CallOptions;
+use crate::upstream::connection_key::ConnectionKey;
+use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::{Envelope, Params};
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::remote::long_call_request::{LongCallRequest, RunnerEnd};
+use crate::upstream::retry;
+use crate::upstream::retry::RETRIES_MAX;
 
 /// Pause before a call that still has no runner is given to one again.
 const DISPATCH_AGAIN_AFTER: Duration = Duration::from_millis(200);

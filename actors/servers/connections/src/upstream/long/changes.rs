@@ -7,8 +7,8 @@ use troupe_protocol::long_call::LongCallId;
 use troupe_protocol::mcp::{ListKind, method};
 use troupe_runtime::Deadline;
 
-use crate::upstream::long::caller::LongRequests;
-use crate::upstream::messages::CallOptions;
+use super::caller::LongRequests;
+use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::Envelope;
 
 /// How long a call waits for the list of tools, which is usually cached.

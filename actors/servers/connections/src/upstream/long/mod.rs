@@ -27,24 +27,15 @@ use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{Deadline, boxed_future};
 
-use super::call::connection_key::OnBehalfOf;
-use super::call::handle::UpstreamsHandle;
+use crate::upstream::call::handle::UpstreamsHandle;
+use crate::upstream::connection_key::OnBehalfOf;
 
-pub(super) use order::LongCallRequest;
-pub(super) use runner::{LongCallRunner, LongCallRunners, RunnersMessage, WaitingCaller, run_here};
+pub(super) use runner::{LongCallRunner, LongCallRunners, run_here};
 
 /// The timeout of a long call whose server and tool have none.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Timeout for reading an outcome, or for checking the rights of its reader.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// How the connection between a caller and the runner has ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum RunnerEnd {
-    /// The runner has nothing more to send to the caller.
-    Done,
-    Lost,
-}
 
 /// Reads and cancels long calls for their owners.
 #[derive(Clone, Copy)]

@@ -1,48 +1,23 @@
-//! What a runner needs to know about a long call, beside its parameters. It travels to other nodes as JSON, and is sealed in the record
-//! of a call that waits for approval. So it may only grow.
+//! How a runner turns the [request for a long call](LongCallRequest) into a request to its server.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 use troupe_outbound::UpstreamError;
-use troupe_policy::{CallContext, CallSource};
-use troupe_protocol::access::{Principal, Via};
+use troupe_policy::CallContext;
+use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::edit;
-use troupe_protocol::long_call::LongCallId;
-use troupe_protocol::mcp::{ClientCapabilities, LogLevel, method};
-use troupe_protocol::server::ServerName;
+use troupe_protocol::mcp::{ClientCapabilities, method};
 use troupe_runtime::{Deadline, OpaqueArc};
 
-use crate::upstream::call::calls::CallerId;
-use crate::upstream::call::connection_key::ConnectionKey;
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::{CallTarget, UpstreamHandle, cause_of_unsent};
-use crate::upstream::messages::CallOptions;
+use crate::upstream::in_flight::CallerId;
+use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::placed::PlacedServer;
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(in crate::upstream) struct LongCallRequest {
-    pub id: LongCallId,
-    pub server: ServerName,
-    pub connection_key: ConnectionKey,
-    pub(super) principal: Principal,
-    /// A principal is serialized without it.
-    pub(super) via: Option<Via>,
-    pub(super) source: CallSource,
-    /// The capabilities of the client, an object.
-    pub(super) client: String,
-    /// Whether the caller accepts notifications.
-    pub(super) has_stream: bool,
-    pub(super) log_level: Option<LogLevel>,
-    pub(super) caller: Option<u64>,
-    pub(super) timeout: Duration,
-    /// Time since the caller sent the request.
-    pub(super) age: Duration,
-    pub precedes_move: bool,
-}
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::remote::long_call_request::LongCallRequest;
 
 impl LongCallRequest {
     pub fn client(&self) -> ClientCapabilities {

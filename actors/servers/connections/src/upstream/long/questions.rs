@@ -12,7 +12,7 @@ use troupe_policy::stored_results::{CallClaim, OpenQuestion, ResultsHandle};
 use troupe_protocol::jsonrpc::{Message, RawReply};
 use troupe_protocol::long_call::LongCallId;
 
-use crate::upstream::to_client::questions::{QuestionsTo, ServerQuestion};
+use crate::upstream::in_flight::questions::{QuestionsTo, ServerQuestion};
 
 /// The most questions of one call that callers can fetch at the same time.
 const HELD_MAX: usize = 16;

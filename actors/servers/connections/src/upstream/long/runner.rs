@@ -7,7 +7,6 @@ use std::time::Duration;
 use futures::StreamExt;
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
-use strum::IntoStaticStr;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
@@ -21,13 +20,15 @@ use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::retry::Backoff;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, OpaqueArc};
 
-use super::{LongCallRequest, RunnerEnd, questions};
-use crate::upstream::call::calls::next_call_id;
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::messages::CallOptions;
+use super::questions;
+use crate::upstream::in_flight::next_call_id;
+use crate::upstream::in_flight::options::CallOptions;
+use crate::upstream::in_flight::questions::{QuestionsTo, ServerQuestion};
 use crate::upstream::params::Envelope;
 use crate::upstream::placed;
-use crate::upstream::to_client::questions::{QuestionsTo, ServerQuestion};
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pool::messages::{LongCallJob, RunnersMessage, WaitingCaller};
+use crate::upstream::remote::long_call_request::{LongCallRequest, RunnerEnd};
 use troupe_protocol::mcp::frame;
 
 /// Capacity of the queue of one call's notifications.
@@ -42,27 +43,6 @@ const CONNECT_BACKOFF: Backoff = Backoff {
 };
 
 type Pool = OpaqueArc<UpstreamConnectionPool>;
-
-/// The caller, while it waits.
-pub(in crate::upstream) struct WaitingCaller {
-    /// Weak, so that the caller's stream can end before the call.
-    pub notifications: Option<mpsc::WeakSender<RawMessage>>,
-    pub questions: Option<QuestionsTo>,
-}
-
-pub(in crate::upstream) struct LongCallJob {
-    order: LongCallRequest,
-    params: Box<RawValue>,
-    listener: WaitingCaller,
-}
-
-#[derive(IntoStaticStr)]
-pub(in crate::upstream) enum RunnersMessage {
-    /// Replies when this node has nothing more to do for the call.
-    Run(Box<LongCallJob>, oneshot::Sender<Result<(), ResultsError>>),
-    /// A call that waits for approval has no runner.
-    Orphaned(Box<LongCallRecord>),
-}
 
 /// The actor whose tasks are the long calls of this node.
 pub(in crate::upstream) struct LongCallRunners(pub Pool);

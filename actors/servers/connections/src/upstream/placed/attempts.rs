@@ -11,11 +11,12 @@ use troupe_protocol::mcp::{ListKind, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
-use super::remote::{RemoteCallError, RemoteServer};
 use super::server::PlacedServer;
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::call::retry::{self, RETRIES_MAX};
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pooled_server::PooledServer;
+use crate::upstream::remote::{RemoteCallError, RemoteServer};
+use crate::upstream::retry;
+use crate::upstream::retry::RETRIES_MAX;
 use troupe_protocol::mcp::frame;
 
 /// Maximum time for which a request waits for a server that is about to move.
@@ -32,7 +33,7 @@ impl RemoteCallError {
         }
     }
 
-    pub(super) fn into_error(self) -> UpstreamError {
+    pub fn into_error(self) -> UpstreamError {
         match self {
             Self::NotAsked(error) | Self::Moving(error) | Self::Lost(error) | Self::Final(error) => error,
         }

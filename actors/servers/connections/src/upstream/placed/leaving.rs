@@ -2,64 +2,24 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
-use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pooled_server::PooledServer;
 
 /// Interval at which the running calls are checked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Time for the hand-over to begin after the running calls have ended. After that, the node accepts calls again.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether this node is about to give its servers away.
-#[derive(Debug)]
-pub(in crate::upstream) struct DrainState {
-    made: Instant,
-    /// Until when new tool calls wait, in milliseconds since `made`; 0 if they do not.
-    until_ms: AtomicU64,
-}
-
-impl Default for DrainState {
-    fn default() -> Self {
-        Self {
-            made: Instant::now(),
-            until_ms: AtomicU64::new(0),
-        }
-    }
-}
-
-impl DrainState {
-    fn hold_until(&self, until: Instant) {
-        let until_ms = until.saturating_duration_since(self.made).as_millis();
-        self.until_ms
-            .store(u64::try_from(until_ms).unwrap_or(u64::MAX), Ordering::Release);
-    }
-
-    /// Whether new tool calls wait for the next node.
-    pub fn is_begun(&self) -> bool {
-        match self.until_ms.load(Ordering::Acquire) {
-            0 => false,
-            until_ms => self.made.elapsed().as_millis() < u128::from(until_ms),
-        }
-    }
-
-    /// Whether a new request with this method waits. All but tool calls are short, or can be repeated.
-    pub fn holds_back(&self, requested: &str) -> bool {
-        requested == method::TOOLS_CALL && self.is_begun()
-    }
-}
-
 /// The error for a call that has to wait for the server's next node.
-pub(super) fn moving_away(server: &ServerName) -> UpstreamError {
+pub(in crate::upstream) fn moving_away(server: &ServerName) -> UpstreamError {
     UpstreamError::NoOwner {
         server: server.clone(),
         reason: "the server is moving between nodes; retry".to_owned(),
@@ -69,7 +29,7 @@ pub(super) fn moving_away(server: &ServerName) -> UpstreamError {
 
 /// Holds new calls back, and returns when the calls have ended that the placed servers of this node are processing. Calls that
 /// wait for a client's answer may take minutes, so they do not count.
-pub(super) async fn finish_calls(connection_pool: &UpstreamConnectionPool, deadline: Deadline) {
+pub(in crate::upstream) async fn finish_calls(connection_pool: &UpstreamConnectionPool, deadline: Deadline) {
     let leaving = &connection_pool.leaving;
     leaving.hold_until(deadline.instant() + HAND_OVER_TIMEOUT);
     // From here on, a call is either in its table already, or notices that it has to wait.
@@ -96,20 +56,4 @@ pub(super) async fn finish_calls(connection_pool: &UpstreamConnectionPool, deadl
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
     leaving.hold_until(Instant::now() + HAND_OVER_TIMEOUT);
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn calls_are_accepted_again_if_no_hand_over_follows() {
-        let leaving = DrainState::default();
-        assert!(!leaving.holds_back(method::TOOLS_CALL));
-        leaving.hold_until(Instant::now() + HAND_OVER_TIMEOUT);
-        assert!(leaving.holds_back(method::TOOLS_CALL));
-        assert!(!leaving.holds_back(method::TOOLS_LIST), "lists are still read");
-        tokio::time::advance(HAND_OVER_TIMEOUT).await;
-        assert!(!leaving.holds_back(method::TOOLS_CALL));
-    }
 }

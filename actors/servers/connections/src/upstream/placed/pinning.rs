@@ -10,7 +10,7 @@ use troupe_protocol::cluster::{Address, MemberState, Membership};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Ticker;
 
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::pool::UpstreamConnectionPool;
 use troupe_runtime::Deadline;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

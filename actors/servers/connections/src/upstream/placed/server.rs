@@ -19,17 +19,15 @@ use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::attempts::{RetryAttempts, here, is_not_started, is_repeatable};
 use super::leaving::moving_away;
-use super::remote::{RemoteCallError, RemoteServer};
-use super::replicas::ReplicaGuard;
-use super::{route, why_away};
-use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::pooled_server::newer_era;
-use crate::upstream::call::pooled_server::{PooledServer, traced};
-use crate::upstream::long::{LongCallRequest, RunnerEnd};
-use crate::upstream::messages::CallOptions;
+use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey};
+use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::Envelope;
-use crate::upstream::to_client::watch::RejectedSubscriptions;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pooled_server::{PooledServer, newer_era, traced};
+use crate::upstream::remote::long_call_request::{LongCallRequest, RunnerEnd};
+use crate::upstream::remote::replicas::ReplicaGuard;
+use crate::upstream::remote::{RemoteCallError, RemoteServer, route, why_away};
+use crate::upstream::subscriptions::RejectedSubscriptions;
 
 /// A server on any node. Each use locates it again.
 #[derive(Clone)]

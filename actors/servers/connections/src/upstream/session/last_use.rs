@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::WindowId;
 
-use crate::upstream::call::calls::CallerId;
-use crate::upstream::call::connection_key::{ConnectionIdentity, OnBehalfOf};
+use crate::upstream::connection_key::{ConnectionIdentity, OnBehalfOf};
+use crate::upstream::in_flight::CallerId;
 
 /// A client whose requests say that they are its own. Only its own calls decide whether it has lost state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +29,7 @@ impl NamedClient {
 
 /// A client's call of a tool in a session.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct LastUse {
+pub(in crate::upstream) struct LastUse {
     /// A [`NamedClient`], or a digest of any other caller and its capabilities.
     pub client: u64,
     /// The suffix of the connection's path. For a named client it lacks the identity, which a change of the sharing replaces.

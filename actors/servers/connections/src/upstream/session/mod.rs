@@ -8,22 +8,14 @@
 //! A process keeps state, too. It cannot be resumed, but the windows and MCP sessions that have called it are told of its end.
 //!
 //! # Layout
-//! - `route`: which node has the connection
-//! - `usage`: what a connection does with its session
 //! - `last_use`: whether a client's session was replaced
 //! - `store`: the replicated records
-//! - `windows`: which windows are open
+//! - `open_windows`: which windows are open
 
-mod last_use;
-pub(crate) mod route;
-mod store;
-mod usage;
-mod windows;
+pub(super) mod last_use;
+pub(super) mod open_windows;
+pub(super) mod store;
 
 pub(super) use last_use::NamedClient;
-pub(super) use route::{is_of_all_callers, is_of_person};
+pub(super) use store::ResumableSession;
 pub use store::StoredSessions;
-pub(super) use store::{ResumableSession, remove_unused};
-pub(super) use usage::{CallInSession, SessionEnd, SessionUse};
-pub use windows::WindowEvent;
-pub(super) use windows::{OpenWindows, serve_window_reports};

@@ -10,23 +10,21 @@ use troupe_cluster::ClusterHandle;
 use troupe_protocol::cluster::{ClusterFormat, FormatError};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::UpstreamInfo;
+use troupe_runtime::Deadline;
 use troupe_runtime::clock;
-use troupe_runtime::{Deadline, OpaqueArc};
 use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use super::last_use::{LastUse, NamedClient};
-use crate::upstream::call::calls::CallerId;
-use crate::upstream::call::connection_key::{ConnectionKey, ConnectionOwner};
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::connection_key::{ConnectionKey, ConnectionOwner};
+use crate::upstream::in_flight::CallerId;
 use troupe_outbound::sources::ServerSource;
 
 /// How long an unused session is resumed. After that, the next call begins a new one without a notice.
 const UNUSED_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 /// How long the records of an MCP session stay if it is not among the open ones. It may have begun since these were listed.
 const ENDED_RETENTION_MS: i64 = 3_600_000;
-const REMOVE_UNUSED_INTERVAL: Duration = Duration::from_secs(3_600);
 /// Short, because the answer of a call waits for the write.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longer instructions are left out of a record; clients get those of the shared connection.
@@ -68,7 +66,7 @@ struct SessionRecord {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum SessionStoreError {
+pub(in crate::upstream) enum SessionStoreError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -87,9 +85,9 @@ pub(super) enum SessionStoreError {
 pub struct StoredSessions {
     store: Store,
     tree: ReplicatedTree<SessionRecord>,
-    cluster: ClusterHandle,
+    pub cluster: ClusterHandle,
     vault: VaultHandle,
-    pub(super) servers: Arc<dyn ServerSource>,
+    pub servers: Arc<dyn ServerSource>,
 }
 
 impl fmt::Debug for StoredSessions {
@@ -135,14 +133,14 @@ impl StoredSessions {
         self.servers.registered_at(server).map_or(0, |at| at.unix_ms())
     }
 
-    pub(super) fn restarted_at_ms(&self, server: &ServerName) -> i64 {
+    pub(in crate::upstream) fn restarted_at_ms(&self, server: &ServerName) -> i64 {
         let restarted_at = self.servers.find(server).and_then(|server| server.restarted_at);
         restarted_at.map_or(0, |at| at.unix_ms())
     }
 
     /// Whether all callers share the server's session, and all nodes agree on that. Below format 5, a node
     /// of release 0.5 has its own.
-    pub(super) fn is_shared_by_all(&self, server: &ServerName) -> bool {
+    pub(in crate::upstream) fn is_shared_by_all(&self, server: &ServerName) -> bool {
         !self.servers.has_default_sharing(server)
             && self.servers.sharing(server) == Sharing::Shared
             && self.cluster.membership().format() >= ClusterFormat::V5
@@ -154,7 +152,7 @@ impl StoredSessions {
             .unwrap_or(false)
     }
 
-    pub(super) fn get(
+    pub(in crate::upstream) fn get(
         &self,
         server: &ServerName,
         connection: &ConnectionKey,
@@ -169,7 +167,7 @@ impl StoredSessions {
         Ok(Some(serde_json::from_str(&clear)?))
     }
 
-    pub(super) async fn put(
+    pub(in crate::upstream) async fn put(
         &self,
         server: &ServerName,
         connection: &ConnectionKey,
@@ -229,7 +227,7 @@ impl StoredSessions {
     }
 
     /// The last uses of a named client, or else of the person's other clients, the latest last. One that cannot be read counts as absent.
-    pub(super) fn last_uses(
+    pub(in crate::upstream) fn last_uses(
         &self,
         server: &ServerName,
         person: &str,
@@ -247,7 +245,7 @@ impl StoredSessions {
     }
 
     /// Stores a client's use of a session, in place of its uses of the sessions that this one replaces.
-    pub(super) async fn put_use(
+    pub(in crate::upstream) async fn put_use(
         &self,
         server: &ServerName,
         person: &str,
@@ -270,7 +268,7 @@ impl StoredSessions {
         self.write(batch).await
     }
 
-    pub(super) async fn remove(
+    pub(in crate::upstream) async fn remove(
         &self,
         server: &ServerName,
         connection: &ConnectionKey,
@@ -306,7 +304,7 @@ impl StoredSessions {
     }
 
     /// The batches that remove unused records. `open` are the open windows and MCP sessions.
-    fn removals(&self, open: &HashSet<CallerId>) -> Vec<RecordBatch> {
+    pub(in crate::upstream) fn removals(&self, open: &HashSet<CallerId>) -> Vec<RecordBatch> {
         let mut unused = Vec::new();
         let mut of_silent_windows = Vec::new();
         for (key, record) in self.tree.scan_versioned("").flatten() {
@@ -331,7 +329,7 @@ impl StoredSessions {
         batches
     }
 
-    async fn write(&self, batch: RecordBatch) -> Result<(), SessionStoreError> {
+    pub(in crate::upstream) async fn write(&self, batch: RecordBatch) -> Result<(), SessionStoreError> {
         self.cluster
             .membership()
             .format()
@@ -343,28 +341,6 @@ impl StoredSessions {
             .store
             .write_records(batch, Deadline::within(WRITE_TIMEOUT))
             .await?)
-    }
-}
-
-/// Removes the records of unused sessions from time to time, on the leader.
-pub(in crate::upstream) async fn remove_unused(pool: OpaqueArc<UpstreamConnectionPool>) {
-    let Some(sessions) = &pool.settings.stored_sessions else {
-        return;
-    };
-    loop {
-        tokio::time::sleep(REMOVE_UNUSED_INTERVAL).await;
-        if !sessions.cluster.leads() {
-            continue;
-        }
-        let open = pool.sessions().open_sessions();
-        let scanned = Arc::clone(sessions);
-        let removals = troupe_runtime::blocking(move || scanned.removals(&open)).await;
-        for batch in removals.unwrap_or_default() {
-            if let Err(error) = sessions.write(batch).await {
-                tracing::debug!(%error, "cannot remove an unused session");
-                break;
-            }
-        }
     }
 }
 

@@ -22,7 +22,7 @@ use troupe_protocol::mcp::Era;
 use troupe_protocol::server::Transport;
 
 use super::bed::*;
-use crate::upstream::UpstreamEvent;
+use crate::upstream::events::UpstreamEvent;
 use troupe_runtime::testkit;
 
 type Stream = mpsc::UnboundedSender<Event>;

@@ -12,9 +12,9 @@ use troupe_protocol::jsonrpc::{self, Message, RawReply, edit};
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
 
-use crate::upstream::call::calls::{CallTable, NewCall};
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::messages::CallOptions;
+use crate::upstream::in_flight::options::CallOptions;
+use crate::upstream::in_flight::{CallTable, NewCall};
 use troupe_protocol::mcp::frame;
 
 /// A built-in server, and the calls in flight to it.

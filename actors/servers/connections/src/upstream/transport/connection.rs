@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
+use serde_json::value::to_raw_value;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
@@ -18,15 +19,14 @@ use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::{Deadline, boxed};
 use troupe_sandbox::Refusals;
 
-use super::builtin;
 use super::connection_context::ConnectionContext;
 use super::dormant::RecordedHandshake;
-use super::http::{self, HttpLink, MirroredArgument, SseLink};
+use super::http::{HttpLink, MirroredArgument, SseLink};
 use super::stdio::StdioLink;
 use super::stdio::sandboxed::InstallConfirmation;
-use crate::upstream::call::calls::{self, CallTable, NewCall};
+use super::{builtin, http};
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::to_client::watch;
+use crate::upstream::in_flight::{CallTable, NewCall, next_call_id};
 use troupe_protocol::mcp::frame;
 use troupe_protocol::mcp::frame::Dialect;
 
@@ -333,7 +333,7 @@ impl Connection {
         };
         for method in [method::PING, method::TOOLS_LIST] {
             let line = self.dialect.request(
-                calls::next_call_id(),
+                next_call_id(),
                 method,
                 None,
                 &ClientCapabilities::default(),
@@ -368,10 +368,10 @@ impl Connection {
         uris: &BTreeSet<String>,
         deadline: Deadline,
     ) -> Option<BTreeSet<String>> {
-        let id = calls::next_call_id();
+        let id = next_call_id();
         let acknowledged = self.connection_context.acknowledgement(id);
         let line = if !uris.is_empty() {
-            watch::listen_params(uris).map(|params| {
+            listen_params(uris).map(|params| {
                 let client = ClientCapabilities::default();
                 self.dialect
                     .request(id, method::SUBSCRIPTIONS_LISTEN, Some(&params), &client, false)
@@ -476,7 +476,7 @@ impl Connection {
             | (TransportLink::Sse(_) | TransportLink::Local(_) | TransportLink::Dormant(_), _) => {}
             (TransportLink::Http(link), Era::Legacy) => link.listen(None),
             (link, Era::Modern) => {
-                let id = calls::next_call_id();
+                let id = next_call_id();
                 let Some(line) = frame::listen(id, &self.info.capabilities) else {
                     return;
                 };
@@ -496,4 +496,10 @@ impl Connection {
             }
         }
     }
+}
+
+/// The parameters with which a modern server is asked for changes of these resources.
+pub(in crate::upstream) fn listen_params(uris: &BTreeSet<String>) -> Option<Box<RawValue>> {
+    let wanted = serde_json::json!({ "notifications": { "resourceSubscriptions": uris } });
+    to_raw_value(&wanted).ok()
 }

@@ -13,14 +13,15 @@ use troupe_protocol::jsonrpc::{Kind, Message, ParseError, RawReply};
 use troupe_protocol::mcp::{Era, ListKind, Profile, method};
 use troupe_protocol::upstream::LogSource;
 
-use super::answer_id::{self, END_BYTES};
+use super::answer_id;
+use super::answer_id::END_BYTES;
 use super::flood::{NOTIFICATIONS_PER_SECOND_MAX, NotificationLimiter, RateDecision};
 use super::forbidden::ForbiddenRequests;
 use super::incoming::{IncomingAction, decide};
 use super::suspension::Suspensions;
-use crate::upstream::call::calls::{CallTable, UndeliveredReason};
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::to_client::questions::{AnswerTo, ServerQuestion};
+use crate::upstream::in_flight::questions::{AnswerTo, ServerQuestion};
+use crate::upstream::in_flight::{CallTable, UndeliveredReason};
 use troupe_protocol::mcp::frame::Dialect;
 use troupe_server_log::LogRing;
 

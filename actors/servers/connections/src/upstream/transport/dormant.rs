@@ -13,9 +13,10 @@ use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
 
 use super::connection::Connection;
-use crate::upstream::call::calls::CallTable;
-use crate::upstream::call::lists::{GivenList, KINDS};
 use crate::upstream::failure::TransportFailure;
+use crate::upstream::in_flight::CallTable;
+use crate::upstream::stored_lists::KINDS;
+use crate::upstream::stored_lists::record::GivenList;
 
 /// How long a modern client may cache a list of a stopped process. The list changes only after a call.
 const LIST_TTL_MS: u64 = 60_000;

@@ -11,8 +11,8 @@ use troupe_adapters::grpc;
 use troupe_adapters::openapi::OpenApiAccess;
 use troupe_protocol::server::Transport;
 
-use crate::upstream::call::lists::StoredLists;
 use crate::upstream::session::StoredSessions;
+use crate::upstream::stored_lists::StoredLists;
 use troupe_logins::BearerToken;
 use troupe_packages::installations::Installations;
 use troupe_packages::package_locks::PackageLocks;
@@ -193,7 +193,7 @@ impl UpstreamSettings {
     /// Maximum number of connections from this node to a server for single principals or sessions. A process costs far more than a
     /// connection over the network.
     pub(in crate::upstream) fn connections_max(&self, transport: &Transport) -> usize {
-        let default = if crate::upstream::placed::is_process(transport) {
+        let default = if crate::upstream::transport::endpoint::is_process(transport) {
             64
         } else {
             4_096
@@ -232,6 +232,11 @@ impl Default for UpstreamSettings {
             stored_lists: None,
         }
     }
+}
+
+/// Whether a server with this transport is a process, of which the cluster runs one.
+pub(in crate::upstream) fn is_process(transport: &Transport) -> bool {
+    matches!(transport, Transport::Stdio { .. })
 }
 
 #[cfg(test)]

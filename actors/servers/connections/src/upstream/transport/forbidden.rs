@@ -11,8 +11,8 @@ use parking_lot::Mutex;
 use troupe_protocol::jsonrpc::{Kind, Message};
 use troupe_protocol::mcp::method;
 
-use crate::upstream::call::calls::CallTable;
 use crate::upstream::failure::TransportFailure;
+use crate::upstream::in_flight::CallTable;
 
 /// Maximum number of forbidden requests whose calls are not known yet; further ones are dropped.
 const UNASSIGNED_MAX: usize = 64;
@@ -94,7 +94,7 @@ impl ForbiddenRequests {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::upstream::call::calls::{AnswerReceiver, NewCall, OpenCall};
+    use crate::upstream::in_flight::{AnswerReceiver, NewCall, OpenCall};
 
     /// A call that was sent over connection 1.
     fn sent(calls: &Arc<CallTable>) -> (OpenCall, AnswerReceiver) {

@@ -22,9 +22,11 @@ use troupe_protocol::trace::TraceParent;
 use url::Url;
 
 use super::connection_context::ConnectionContext;
+use super::dependencies::ConnectionDependencies;
 use super::endpoint::ResolvedEndpoint;
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::lifecycle::connect::ConnectionDependencies;
+use exchange::{HttpLinkState, LegacySession};
+use transport::HttpTarget;
 use troupe_protocol::mcp::frame::Dialect;
 
 mod addresses;
@@ -43,11 +45,9 @@ mod step_up;
 mod transport;
 mod unknown_session;
 
-use exchange::{HttpLinkState, LegacySession};
 pub use mirror::ParamHeaders;
 pub(in crate::upstream) use mirror::{MirroredArgument, check, check_call, headers_for, mirrors_of};
 pub(in crate::upstream) use sse::SseLink;
-use transport::HttpTarget;
 
 /// Time to wait for the server's notification stream before the first call.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,6 +4,9 @@
 //! - `connection` sends requests over `stdio` or `http`; `endpoint`: where to; `connection_context`: what its readers share
 //! - `incoming` interprets messages, `answer_id` finds the call of an unreadable response
 //! - `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
+//! - `dependencies`: what opening a connection needs; `resolution`: secrets and tokens in place of their references
+//! - `startup`: progress and timeout of a start; `web_server`: detects programs that are web servers instead of MCP servers
+//! - `roots`: gives a server its client's roots
 //! - `builtin`: servers that are part of the node
 //! - `dormant`: stands in for an idle process; `suspension`: for how long a process was suspended
 
@@ -11,14 +14,19 @@ pub(super) mod answer_id;
 pub(super) mod builtin;
 pub(super) mod connection;
 pub(super) mod connection_context;
+pub(super) mod dependencies;
 pub(super) mod dormant;
 pub(super) mod endpoint;
 pub(super) mod flood;
 pub(super) mod forbidden;
 pub(super) mod http;
 pub(super) mod incoming;
+pub(super) mod resolution;
+pub(super) mod roots;
+pub(super) mod startup;
 pub(super) mod stdio;
 pub(super) mod suspension;
+mod web_server;
 
 /// A message of unknown length that has grown to this size gets room for the largest message at once. Pages count only when they
 /// are written, whereas each step of growth would leave a copy behind.

@@ -26,21 +26,21 @@ use troupe_protocol::upstream::LogSource;
 use troupe_sandbox::Refusals;
 
 use super::connection_context::ConnectionContext;
+use super::dependencies::ConnectionDependencies;
 use super::endpoint::ResolvedEndpoint;
 use super::incoming::messages_of_batch;
-use crate::upstream::call::processes::ServerProcesses;
+use super::startup::Startup;
+use super::web_server::says_it_listens;
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::lifecycle::connect::ConnectionDependencies;
-use crate::upstream::lifecycle::startup::Startup;
-use crate::upstream::lifecycle::web_server::says_it_listens;
-use crate::upstream::to_client::questions::AnswerTo;
+use crate::upstream::in_flight::questions::AnswerTo;
+use crate::upstream::processes::ServerProcesses;
+use lines::{Line, LineDecoder};
+use sandboxed::{Confinement, InstallConfirmation};
 
 mod lines;
 pub(in crate::upstream) mod preparation;
 pub(in crate::upstream) mod sandboxed;
 
-use lines::{Line, LineDecoder};
-use sandboxed::{Confinement, InstallConfirmation};
 use troupe_processes::CommandLine;
 use troupe_processes::process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
 use troupe_processes::single_process::{ProcessPermit, RunningProcess};

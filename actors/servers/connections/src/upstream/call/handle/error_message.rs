@@ -19,8 +19,8 @@ use troupe_runtime::Deadline;
 use troupe_secrets::sensitive::{MaskPurpose, Masker};
 
 use super::server::{CallTarget, UpstreamHandle};
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::credentials::resolution;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::transport::resolution;
 
 const KEPT_CHARS_MAX: usize = 200;
 /// Far more than is kept, so that the cut divides no secret.

@@ -25,11 +25,11 @@ use troupe_runtime::Deadline;
 
 use super::UpstreamsHandle;
 use super::server::UpstreamHandle;
-use crate::upstream::call::connection_key::OnBehalfOf;
+use crate::upstream::connection_key::OnBehalfOf;
+use crate::upstream::in_flight::options::CallOptions;
+use crate::upstream::in_flight::questions::{QuestionsTo, ServerQuestion};
 use crate::upstream::long::LongCallRunner;
-use crate::upstream::messages::CallOptions;
 use crate::upstream::params::{Envelope, Params};
-use crate::upstream::to_client::questions::{QuestionsTo, ServerQuestion};
 
 /// Why a request is not sent to its server.
 enum NotEntered {

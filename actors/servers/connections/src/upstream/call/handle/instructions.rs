@@ -2,10 +2,7 @@
 
 use troupe_protocol::server::ServerName;
 
-use crate::upstream::call::lists::handle::UpstreamLists;
-
-/// Reads the instructions that a server last gave to any node.
-pub(in crate::upstream) type StoredInstructions = Box<dyn Fn(&ServerName) -> Option<String> + Send + Sync>;
+use super::stored_lists::UpstreamLists;
 
 impl UpstreamLists<'_> {
     /// Names the source of stored instructions. Only the first call counts.

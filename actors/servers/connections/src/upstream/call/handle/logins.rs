@@ -9,9 +9,9 @@ use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginStat
 use troupe_runtime::OpaqueArc;
 use troupe_runtime::{Deadline, boxed_future};
 
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::messages::UpstreamMessage;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pooled_server::PooledServer;
+use crate::upstream::pooled_server::messages::UpstreamMessage;
 use troupe_logins::{CompletedLogin, LoginError, LoginOwner, LoginTarget, Logins};
 use troupe_outbound::inline_secrets::TextResolver;
 

@@ -10,7 +10,7 @@ use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
 use super::server::{LIST_TIMEOUT, UpstreamHandle};
-use crate::upstream::call::connection_key::OnBehalfOf;
+use crate::upstream::connection_key::OnBehalfOf;
 
 /// Whether the reply is a result with a notice. Reads only its beginning.
 pub(super) fn is_with_notice(reply: &RawReply) -> bool {

@@ -12,17 +12,14 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::OpaqueArc;
 use troupe_runtime::{Deadline, boxed_future};
 
-use super::logins::STARTER_FOLLOWS_TIMEOUT;
-use super::logins::reconnect;
-use super::logins::settled;
-use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey};
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::call::processes::{HomeManager, ServerProcesses, owner_of};
-use crate::upstream::call::running_calls::RunningCalls;
+use super::logins::{STARTER_FOLLOWS_TIMEOUT, reconnect, settled};
+use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, address_of};
 use crate::upstream::disclosure;
-use crate::upstream::messages::StarterMessage;
-use crate::upstream::placed::address_of;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pool::messages::StarterMessage;
+use crate::upstream::pooled_server::PooledServer;
+use crate::upstream::processes::running_calls::RunningCalls;
+use crate::upstream::processes::{HomeManager, ServerProcesses, owner_of};
 use crate::upstream::transport::connection::Connection;
 
 /// The processes that use one private home.

@@ -9,8 +9,8 @@ use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
-use crate::upstream::credentials::resolution;
 use crate::upstream::transport::endpoint::ResolvedEndpoint;
+use crate::upstream::transport::resolution;
 use crate::upstream::transport::stdio::preparation;
 use crate::upstream::transport::stdio::sandboxed::{LockedVersions, latest_release, locked_versions};
 use troupe_packages::installation::PackageRelease;
@@ -123,7 +123,7 @@ impl ServerPackages<'_> {
     #[boxed_future]
     pub async fn cannot_run(&self, name: &ServerName) -> Option<String> {
         let transport = self.upstreams.connection_pool.servers.find(name)?.transport?;
-        if !crate::upstream::placed::is_process(&transport) {
+        if !crate::upstream::transport::endpoint::is_process(&transport) {
             return None;
         }
         let sandbox = self

@@ -11,11 +11,12 @@ use troupe_runtime::{Deadline, boxed, boxed_future};
 
 use super::notices::is_with_notice;
 use super::server::{CallTarget, UpstreamHandle};
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::messages::CallOptions;
+use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::{Envelope, Params};
-use crate::upstream::transport::http::{self, ParamHeaders};
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pooled_server::PooledServer;
+use crate::upstream::transport::http;
+use crate::upstream::transport::http::ParamHeaders;
 
 impl UpstreamHandle {
     /// Makes a request. Parameters and reply pass byte for byte, except for the members of `_meta` that belong to one

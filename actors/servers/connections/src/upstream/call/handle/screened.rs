@@ -11,8 +11,8 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ListKind, method};
 use troupe_runtime::Deadline;
 
-use crate::upstream::call::handle::guarded::GuardedRequests;
-use crate::upstream::messages::CallOptions;
+use super::guarded::GuardedRequests;
+use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::Envelope;
 
 impl GuardedRequests<'_> {

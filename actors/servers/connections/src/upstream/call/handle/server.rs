@@ -4,19 +4,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
+use troupe_cluster::ActorLocation;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::{ErrorObject, edit};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::UpstreamInfo;
+use troupe_runtime::Deadline;
 use troupe_runtime::OpaqueArc;
+use troupe_runtime::boxed;
 
-use crate::upstream::call::connection_key::ConnectionKey;
-use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::guarded::GuardedRequests;
-use crate::upstream::call::pooled_server::PooledServer;
+use super::guarded::GuardedRequests;
+use crate::upstream::connection_key::ConnectionKey;
 use crate::upstream::long::caller::LongRequests;
 use crate::upstream::placed::PlacedServer;
+use crate::upstream::pool::UpstreamConnectionPool;
+use crate::upstream::pooled_server::PooledServer;
 use crate::upstream::transport::builtin::BuiltinConnection;
 
 /// How long a server's error or a notice waits for the list of the server's tools, which is usually cached.
@@ -168,5 +172,32 @@ impl UpstreamHandle {
 
     pub(crate) fn long(&self) -> LongRequests<'_> {
         LongRequests { upstream: self }
+    }
+}
+
+impl CallTarget {
+    /// The connection with this key to a server that is not placed. It is on this node, unless it has a placed session.
+    pub(in crate::upstream) async fn open(
+        pool: &OpaqueArc<UpstreamConnectionPool>,
+        name: &ServerName,
+        key: ConnectionKey,
+        deadline: Deadline,
+    ) -> Result<Self, UpstreamError> {
+        if let Some(ActorLocation::At(..) | ActorLocation::Nowhere(_)) =
+            pool.sessions().locate_session(name, &key)
+        {
+            let opened = boxed(|| PlacedServer::open_for(pool, name, key.clone(), deadline)).await;
+            // The majority may have been lost meanwhile.
+            if opened.is_ok() || pool.cluster.holds_lease() {
+                return opened.map(Self::Placed);
+            }
+        }
+        let pooled_server = pool.server_for(name, &key, deadline).await?;
+        let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
+        Ok(Self::Live {
+            connection_pool: pool.clone(),
+            pooled_server,
+            info,
+        })
     }
 }

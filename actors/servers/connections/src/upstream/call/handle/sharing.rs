@@ -7,7 +7,7 @@ use troupe_protocol::server::{ServerName, Sharing};
 use troupe_runtime::{Deadline, boxed};
 
 use super::{CallTarget, UpstreamHandle, UpstreamsHandle};
-use crate::upstream::call::connection_key::{ConnectionIdentity, ConnectionKey, OnBehalfOf};
+use crate::upstream::connection_key::{ConnectionIdentity, ConnectionKey, OnBehalfOf};
 use crate::upstream::session::NamedClient;
 
 impl UpstreamsHandle {

@@ -18,17 +18,17 @@ use troupe_protocol::retry::retry_after;
 use troupe_protocol::server::audience::SET_URL;
 use troupe_runtime::boxed;
 
-use super::EncodedRequest;
 use super::addresses::ServerAddress;
-use super::answer::{self, BodyKind};
+use super::answer::BodyKind;
 use super::call_stream::{answer_in, result_at, result_span};
 use super::http1_pool::SendError;
 use super::response::Response;
 use super::transport::{Header, HttpTarget};
-use super::unknown_session::{self, SessionVerdict, error_names_unknown_session};
-use crate::upstream::call::calls;
+use super::unknown_session::{SessionVerdict, error_names_unknown_session};
+use super::{EncodedRequest, answer, unknown_session};
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::to_client::questions::AnswerTo;
+use crate::upstream::in_flight::next_call_id;
+use crate::upstream::in_flight::questions::AnswerTo;
 use crate::upstream::transport::connection_context::{ConnectionContext, ConnectionNotice};
 use troupe_protocol::mcp::frame;
 use troupe_protocol::mcp::frame::Dialect;
@@ -369,7 +369,7 @@ impl HttpLinkState {
         }
         let profile = *self.announced.lock();
         let version = self.dialect.read().version;
-        let reply = self.initialize(calls::next_call_id(), profile, version).await?;
+        let reply = self.initialize(next_call_id(), profile, version).await?;
         if let RawReply::Error(error) = reply {
             let words = describe_error(&error);
             return Err(TransportFailure::NotSent(format!(

@@ -20,18 +20,18 @@ use troupe_outbound::caller_name::CallerHeaders;
 use troupe_protocol::jsonrpc::{Message, ParseError, RawReply};
 use url::Url;
 
-use super::FAREWELL_TIMEOUT;
 use super::addresses::ServerAddresses;
-use super::answer::{self, BodyKind};
+use super::answer::BodyKind;
 use super::events::{SseEvent, SseEvents};
 use super::http1_pool::SendError;
 use super::response::Response;
 use super::transport::HttpTarget;
 use super::unknown_session::names_unknown_session;
+use super::{FAREWELL_TIMEOUT, answer};
 use crate::upstream::failure::TransportFailure;
-use crate::upstream::lifecycle::connect::ConnectionDependencies;
-use crate::upstream::to_client::questions::AnswerTo;
+use crate::upstream::in_flight::questions::AnswerTo;
 use crate::upstream::transport::connection_context::ConnectionContext;
+use crate::upstream::transport::dependencies::ConnectionDependencies;
 use crate::upstream::transport::endpoint::ResolvedEndpoint;
 use crate::upstream::transport::incoming::messages_of_batch;
 

@@ -20,7 +20,7 @@ use troupe_protocol::server::{InstalledPackage, Operation, Sandbox, ServerName};
 use troupe_registry::package_locks;
 use troupe_sandbox::{LaunchRequest, RunningSandbox};
 
-use crate::upstream::lifecycle::connect::ConnectionDependencies;
+use crate::upstream::transport::dependencies::ConnectionDependencies;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 pub(in crate::upstream) use test_run::TestRun;
 use troupe_packages::installation::{Installation, PackageRelease};

@@ -1,0 +1,79 @@
+//! The parts of [`UpstreamsHandle`], one for each job.
+
+use super::accounts::AccountConnections;
+use super::logins::ServerLogins;
+use super::placement::LocalServers;
+use super::preparation::ServerPackages;
+use super::sandboxes::ServerSandboxes;
+use super::sessions::SessionConnections;
+use super::stored_lists::UpstreamLists;
+use super::trials::ConnectionTester;
+use crate::upstream::UpstreamsHandle;
+use crate::upstream::call::call_timeout::ServerTimeouts;
+use crate::upstream::call::other_era::EraConnections;
+use crate::upstream::disclosure::ServerDiagnostics;
+use crate::upstream::long::LongCallAccess;
+
+impl UpstreamsHandle {
+    pub fn timeouts(&self) -> ServerTimeouts<'_> {
+        ServerTimeouts {
+            connection_pool: &self.connection_pool,
+        }
+    }
+
+    pub fn logins(&self) -> ServerLogins<'_> {
+        ServerLogins {
+            connection_pool: &self.connection_pool,
+        }
+    }
+
+    pub fn local_servers(&self) -> LocalServers<'_> {
+        LocalServers {
+            connection_pool: &self.connection_pool,
+        }
+    }
+
+    pub fn packages(&self) -> ServerPackages<'_> {
+        ServerPackages { upstreams: self }
+    }
+
+    pub fn tester(&self) -> ConnectionTester<'_> {
+        ConnectionTester {
+            connection_pool: &self.connection_pool,
+        }
+    }
+
+    pub fn sandboxes(&self) -> ServerSandboxes<'_> {
+        ServerSandboxes {
+            connection_pool: &self.connection_pool,
+        }
+    }
+
+    pub fn lists(&self) -> UpstreamLists<'_> {
+        UpstreamLists { upstreams: self }
+    }
+
+    pub fn eras(&self) -> EraConnections<'_> {
+        EraConnections { upstreams: self }
+    }
+
+    pub fn accounts(&self) -> AccountConnections<'_> {
+        AccountConnections { upstreams: self }
+    }
+
+    pub fn diagnostics(&self) -> ServerDiagnostics<'_> {
+        ServerDiagnostics {
+            connection_pool: &self.connection_pool,
+        }
+    }
+
+    pub fn long_calls(&self) -> LongCallAccess<'_> {
+        LongCallAccess { upstreams: self }
+    }
+
+    pub fn sessions(&self) -> SessionConnections<'_> {
+        SessionConnections {
+            connection_pool: &self.connection_pool,
+        }
+    }
+}

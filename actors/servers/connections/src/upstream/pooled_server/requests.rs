@@ -1,0 +1,558 @@
+//! A request to a server, from the caller to the connection and back.
+//!
+//! Each layer is named after what it adds:
+//! - `request_filtered`: removes invalid tools from lists, and merges the log levels of all clients
+//! - `request_traced`: records the request as a step of the caller's trace, and tells the caller of lost state
+//! - `call_with_retries`: repeats a lost call, if that is harmless
+//! - `call_with_circuit_breaker`: rejects the call while the circuit is open, and ends it when it is cancelled or
+//!   times out
+//! - `send_on_live_connection`: waits for a connection
+
+use std::collections::HashMap;
+use std::pin::pin;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use serde_json::value::RawValue;
+use troupe_outbound::UpstreamError;
+use troupe_outbound::caller_name::CallerHeaders;
+use troupe_policy::{CALLS, is_server_error};
+use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
+use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
+use troupe_runtime::trace::export::AttributeValue;
+use troupe_runtime::{Deadline, boxed, trace};
+
+use super::circuit::{CallOutcome, CircuitTransition};
+use super::files::CallAtProcess;
+use super::messages::UpstreamMessage;
+use super::session_use::CallInSession;
+use super::trace_step::traced;
+use super::{PooledServer, as_login, busy, lists, log_level, millis, refusals};
+use crate::upstream::failure::TransportFailure;
+use crate::upstream::in_flight::options::CallOptions;
+use crate::upstream::in_flight::{CallerId, NewCall, ProgressTo};
+use crate::upstream::params::Envelope;
+use crate::upstream::retry;
+use crate::upstream::retry::RETRIES_MAX;
+use crate::upstream::stored_lists::record::ListKey;
+use crate::upstream::transport::connection::{Connection, TransportCall};
+use crate::upstream::transport::dormant::is_recorded;
+use crate::upstream::transport::http;
+use crate::upstream::transport::http::{MirroredArgument, ParamHeaders};
+use crate::upstream::transport::roots::give_roots;
+use troupe_protocol::mcp::frame;
+
+impl PooledServer {
+    /// Makes a request for a client. Removes invalid tools from lists. The server logs at the lowest level that any
+    /// of its clients has set.
+    pub async fn request_filtered(
+        self: &Arc<Self>,
+        method: &str,
+        envelope: Envelope<'_>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        if method == method::LOGGING_SET_LEVEL {
+            return boxed(|| log_level::set_log_level(self, envelope.params, options)).await;
+        }
+        if options.principal.is_none() && matches!(method, method::PING | method::DISCOVER) {
+            return boxed(|| busy::probe(self, method, envelope.params, options)).await;
+        }
+        let reply = self.request_traced(method, envelope, options).await?;
+        match &reply {
+            RawReply::Result(page) if method == method::TOOLS_LIST && lists::has_annotations(page) => {
+                let is_strict = self
+                    .connection()
+                    .is_some_and(|connection| connection.mirrors_arguments());
+                let right = is_strict.then(|| lists::without_wrong_tools(page)).flatten();
+                Ok(right.map_or(reply, RawReply::Result))
+            }
+            _ => Ok(reply),
+        }
+    }
+
+    /// Makes a request as a step of the caller's trace. Returns the reply as the server wrote it, apart from a notice of lost state.
+    pub(in crate::upstream) async fn request_traced(
+        self: &Arc<Self>,
+        method: &str,
+        envelope: Envelope<'_>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        self.activity.touch();
+        let name = envelope.subject(method);
+        let token = envelope.progress_token().map(RawValue::to_owned);
+        let in_session = self.begin_call_in_session(method, envelope, &options);
+        let outgoing = OutgoingRequest {
+            answered_over: in_session.as_ref().map(|_| OnceLock::new()),
+            method,
+            name: name.as_deref(),
+            params: envelope.params,
+            client: &options.client,
+            wants_progress: token.is_some() || options.needs_progress(method),
+            caller: options.caller(),
+            timeout: options.timeout,
+            deadline: options.deadline,
+            precedes_move: options.precedes_move,
+        };
+        // The key of a session's connection does not name the principal.
+        if self.connection_key.identity.is_one_client()
+            && let Some(principal) = &options.principal
+        {
+            self.log.set_owner(|| principal.identity());
+        }
+        let call = NewCall {
+            method: method.into(),
+            name: name.clone(),
+            principal: options.principal,
+            correlation_id: trace::current().map(|context| context.correlation_id),
+            progress: options.progress.map(|sender| ProgressTo {
+                token,
+                sender,
+                log_level: log_level::log_level_for(self, options.log_level),
+            }),
+            questions: options.questions,
+            long_call: options.long_call,
+        };
+        if let Some(caller) = outgoing.caller
+            && (!self.connection_key.is_shared() || self.config.is_process())
+        {
+            if let Some(window) = call.principal.as_ref().and_then(|principal| principal.window) {
+                self.open_windows.touch(window);
+            }
+            self.activity.note_caller(caller);
+        }
+        // Pinned and borrowed: a future passed by value is stored in both async frames.
+        let work = pin!(self.call_with_retries(call, &outgoing));
+        let reply = traced(
+            &self.system,
+            self.mailbox.path(),
+            "upstream",
+            method,
+            name.as_deref(),
+            work,
+        )
+        .await;
+        self.activity.touch();
+        if !is_recorded(method) {
+            self.activity.note_call();
+        }
+        if CALLS.contains(&method) {
+            self.mailbox
+                .count_call(reply.as_ref().map_or(true, is_server_error));
+        }
+        if let Some(call) = in_session
+            && let Some(connection) = outgoing.answered_over.as_ref().and_then(OnceLock::get)
+        {
+            return Ok(self.session.after_call_in_session(connection, call, reply?).await);
+        }
+        reply
+    }
+
+    /// `None` if the server keeps nothing of this request that its caller could lose.
+    fn begin_call_in_session(
+        &self,
+        method: &str,
+        envelope: Envelope<'_>,
+        options: &CallOptions,
+    ) -> Option<CallInSession> {
+        if method != method::TOOLS_CALL {
+            return None;
+        }
+        let is_process = self.config.is_process();
+        let may_keep_state = if is_process {
+            !self.config.options.lock().is_stateless()
+        } else {
+            // A dedicated connection may be opened by this call.
+            self.has_session() || self.handshake.info.load().is_none()
+        };
+        if !may_keep_state {
+            return None;
+        }
+        self.session.begin_call_in_session(envelope, options, is_process)
+    }
+
+    /// Makes a call, and repeats it if it is lost and a second execution is harmless.
+    async fn call_with_retries(
+        self: &Arc<Self>,
+        mut call: NewCall,
+        outgoing: &OutgoingRequest<'_>,
+    ) -> Result<RawReply, UpstreamError> {
+        self.retries.earn();
+        // A health check must notice each loss.
+        let is_probe = matches!(outgoing.method, method::PING | method::DISCOVER);
+        let again = (!is_probe && self.knows_repeatable(outgoing) != Some(false)).then(|| call.clone());
+        let mut retries = 0;
+        loop {
+            let (outcome, reply) = self.call_with_circuit_breaker(call, outgoing).await;
+            let may_repeat = outcome == CallOutcome::Fails && retries < RETRIES_MAX;
+            if !may_repeat {
+                return reply;
+            }
+            let Some(again) = again.as_ref() else {
+                return reply;
+            };
+            if !boxed(|| self.is_repeatable(outgoing)).await {
+                return reply;
+            }
+            let pause = retry::BACKOFF.pause(retries, fastrand::f64());
+            if outgoing.deadline.remaining() <= pause || !self.retries.take() {
+                return reply;
+            }
+            tokio::time::sleep(pause).await;
+            retries += 1;
+            call = again.clone();
+        }
+    }
+
+    /// Whether a second execution of the request is harmless; `None` if this connection has not read the tools.
+    fn knows_repeatable(&self, outgoing: &OutgoingRequest<'_>) -> Option<bool> {
+        match outgoing.tool() {
+            Some(tool) => self.lists.knows_repeatable(tool),
+            None => Some(retry::is_idempotent(outgoing.method)),
+        }
+    }
+
+    /// A window's own process is never asked for its tools, and a restart forgets them, so the stored list decides then.
+    async fn is_repeatable(&self, outgoing: &OutgoingRequest<'_>) -> bool {
+        if let Some(is_repeatable) = self.knows_repeatable(outgoing) {
+            return is_repeatable;
+        }
+        let Some(stored) = &self.settings.stored_lists else {
+            return false;
+        };
+        let Some(list) = stored.get(&ListKey::shared(&self.name, ListKind::Tools)).await else {
+            return false;
+        };
+        let mut tools = list.items.iter();
+        tools.any(|listed| Some(listed.name.as_str()) == outgoing.tool() && retry::is_repeatable(listed))
+    }
+
+    /// Makes a call once, unless the circuit is open. Ends the call when it is cancelled or times out.
+    async fn call_with_circuit_breaker(
+        self: &Arc<Self>,
+        call: NewCall,
+        outgoing: &OutgoingRequest<'_>,
+    ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
+        let server = &self.name;
+        let method = outgoing.method;
+        let not_made = |error| (CallOutcome::Nothing, Err(error));
+        let permit = match self.circuit.enter(self.activity.age()) {
+            Ok(permit) => permit,
+            Err(wait) => {
+                return not_made(UpstreamError::CircuitOpen {
+                    server: server.clone(),
+                    retry_in_ms: millis(wait),
+                });
+            }
+        };
+        let mut open = match self.calls.begin_for(outgoing.caller, call) {
+            Ok(open) => open,
+            Err(failure) => return not_made(failure.into_error(server, method)),
+        };
+        // A handover first marks the server and then reads the table: either it waits for this call, or this call
+        // sees the mark and goes to the new owner.
+        let waits = method == method::TOOLS_CALL && !outgoing.precedes_move;
+        if self.phase.is_moving() || (waits && self.is_leaving()) {
+            return not_made(UpstreamError::Stopped(server.clone()));
+        }
+        let id = open.id;
+        let (outcome, reply) = tokio::select! {
+            biased;
+            answered = self.send_on_live_connection(id, outgoing) => answered,
+            Ok(()) = &mut open.cancelled => not_made(UpstreamError::Cancelled {
+                server: server.clone(),
+                method: method.to_owned(),
+            }),
+            waited = self.calls.timed_out(id, outgoing.timeout, outgoing.deadline) => {
+                not_made(self.timeout_error(method, waited))
+            }
+        };
+        if let Ok(reply) = &reply {
+            self.calls.note_reply(id, reply);
+        }
+        if let Some(transition) = permit.record(outcome, self.activity.age()) {
+            self.circuit_changed(transition);
+        }
+        (outcome, reply)
+    }
+
+    /// Reports in the log and to the health actor that calls to the server are paused, or allowed again.
+    fn circuit_changed(&self, turn: CircuitTransition) {
+        self.log.note(match turn {
+            CircuitTransition::Opened => {
+                "circuit opened: all recent calls failed; the next call is tried in a moment"
+            }
+            CircuitTransition::Closed => "circuit closed: calls succeed again",
+        });
+        // An actor with a full mailbox learns of it by its next probe.
+        let _ = self.mailbox.tell(UpstreamMessage::Turned(turn));
+    }
+
+    /// Sends a request over the current connection, or over the next one if the server has certainly not received it.
+    async fn send_on_live_connection(
+        self: &Arc<Self>,
+        id: u64,
+        outgoing: &OutgoingRequest<'_>,
+    ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
+        let method = outgoing.method;
+        let id_as_text = || AttributeValue::Text(id.to_string());
+        self.system.traces().annotate("jsonrpc.request.id", id_as_text);
+        let mut has_read_tools_again = false;
+        loop {
+            let can_answer = |connection: &Arc<Connection>| !connection.is_dormant() || is_recorded(method);
+            let connection = match self.connection().filter(can_answer) {
+                Some(connection) => connection,
+                None => match boxed(|| self.ready_for(method, outgoing.deadline)).await {
+                    Ok(connection) => {
+                        // The timeout does not include the start of the server.
+                        self.calls.restart_timeout(id);
+                        connection
+                    }
+                    Err(error) => return (CallOutcome::Nothing, Err(error)),
+                },
+            };
+            if let Some(roots) = &self.calls.roots {
+                // Boxed: few calls need it, and it would make the future of every call larger.
+                let giving: BoxFuture<'_, bool> = Box::pin(give_roots(roots, &connection, &self.calls));
+                if !giving.await
+                    && !self.calls.can_ask_for_roots(id)
+                    && let Some(error) = self.without_roots(outgoing)
+                {
+                    return (CallOutcome::Nothing, Err(error));
+                }
+            }
+            let mirrors = self.mirrors(&connection, method, outgoing.deadline).await;
+            if let Some(error) = self.fault_of_tool(outgoing) {
+                return (CallOutcome::Nothing, Err(error));
+            }
+            let mirrors = mirrors
+                .as_ref()
+                .zip(outgoing.name)
+                .and_then(|(of_tools, tool)| of_tools.get(tool));
+            let abandon = AbandonOnDrop {
+                connection: Some(&connection),
+                id,
+            };
+            let caller = self.caller_headers(&connection, id, method);
+            let call = TransportCall {
+                caller: caller.as_deref(),
+                id,
+                method,
+                name: outgoing.name,
+                params: outgoing.params,
+                client: outgoing.client,
+                wants_progress: outgoing.wants_progress,
+                mirrors: mirrors.map(Vec::as_slice),
+                timeout: outgoing.timeout,
+                deadline: outgoing.deadline,
+                trace: self.system.traces().outgoing(),
+            };
+            let mut at_process = None;
+            if connection.is_process() && CALLS.contains(&method) {
+                at_process = Some(self.begin_call_at_process(outgoing.tool()).await);
+            }
+            let answered = connection.call(&call).await;
+            abandon.disarm();
+            let answered = refusals::with_refusals(self, &connection, &call, answered);
+            // Before the answer, so that the server does not fail over without what it has acknowledged.
+            if at_process.is_some_and(CallAtProcess::end) {
+                boxed(|| self.files.check_writes()).await;
+            }
+            match answered {
+                // The server has not executed the call: its tool names other headers than in the last list.
+                Ok(RawReply::Error(error))
+                    if !has_read_tools_again
+                        && method == method::TOOLS_CALL
+                        && connection.mirrors_arguments()
+                        && is_header_mismatch(&error) =>
+                {
+                    has_read_tools_again = true;
+                    self.lists.forget(ListKind::Tools);
+                    // If they cannot be read, the server returns the same error again.
+                    let _ = boxed(|| self.list(ListKind::Tools, outgoing.deadline)).await;
+                }
+                Ok(reply) => {
+                    if let Some(answered_over) = &outgoing.answered_over {
+                        answered_over.get_or_init(|| Arc::clone(&connection));
+                    }
+                    return (CallOutcome::Works, Ok(reply));
+                }
+                Err(TransportFailure::NotSent(_)) if connection.connection_context.is_gone() => {}
+                Err(failure) => {
+                    if failure.is_unauthorized()
+                        && self.is_without_account()
+                        && matches!(method, method::PING | method::DISCOVER)
+                    {
+                        // The next attempt to connect finds that only people with accounts are served, which is no outage.
+                        connection
+                            .connection_context
+                            .lost("the server now requires an account");
+                    }
+                    let outcome = CallOutcome::of(&failure);
+                    let error = as_login(self, failure).into_error(&self.name, method);
+                    let mut error = self.masked(error);
+                    if let UpstreamError::Died { retryable, .. } = &mut error {
+                        *retryable = boxed(|| self.is_repeatable(outgoing)).await;
+                    }
+                    return (outcome, Err(error));
+                }
+            }
+        }
+    }
+
+    /// The refusal of a window's tool call at a server that lacks its roots, and would work in another folder.
+    fn without_roots(&self, outgoing: &OutgoingRequest<'_>) -> Option<UpstreamError> {
+        self.connection_key.identity.window()?;
+        let tool = outgoing.tool()?;
+        Some(UpstreamError::Held {
+            server: self.name.clone(),
+            what: tool.to_owned(),
+            reason: "the server asks for this window's roots (its project folders), which a script or a call in the \
+                     background cannot give. Call any tool of this server directly, and then repeat this call"
+                .to_owned(),
+            code: Code::CallCancelled,
+            approval: None,
+        })
+    }
+
+    /// Why the tool's schema forbids this call over HTTP.
+    fn fault_of_tool(&self, outgoing: &OutgoingRequest<'_>) -> Option<UpstreamError> {
+        let tool = outgoing.tool()?;
+        let fault = self.lists.fault_of(tool)?;
+        Some(UpstreamError::Protocol {
+            server: self.name.clone(),
+            reason: format!("tool {tool} cannot be called over HTTP, because {fault}"),
+        })
+    }
+
+    /// What the server's headers say about the caller. Lists are shared, so they never depend on a client's headers.
+    fn caller_headers(&self, connection: &Connection, id: u64, method: &str) -> Option<Box<CallerHeaders>> {
+        let passes =
+            !connection.pass_headers.is_empty() && (CALLS.contains(&method) || method.starts_with("tasks/"));
+        if !passes && !connection.has_caller_placeholder {
+            return None;
+        }
+        let principal = self.calls.principal_of(id)?;
+        let pass_headers: &[String] = if passes { &connection.pass_headers } else { &[] };
+        let name = self.gate.caller_name(&principal);
+        Some(Box::new(CallerHeaders::new(name, &principal, pass_headers)))
+    }
+
+    /// The arguments that are also sent as headers. They are known once the tools of a modern HTTP server have been
+    /// read.
+    async fn mirrors(
+        self: &Arc<Self>,
+        connection: &Connection,
+        method: &str,
+        deadline: Deadline,
+    ) -> Option<Arc<HashMap<String, Vec<MirroredArgument>>>> {
+        if method != method::TOOLS_CALL || self.lists.mirrors_nothing() || !connection.mirrors_arguments() {
+            return None;
+        }
+        if self.lists.mirrors().is_none() {
+            // If they cannot be read, the server reports the missing headers.
+            let _ = boxed(|| self.list(ListKind::Tools, deadline)).await;
+        }
+        self.lists.mirrors()
+    }
+
+    /// Checks that the headers of a client's call match its arguments. Unknown tools are not checked: a client reads
+    /// the tools before it calls one that needs headers.
+    pub async fn check_params(
+        self: &Arc<Self>,
+        params: Option<&RawValue>,
+        given: &ParamHeaders,
+        deadline: Deadline,
+    ) -> Result<(), String> {
+        // Most servers have no such tools: then the parameters are not parsed.
+        if self.lists.mirrors_nothing() {
+            return Ok(());
+        }
+        let of_tools = match (self.lists.mirrors(), self.connection()) {
+            (None, Some(connection)) => self.mirrors(&connection, method::TOOLS_CALL, deadline).await,
+            (known, _) => known,
+        };
+        let Some(of_tools) = of_tools else {
+            return Ok(());
+        };
+        let tool = frame::name_of(method::TOOLS_CALL, params);
+        let mirrors = tool.and_then(|tool| of_tools.get(tool.as_str()));
+        mirrors.map_or(Ok(()), |mirrors| http::check(mirrors, params, given))
+    }
+
+    /// Sends a notification over the current connection.
+    pub async fn notify(
+        &self,
+        method: &str,
+        params: Option<&RawValue>,
+        deadline: Deadline,
+    ) -> Result<(), UpstreamError> {
+        let connection = self.ready(deadline).await?;
+        let sent = tokio::time::timeout_at(deadline.instant(), connection.notify(method, params)).await;
+        let in_time = sent.unwrap_or_else(|_| {
+            Err(TransportFailure::NotSent(
+                "the server did not accept the notification in time".into(),
+            ))
+        });
+        in_time.map_err(|failure| match failure {
+            TransportFailure::NotSent(_) if self.phase.is_moving() => {
+                UpstreamError::Stopped(self.name.clone())
+            }
+            failure => self.masked(as_login(self, failure).into_error(&self.name, method)),
+        })
+    }
+}
+
+/// Whether a server reports that headers named by its tool's schema are missing or have another value (2026-07-28,
+/// basic/transports/streamable-http, "Client Behavior").
+fn is_header_mismatch(error: &RawValue) -> bool {
+    ErrorObject::read(error).is_some_and(|error| error.code == mcp_code::HEADER_MISMATCH)
+}
+
+/// A request before it has an id.
+struct OutgoingRequest<'a> {
+    method: &'a str,
+    name: Option<&'a str>,
+    params: Option<&'a RawValue>,
+    client: &'a ClientCapabilities,
+    /// Progress restarts the timeout, so Troupe asks for it even if the caller does not.
+    wants_progress: bool,
+    caller: Option<CallerId>,
+    timeout: Option<Duration>,
+    deadline: Deadline,
+    /// See [`CallOptions::precedes_move`].
+    precedes_move: bool,
+    /// Gets the connection that has answered, which may have ended since.
+    answered_over: Option<OnceLock<Arc<Connection>>>,
+}
+
+impl OutgoingRequest<'_> {
+    fn tool(&self) -> Option<&str> {
+        if self.method == method::TOOLS_CALL {
+            self.name
+        } else {
+            None
+        }
+    }
+}
+
+/// Cancels the request at the server when the caller stops waiting: by timeout, cancellation or drop.
+struct AbandonOnDrop<'a> {
+    connection: Option<&'a Arc<Connection>>,
+    id: u64,
+}
+
+impl AbandonOnDrop<'_> {
+    fn disarm(mut self) {
+        self.connection = None;
+    }
+}
+
+impl Drop for AbandonOnDrop<'_> {
+    fn drop(&mut self) {
+        if let Some(connection) = self.connection {
+            connection.abandon(self.id, "the caller no longer waits for the response");
+        }
+    }
+}

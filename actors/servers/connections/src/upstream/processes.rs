@@ -1,0 +1,156 @@
+//! All processes of one server on this node, for the component that moves and copies the server's files.
+//!
+//! # Layout
+//! - `disk_writes`: evidence of such files; `process_tree`: what the system tells about a process
+//! - `running_calls`: the moments between calls, for copies of files
+
+pub(super) mod disk_writes;
+pub(super) mod process_tree;
+pub(super) mod running_calls;
+
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use troupe_protocol::server::ServerName;
+
+use running_calls::RunningCalls;
+use troupe_processes::single_process::SingleProcess;
+
+/// Within this time, a connection notices that its process was killed.
+const KILL_NOTICED_WITHIN: Duration = Duration::from_secs(5);
+
+/// Looks after the files of servers.
+pub trait HomeManager: Send + Sync + 'static {
+    /// Returns when a process of the server may start on this node: the server belongs here, and so do its files. Otherwise, the
+    /// reason, which every user may read.
+    fn before_start<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, Result<(), String>>;
+
+    /// Records that a process of the server has written to a disk during a call.
+    fn has_written<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, ()>;
+}
+
+/// The name of a home is the time of its server's registration, a dash, and its owner.
+pub(in crate::upstream) fn owner_of(home: &str) -> &str {
+    home.split_once('-').map_or(home, |(_, owner)| owner)
+}
+
+/// The processes of all servers.
+#[derive(Default)]
+pub(in crate::upstream) struct ProcessesByServer {
+    /// Weak, because it uses the connections. Absent in tests of connections alone.
+    pub homes: OnceLock<Weak<dyn HomeManager>>,
+    by_server: Mutex<HashMap<ServerName, Weak<ServerProcesses>>>,
+}
+
+impl ProcessesByServer {
+    pub fn of(&self, server: &ServerName) -> Arc<ServerProcesses> {
+        let mut by_server = self.by_server.lock();
+        if let Some(known) = by_server.get(server).and_then(Weak::upgrade) {
+            return known;
+        }
+        let processes = Arc::new(ServerProcesses {
+            server: server.clone(),
+            homes: self.homes.get().cloned(),
+            running: Arc::default(),
+            starts: tokio::sync::RwLock::default(),
+            calls_by_home: Mutex::default(),
+            watches_writes: AtomicBool::new(false),
+            killed_at: Mutex::default(),
+        });
+        by_server.retain(|_, known| known.strong_count() > 0);
+        by_server.insert(server.clone(), Arc::downgrade(&processes));
+        processes
+    }
+}
+
+/// The processes of one server on this node: those of all callers, and those that are about to end.
+pub struct ServerProcesses {
+    server: ServerName,
+    homes: Option<Weak<dyn HomeManager>>,
+    pub(in crate::upstream) running: Arc<SingleProcess>,
+    starts: tokio::sync::RwLock<()>,
+    /// By the end of the home's name.
+    calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
+    watches_writes: AtomicBool,
+    killed_at: Mutex<Option<Instant>>,
+}
+
+impl ServerProcesses {
+    pub(in crate::upstream) async fn before_start(&self) -> Result<(), String> {
+        drop(self.starts.read().await);
+        let Some(homes) = &self.homes else {
+            return Ok(());
+        };
+        let homes = homes.upgrade().ok_or("the node is stopping")?;
+        homes.before_start(&self.server).await
+    }
+
+    pub(in crate::upstream) async fn report_writes(&self) {
+        if let Some(homes) = self.homes.as_ref().and_then(Weak::upgrade) {
+            homes.has_written(&self.server).await;
+        }
+    }
+
+    /// The calls of the processes that have, or in a sandbox would have, the home whose name ends with `owner`.
+    pub(in crate::upstream) fn calls_of(&self, owner: &str) -> Arc<RunningCalls> {
+        let mut by_home = self.calls_by_home.lock();
+        if let Some(known) = by_home.get(owner).and_then(Weak::upgrade) {
+            return known;
+        }
+        let calls = Arc::default();
+        by_home.retain(|_, known| known.strong_count() > 0);
+        by_home.insert(owner.to_owned(), Arc::downgrade(&calls));
+        calls
+    }
+
+    /// Whether a connection may start a process in the home with this name, or has one there.
+    pub fn may_use_home(&self, home: &str) -> bool {
+        let by_home = self.calls_by_home.lock();
+        let calls = by_home.get(owner_of(home));
+        calls.is_some_and(|calls| calls.strong_count() > 0)
+    }
+
+    /// Sets whether writes to disks during calls are reported.
+    pub fn watch_writes(&self, watches: bool) {
+        self.watches_writes.store(watches, Ordering::Relaxed);
+    }
+
+    pub(in crate::upstream) fn watches_writes(&self) -> bool {
+        self.watches_writes.load(Ordering::Relaxed)
+    }
+
+    pub fn are_running(&self) -> bool {
+        !self.running.ids().is_empty()
+    }
+
+    /// Makes new processes wait until the result is dropped.
+    pub async fn hold_starts(&self) -> tokio::sync::RwLockWriteGuard<'_, ()> {
+        self.starts.write().await
+    }
+
+    /// Waits for their end.
+    pub async fn ended(&self) {
+        self.running.ended().await;
+    }
+
+    /// Kills them, and waits for their end. Their connections start them again.
+    pub async fn kill(&self) {
+        if self.are_running() {
+            *self.killed_at.lock() = Some(Instant::now());
+        }
+        self.running.kill();
+        self.running.ended().await;
+    }
+
+    /// Whether the end of a process is due to [`kill`](Self::kill), and so no crash.
+    pub(in crate::upstream) fn were_just_killed(&self) -> bool {
+        self.killed_at
+            .lock()
+            .is_some_and(|at| at.elapsed() < KILL_NOTICED_WITHIN)
+    }
+}
