@@ -116,9 +116,7 @@ pub async fn resource(
         let on_behalf_of = OnBehalfOf::principal(&principal);
         let connected = upstreams.get_for_call(&request, &on_behalf_of, began, deadline);
         let upstream = connected.await?;
-        let timeout = upstreams
-            .timeouts()
-            .request_timeout(&server, method::RESOURCES_READ, None);
+        let timeout = upstreams.request_timeout(&server, method::RESOURCES_READ, None);
         let mut options = CallOptions::on_behalf_of(principal.clone(), deadline).with_timeout(timeout);
         options.source = source.clone();
         upstream

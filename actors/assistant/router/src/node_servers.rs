@@ -148,7 +148,7 @@ impl ToolSource for NodeServers {
     }
 
     fn has_personal_accounts(&self, server: &ServerName) -> bool {
-        self.upstreams.accounts().has_personal_accounts(server)
+        self.upstreams.has_personal_accounts(server)
     }
 
     fn account_tools<'a>(
@@ -168,10 +168,7 @@ impl ToolSource for NodeServers {
             let server = entry.name.clone();
             let description = entry.manifest.description.clone();
             async move {
-                let listed =
-                    upstreams
-                        .accounts()
-                        .list_of_account(&server, principal, ListKind::Tools, deadline);
+                let listed = upstreams.list_of_account(&server, principal, ListKind::Tools, deadline);
                 let tools = listed.await.transpose()?.ok();
                 Some(AccountTools {
                     server,

@@ -118,13 +118,10 @@ impl CallWithForms<'_> {
             return None;
         };
         let needs_it = ErrorObject::read(error).is_some_and(|error| is_about_era(&error));
-        if !needs_it || !self.upstreams.eras().is_shared_older_process(&self.upstream) {
+        if !needs_it || !self.upstreams.is_shared_older_process(&self.upstream) {
             return None;
         }
-        let newer = self
-            .upstreams
-            .eras()
-            .in_newer_era(&self.upstream, self.options.deadline);
+        let newer = self.upstreams.in_newer_era(&self.upstream, self.options.deadline);
         newer.boxed().await
     }
 

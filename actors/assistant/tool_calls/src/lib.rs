@@ -178,10 +178,8 @@ impl ToolCaller for UpstreamsHandle {
             let request = CallContext::new(&source, principal, &name, method::TOOLS_CALL, Some(&params));
             self.gate().check_server(&request).map_err(failure)?;
             let timeout = match extras.timeout {
-                Some(_) => self.timeouts().call_timeout_of(extras.timeout),
-                None => self
-                    .timeouts()
-                    .request_timeout(&name, method::TOOLS_CALL, Some(&params)),
+                Some(_) => self.call_timeout_of(extras.timeout),
+                None => self.request_timeout(&name, method::TOOLS_CALL, Some(&params)),
             };
             let ready_by = deadline.earlier(Deadline::within(timeout.idle));
             let began = Instant::now();

@@ -37,8 +37,7 @@ impl ServerConnector {
         let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
         let upstreams = &self.upstreams;
         let server = call.server;
-        let accounts = upstreams.accounts();
-        let connection = accounts.get_as(server, &on_behalf_of, self.deadline(server));
+        let connection = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
         let connected = upstreams.connecting(call, pin!(connection)).await;
         match connected {
             Err(UpstreamError::NeedsAccount { .. }) if is_list(&request.method) => self.connect(server).await,
@@ -57,8 +56,7 @@ impl ServerConnector {
     ) -> Result<UpstreamHandle, GatewayRefusal> {
         let on_behalf_of = OnBehalfOf::principal(principal);
         let upstreams = &self.upstreams;
-        let accounts = upstreams.accounts();
-        let connected = accounts.get_as(server, &on_behalf_of, self.deadline(server));
+        let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
         match connected.await {
             Err(UpstreamError::NeedsAccount { .. }) => self.connect(server).await,
             connected => Ok(connected?),

@@ -95,10 +95,7 @@ impl ListReader {
             let upstreams = &self.upstreams;
             let mut upstream = upstream.clone();
             if era == Era::Legacy {
-                upstream = upstreams
-                    .eras()
-                    .in_older_era(upstream, &on_behalf_of, deadline)
-                    .await?;
+                upstream = upstreams.in_older_era(upstream, &on_behalf_of, deadline).await?;
             }
             let own = upstreams.for_clients(upstream, &on_behalf_of, deadline);
             own.await?.list(kind, deadline).await

@@ -54,11 +54,7 @@ impl ServerConnector {
                     .unwrap_or_else(|| exchange::profile_of(client, None, false)),
                 ..OnBehalfOf::principal(principal)
             };
-            let older = pin!(
-                upstreams
-                    .eras()
-                    .in_older_era(upstream, &on_behalf_of, self.deadline(server))
-            );
+            let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
             return Ok(upstreams.connecting(&call, older).await?);
         };
         let is_about_task = request.method.starts_with("tasks/")
@@ -73,11 +69,7 @@ impl ServerConnector {
         if is_about_task || lists_tasks || upstream.era() == Era::Legacy {
             return Ok(upstream);
         }
-        let older = pin!(
-            upstreams
-                .eras()
-                .in_older_era(upstream, &on_behalf_of, self.deadline(server))
-        );
+        let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
         Ok(upstreams.connecting(&call, older).await?)
     }
 
@@ -89,6 +81,6 @@ impl ServerConnector {
 
     /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.
     pub(super) fn deadline(&self, server: &ServerName) -> Deadline {
-        Deadline::within(self.upstreams.timeouts().call_timeout(server).idle)
+        Deadline::within(self.upstreams.call_timeout(server).idle)
     }
 }

@@ -251,11 +251,10 @@ impl RequestExchanger {
     ) -> CallTimeout {
         let method = request.method.as_str();
         let params = request.params.as_deref();
-        let timeouts = self.upstreams.timeouts();
         match given {
-            Some(_) => timeouts.call_timeout_of(given),
-            None if request.is_of_mcp_client() => timeouts.mcp_client_timeout(server, method, params),
-            None => timeouts.request_timeout(server, method, params),
+            Some(_) => self.upstreams.call_timeout_of(given),
+            None if request.is_of_mcp_client() => self.upstreams.mcp_client_timeout(server, method, params),
+            None => self.upstreams.request_timeout(server, method, params),
         }
     }
 
@@ -265,7 +264,7 @@ impl RequestExchanger {
         if !account_link::is_list(method) {
             return false;
         }
-        if self.upstreams.accounts().has_personal_accounts(server) {
+        if self.upstreams.has_personal_accounts(server) {
             return !upstream.is_of_account();
         }
         // A window's process starts with its first call, unless the list may depend on its capabilities or its person.

@@ -355,14 +355,10 @@ impl ListReader {
         let upstreams = &self.upstreams;
         if let Some(client) = whose
             && let Some(items) = upstreams
-                .accounts()
                 .list_of_account(server, &client.principal, kind, deadline)
                 .await?
         {
-            let of_account = upstreams
-                .accounts()
-                .get_as(server, &client.on_behalf_of(), deadline)
-                .await?;
+            let of_account = upstreams.get_as(server, &client.on_behalf_of(), deadline).await?;
             let own = self.own_list(&of_account, kind, client, deadline).await;
             return Ok(own.unwrap_or(items));
         }
@@ -371,7 +367,7 @@ impl ListReader {
         let Some(client) = whose else {
             return Ok(items);
         };
-        if upstreams.accounts().has_personal_accounts(server) {
+        if upstreams.has_personal_accounts(server) {
             return Ok(items);
         }
         if let Some(own) = self.own_list(&upstream, kind, client, deadline).await {

@@ -346,7 +346,6 @@ impl Gateway {
             let notified = async {
                 let upstream = upstreams.get(&server, deadline).await?;
                 let upstream = upstreams
-                    .eras()
                     .in_older_era(upstream, &session.on_behalf_of(), deadline)
                     .await?;
                 let upstream = upstreams

@@ -40,12 +40,11 @@ impl RequestExchanger {
     ) -> Result<(Era, RawReply), GatewayRefusal> {
         let era = upstream.era();
         let upstreams = &self.upstreams;
-        let may_need_newer =
-            may_want_input(&request.method) && upstreams.eras().is_shared_older_process(&upstream);
+        let may_need_newer = may_want_input(&request.method) && upstreams.is_shared_older_process(&upstream);
         let repeatable = may_need_newer.then(|| (request.clone(), upstream.clone()));
         let may_need_older = request.client.era == Era::Modern
             && may_want_input(&request.method)
-            && upstreams.eras().is_newer_by_default(&upstream);
+            && upstreams.is_newer_by_default(&upstream);
         let reply = self.exchange(server, upstream, request, timeout, began).await?;
         if may_need_older && is_refusal_to_ask(&reply) && !self.connector.has_url(server) {
             let advice = format!(
@@ -64,11 +63,7 @@ impl RequestExchanger {
         let Some(refusal) = ErrorObject::read(error).filter(is_about_era) else {
             return Ok((era, reply));
         };
-        let newer = boxed(|| {
-            upstreams
-                .eras()
-                .in_newer_era(&older, self.connector.deadline(server))
-        });
+        let newer = boxed(|| upstreams.in_newer_era(&older, self.connector.deadline(server)));
         if let Some(newer) = newer.await {
             let reply = boxed(|| self.exchange(server, newer, request, timeout, began)).await?;
             return Ok((Era::Modern, reply));

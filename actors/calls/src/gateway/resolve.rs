@@ -218,7 +218,6 @@ impl NameResolver {
             let deadline = self.connector.deadline(&server);
             let upstreams = &self.upstreams;
             match upstreams
-                .accounts()
                 .list_for(&server, principal, ListKind::Tools, deadline)
                 .await
             {

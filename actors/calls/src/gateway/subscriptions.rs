@@ -236,7 +236,6 @@ impl ResourceSubscriptions {
         if era == Era::Legacy {
             // A process sends updates for changes by its own calls, which are those of this client.
             let older = upstreams
-                .eras()
                 .in_older_era(upstream.clone(), on_behalf_of, deadline)
                 .await?;
             if older.info().capabilities["resources"]["subscribe"] == true {

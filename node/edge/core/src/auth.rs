@@ -184,11 +184,7 @@ async fn check_token(state: &EdgeState, token: &str, path: &str) -> ApiResult<Pr
     let account = principal.account.as_ref();
     if let Some(issuer) = account.and_then(|account| state.issuers.issuer_of(account)) {
         // The token may be exchanged for tokens of servers.
-        state
-            .upstreams
-            .accounts()
-            .note_access_token(&principal, issuer, token)
-            .await;
+        state.upstreams.note_access_token(&principal, issuer, token).await;
     }
     Ok(principal)
 }

@@ -96,15 +96,13 @@ pub(super) fn build(
     }
     upstreams.gate().follow(access.policy().clone());
     if let Some(exchange) = settings::token_exchange(config)? {
-        upstreams.accounts().exchange_tokens(exchange);
+        upstreams.exchange_tokens(exchange);
     }
     upstreams.gate().limit_by(Arc::new(records.limits.clone()));
     let weak = upstreams.downgrade();
     let policy = access.policy().clone();
-    let is_personal = move |server: &ServerName| {
-        weak.upgrade()
-            .is_none_or(|up| up.accounts().has_personal_accounts(server))
-    };
+    let is_personal =
+        move |server: &ServerName| weak.upgrade().is_none_or(|up| up.has_personal_accounts(server));
     let approvals = ApprovalsHandle::new(store, policy, audit_log.clone(), guards.clone(), is_personal);
     upstreams.gate().approve_with(approvals.clone());
     upstreams.gate().guard_with(guards.clone());

@@ -92,7 +92,7 @@ impl ListWaitPolicy {
             UpstreamState::Ready => true,
             UpstreamState::Connecting { .. } => false,
             // The state is that of the shared connection, which personal accounts do not need.
-            _ => self.upstreams.accounts().has_personal_accounts(server),
+            _ => self.upstreams.has_personal_accounts(server),
         }
     }
 

@@ -95,7 +95,7 @@ impl TaskTracker {
 
     /// Options of a request about the client's task.
     fn options_about_task(&self, exchange: &Exchange<'_>) -> CallOptions {
-        let timeout = self.upstreams.timeouts().call_timeout(exchange.server);
+        let timeout = self.upstreams.call_timeout(exchange.server);
         CallOptions {
             source: source_of(exchange.endpoint),
             task_tool: exchange.task_tool.clone(),

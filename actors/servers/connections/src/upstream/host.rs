@@ -236,7 +236,7 @@ async fn answer(
     };
     let question = match question {
         UpstreamRequest::Session { identity, news } => {
-            connection_pool.sessions().session_changed(&identity, news);
+            connection_pool.session_changed(&identity, news);
             return Ok(UpstreamResponse::Done);
         }
         UpstreamRequest::Watch { uris, connection_key } => {

@@ -42,10 +42,10 @@ use crate::upstream::session::open_windows::OpenWindows;
 use crate::upstream::subscriptions::ResourceWatches;
 use crate::upstream::transport::builtin::BuiltinConnection;
 use crate::upstream::transport::endpoint::{UpstreamSettings, is_process};
-use accounts::{AccountBearers, KnownAccountSecrets, PersonalCredentials, RejectedAccounts};
+use accounts::{AccountBearers, KnownAccountSecrets, RejectedAccounts};
 use finishing::FinishingServers;
 use messages::{RunnersMessage, StarterMessage};
-use sessions::{OpenSessions, SessionRouter};
+use sessions::OpenSessions;
 use token_exchange::TokenExchanges;
 use troupe_logins::{BearerTokens, Logins};
 use troupe_outbound::sources::{SecretSource, ServerSource};
@@ -192,7 +192,7 @@ impl UpstreamConnectionPool {
             return pooled_server.is_placed();
         }
         let registered = self.servers.find(name).and_then(|server| server.transport);
-        self.personal().is_personal(name) || registered.is_some_and(|transport| is_process(&transport))
+        self.is_personal(name) || registered.is_some_and(|transport| is_process(&transport))
     }
 
     /// Returns the shared connection to a server. Creates it if necessary.
@@ -371,14 +371,6 @@ impl UpstreamConnectionPool {
         let dedicated = self.dedicated.load();
         let dedicated = dedicated.values().filter(|connection| connection.name == *name);
         dedicated.cloned().chain(self.pooled_server(name)).collect()
-    }
-
-    pub fn personal(&self) -> PersonalCredentials<'_> {
-        PersonalCredentials { pool: self }
-    }
-
-    pub(crate) fn sessions(&self) -> SessionRouter<'_> {
-        SessionRouter { pool: self }
     }
 }
 

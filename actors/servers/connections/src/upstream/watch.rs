@@ -179,7 +179,7 @@ async fn make(
         })?;
     let made = &mut *made;
     subscriptions.has_changed.store(false, Ordering::Release);
-    if (connection_pool.is_placed(name) || connection_pool.sessions().locate_session(name, key).is_some())
+    if (connection_pool.is_placed(name) || connection_pool.locate_session(name, key).is_some())
         && let ActorLocation::At(node, _) = connection_pool.cluster.locate(&address_of(name, &key.identity))
     {
         subscriptions.wants.lock().of_nodes.clear();

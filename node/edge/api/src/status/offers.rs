@@ -62,7 +62,7 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
             ServerKind::Url
         },
         since_us: micros(entry.created_at),
-        has_personal_accounts: state.upstreams.accounts().has_personal_accounts(&entry.name),
+        has_personal_accounts: state.upstreams.has_personal_accounts(&entry.name),
         credentials: credentials_of(entry),
         undo_command: state.registry.undo_of_unanswered_change(entry),
         changed_us: micros(entry.updated_at).max(operation.restarted_at.map_or(0, micros)),

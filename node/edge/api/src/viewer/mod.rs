@@ -195,10 +195,7 @@ impl Viewer<'_> {
     ) -> Result<Vec<Descriptor>, UpstreamError> {
         let upstreams = &self.state.upstreams;
         let principal = self.principal;
-        let items = upstreams
-            .accounts()
-            .list_for(server, principal, kind, deadline)
-            .await;
+        let items = upstreams.list_for(server, principal, kind, deadline).await;
         let items = items.map_err(|error| upstreams.diagnostics().error_for(self.audience(), error))?;
         // Administrators and owners see denied items, too, because they write the rules.
         let permitted = if principal.may(Role::Admin) || self.state.owns(principal, server.as_str()) {

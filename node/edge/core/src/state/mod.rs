@@ -159,7 +159,7 @@ impl EdgeState {
         let neighbourhood =
             OriginPolicy::new(edge.listen, &address, &edge.hosts_allowed, &edge.origins_allowed)
                 .with_certificates(certificates);
-        handles.upstreams.accounts().set_ui_url(address.url());
+        handles.upstreams.set_ui_url(address.url());
         let forwarded_requests = ForwardedRequests::default();
         forwarded_requests.register(&handles.cluster);
         let peers = PeerClient::new(handles.cluster.clone());

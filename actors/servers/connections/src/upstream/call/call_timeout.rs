@@ -5,32 +5,25 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use troupe_protocol::mcp::{method, names};
 use troupe_protocol::server::ServerName;
-use troupe_runtime::OpaqueArc;
 
+use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::in_flight::options::CallTimeout;
 use crate::upstream::long;
-use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::transport::endpoint::{CALL_TIMEOUT_MS_DEFAULT, UpstreamSettings};
 use troupe_protocol::mcp::frame;
 
 /// Agents wait for builds, tests and queries that report no progress.
 const AGENT_TIMEOUT_MS: u64 = 600_000;
 
-/// Looks up how long requests to servers may take.
-#[derive(Clone, Copy)]
-pub struct ServerTimeouts<'a> {
-    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
-}
-
-impl ServerTimeouts<'_> {
+impl UpstreamsHandle {
     /// The timeouts of requests to this server.
-    pub fn call_timeout(self, server: &ServerName) -> CallTimeout {
+    pub fn call_timeout(&self, server: &ServerName) -> CallTimeout {
         self.call_timeout_of(self.connection_pool.servers.call_timeout(server, &|| None))
     }
 
     /// The timeouts of this request: a tool can have its own.
     pub fn request_timeout(
-        self,
+        &self,
         server: &ServerName,
         method: &str,
         params: Option<&RawValue>,
@@ -40,12 +33,12 @@ impl ServerTimeouts<'_> {
 
     /// The timeouts of this request of an MCP client, whose tool calls can have a longer default.
     pub fn mcp_client_timeout(
-        self,
+        &self,
         server: &ServerName,
         method: &str,
         params: Option<&RawValue>,
     ) -> CallTimeout {
-        let pool = self.connection_pool;
+        let pool = &self.connection_pool;
         let is_longer = method == method::TOOLS_CALL && pool.servers.has_agent_defaults(server);
         let default = is_longer.then(|| agent_timeout(&pool.settings));
         self.resolve_timeout(server, method, params, default)
@@ -53,7 +46,7 @@ impl ServerTimeouts<'_> {
 
     /// Takes the first timeout that exists: the tool's, the server's, that of long calls, `default`, the node's.
     fn resolve_timeout(
-        self,
+        &self,
         server: &ServerName,
         method: &str,
         params: Option<&RawValue>,
@@ -84,7 +77,7 @@ impl ServerTimeouts<'_> {
     }
 
     /// The timeouts of a call with this timeout, or with the default.
-    pub fn call_timeout_of(self, timeout: Option<Duration>) -> CallTimeout {
+    pub fn call_timeout_of(&self, timeout: Option<Duration>) -> CallTimeout {
         let settings = &self.connection_pool.settings;
         let idle = timeout.unwrap_or(Duration::from_millis(settings.call_timeout_ms));
         CallTimeout {

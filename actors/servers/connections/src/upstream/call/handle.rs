@@ -193,7 +193,7 @@ impl UpstreamsHandle {
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
-        let upstream = self.accounts().get_as(name, on_behalf_of, deadline).await?;
+        let upstream = self.get_as(name, on_behalf_of, deadline).await?;
         self.for_clients(upstream, on_behalf_of, deadline).await
     }
 
@@ -238,8 +238,7 @@ impl UpstreamsHandle {
 
     /// Which of these members runs a server for all callers; `None` if several nodes connect to the server.
     pub fn node_of(&self, name: &ServerName, membership: &Membership) -> Option<NodeId> {
-        let is_one =
-            self.connection_pool.is_placed(name) && !self.connection_pool.personal().is_personal(name);
+        let is_one = self.connection_pool.is_placed(name) && !self.connection_pool.is_personal(name);
         is_one.then(|| address_of(name, &ConnectionIdentity::Everybody).owner(membership))?
     }
 

@@ -15,20 +15,14 @@ use crate::upstream::connection_key::OnBehalfOf;
 use crate::upstream::placed::PlacedServer;
 use crate::upstream::pooled_server::PooledServer;
 
-/// Chooses and opens the connection of an era.
-#[derive(Clone, Copy)]
-pub struct EraConnections<'a> {
-    pub(in crate::upstream) upstreams: &'a UpstreamsHandle,
-}
-
-impl EraConnections<'_> {
+impl UpstreamsHandle {
     /// The server for a client of the older era: over a connection of that era, or unchanged if the server lacks the era or its
     /// entry allows no such connection.
     ///
     /// # Errors
     /// If that connection fails for another reason. The newer era would not have the client's state.
     pub async fn in_older_era(
-        self,
+        &self,
         upstream: UpstreamHandle,
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
@@ -46,12 +40,12 @@ impl EraConnections<'_> {
     }
 
     async fn open_older(
-        self,
+        &self,
         upstream: &UpstreamHandle,
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
     ) -> Result<Option<UpstreamHandle>, UpstreamError> {
-        let pool = &self.upstreams.connection_pool;
+        let pool = &self.connection_pool;
         let name = upstream.name();
         let policy = pool.servers.era_policy(name);
         if matches!(policy, EraPolicy::LegacyFirst | EraPolicy::Chosen(_)) {
@@ -62,7 +56,7 @@ impl EraConnections<'_> {
         {
             return Ok(None);
         }
-        let mut key = self.upstreams.key_for(upstream, on_behalf_of, Era::Legacy);
+        let mut key = self.key_for(upstream, on_behalf_of, Era::Legacy);
         if policy != EraPolicy::OfClient && !key.profile.can_be_asked() {
             return Ok(None);
         }
@@ -87,17 +81,13 @@ impl EraConnections<'_> {
     /// Whether a modern server at a URL has the older era, too. Its shared connection remembers a rejection, and whether that
     /// era has sessions.
     async fn probe_older_era(
-        self,
+        &self,
         shared: &Arc<PooledServer>,
         deadline: Deadline,
     ) -> Result<bool, UpstreamError> {
-        let pool = &self.upstreams.connection_pool;
+        let pool = &self.connection_pool;
         let older = pool
-            .server_for(
-                &shared.name,
-                &pool.sessions().legacy_probe_key(&shared.name),
-                deadline,
-            )
+            .server_for(&shared.name, &pool.legacy_probe_key(&shared.name), deadline)
             .await?;
         let connection = older.ready(deadline).await?;
         let has_older_era = connection.info.era == Era::Legacy;
@@ -112,28 +102,28 @@ impl EraConnections<'_> {
     }
 
     /// Whether the server is one process for all clients, in the older era.
-    pub fn is_shared_older_process(self, upstream: &UpstreamHandle) -> bool {
+    pub fn is_shared_older_process(&self, upstream: &UpstreamHandle) -> bool {
         matches!(upstream.target, CallTarget::Placed(_))
             && upstream.era() == Era::Legacy
             && !upstream.connection_key().is_legacy
-            && self
-                .upstreams
-                .connection_pool
-                .servers
-                .has_one_process(upstream.name())
+            && self.connection_pool.servers.has_one_process(upstream.name())
     }
 
     /// Whether the handle is that of a placed server in the newer era, and nobody has chosen that era.
-    pub fn is_newer_by_default(self, upstream: &UpstreamHandle) -> bool {
+    pub fn is_newer_by_default(&self, upstream: &UpstreamHandle) -> bool {
         matches!(&upstream.target, CallTarget::Placed(_))
             && upstream.era() == Era::Modern
-            && self.upstreams.connection_pool.servers.era_policy(upstream.name()) == EraPolicy::OfClient
+            && self.connection_pool.servers.era_policy(upstream.name()) == EraPolicy::OfClient
     }
 
     /// Reports that a call of the shared older process needs the newer era. Returns the process after a restart in that era; `None`
     /// if a restart could lose state, or the server lacks that era.
-    pub async fn in_newer_era(self, upstream: &UpstreamHandle, deadline: Deadline) -> Option<UpstreamHandle> {
-        let pool = &self.upstreams.connection_pool;
+    pub async fn in_newer_era(
+        &self,
+        upstream: &UpstreamHandle,
+        deadline: Deadline,
+    ) -> Option<UpstreamHandle> {
+        let pool = &self.connection_pool;
         let name = upstream.name();
         let CallTarget::Placed(placed) = &upstream.target else {
             return None;
@@ -155,12 +145,7 @@ impl EraConnections<'_> {
     }
 
     /// Whether the handle is that of a further process of a server with one process for all clients.
-    pub(super) fn is_for_one_era(self, upstream: &UpstreamHandle) -> bool {
-        upstream.connection_key().is_legacy
-            && self
-                .upstreams
-                .connection_pool
-                .servers
-                .has_one_process(upstream.name())
+    pub(super) fn is_for_one_era(&self, upstream: &UpstreamHandle) -> bool {
+        upstream.connection_key().is_legacy && self.connection_pool.servers.has_one_process(upstream.name())
     }
 }

@@ -88,7 +88,7 @@ impl ConnectionStarter {
         transport: &Transport,
     ) -> Result<(), UpstreamError> {
         let location = self.connection_pool.cluster.locate(&address_of(name, identity));
-        let is_placed = is_process(transport) || self.connection_pool.personal().is_personal(name);
+        let is_placed = is_process(transport) || self.connection_pool.is_personal(name);
         if !is_placed || matches!(location, ActorLocation::Here(_)) {
             return Ok(());
         }
@@ -121,7 +121,7 @@ impl ConnectionStarter {
         let idle = dedicated
             .iter()
             .filter(|pooled_server| !pooled_server.idle_for().is_zero());
-        let open_sessions = self.connection_pool.sessions().open_sessions();
+        let open_sessions = self.connection_pool.open_sessions();
         let longest_idle =
             idle.max_by_key(|idle| (!idle.activity.is_used_by(&open_sessions), idle.idle_for()));
         let Some(longest_idle) = longest_idle else {
@@ -164,7 +164,7 @@ impl ConnectionStarter {
         let transport = self.registered(&name)?;
         self.check_owner(&name, &connection_key.identity, &transport)?;
         if let Some(returned) = self.connection_pool.finishing.take_back(&name, &connection_key)
-            && returned.is_personal == self.connection_pool.personal().is_personal(&name)
+            && returned.is_personal == self.connection_pool.is_personal(&name)
         {
             self.connection_pool.insert(&returned);
             self.update(&returned, &transport); // the entry may have changed meanwhile
@@ -188,9 +188,7 @@ impl ConnectionStarter {
         );
         let pooled_server = Arc::new(pooled_server);
         pooled_server.calls.allow(self.calls_max(&name));
-        let (secrets, bearers) = connection_pool
-            .personal()
-            .credentials_of(pooled_server.account.as_ref());
+        let (secrets, bearers) = connection_pool.credentials_of(pooled_server.account.as_ref());
         let events = connection_pool.events.clone();
         let of_actor = (Arc::clone(&pooled_server), secrets, bearers, events);
         let child = ChildSpec::actor(mailbox, move || {
@@ -251,7 +249,7 @@ impl ConnectionStarter {
     fn release_sessions(&self, ctx: &Context<Self>) -> bool {
         let mut has_calls = false;
         for pooled_server in self.connection_pool.dedicated.load().values() {
-            let is_elsewhere = self.connection_pool.sessions().places_sessions()
+            let is_elsewhere = self.connection_pool.places_sessions()
                 && pooled_server.is_placed_session()
                 && matches!(
                     self.connection_pool
@@ -323,7 +321,7 @@ impl ConnectionStarter {
         let is_surplus = self
             .connection_pool
             .is_surplus(name, &pooled_server.connection_key);
-        if is_surplus || pooled_server.is_personal != self.connection_pool.personal().is_personal(name) {
+        if is_surplus || pooled_server.is_personal != self.connection_pool.is_personal(name) {
             // The next call creates the connections that the entry now requires.
             return Err(UpstreamError::Stopped(name.clone()));
         }
@@ -353,11 +351,11 @@ impl ConnectionStarter {
 
     /// Informs the actors whose servers use a changed secret.
     fn follow_secrets(&self, change: &SecretChange, ctx: &Context<Self>) {
-        self.connection_pool.personal().announce_tools_of_account(change);
+        self.connection_pool.announce_tools_of_account(change);
         for pooled_server in self.connection_pool.all() {
             let account = pooled_server.account.as_ref();
             if let Some(account) = account.filter(|account| account.is_affected_by(change)) {
-                if self.connection_pool.personal().has_account(account) {
+                if self.connection_pool.has_account(account) {
                     // A rejected message is recorded as a dead letter; the next start reads the secret.
                     let _ = pooled_server.mailbox.tell(UpstreamMessage::SecretsChanged);
                 } else {
@@ -386,7 +384,7 @@ impl ConnectionStarter {
     fn end_idle(&self, ctx: &Context<Self>) {
         let dedicated = self.connection_pool.dedicated.load_full();
         let idle_max = self.idle_max();
-        let open_sessions = self.connection_pool.sessions().open_sessions();
+        let open_sessions = self.connection_pool.open_sessions();
         // The session of all callers lasts as long as the shared connection does.
         let is_unused = |server: &&Arc<PooledServer>| {
             !server.activity.is_used_by(&open_sessions)

@@ -33,48 +33,40 @@ use crate::upstream::retry::RETRIES_MAX;
 /// Pause before a call that still has no runner is given to one again.
 const DISPATCH_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-/// Makes long calls at a server, and notes the changes that outdate their results.
-#[derive(Clone, Copy)]
-pub(crate) struct LongRequests<'a> {
-    pub(crate) upstream: &'a UpstreamHandle,
-}
-
-impl LongRequests<'_> {
+impl UpstreamHandle {
     /// The time after which this request is answered early; `None` if it is not a long call.
     pub(in crate::upstream) fn answer_within(
-        self,
+        &self,
         requested: &str,
         envelope: Envelope<'_>,
     ) -> Option<Duration> {
         if requested != method::TOOLS_CALL {
             return None;
         }
-        let (pool, _) = self.upstream.connection()?;
+        let (pool, _) = self.connection()?;
         let tool = || envelope.name().map(String::from);
-        pool.servers.answer_within(self.upstream.name(), &tool)
+        pool.servers.answer_within(self.name(), &tool)
     }
 
     /// As [`UpstreamHandle::request`], for a tool with `answer_within`.
     pub(in crate::upstream) async fn request_long(
-        self,
+        &self,
         params: Option<Params>,
         options: CallOptions,
         answer_within: Duration,
     ) -> Result<RawReply, UpstreamError> {
         let (Some((pool, connection_key)), Some(results), Some(principal), Some(given)) = (
-            self.upstream.connection(),
-            self.upstream.gate().stored_results(),
+            self.connection(),
+            self.gate().stored_results(),
             options.principal.as_deref(),
             params.as_deref(),
         ) else {
             return self
-                .upstream
-                .guarded()
                 .request_guarded(method::TOOLS_CALL, params, options, None)
                 .await;
         };
         let caller = LongCallClient {
-            upstream: self.upstream,
+            upstream: self,
             pool,
             connection_key,
             results,
@@ -83,7 +75,7 @@ impl LongRequests<'_> {
                 ..CallContext::with_envelope(
                     &options.source,
                     principal,
-                    self.upstream.name(),
+                    self.name(),
                     method::TOOLS_CALL,
                     Envelope::of(params.as_ref()),
                 )
@@ -199,7 +191,7 @@ impl LongCallClient<'_> {
             ..self.request
         };
         let waiter = self.results.begin(&request, registered_at, id).await?;
-        if waiter.outdated().is_none() || !self.upstream.long().is_read_only(&self.request.subject()).await {
+        if waiter.outdated().is_none() || !self.upstream.is_read_only(&self.request.subject()).await {
             return Ok(waiter);
         }
         drop(waiter);

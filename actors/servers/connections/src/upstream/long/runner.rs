@@ -328,12 +328,8 @@ impl LongCallRunner {
             frame::with_progress_token(Some(params), next_call_id())
         };
         let params = params.unwrap_or_else(|| self.job.params.clone());
-        let mut request = pin!(upstream.guarded().request_guarded(
-            method::TOOLS_CALL,
-            Some(params.into()),
-            options,
-            Some(self)
-        ));
+        let mut request =
+            pin!(upstream.request_guarded(method::TOOLS_CALL, Some(params.into()), options, Some(self)));
         let mut reply = loop {
             tokio::select! {
                 biased;

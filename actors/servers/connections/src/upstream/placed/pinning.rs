@@ -101,7 +101,7 @@ pub(in crate::upstream) async fn keep_processes(connection_pool: &UpstreamConnec
 
 /// The addresses of the processes on this node, and whether each is idle. A process may keep state for an open session.
 fn running(connection_pool: &UpstreamConnectionPool) -> Vec<(Address, bool)> {
-    let open_sessions = connection_pool.sessions().open_sessions();
+    let open_sessions = connection_pool.open_sessions();
     let membership = connection_pool.cluster.membership();
     let mut running = BTreeMap::new();
     for server in connection_pool.all() {

@@ -161,7 +161,7 @@ impl PlacedServer {
 
     /// Whether the connection uses the account of one person or program.
     pub fn is_of_account(&self) -> bool {
-        !self.connection_key.identity.is_shared() && self.connection_pool.personal().is_personal(&self.name)
+        !self.connection_key.identity.is_shared() && self.connection_pool.is_personal(&self.name)
     }
 
     /// Whether Troupe itself implements the server, from a description of its service.
@@ -175,9 +175,7 @@ impl PlacedServer {
     pub fn for_account_owner<T>(&self, result: Result<T, UpstreamError>) -> Result<T, UpstreamError> {
         let identity = &self.connection_key.identity;
         if self.is_of_account() {
-            self.connection_pool
-                .personal()
-                .for_owner(&self.name, identity, result)
+            self.connection_pool.for_owner(&self.name, identity, result)
         } else {
             result
         }

@@ -35,25 +35,19 @@ pub(in crate::upstream) type RejectedAccounts = Mutex<HashMap<AccountKey, Timest
 /// Maximum number of entries in [`RejectedAccounts`]. When it is reached, all entries are deleted; later calls add them again.
 const REJECTED_ACCOUNTS_MAX: usize = 10_000;
 
-/// The credentials with which a connection acts for one person.
-#[derive(Clone, Copy)]
-pub struct PersonalCredentials<'a> {
-    pub(crate) pool: &'a UpstreamConnectionPool,
-}
-
-impl PersonalCredentials<'_> {
+impl UpstreamConnectionPool {
     /// Whether each person and program uses a separate account at this server.
-    pub fn is_personal(self, server: &ServerName) -> bool {
-        self.pool.servers.accounts(server) == Accounts::Personal
+    pub fn is_personal(&self, server: &ServerName) -> bool {
+        self.servers.accounts(server) == Accounts::Personal
     }
 
     /// Whether an account has all values that the server's entry refers to, or a login if it refers to none.
-    pub fn has_account(self, account: &AccountKey) -> bool {
-        let registered = self.pool.servers.find(&account.server);
+    pub fn has_account(&self, account: &AccountKey) -> bool {
+        let registered = self.servers.find(&account.server);
         let transport = registered.and_then(|server| server.transport);
         let values = transport.map(|transport| transport.account_values());
         let values = values.unwrap_or_default();
-        let has = |secret: Result<_, _>| secret.is_ok_and(|secret| self.pool.secrets.contains(&secret));
+        let has = |secret: Result<_, _>| secret.is_ok_and(|secret| self.secrets.contains(&secret));
         if values.is_empty() {
             has(account.login())
         } else {
@@ -62,8 +56,8 @@ impl PersonalCredentials<'_> {
     }
 
     /// The error for a caller who has to connect an account.
-    pub fn needs_account(self, server: &ServerName) -> UpstreamError {
-        let ui_url = self.pool.ui_url.get().map_or("", String::as_str);
+    pub fn needs_account(&self, server: &ServerName) -> UpstreamError {
+        let ui_url = self.ui_url.get().map_or("", String::as_str);
         UpstreamError::NeedsAccount {
             server: server.clone(),
             url: format!("{ui_url}/#/accounts?connect={server}"),
@@ -71,11 +65,11 @@ impl PersonalCredentials<'_> {
     }
 
     /// Remembers if an error means that the server rejected the credentials of the account.
-    pub fn note_error_of(self, account: &AccountKey, error: &UpstreamError) {
+    pub fn note_error_of(&self, account: &AccountKey, error: &UpstreamError) {
         if !matches!(error, UpstreamError::NeedsLogin(_)) {
             return;
         }
-        let mut rejected = self.pool.rejected_accounts.lock();
+        let mut rejected = self.rejected_accounts.lock();
         if rejected.len() >= REJECTED_ACCOUNTS_MAX {
             rejected.clear();
         }
@@ -84,7 +78,7 @@ impl PersonalCredentials<'_> {
 
     /// The result of a request over the connection with this identity, as the owner of the account sees it.
     pub fn for_owner<T>(
-        self,
+        &self,
         server: &ServerName,
         identity: &ConnectionIdentity,
         result: Result<T, UpstreamError>,
@@ -92,7 +86,7 @@ impl PersonalCredentials<'_> {
         let account = || AccountKey::of_connection(identity, server);
         match &result {
             Ok(_) => {
-                let mut rejected = self.pool.rejected_accounts.lock();
+                let mut rejected = self.rejected_accounts.lock();
                 // Nearly always empty: calls then need no key.
                 if !rejected.is_empty()
                     && let Some(account) = account()
@@ -110,7 +104,7 @@ impl PersonalCredentials<'_> {
     }
 
     /// The error of an account's connection as its owner sees it, who can log in again.
-    pub fn for_account_owner(self, error: UpstreamError) -> UpstreamError {
+    pub fn for_account_owner(&self, error: UpstreamError) -> UpstreamError {
         match error {
             UpstreamError::NeedsLogin(server)
             | UpstreamError::NeedsScopes { server, .. }
@@ -124,29 +118,29 @@ impl PersonalCredentials<'_> {
     }
 
     /// The vault as the connection of this account sees it.
-    pub fn secrets_of(self, account: &AccountKey) -> Arc<dyn SecretSource> {
+    pub fn secrets_of(&self, account: &AccountKey) -> Arc<dyn SecretSource> {
         Arc::new(AccountSecrets {
-            secrets: Arc::clone(&self.pool.secrets),
+            secrets: Arc::clone(&self.secrets),
             account: account.clone(),
         })
     }
 
     /// The secrets and tokens of a connection: those of its account, if it has one.
-    pub fn credentials_of(self, account: Option<&AccountKey>) -> (Arc<dyn SecretSource>, Arc<BearerTokens>) {
+    pub fn credentials_of(&self, account: Option<&AccountKey>) -> (Arc<dyn SecretSource>, Arc<BearerTokens>) {
         let Some(account) = account else {
-            return (Arc::clone(&self.pool.secrets), Arc::clone(&self.pool.bearers));
+            return (Arc::clone(&self.secrets), Arc::clone(&self.bearers));
         };
         let secrets = self.secrets_of(account);
-        let mut known = self.pool.account_bearers.lock();
+        let mut known = self.account_bearers.lock();
         known.retain(|_, bearers| bearers.strong_count() > 0);
         if let Some(bearers) = known.get(account).and_then(Weak::upgrade) {
             return (secrets, bearers);
         }
         let identity = account.identity();
         let bearers = Arc::new(BearerTokens::new(
-            Arc::clone(&self.pool.servers),
+            Arc::clone(&self.servers),
             Arc::clone(&secrets),
-            self.pool.cluster.clone(),
+            self.cluster.clone(),
             move |server| address_of(server, &identity),
         ));
         known.insert(account.clone(), Arc::downgrade(&bearers));
@@ -157,21 +151,21 @@ impl PersonalCredentials<'_> {
 /// The secrets of accounts that were set while this node ran. The vault bounds their number.
 pub(in crate::upstream) type KnownAccountSecrets = Mutex<HashSet<SecretName>>;
 
-impl PersonalCredentials<'_> {
+impl UpstreamConnectionPool {
     /// Makes the clients of this node list a server's tools again after an account was connected or disconnected. Renewed
     /// tokens change no list.
-    pub fn announce_tools_of_account(self, change: &SecretChange) {
+    pub fn announce_tools_of_account(&self, change: &SecretChange) {
         let SecretChange::One(secret) = change else { return };
         let Some(server) = server_of(secret).and_then(|server| server.parse().ok()) else {
             return;
         };
-        if !self.pool.secrets.contains(secret) {
-            self.pool.account_secrets.lock().remove(secret);
-        } else if !self.pool.account_secrets.lock().insert(secret.clone()) {
+        if !self.secrets.contains(secret) {
+            self.account_secrets.lock().remove(secret);
+        } else if !self.account_secrets.lock().insert(secret.clone()) {
             return;
         }
         let kind = ListKind::Tools;
         // Sending fails only without a subscriber.
-        let _ = self.pool.events.send(UpstreamEvent::ListChanged { server, kind });
+        let _ = self.events.send(UpstreamEvent::ListChanged { server, kind });
     }
 }

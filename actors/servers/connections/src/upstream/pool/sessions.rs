@@ -18,16 +18,10 @@ use crate::upstream::connection_key::{
 use crate::upstream::in_flight::CallerId;
 use crate::upstream::remote::wire::SessionNews;
 
-/// Decides where the legacy sessions of a server run.
-#[derive(Clone, Copy)]
-pub(crate) struct SessionRouter<'a> {
-    pub(crate) pool: &'a UpstreamConnectionPool,
-}
-
-impl SessionRouter<'_> {
+impl UpstreamConnectionPool {
     /// Whether the server issues session IDs in the legacy generation, as far as this node knows.
-    pub(in crate::upstream) fn has_legacy_sessions(self, name: &ServerName) -> bool {
-        let shared = self.pool.shared.load();
+    pub(in crate::upstream) fn has_legacy_sessions(&self, name: &ServerName) -> bool {
+        let shared = self.shared.load();
         let Some(shared) = shared.get(name) else {
             return false;
         };
@@ -43,23 +37,23 @@ impl SessionRouter<'_> {
     }
 
     /// Whether this node can reach a majority, and all nodes agree where a session is.
-    pub(in crate::upstream) fn places_sessions(self) -> bool {
-        self.pool.cluster.holds_lease() && self.pool.cluster.membership().format() >= ClusterFormat::V5
+    pub(in crate::upstream) fn places_sessions(&self) -> bool {
+        self.cluster.holds_lease() && self.cluster.membership().format() >= ClusterFormat::V5
     }
 
     /// Whether all callers share a placed session at this server.
-    pub(in crate::upstream) fn has_session_of_all(self, name: &ServerName) -> bool {
+    pub(in crate::upstream) fn has_session_of_all(&self, name: &ServerName) -> bool {
         self.has_legacy_sessions(name) && self.is_shared_by_all(name)
     }
 
-    fn is_shared_by_all(self, name: &ServerName) -> bool {
-        let sessions = self.pool.settings.stored_sessions.as_ref();
+    fn is_shared_by_all(&self, name: &ServerName) -> bool {
+        let sessions = self.settings.stored_sessions.as_ref();
         sessions.is_some_and(|sessions| sessions.is_shared_by_all(name))
     }
 
     /// The key of the connection with which this node learns whether a modern server has the legacy generation. It must not resume
     /// a session that is on another node.
-    pub(in crate::upstream) fn legacy_probe_key(self, name: &ServerName) -> ConnectionKey {
+    pub(in crate::upstream) fn legacy_probe_key(&self, name: &ServerName) -> ConnectionKey {
         let mut key = ConnectionKey::SHARED_LEGACY;
         if self.is_shared_by_all(name) {
             key.identity = ConnectionIdentity::Principal(FOR_LISTS.to_owned());
@@ -70,16 +64,16 @@ impl SessionRouter<'_> {
     /// Where the connection with this key belongs, if it has a placed session; `None` if this node connects by itself. A client's
     /// MCP session is on one node already.
     pub(in crate::upstream) fn locate_session(
-        self,
+        &self,
         name: &ServerName,
         key: &ConnectionKey,
     ) -> Option<ActorLocation> {
         let is_placed = (is_of_person(key) || (is_of_all_callers(key) && self.is_shared_by_all(name)))
             && self.has_legacy_sessions(name)
-            && (key.is_legacy || !self.pool.is_modern(name))
-            && !self.pool.personal().is_personal(name)
+            && (key.is_legacy || !self.is_modern(name))
+            && !self.is_personal(name)
             && self.places_sessions();
-        is_placed.then(|| self.pool.cluster.locate(&address_of(name, &key.identity)))
+        is_placed.then(|| self.cluster.locate(&address_of(name, &key.identity)))
     }
 }
 
@@ -95,7 +89,7 @@ pub(in crate::upstream) async fn remove_unused(pool: OpaqueArc<UpstreamConnectio
         if !sessions.cluster.leads() {
             continue;
         }
-        let open = pool.sessions().open_sessions();
+        let open = pool.open_sessions();
         let scanned = Arc::clone(sessions);
         let removals = troupe_runtime::blocking(move || scanned.removals(&open)).await;
         for batch in removals.unwrap_or_default() {
@@ -110,19 +104,19 @@ pub(in crate::upstream) async fn remove_unused(pool: OpaqueArc<UpstreamConnectio
 /// Lists the open MCP sessions of the cluster.
 pub(crate) type OpenSessions = Box<dyn Fn() -> HashSet<CallerId> + Send + Sync>;
 
-impl SessionRouter<'_> {
+impl UpstreamConnectionPool {
     /// The open MCP sessions and windows of the cluster.
-    pub(in crate::upstream) fn open_sessions(self) -> HashSet<CallerId> {
-        let list_sessions = self.pool.open_sessions.get();
+    pub(in crate::upstream) fn open_sessions(&self) -> HashSet<CallerId> {
+        let list_sessions = self.open_sessions.get();
         let mut open = list_sessions.map(|list| list()).unwrap_or_default();
-        let silence_max = Duration::from_millis(self.pool.settings.connection_idle_ms_max);
-        open.extend(self.pool.open_windows.heard_within(silence_max));
+        let silence_max = Duration::from_millis(self.settings.connection_idle_ms_max);
+        open.extend(self.open_windows.heard_within(silence_max));
         open
     }
 
     /// Applies a change of the session with this identity on all nodes.
-    pub(in crate::upstream) fn session_changed(self, identity: &ConnectionIdentity, news: SessionNews) {
-        let dedicated = self.pool.dedicated.load();
+    pub(in crate::upstream) fn session_changed(&self, identity: &ConnectionIdentity, news: SessionNews) {
+        let dedicated = self.dedicated.load();
         let mut own = dedicated
             .values()
             .filter(|pooled_server| pooled_server.connection_key.identity == *identity);
@@ -133,10 +127,7 @@ impl SessionRouter<'_> {
             SessionNews::Ended if own.next().is_some() => {
                 // A rejected message is recorded as a dead letter. The connections are closed when they have been
                 // idle.
-                let _ = self
-                    .pool
-                    .starter
-                    .tell(StarterMessage::SessionEnded(identity.clone()));
+                let _ = self.starter.tell(StarterMessage::SessionEnded(identity.clone()));
             }
             SessionNews::Ended => {}
         }

@@ -21,7 +21,6 @@ use troupe_runtime::Deadline;
 use url::{Url, form_urlencoded};
 
 use super::UpstreamConnectionPool;
-use super::accounts::PersonalCredentials;
 use crate::upstream::account::{ACCOUNTS, AccountKey, owner_of};
 
 const GRANT: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
@@ -141,17 +140,17 @@ impl UpstreamConnectionPool {
     }
 }
 
-impl PersonalCredentials<'_> {
+impl UpstreamConnectionPool {
     /// Makes sure that the caller's account has a valid token, if tokens for this server are exchanged. Without an
     /// access token of the caller, the account keeps its token.
-    pub async fn exchange_for(self, identity: &str, account: &AccountKey, deadline: Deadline) {
-        let Some(settings) = self.pool.exchanges.settings.get() else {
+    pub async fn exchange_for(&self, identity: &str, account: &AccountKey, deadline: Deadline) {
+        let Some(settings) = self.exchanges.settings.get() else {
             return;
         };
-        let Some(audience) = self.pool.servers.token_audience(&account.server) else {
+        let Some(audience) = self.servers.token_audience(&account.server) else {
             return;
         };
-        let renewal = self.pool.exchanges.renewal_of(account);
+        let renewal = self.exchanges.renewal_of(account);
         let Ok(mut renew_at) = tokio::time::timeout_at(deadline.instant(), renewal.lock()).await else {
             return;
         };
@@ -163,7 +162,7 @@ impl PersonalCredentials<'_> {
             Ok(lifetime) => *renew_at = lifetime.map(|lifetime| Instant::now() + lifetime),
             Err(reason) => {
                 *renew_at = Some(Instant::now() + RETRY_AFTER);
-                self.pool.exchanges.presented.lock().forget(identity);
+                self.exchanges.presented.lock().forget(identity);
                 tracing::warn!(server = %account.server, reason, "cannot exchange a caller's access token");
             }
         }
@@ -172,25 +171,24 @@ impl PersonalCredentials<'_> {
     /// Exchanges the token that the caller last presented; returns how long the new one is used. `None` without a
     /// token.
     async fn exchange(
-        self,
+        &self,
         settings: &TokenExchange,
         identity: &str,
         audience: &str,
         account: &AccountKey,
         deadline: Deadline,
     ) -> Result<Option<Duration>, String> {
-        let presented = presented_secret(identity).filter(|secret| self.pool.secrets.contains(secret));
+        let presented = presented_secret(identity).filter(|secret| self.secrets.contains(secret));
         let Some(presented) = presented else {
             return Ok(None);
         };
         let template = SecretTemplate::of_secret(&presented);
-        let token = self.pool.secrets.resolve_for_account(&template, deadline).await;
+        let token = self.secrets.resolve_for_account(&template, deadline).await;
         let token = token.map_err(|failure| failure.reason)?;
-        let endpoint = self.pool.exchanges.endpoint(settings).await?;
+        let endpoint = self.exchanges.endpoint(settings).await?;
         let exchanged = request(settings, endpoint, &token, audience).await?;
         let value = account.value(TOKEN_VALUE).map_err(|error| error.to_string())?;
         let kept = self
-            .pool
             .secrets
             .store_for_account(&value, exchanged.access_token.into(), None);
         kept.await.map_err(|failure| failure.reason)?;

@@ -71,9 +71,7 @@ async fn each_person_has_a_separate_token_and_process() {
 #[tokio::test]
 async fn without_an_account_tools_are_listed_and_calls_ask_for_one() {
     let (bed, ada, ben) = bed().await;
-    bed.upstreams
-        .accounts()
-        .set_ui_url("https://troupe.example".to_owned());
+    bed.upstreams.set_ui_url("https://troupe.example".to_owned());
     bed.set_account_token(&account_of(&ada), Some("token-of-ada"));
     for person in [&ben, &Principal::anonymous()] {
         let error = call(&bed, "token", person).await.unwrap_err();

@@ -46,7 +46,6 @@ pub async fn answer_to(bed: &Bed, server: &str, tool: &str, capabilities: serde_
     let upstreams = &bed.upstreams;
     let upstream = upstreams.get(&name(server), soon()).await.unwrap();
     let upstream = upstreams
-        .eras()
         .in_older_era(upstream, &on_behalf_of, soon())
         .await
         .unwrap();

@@ -203,10 +203,7 @@ async fn request_of(
     let name = resolve_server_name(state, name).await?;
     let params: Box<RawValue> = serde_json::value::to_raw_value(params)
         .map_err(|error| ApiError::new(Code::Internal, format!("cannot encode the request: {error}")))?;
-    let timeout = state
-        .upstreams
-        .timeouts()
-        .request_timeout(&name, method, Some(&params));
+    let timeout = state.upstreams.request_timeout(&name, method, Some(&params));
     let deadline = Deadline::within(timeout.idle);
     let on_behalf_of = OnBehalfOf::principal(&caller.principal);
     let for_caller = |error| {

@@ -135,7 +135,7 @@ async fn list_server_accounts(
     let accounts = personal.filter_map(|entry| {
         let account = AccountKey::new(&identity, &entry.name)?;
         let mut shown = describe(entry, &account, &secrets);
-        let rejected_at = state.upstreams.accounts().credentials_rejected_at(&account);
+        let rejected_at = state.upstreams.credentials_rejected_at(&account);
         if shown.is_connected && rejected_at > shown.renewed_at {
             let problem = format!(
                 "server {} rejected the credentials; connect the account again",
@@ -148,7 +148,7 @@ async fn list_server_accounts(
     let accounts: Vec<(AccountKey, ServerAccount)> = accounts.collect();
     let mut items = Vec::with_capacity(accounts.len());
     for (account, mut shown) in accounts {
-        match state.upstreams.accounts().account_login_state(&account).await {
+        match state.upstreams.account_login_state(&account).await {
             Ok(login) => (shown.cannot_renew, shown.ends_at) = (login.cannot_renew, login.ends_at),
             Err(error) => shown.problem = Some(error.to_string()),
         }
@@ -160,8 +160,7 @@ async fn list_server_accounts(
 /// Counts the tools of servers with personal accounts as the caller sees them. Health checks have no account, so their
 /// number may be wrong.
 pub async fn count_tools(state: &ApiState, caller: &Caller, servers: &mut [ServerSummary]) {
-    let is_personal =
-        |server: &&mut ServerSummary| state.upstreams.accounts().has_personal_accounts(&server.name);
+    let is_personal = |server: &&mut ServerSummary| state.upstreams.has_personal_accounts(&server.name);
     let counted = servers.iter_mut().filter(is_personal).map(|server| async move {
         let is_online = matches!(server.status, HealthStatus::Online | HealthStatus::Degraded);
         let count = if is_online {
@@ -255,7 +254,7 @@ async fn put_server_account(
     let mut shown = describe(entry, account, &state.vault.list());
     if shown.is_connected {
         let timeout = state.work_deadline().remaining().min(TRIAL_TIMEOUT);
-        let tried = state.upstreams.accounts().try_account(account, timeout).await;
+        let tried = state.upstreams.try_account(account, timeout).await;
         match tried {
             Ok(()) => first_use(&state, &subject.identity, &entry.name).await,
             Err(UpstreamError::NeedsAccount { .. }) => {
@@ -332,11 +331,7 @@ pub async fn first_use(state: &ApiState, identity: &str, server: &ServerName) {
     };
     let deadline = state.work_deadline().earlier(Deadline::within(TRIAL_TIMEOUT));
     let listed = async {
-        let upstream = state
-            .upstreams
-            .accounts()
-            .get_as(server, &owner, deadline)
-            .await?;
+        let upstream = state.upstreams.get_as(server, &owner, deadline).await?;
         upstream.tools(deadline).await
     };
     if let Err(error) = listed.await {
@@ -391,8 +386,7 @@ async fn start_account_login(
     let browser = format!("{}{}", Ulid::generate(), Ulid::generate());
     let named = state.naming_user(&caller, subject.entry.name.as_str(), query.user.as_deref());
     let audited = state.auditing(&caller, "account.connect", &named);
-    let accounts = state.upstreams.accounts();
-    let started = accounts.start_account_login(
+    let started = state.upstreams.start_account_login(
         &subject.identity,
         &subject.account,
         request,

@@ -19,40 +19,32 @@ use crate::upstream::placed::PlacedServer;
 use crate::upstream::pool::token_exchange::TokenExchange;
 use troupe_logins::{LoginError, LoginOwner, Logins};
 
-/// Reaches servers with the personal account of a caller.
-#[derive(Clone, Copy)]
-pub struct AccountConnections<'a> {
-    pub(in crate::upstream) upstreams: &'a UpstreamsHandle,
-}
-
-impl AccountConnections<'_> {
+impl UpstreamsHandle {
     /// Sets the base address of links to the web UI. Only the first call counts.
-    pub fn set_ui_url(self, url: String) {
-        let _ = self.upstreams.connection_pool.ui_url.set(url);
+    pub fn set_ui_url(&self, url: String) {
+        let _ = self.connection_pool.ui_url.set(url);
     }
 
     /// Exchanges access tokens of callers at this authorization server. Only the first call counts.
-    pub fn exchange_tokens(self, settings: TokenExchange) {
-        self.upstreams.connection_pool.exchange_tokens(settings);
+    pub fn exchange_tokens(&self, settings: TokenExchange) {
+        self.connection_pool.exchange_tokens(settings);
     }
 
     /// Stores the access token of this issuer that a caller has presented, if a server needs it.
-    pub async fn note_access_token(self, principal: &Principal, issuer: &str, token: &str) {
-        self.upstreams
-            .connection_pool
+    pub async fn note_access_token(&self, principal: &Principal, issuer: &str, token: &str) {
+        self.connection_pool
             .note_access_token(principal, issuer, token)
             .await;
     }
 
     /// Whether each person and program uses a separate account at this server.
-    pub fn has_personal_accounts(self, server: &ServerName) -> bool {
-        self.upstreams.connection_pool.personal().is_personal(server)
+    pub fn has_personal_accounts(&self, server: &ServerName) -> bool {
+        self.connection_pool.is_personal(server)
     }
 
     /// When the server rejected the credentials of an account in the last call through this node; `None` if it accepted them.
-    pub fn credentials_rejected_at(self, account: &AccountKey) -> Option<Timestamp> {
-        self.upstreams
-            .connection_pool
+    pub fn credentials_rejected_at(&self, account: &AccountKey) -> Option<Timestamp> {
+        self.connection_pool
             .rejected_accounts
             .lock()
             .get(account)
@@ -71,28 +63,23 @@ impl AccountConnections<'_> {
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
-        let connection_pool = &self.upstreams.connection_pool;
-        if !connection_pool.personal().is_personal(server) {
-            return self.upstreams.get(server, deadline).await;
+        let connection_pool = &self.connection_pool;
+        if !connection_pool.is_personal(server) {
+            return self.get(server, deadline).await;
         }
         let identity = on_behalf_of.owner.identity();
-        let needs_account = || connection_pool.personal().needs_account(server);
+        let needs_account = || connection_pool.needs_account(server);
         let account = AccountKey::new(&identity, server).ok_or_else(needs_account)?;
         // Boxed: few servers have separate accounts, and this would make the future of every call larger.
-        boxed(|| {
-            connection_pool
-                .personal()
-                .exchange_for(&identity, &account, deadline)
-        })
-        .await;
-        if !connection_pool.personal().has_account(&account) {
+        boxed(|| connection_pool.exchange_for(&identity, &account, deadline)).await;
+        if !connection_pool.has_account(&account) {
             return Err(needs_account());
         }
         let connection_key = ConnectionKey::of_identity(ConnectionIdentity::Principal(identity));
         let opened = boxed(|| PlacedServer::open_for(connection_pool, server, connection_key, deadline));
         let placed = opened.await.map_err(|error| {
-            connection_pool.personal().note_error_of(&account, &error);
-            connection_pool.personal().for_account_owner(error)
+            connection_pool.note_error_of(&account, &error);
+            connection_pool.for_account_owner(error)
         })?;
         Ok(UpstreamHandle {
             target: CallTarget::Placed(placed),
@@ -105,13 +92,13 @@ impl AccountConnections<'_> {
     /// As [`get`](UpstreamsHandle::get); [`UpstreamError::NeedsAccount`] if the server rejects the credentials.
     #[boxed_future]
     pub async fn try_account(&self, account: &AccountKey, timeout: Duration) -> Result<(), UpstreamError> {
-        let connection_pool = &self.upstreams.connection_pool;
+        let connection_pool = &self.connection_pool;
         let server = &account.server;
         let registered = connection_pool.servers.find(server);
         let transport = registered.and_then(|registered| registered.transport);
         let transport = transport.ok_or_else(|| UpstreamError::NoTransport(server.clone()))?;
-        let (secrets, bearers) = connection_pool.personal().credentials_of(Some(account));
-        let trial = self.upstreams.tester().try_out_with(
+        let (secrets, bearers) = connection_pool.credentials_of(Some(account));
+        let trial = self.tester().try_out_with(
             (&*secrets, &*bearers),
             server,
             &transport,
@@ -120,7 +107,7 @@ impl AccountConnections<'_> {
         );
         let trial = trial.await;
         if trial.is_unauthorized {
-            Err(connection_pool.personal().needs_account(server))
+            Err(connection_pool.needs_account(server))
         } else {
             trial.outcome.map(drop)
         }
@@ -141,17 +128,13 @@ impl AccountConnections<'_> {
         browser: &str,
     ) -> Result<ServerLoginStarted, LoginError> {
         let owner = LoginOwner::Account {
-            secrets: self.upstreams.connection_pool.personal().secrets_of(account),
+            secrets: self.connection_pool.secrets_of(account),
             identity: identity.to_owned(),
             browser: browser.to_owned(),
         };
-        let url = self.upstreams.logins().url_of(&account.server).await?;
-        let target = self
-            .upstreams
-            .logins()
-            .login_target(&account.server, &url)
-            .await?;
-        let logins = &self.upstreams.connection_pool.logins;
+        let url = self.logins().url_of(&account.server).await?;
+        let target = self.logins().login_target(&account.server, &url).await?;
+        let logins = &self.connection_pool.logins;
         logins
             .start(owner, &account.server, &target, request, redirect_uri)
             .await
@@ -161,25 +144,25 @@ impl AccountConnections<'_> {
     ///
     /// # Errors
     /// [`LoginError`] when the vault cannot be read.
-    pub async fn account_login_state(self, account: &AccountKey) -> Result<ServerLoginState, LoginError> {
-        let secrets = self.upstreams.connection_pool.personal().secrets_of(account);
+    pub async fn account_login_state(&self, account: &AccountKey) -> Result<ServerLoginState, LoginError> {
+        let secrets = self.connection_pool.secrets_of(account);
         Logins::state(&*secrets, &account.server).await
     }
 }
 
-impl AccountConnections<'_> {
+impl UpstreamsHandle {
     /// The list that a server gives to the principal's own account; `None` if the principal has no valid account there.
     ///
     /// # Errors
     /// As [`get`](UpstreamsHandle::get).
     pub async fn list_of_account(
-        self,
+        &self,
         server: &ServerName,
         principal: &Principal,
         kind: ListKind,
         deadline: Deadline,
     ) -> Result<Option<Arc<Vec<Descriptor>>>, UpstreamError> {
-        if !self.upstreams.connection_pool.personal().is_personal(server) {
+        if !self.connection_pool.is_personal(server) {
             return Ok(None);
         }
         let listed = async {
@@ -188,7 +171,7 @@ impl AccountConnections<'_> {
             upstream.list(kind, deadline).await
         };
         let listed = Box::pin(listed).await;
-        match listed.map_err(|error| self.upstreams.connection_pool.personal().for_account_owner(error)) {
+        match listed.map_err(|error| self.connection_pool.for_account_owner(error)) {
             Err(UpstreamError::NeedsAccount { .. }) => Ok(None),
             listed => listed.map(Some),
         }
@@ -208,13 +191,7 @@ impl AccountConnections<'_> {
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
         match self.list_of_account(server, principal, kind, deadline).await? {
             Some(items) => Ok(items),
-            None => {
-                self.upstreams
-                    .get(server, deadline)
-                    .await?
-                    .list(kind, deadline)
-                    .await
-            }
+            None => self.get(server, deadline).await?.list(kind, deadline).await,
         }
     }
 }

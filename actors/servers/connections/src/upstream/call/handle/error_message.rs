@@ -92,13 +92,7 @@ pub(in crate::upstream) fn cause_of_unsent(
 ) -> CallCause {
     // A process may be a person's own, and the error quotes its output.
     let is_process = matches!(transport_of(pool, name), Some(Transport::Stdio { .. }));
-    cause_of_failure(
-        pool,
-        name,
-        error,
-        None,
-        !is_process && !pool.personal().is_personal(name),
-    )
+    cause_of_failure(pool, name, error, None, !is_process && !pool.is_personal(name))
 }
 
 /// The node with the connection has removed the server's secrets from the error.
@@ -127,7 +121,7 @@ fn cause_of_failure(
 
 /// With these statuses, a request has not entered its caller's session.
 fn concerns_all(pool: &UpstreamConnectionPool, name: &ServerName, http_status: Option<u16>) -> bool {
-    matches!(http_status, Some(401 | 502..=504)) && !pool.personal().is_personal(name)
+    matches!(http_status, Some(401 | 502..=504)) && !pool.is_personal(name)
 }
 
 fn transport_of(pool: &UpstreamConnectionPool, name: &ServerName) -> Option<Transport> {

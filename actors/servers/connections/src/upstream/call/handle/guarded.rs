@@ -84,16 +84,10 @@ impl UpstreamsHandle {
     }
 }
 
-/// Takes the requests for a server through guards and approvals.
-#[derive(Clone, Copy)]
-pub(crate) struct GuardedRequests<'a> {
-    pub(crate) upstream: &'a UpstreamHandle,
-}
-
-impl GuardedRequests<'_> {
+impl UpstreamHandle {
     /// As [`UpstreamHandle::request`], for nodes with guards or with rules that require an approval, and for the runner of a long call.
     pub(in crate::upstream) async fn request_guarded(
-        self,
+        &self,
         method: &str,
         mut params: Option<Params>,
         mut options: CallOptions,
@@ -101,11 +95,10 @@ impl GuardedRequests<'_> {
     ) -> Result<RawReply, UpstreamError> {
         let Some(principal) = options.principal.clone() else {
             return self
-                .upstream
                 .request_directly(method, Envelope::of(params.as_ref()), options)
                 .await;
         };
-        let gate = self.upstream.gate();
+        let gate = self.gate();
         let deadline = options.deadline;
         // Moved, not cloned: only the gate and the guards read them.
         let source = std::mem::take(&mut options.source);
@@ -113,7 +106,7 @@ impl GuardedRequests<'_> {
         let base = CallContext {
             task_tool: task_tool.as_deref(),
             began: options.began,
-            ..CallContext::new(&source, &principal, self.upstream.name(), method, None)
+            ..CallContext::new(&source, &principal, self.name(), method, None)
         };
         let mut answer = None;
         if base.is_tool_call() && Envelope::of(params.as_ref()).request_state().is_some() {
@@ -158,7 +151,7 @@ impl GuardedRequests<'_> {
         let client = ApprovalClient {
             questions: options.questions.as_ref(),
             // Clients of earlier revisions receive forms only on a stream.
-            profile: (self.upstream.era() == Era::Modern && has_stream).then(|| Profile::of(&options.client)),
+            profile: (self.era() == Era::Modern && has_stream).then(|| Profile::of(&options.client)),
             answer,
         };
         let judged = CallContext {
@@ -181,7 +174,7 @@ impl GuardedRequests<'_> {
         if is_guarded && let Some(guards) = gate.guards() {
             reply = match reply {
                 Ok(reply) => {
-                    let era = self.upstream.era();
+                    let era = self.era();
                     let (reply, notes, decider) = guards.check_reply(&request, era, reply, deadline).await;
                     permit.decided_by(decider);
                     permit.note(notes);
@@ -190,7 +183,7 @@ impl GuardedRequests<'_> {
                 Err(error) => Err(error),
             };
         }
-        self.upstream.finish(permit, &reply, &request).await;
+        self.finish(permit, &reply, &request).await;
         match notice {
             Some(notice) => reply.map(|reply| notice.add_to(reply)),
             None => reply,
@@ -199,36 +192,36 @@ impl GuardedRequests<'_> {
 
     /// The principal with what it has read, if the decision depends on that.
     async fn with_marks(
-        self,
+        &self,
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<Option<Box<Principal>>, UpstreamError> {
-        let gate = self.upstream.gate();
+        let gate = self.gate();
         if !gate.uses_marks(request) {
             return Ok(None);
         }
         let mut request = *request;
         if gate.needs_annotations(&request) {
-            request = self.upstream.with_annotations(&request, deadline).await;
+            request = self.with_annotations(&request, deadline).await;
         }
         Ok(gate.with_marks(&request).await?.map(Box::new))
     }
 
     /// Sends a request that has entered, and ends it when its caller loses the right to it.
     async fn send(
-        self,
+        &self,
         request: &CallContext<'_>,
         mut options: CallOptions,
         permit: &mut CallPermit,
         runner: Option<&LongCallRunner>,
     ) -> Result<RawReply, UpstreamError> {
-        self.upstream.gate().mark_request(request).await?;
+        self.gate().mark_request(request).await?;
         if let Some(runner) = runner {
             let noted = Box::pin(runner.before_sending(permit)).await;
             noted.map_err(|error| held(request, error.code(), error.to_string()))?;
         }
         let guards = if !request.is_forwarding() {
-            self.upstream.gate().guards()
+            self.gate().guards()
         } else {
             None
         };
@@ -246,24 +239,24 @@ impl GuardedRequests<'_> {
         let reply = tokio::select! {
             biased;
             reply = sending => reply,
-            withdrawn = self.upstream.withdrawn(request, permit, deadline) => Err(withdrawn),
+            withdrawn = self.withdrawn(request, permit, deadline) => Err(withdrawn),
         }?;
         // The result of a long call marks those who fetch it.
         if runner.is_none() {
-            self.upstream.gate().mark_reply(request, &reply).await?;
+            self.gate().mark_reply(request, &reply).await?;
         }
         Ok(reply)
     }
 
     /// Rejects a request before the guards if access rules deny it or it exceeds a limit.
     async fn check_before_guards(
-        self,
+        &self,
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<(), CallRefused> {
-        let gate = self.upstream.gate();
+        let gate = self.gate();
         if gate.needs_annotations(request) {
-            let request = self.upstream.with_annotations(request, deadline).await;
+            let request = self.with_annotations(request, deadline).await;
             gate.check_before_guards(&request).await
         } else {
             gate.check_before_guards(request).await
@@ -272,11 +265,11 @@ impl GuardedRequests<'_> {
 
     /// Makes guards check a request.
     async fn checked(
-        self,
+        &self,
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<CheckOutcome, UpstreamError> {
-        let Some(guards) = self.upstream.gate().guards() else {
+        let Some(guards) = self.gate().guards() else {
             return Ok(CheckOutcome::default());
         };
         let refused = |code, reason, notes, decider| {
@@ -285,9 +278,7 @@ impl GuardedRequests<'_> {
             if request.method == method::RESOURCES_READ {
                 recorded.envelope = Envelope::default();
             }
-            self.upstream
-                .gate()
-                .record_refusal(&recorded, None, code, notes, decider);
+            self.gate().record_refusal(&recorded, None, code, notes, decider);
             held(request, code, reason)
         };
         // With repeated members, the server could read another name or other arguments than the guards.
@@ -295,8 +286,8 @@ impl GuardedRequests<'_> {
             return Err(refused(Code::ArgumentsInvalid, reason, Vec::new(), None));
         }
         if request.is_tool_call() && guards.holds_tools_of(request.server) {
-            let tools = self.upstream.list_as_given(ListKind::Tools, deadline).await;
-            let tools = tools.inspect_err(|error| self.upstream.gate().end_early(request, error.code()))?;
+            let tools = self.list_as_given(ListKind::Tools, deadline).await;
+            let tools = tools.inspect_err(|error| self.gate().end_early(request, error.code()))?;
             let tool = request.name().unwrap_or_default();
             if guards.is_held(request.server, &tools, &tool).await {
                 let reason = "the definition of the tool has changed or is new; an administrator must accept the new definition \
@@ -311,11 +302,11 @@ impl GuardedRequests<'_> {
 
     /// The response to a request for a result that a guard has stored; `None` for all other requests. It requires the
     /// right to call the tool, not the right to read the server's resources.
-    async fn read_stored_result(self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
+    async fn read_stored_result(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
         if request.method != method::RESOURCES_READ {
             return None;
         }
-        let guards = self.upstream.gate().guards()?;
+        let guards = self.gate().guards()?;
         let (uri, stored) = guards.result_at(request)?;
         let missing = || Some(RawReply::Error(no_stored_result(&uri)));
         let Some(stored) = stored else {
@@ -327,10 +318,10 @@ impl GuardedRequests<'_> {
             envelope: Envelope::default(),
             ..*request
         };
-        if self.upstream.decide_again(&of_tool, deadline).await.is_err() {
+        if self.decide_again(&of_tool, deadline).await.is_err() {
             return missing();
         }
-        let era = self.upstream.era();
+        let era = self.era();
         match guards.read_stored_result(&uri, &stored, era, deadline).await {
             Some(contents) => Some(RawReply::Result(contents)),
             None => missing(),
@@ -339,7 +330,7 @@ impl GuardedRequests<'_> {
 
     /// Checks rules and limits, and obtains the approvals that rules require.
     async fn enter_approved(
-        self,
+        &self,
         request: &CallContext<'_>,
         client: &ApprovalClient<'_>,
         runner: Option<&LongCallRunner>,
@@ -348,19 +339,19 @@ impl GuardedRequests<'_> {
         // The end of the wait for approvers. A change of the access rules begins another round, but does not extend the wait.
         let mut wait_until = None;
         let (approvals, grant) = loop {
-            let needed = match self.upstream.try_enter(request, deadline).await {
+            let needed = match self.try_enter(request, deadline).await {
                 Ok(permit) => return Ok((permit, None)),
                 Err(CallRefused::NeedsApproval(needed)) => needed,
                 Err(refused) => return Err(refused.into_error(request.server, request.subject()).into()),
             };
             let refused_by = |decider, code, reason| {
-                let gate = self.upstream.gate();
+                let gate = self.gate();
                 gate.record_refusal(request, Some(needed.rule), code, Vec::new(), decider);
                 held(request, code, reason)
             };
             let refused = |code, reason| refused_by(None, code, reason);
             let failed = |error: ApprovalError| refused(error.code(), error.to_string());
-            let approvals = self.upstream.gate().asking();
+            let approvals = self.gate().asking();
             let approvals = approvals
                 .ok_or_else(|| refused(Code::ApprovalNeeded, "the call requires approval".to_owned()))?;
             // A chat has asked its user before the call, but not for rules that were added during the wait.
@@ -429,7 +420,7 @@ impl GuardedRequests<'_> {
             approved: Some(&grant.approved),
             ..*request
         };
-        let entered = self.upstream.try_enter(&approved, deadline).await;
+        let entered = self.try_enter(&approved, deadline).await;
         match entered {
             Ok(permit) => Ok((permit, Some(grant))),
             Err(refused) => {
@@ -441,8 +432,8 @@ impl GuardedRequests<'_> {
     }
 
     /// Waits for a person. A caller who gives up counts like one whose wait is over, so that the server is not blamed.
-    async fn for_approval<F: Future>(self, request: &CallContext<'_>, wait: F) -> F::Output {
-        let waiting = self.upstream.gate().waiting(request, Code::ApprovalNeeded);
+    async fn for_approval<F: Future>(&self, request: &CallContext<'_>, wait: F) -> F::Output {
+        let waiting = self.gate().waiting(request, Code::ApprovalNeeded);
         let output = wait.await;
         waiting.end();
         output
@@ -450,7 +441,7 @@ impl GuardedRequests<'_> {
 
     /// Consumes the approval.
     async fn granted(
-        self,
+        &self,
         approvals: &ApprovalsHandle,
         approval: &Approval,
         refused: &(dyn Fn(Code, String) -> UpstreamError + Send + Sync),

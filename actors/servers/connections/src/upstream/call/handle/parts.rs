@@ -1,6 +1,5 @@
 //! The parts of [`UpstreamsHandle`], one for each job.
 
-use super::accounts::AccountConnections;
 use super::logins::ServerLogins;
 use super::placement::LocalServers;
 use super::preparation::ServerPackages;
@@ -9,18 +8,10 @@ use super::sessions::SessionConnections;
 use super::stored_lists::UpstreamLists;
 use super::trials::ConnectionTester;
 use crate::upstream::UpstreamsHandle;
-use crate::upstream::call::call_timeout::ServerTimeouts;
-use crate::upstream::call::other_era::EraConnections;
 use crate::upstream::disclosure::ServerDiagnostics;
 use crate::upstream::long::LongCallAccess;
 
 impl UpstreamsHandle {
-    pub fn timeouts(&self) -> ServerTimeouts<'_> {
-        ServerTimeouts {
-            connection_pool: &self.connection_pool,
-        }
-    }
-
     pub fn logins(&self) -> ServerLogins<'_> {
         ServerLogins {
             connection_pool: &self.connection_pool,
@@ -51,14 +42,6 @@ impl UpstreamsHandle {
 
     pub fn lists(&self) -> UpstreamLists<'_> {
         UpstreamLists { upstreams: self }
-    }
-
-    pub fn eras(&self) -> EraConnections<'_> {
-        EraConnections { upstreams: self }
-    }
-
-    pub fn accounts(&self) -> AccountConnections<'_> {
-        AccountConnections { upstreams: self }
     }
 
     pub fn diagnostics(&self) -> ServerDiagnostics<'_> {

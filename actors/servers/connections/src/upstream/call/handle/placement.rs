@@ -160,7 +160,7 @@ impl LocalServers<'_> {
         if connections.is_empty() {
             return true;
         }
-        let open_sessions = self.connection_pool.sessions().open_sessions();
+        let open_sessions = self.connection_pool.open_sessions();
         connections
             .iter()
             .all(|connection| connection.may_move(&open_sessions))
@@ -170,7 +170,7 @@ impl LocalServers<'_> {
     /// still connected. Lately is as long as a user's idle process stays.
     pub fn is_used_here(self, name: &ServerName) -> bool {
         let lately = Duration::from_millis(self.connection_pool.settings.connection_idle_ms_max);
-        let open_sessions = self.connection_pool.sessions().open_sessions();
+        let open_sessions = self.connection_pool.open_sessions();
         self.connection_pool
             .connections_to(name)
             .iter()

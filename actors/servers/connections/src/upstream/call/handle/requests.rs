@@ -55,12 +55,12 @@ impl UpstreamHandle {
         if is_for_client && method == method::TOOLS_CALL {
             tool = envelope.subject(method);
         }
-        let reply = if let Some(answer_within) = self.long().answer_within(method, envelope) {
-            boxed(|| self.long().request_long(params, options, answer_within)).await?
+        let reply = if let Some(answer_within) = self.answer_within(method, envelope) {
+            boxed(|| self.request_long(params, options, answer_within)).await?
         } else if self.gate().is_guarded() {
             options.long_call = None;
             // Boxed, so that requests on nodes without guards do not reserve memory for this future.
-            boxed(|| self.guarded().request_guarded(method, params, options, None)).await?
+            boxed(|| self.request_guarded(method, params, options, None)).await?
         } else {
             options.long_call = None;
             self.request_directly(method, envelope, options).await?
@@ -114,9 +114,9 @@ impl UpstreamHandle {
         envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
-        let open_long_calls = self.long().open_long_calls(method, &options);
+        let open_long_calls = self.open_long_calls(method, &options);
         if !open_long_calls.is_empty() {
-            boxed(|| self.long().note_change(envelope, open_long_calls)).await;
+            boxed(|| self.note_change(envelope, open_long_calls)).await;
         }
         match &self.target {
             CallTarget::Live { pooled_server, .. } if pooled_server.connection_key.is_shared() => {

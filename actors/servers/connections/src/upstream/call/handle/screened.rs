@@ -11,14 +11,14 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ListKind, method};
 use troupe_runtime::Deadline;
 
-use super::guarded::GuardedRequests;
+use crate::upstream::call::handle::UpstreamHandle;
 use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::Envelope;
 
-impl GuardedRequests<'_> {
+impl UpstreamHandle {
     /// As [`UpstreamHandle::forward`]; the caller receives everything but the reply through the screen.
     pub(super) async fn forward_screened(
-        self,
+        &self,
         request: &CallContext<'_>,
         mut options: CallOptions,
         screen: Option<TextMask>,
@@ -42,7 +42,7 @@ impl GuardedRequests<'_> {
             Some(listed) => Envelope::read(Some(listed)),
             None => request.envelope,
         };
-        let mut forwarding = pin!(self.upstream.forward(request.method, envelope, options));
+        let mut forwarding = pin!(self.forward(request.method, envelope, options));
         let Some(screen) = screen else {
             return forwarding.await;
         };
@@ -71,16 +71,16 @@ impl GuardedRequests<'_> {
     }
 
     /// The parameters with the server's own address, if the request reads a resource that is listed with a masked one.
-    async fn with_listed_uri(self, request: &CallContext<'_>, deadline: Deadline) -> Option<Box<RawValue>> {
+    async fn with_listed_uri(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<Box<RawValue>> {
         if request.method != method::RESOURCES_READ {
             return None;
         }
         let uri = request.name()?;
-        let guards = self.upstream.gate().guards()?;
+        let guards = self.gate().guards()?;
         if !GuardsHandle::is_masked_uri(&uri) {
             return None;
         }
-        let listed = Box::pin(self.upstream.list_as_given(ListKind::Resources, deadline)).await;
+        let listed = Box::pin(self.list_as_given(ListKind::Resources, deadline)).await;
         guards.with_listed_uri(request, &listed.ok()?)
     }
 }

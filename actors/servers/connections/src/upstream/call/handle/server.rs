@@ -15,9 +15,7 @@ use troupe_runtime::Deadline;
 use troupe_runtime::OpaqueArc;
 use troupe_runtime::boxed;
 
-use super::guarded::GuardedRequests;
 use crate::upstream::connection_key::ConnectionKey;
-use crate::upstream::long::caller::LongRequests;
 use crate::upstream::placed::PlacedServer;
 use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pooled_server::PooledServer;
@@ -165,14 +163,6 @@ impl UpstreamHandle {
             CallTarget::Builtin(_) => None,
         }
     }
-
-    pub(crate) fn guarded(&self) -> GuardedRequests<'_> {
-        GuardedRequests { upstream: self }
-    }
-
-    pub(crate) fn long(&self) -> LongRequests<'_> {
-        LongRequests { upstream: self }
-    }
 }
 
 impl CallTarget {
@@ -183,9 +173,7 @@ impl CallTarget {
         key: ConnectionKey,
         deadline: Deadline,
     ) -> Result<Self, UpstreamError> {
-        if let Some(ActorLocation::At(..) | ActorLocation::Nowhere(_)) =
-            pool.sessions().locate_session(name, &key)
-        {
+        if let Some(ActorLocation::At(..) | ActorLocation::Nowhere(_)) = pool.locate_session(name, &key) {
             let opened = boxed(|| PlacedServer::open_for(pool, name, key.clone(), deadline)).await;
             // The majority may have been lost meanwhile.
             if opened.is_ok() || pool.cluster.holds_lease() {

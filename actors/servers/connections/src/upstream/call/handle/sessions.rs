@@ -50,7 +50,7 @@ impl SessionConnections<'_> {
     async fn announce_session_change(self, session: &str, news: SessionNews) {
         let connection_pool = self.connection_pool;
         let identity = ConnectionIdentity::of_session(session);
-        connection_pool.sessions().session_changed(&identity, news);
+        connection_pool.session_changed(&identity, news);
         let remotes = connection_pool.remotes.load_full();
         let may_have_some = remotes
             .values()

@@ -24,14 +24,12 @@ impl UpstreamsHandle {
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
         let mut connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
-        if connection_key.is_shared() || self.eras().is_for_one_era(&upstream) {
+        if connection_key.is_shared() || self.is_for_one_era(&upstream) {
             return Ok(upstream);
         }
-        if upstream.connection_key().is_shared()
-            && self.connection_pool.personal().is_personal(upstream.name())
-        {
+        if upstream.connection_key().is_shared() && self.connection_pool.is_personal(upstream.name()) {
             let server = upstream.name().clone();
-            upstream = self.accounts().get_as(&server, on_behalf_of, deadline).await?;
+            upstream = self.get_as(&server, on_behalf_of, deadline).await?;
             connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
         }
         if *upstream.connection_key() == connection_key {
@@ -53,9 +51,7 @@ impl UpstreamsHandle {
     /// Whether the server is a process that all callers share.
     pub fn is_shared_process(&self, name: &ServerName) -> bool {
         let pool = &self.connection_pool;
-        pool.is_placed(name)
-            && !pool.personal().is_personal(name)
-            && pool.servers.sharing(name) == Sharing::Shared
+        pool.is_placed(name) && !pool.is_personal(name) && pool.servers.sharing(name) == Sharing::Shared
     }
 
     /// Whether the caller is a window with its own process, and the shared process lists what that one would when it starts. A new
@@ -127,9 +123,7 @@ impl UpstreamsHandle {
         if upstream.is_of_account() {
             return upstream.info().process.has_session_id;
         }
-        self.connection_pool
-            .sessions()
-            .has_legacy_sessions(upstream.name())
+        self.connection_pool.has_legacy_sessions(upstream.name())
     }
 
     /// The key of these clients' connection in this era. `upstream` is their handle so far.
@@ -165,7 +159,7 @@ impl UpstreamsHandle {
         ConnectionKey {
             profile,
             identity,
-            is_legacy: is_beside_modern || !profile.is_none() || pool.sessions().has_session_of_all(name),
+            is_legacy: is_beside_modern || !profile.is_none() || pool.has_session_of_all(name),
         }
     }
 }

@@ -54,14 +54,9 @@ impl UpstreamLists<'_> {
             ..shared_key.clone()
         };
         let own_key = key_of(Some(&identity), Profile::NONE);
-        if pool.personal().is_personal(server) {
+        if pool.is_personal(server) {
             let is_usable = |account: &AccountKey| {
-                pool.personal().has_account(account)
-                    && self
-                        .upstreams
-                        .accounts()
-                        .credentials_rejected_at(account)
-                        .is_none()
+                pool.has_account(account) && self.upstreams.credentials_rejected_at(account).is_none()
             };
             if AccountKey::new(&identity, server).is_some_and(|account| is_usable(&account)) {
                 return stored.get(&own_key).await;

@@ -118,7 +118,7 @@ fn apply(pool: &UpstreamConnectionPool, report: &WindowReport) {
         }
     };
     let identity = ConnectionIdentity::of_window(report.window, &report.person);
-    pool.sessions().session_changed(&identity, news);
+    pool.session_changed(&identity, news);
 }
 
 #[cfg(test)]

@@ -17,8 +17,9 @@ async fn personal_client(bed: &Bed) -> Result<String, LoginError> {
     let identity = format!("account:{:032x}", 1);
     let account = AccountKey::new(&identity, &name("guarded")).unwrap();
     let login = ServerLogin::default();
-    let accounts = bed.upstreams.accounts();
-    let started = accounts.start_account_login(&identity, &account, login, REDIRECT_URI, "browser");
+    let started = bed
+        .upstreams
+        .start_account_login(&identity, &account, login, REDIRECT_URI, "browser");
     Ok(client_in(&started.await?.url.unwrap()))
 }
 
