@@ -332,7 +332,7 @@ impl RequestExchanger {
         params: Option<Params>,
     ) -> Result<RawReply, GatewayRefusal> {
         let options = exchange.options(exchange.notifications.cloned());
-        let reply = exchange.upstream.request_with(exchange.method, params, options);
+        let reply = exchange.upstream.call(exchange.method, params, options);
         Ok(reply.await?)
     }
 
@@ -380,7 +380,7 @@ impl RequestExchanger {
             questions: Some(to),
             ..exchange.options(Some(to_client.clone()))
         };
-        let mut request = pin!(exchange.upstream.request_with(exchange.method, params, options));
+        let mut request = pin!(exchange.upstream.call(exchange.method, params, options));
         // Cancelled when this call ends.
         let mut call_ended: Option<(CancellationToken, DropGuard)> = None;
         loop {

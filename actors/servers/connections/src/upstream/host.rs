@@ -291,7 +291,8 @@ async fn answer(
                 // Without a source: the caller's node has recorded the call.
                 ..CallOptions::own(deadline)
             };
-            let request = pooled_server.request_filtered(&method, Envelope::read(params.as_deref()), options);
+            let request =
+                pooled_server.request_for_client(&method, Envelope::read(params.as_deref()), options);
             let interim_messages = InterimMessages {
                 notifications,
                 questions,

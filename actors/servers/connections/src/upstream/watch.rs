@@ -259,7 +259,7 @@ impl SubscribeRequests for Arc<PooledServer> {
         Box::pin(async move {
             let params = to_raw_value(&serde_json::json!({ "uri": uri })).ok();
             let options = CallOptions::own(deadline);
-            self.request_filtered(method, Envelope::read(params.as_deref()), options)
+            self.request_for_client(method, Envelope::read(params.as_deref()), options)
                 .await
         })
     }

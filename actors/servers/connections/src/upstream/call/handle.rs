@@ -25,6 +25,7 @@ use crate::upstream::watch::{ResourceWatch, WatchError};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
 pub(in crate::upstream) mod accounts;
+mod approval;
 mod error_message;
 pub(crate) mod guarded;
 mod instructions;
@@ -41,6 +42,7 @@ mod screened;
 mod server;
 mod sessions;
 mod sharing;
+mod steps;
 mod stored_lists;
 pub(crate) mod trials;
 pub(in crate::upstream) mod windows;

@@ -61,9 +61,7 @@ impl UpstreamHandle {
             options.principal.as_deref(),
             params.as_deref(),
         ) else {
-            return self
-                .request_guarded(method::TOOLS_CALL, params, options, None)
-                .await;
+            return self.take_steps(method::TOOLS_CALL, params, options, None).await;
         };
         let caller = LongCallClient {
             upstream: self,

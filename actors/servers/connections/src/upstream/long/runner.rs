@@ -329,7 +329,7 @@ impl LongCallRunner {
         };
         let params = params.unwrap_or_else(|| self.job.params.clone());
         let mut request =
-            pin!(upstream.request_guarded(method::TOOLS_CALL, Some(params.into()), options, Some(self)));
+            pin!(upstream.take_steps(method::TOOLS_CALL, Some(params.into()), options, Some(self)));
         let mut reply = loop {
             tokio::select! {
                 biased;

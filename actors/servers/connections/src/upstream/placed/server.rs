@@ -203,7 +203,7 @@ impl PlacedServer {
                 }
                 ServerLocation::Here => match self.pooled_server(options.connect_deadline()).await {
                     Ok(pooled_server) => pooled_server
-                        .request_filtered(method, envelope, options.clone())
+                        .request_for_client(method, envelope, options.clone())
                         .await
                         .map_err(|error| here(&pooled_server, error)),
                     Err(trouble) => Err(trouble),

@@ -35,7 +35,7 @@ pub(super) async fn probe(
     };
     tokio::select! {
         biased;
-        reply = pooled_server.request_traced(method, Envelope::read(params), options) => reply,
+        reply = pooled_server.request(method, Envelope::read(params), options) => reply,
         Ok(result) = busy, if pooled_server.config.is_process() => Ok(RawReply::Result(result)),
     }
 }

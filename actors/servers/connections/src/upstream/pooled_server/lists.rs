@@ -369,7 +369,7 @@ pub(in crate::upstream) async fn read_pages(
     for _ in 0..PAGES_MAX {
         let params = cursor.as_deref().and_then(params_with_cursor);
         let reply = pooled_server
-            .request_traced(
+            .request(
                 kind.method(),
                 Envelope::read(params.as_deref()),
                 CallOptions::own(deadline),

@@ -41,7 +41,7 @@ pub(super) async fn set_log_level(
     let wanted = wanted.and_then(|level| LogLevel::of(&level));
     let (Some(params), Some(wanted)) = (params, wanted) else {
         return pooled_server
-            .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
+            .request(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
             .await;
     };
     // Clients that have set no level share the connection.
@@ -60,7 +60,7 @@ pub(super) async fn set_log_level(
     let changed = with_level(params, level);
     let params = changed.as_deref().or(Some(params));
     let reply = pooled_server
-        .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
+        .request(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
         .await?;
     if matches!(reply, RawReply::Result(_)) {
         *pooled_server.log_level.current.lock() = session_now(pooled_server).map(|session| (session, level));

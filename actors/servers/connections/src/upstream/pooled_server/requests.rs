@@ -1,12 +1,9 @@
-//! A request to a server, from the caller to the connection and back.
+//! A request over one connection, and its reply.
 //!
-//! Each layer is named after what it adds:
-//! - `request_filtered`: removes invalid tools from lists, and merges the log levels of all clients
-//! - `request_traced`: records the request as a step of the caller's trace, and tells the caller of lost state
-//! - `call_with_retries`: repeats a lost call, if that is harmless
-//! - `call_with_circuit_breaker`: rejects the call while the circuit is open, and ends it when it is cancelled or
-//!   times out
-//! - `send_on_live_connection`: waits for a connection
+//! - `request_for_client` removes invalid tools from lists, and merges the log levels of all clients.
+//! - `request` is a step of the caller's trace, and tells the caller of lost state. A lost call branches off into `repeat`.
+//! - `attempt` rejects the call while the circuit is open, and ends it when it is cancelled or times out.
+//! - `send_on_live_connection` waits for a connection, and passes the call to its transport.
 
 use std::collections::HashMap;
 use std::pin::pin;
@@ -47,7 +44,7 @@ use troupe_protocol::mcp::frame;
 impl PooledServer {
     /// Makes a request for a client. Removes invalid tools from lists. The server logs at the lowest level that any
     /// of its clients has set.
-    pub async fn request_filtered(
+    pub async fn request_for_client(
         self: &Arc<Self>,
         method: &str,
         envelope: Envelope<'_>,
@@ -59,7 +56,7 @@ impl PooledServer {
         if options.principal.is_none() && matches!(method, method::PING | method::DISCOVER) {
             return boxed(|| busy::probe(self, method, envelope.params, options)).await;
         }
-        let reply = self.request_traced(method, envelope, options).await?;
+        let reply = self.request(method, envelope, options).await?;
         match &reply {
             RawReply::Result(page) if method == method::TOOLS_LIST && lists::has_annotations(page) => {
                 let is_strict = self
@@ -73,7 +70,7 @@ impl PooledServer {
     }
 
     /// Makes a request as a step of the caller's trace. Returns the reply as the server wrote it, apart from a notice of lost state.
-    pub(in crate::upstream) async fn request_traced(
+    pub(in crate::upstream) async fn request(
         self: &Arc<Self>,
         method: &str,
         envelope: Envelope<'_>,
@@ -123,7 +120,18 @@ impl PooledServer {
             self.activity.note_caller(caller);
         }
         // Pinned and borrowed: a future passed by value is stored in both async frames.
-        let work = pin!(self.call_with_retries(call, &outgoing));
+        let work = pin!(async {
+            self.retries.earn();
+            // A health check must notice each loss.
+            let is_probe = matches!(method, method::PING | method::DISCOVER);
+            let again = (!is_probe && self.knows_repeatable(&outgoing) != Some(false)).then(|| call.clone());
+            match (self.attempt(call, &outgoing).await, again) {
+                ((CallOutcome::Fails, lost), Some(again)) => {
+                    boxed(|| self.repeat(again, &outgoing, lost)).await
+                }
+                ((_, reply), _) => reply,
+            }
+        });
         let reply = traced(
             &self.system,
             self.mailbox.path(),
@@ -172,37 +180,29 @@ impl PooledServer {
         self.session.begin_call_in_session(envelope, options, is_process)
     }
 
-    /// Makes a call, and repeats it if it is lost and a second execution is harmless.
-    async fn call_with_retries(
+    /// Repeats a lost call if a second execution is harmless. `reply` is the outcome of the first one.
+    async fn repeat(
         self: &Arc<Self>,
-        mut call: NewCall,
+        call: NewCall,
         outgoing: &OutgoingRequest<'_>,
+        mut reply: Result<RawReply, UpstreamError>,
     ) -> Result<RawReply, UpstreamError> {
-        self.retries.earn();
-        // A health check must notice each loss.
-        let is_probe = matches!(outgoing.method, method::PING | method::DISCOVER);
-        let again = (!is_probe && self.knows_repeatable(outgoing) != Some(false)).then(|| call.clone());
-        let mut retries = 0;
-        loop {
-            let (outcome, reply) = self.call_with_circuit_breaker(call, outgoing).await;
-            let may_repeat = outcome == CallOutcome::Fails && retries < RETRIES_MAX;
-            if !may_repeat {
-                return reply;
-            }
-            let Some(again) = again.as_ref() else {
-                return reply;
-            };
-            if !boxed(|| self.is_repeatable(outgoing)).await {
-                return reply;
+        for retries in 0..RETRIES_MAX {
+            if !self.is_repeatable(outgoing).await {
+                break;
             }
             let pause = retry::BACKOFF.pause(retries, fastrand::f64());
             if outgoing.deadline.remaining() <= pause || !self.retries.take() {
-                return reply;
+                break;
             }
             tokio::time::sleep(pause).await;
-            retries += 1;
-            call = again.clone();
+            let (outcome, next) = self.attempt(call.clone(), outgoing).await;
+            reply = next;
+            if outcome != CallOutcome::Fails {
+                break;
+            }
         }
+        reply
     }
 
     /// Whether a second execution of the request is harmless; `None` if this connection has not read the tools.
@@ -229,7 +229,7 @@ impl PooledServer {
     }
 
     /// Makes a call once, unless the circuit is open. Ends the call when it is cancelled or times out.
-    async fn call_with_circuit_breaker(
+    async fn attempt(
         self: &Arc<Self>,
         call: NewCall,
         outgoing: &OutgoingRequest<'_>,

@@ -250,7 +250,8 @@ async fn a_moving_server_rejects_late_calls() {
     pooled_server.move_away();
     let params = raw(serde_json::json!({ "name": "home", "arguments": {} }));
     let options = CallOptions::own(soon());
-    let late = pooled_server.request_filtered(method::TOOLS_CALL, Envelope::read(params.as_deref()), options);
+    let late =
+        pooled_server.request_for_client(method::TOOLS_CALL, Envelope::read(params.as_deref()), options);
     assert_eq!(late.await.unwrap_err(), UpstreamError::Stopped(name("shell")));
     assert_eq!(bed.upstreams.calls_in_flight(), 0);
     assert!(!bed.log().contains(r#""name":"home""#), "{}", bed.log());

@@ -1,9 +1,9 @@
-//! The permit of a request: getting it at the gate, losing it to a changed rule, and recording the end.
+//! The permit of a request: getting it at the gate, losing it to a changed rule, and the cause of a failure.
 
 use std::borrow::Cow;
 
 use troupe_outbound::UpstreamError;
-use troupe_policy::{AccessDenied, CallContext, CallGate, CallPermit, CallRefused, is_server_error};
+use troupe_policy::{AccessDenied, CallContext, CallGate, CallPermit, CallRefused};
 use troupe_protocol::access::ToolAnnotations;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
@@ -100,27 +100,26 @@ impl UpstreamHandle {
         }
     }
 
-    /// Records the end of a request.
-    pub(super) async fn finish(
+    /// Notes for the record why a request has failed.
+    pub(super) async fn note_failure(
         &self,
-        mut permit: CallPermit,
+        permit: &mut CallPermit,
         reply: &Result<RawReply, UpstreamError>,
         request: &CallContext<'_>,
     ) {
-        if reply.as_ref().map_or(true, is_server_error) {
-            permit.note_cause(boxed(|| self.cause_of(reply, request.params())).await);
-            if reply.is_ok()
-                && request.is_tool_call()
-                && let Some((pool, _)) = self.connection()
-                && let Some(tool) = request.name()
-            {
-                pool.note_tool_error(self.name(), &tool);
-            }
-            if reply.is_ok() && boxed(|| self.lacks_tool(request)).await {
-                permit.refuse(Code::ToolNotFound);
-            }
+        permit.note_cause(self.cause_of(reply, request.params()).await);
+        if reply.is_err() {
+            return;
         }
-        permit.finish(reply);
+        if request.is_tool_call()
+            && let Some((pool, _)) = self.connection()
+            && let Some(tool) = request.name()
+        {
+            pool.note_tool_error(self.name(), &tool);
+        }
+        if self.lacks_tool(request).await {
+            permit.refuse(Code::ToolNotFound);
+        }
     }
 
     /// Whether the request calls a tool that the server does not list. The server's error is then no fault of the server.

@@ -16,8 +16,8 @@ use crate::upstream::in_flight::options::CallOptions;
 use crate::upstream::params::Envelope;
 
 impl UpstreamHandle {
-    /// As [`UpstreamHandle::forward`]; the caller receives everything but the reply through the screen.
-    pub(super) async fn forward_screened(
+    /// As [`UpstreamHandle::send`]; the caller receives everything but the reply through the screen.
+    pub(super) async fn send_screened(
         &self,
         request: &CallContext<'_>,
         mut options: CallOptions,
@@ -42,7 +42,7 @@ impl UpstreamHandle {
             Some(listed) => Envelope::read(Some(listed)),
             None => request.envelope,
         };
-        let mut forwarding = pin!(self.forward(request.method, envelope, options));
+        let mut forwarding = pin!(self.send(request.method, envelope, options));
         let Some(screen) = screen else {
             return forwarding.await;
         };
