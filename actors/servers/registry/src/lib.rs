@@ -5,6 +5,8 @@
 //! when another node was faster, it decides again. It follows what all nodes write, and publishes a new [`RegistryView`],
 //! from which everyone reads without asking it.
 //!
+//! What is stored under a server's name follows a rename in the same write. A removal or another origin soft-deletes it for seven days.
+//!
 //! # Layout
 //! - `messages`: messages to the registry, [`RegistryHandle`]
 //! - `state`: its decisions, pure; `record`: what is stored, and which version is the latest; `storage`: the replicated records

@@ -5,6 +5,8 @@
 //!
 //! A served request that is no call, such as a list, is counted only after such a request of its client has failed. It must offset that
 //! failure, but must not hide a client that connects, lists and is then refused each call.
+//!
+//! Panics before the gate and oversized headers are not counted. The calls of a stalled node count twice.
 
 use std::cell::Cell;
 

@@ -1,6 +1,8 @@
 //! The state that all handles and actors of upstream servers share: the connections of this node, and the status of
 //! other nodes.
 //!
+//! The view of servers is filled before any actor starts, because actors start side by side and some delete what belongs to no server.
+//!
 //! # Layout
 //! - here: finding and creating connections; `finishing`: those whose server has moved; `messages`: to the pool's actors
 //! - `sessions`: which node has the connection of a legacy session

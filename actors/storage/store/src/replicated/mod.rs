@@ -5,6 +5,9 @@
 //! [`ReplicatedState`], and since a guard compares records and nothing else, all of them apply the same batches. Who keeps
 //! in memory what such a tree says follows the feed ([`TreeFeed`]) and reads again what has changed.
 //!
+//! After a conflict, `retry_on_conflict!` has the writer decide again. Conflicts that are answers, the steps of conversations and the
+//! quota's loop stay with their features.
+//!
 //! A store without a log ([`Store::set_replication`](super::Store::set_replication)) applies writes by itself, durably, as
 //! the trees of one node do. Once a log was applied to a store, it takes no other writes.
 //!

@@ -4,6 +4,10 @@
 //! server that is not placed, its own. The runner makes the ordinary request in a task of its own. Only notifications and questions pass
 //! from it to the caller; every caller takes the outcome from the record.
 //!
+//! An equal call is a new one only while the first caller waits, after the outcome was delivered, was discarded or has expired, or if
+//! the tool is read-only and its result is out of date. Such a result is never a plain success. The call's end is written after a second
+//! node has the result, if one takes it in time.
+//!
 //! # Layout
 //! - here: reading, listing and cancelling
 //! - `caller`: the request that waits; `order`: what a runner needs to know; `runner`: the call itself, and the actor with its task

@@ -1,4 +1,5 @@
-//! What the console's map draws besides the overview: links, placements and traffic.
+//! What the console's map draws besides the overview: links, placements and traffic. Only an open map asks, and a call does
+//! nothing for it.
 
 use std::collections::BTreeMap;
 

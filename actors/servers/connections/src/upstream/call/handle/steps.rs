@@ -2,6 +2,9 @@
 //!
 //! Its caller has routed it: a handle stands for one connection. What is rare branches off in a boxed future, so that other requests
 //! reserve no memory for it: a long call (`long`), guards (`guarded`), an approval (`approval`), another node (`placed`).
+//!
+//! A call touches no disk, unless it is a long call, outdates one, or concerns a rule with `after`. The first call of the day is
+//! stored, too: that of a client in a session at a URL, and that of a window or MCP session at a process that may keep state.
 
 use std::sync::Arc;
 
