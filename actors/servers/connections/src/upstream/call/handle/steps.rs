@@ -8,12 +8,13 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CallContext, CallSource, is_server_error};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::method;
-use troupe_runtime::{boxed, boxed_future};
+use troupe_runtime::boxed;
 
 use super::approval::NotEntered;
 use super::guarded::GuardOutcome;
@@ -45,36 +46,38 @@ impl UpstreamHandle {
     ///
     /// # Errors
     /// [`UpstreamError`]. A JSON-RPC error of the server is a reply.
-    #[boxed_future]
-    pub async fn call(
-        &self,
-        method: &str,
+    pub fn call<'a>(
+        &'a self,
+        method: &'a str,
         params: Option<Params>,
         mut options: CallOptions,
-    ) -> Result<RawReply, UpstreamError> {
-        let envelope = Envelope::of(params.as_ref());
-        let is_for_client = matches!(
-            options.source,
-            CallSource::Mcp | CallSource::Server | CallSource::Virtual(_)
-        );
-        let is_notice_declared = options.is_notice_declared;
-        let mut tool = None;
-        if is_for_client && method == method::TOOLS_CALL {
-            tool = envelope.subject(method);
-        }
-        let reply = if let Some(answer_within) = self.answer_within(method, envelope) {
-            // Its runner takes the steps, on the server's node.
-            boxed(|| self.request_long(params, options, answer_within)).await?
-        } else {
-            options.long_call = None;
-            self.take_steps(method, params, options, None).await?
-        };
-        match tool {
-            Some(tool) if is_with_notice(&reply) => {
-                Ok(boxed(|| self.with_structured_notice(&tool, reply, is_notice_declared)).await)
+    ) -> BoxFuture<'a, Result<RawReply, UpstreamError>> {
+        // Not `#[boxed_future]`, which would copy the whole future into its box.
+        boxed(|| async move {
+            let envelope = Envelope::of(params.as_ref());
+            let is_for_client = matches!(
+                options.source,
+                CallSource::Mcp | CallSource::Server | CallSource::Virtual(_)
+            );
+            let is_notice_declared = options.is_notice_declared;
+            let mut tool = None;
+            if is_for_client && method == method::TOOLS_CALL {
+                tool = envelope.subject(method);
             }
-            _ => Ok(reply),
-        }
+            let reply = if let Some(answer_within) = self.answer_within(method, envelope) {
+                // Its runner takes the steps, on the server's node.
+                boxed(|| self.request_long(params, options, answer_within)).await?
+            } else {
+                options.long_call = None;
+                self.take_steps(method, params, options, None).await?
+            };
+            match tool {
+                Some(tool) if is_with_notice(&reply) => {
+                    Ok(boxed(|| self.with_structured_notice(&tool, reply, is_notice_declared)).await)
+                }
+                _ => Ok(reply),
+            }
+        })
     }
 
     /// `runner` is that of a long call.
