@@ -301,7 +301,7 @@ impl RequestExchanger {
             (Era::Modern, Era::Legacy, _) => {
                 boxed(|| self.bridged(exchange, params.map(Params::into_text))).await
             }
-            _ => self.plain(exchange, params).await,
+            _ => self.without_questions(exchange, params).await,
         }
     }
 
@@ -326,7 +326,7 @@ impl RequestExchanger {
     }
 
     /// Makes a request of whose client nothing can be asked, or need not be here.
-    async fn plain(
+    async fn without_questions(
         &self,
         exchange: &Exchange<'_>,
         params: Option<Params>,
@@ -344,7 +344,7 @@ impl RequestExchanger {
         mut params: Option<Box<RawValue>>,
     ) -> Result<RawReply, GatewayRefusal> {
         let Some(to_client) = exchange.notifications else {
-            return self.plain(exchange, params.map(Params::from)).await;
+            return self.without_questions(exchange, params.map(Params::from)).await;
         };
         let server = exchange.server;
         params = bridge::with_log_level(params, session.log_level().as_str());
@@ -373,7 +373,7 @@ impl RequestExchanger {
         params: Option<Params>,
     ) -> Result<RawReply, GatewayRefusal> {
         let Some(to_client) = exchange.notifications else {
-            return self.plain(exchange, params).await;
+            return self.without_questions(exchange, params).await;
         };
         let (to, mut questions) = QuestionsTo::channel(exchange.profile);
         let options = CallOptions {
@@ -424,7 +424,7 @@ impl RequestExchanger {
         // Only some clients want log messages, and a legacy server does not know which.
         let is_plain = !exchange.profile.can_be_asked() && exchange.notifications.is_none();
         if state.is_none() && (is_plain || !may_want_input(exchange.method)) {
-            return self.plain(exchange, params.map(Params::from)).await;
+            return self.without_questions(exchange, params.map(Params::from)).await;
         }
         let whose = StateOwner {
             principal: &exchange.client.principal,

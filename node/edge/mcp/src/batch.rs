@@ -28,7 +28,7 @@ pub(super) async fn receive(
     if context.headers.session_id.is_none() {
         return Err(RequestFault::not_a_message(&ParseError::Batch));
     }
-    if let Some(answer) = forward::hand_on(context, Method::POST, headers, None).await? {
+    if let Some(answer) = forward::to_node_of_session(context, Method::POST, headers, None).await? {
         return Ok(answer);
     }
     let session = legacy::session_of(context).await?;

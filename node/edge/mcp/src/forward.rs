@@ -40,7 +40,7 @@ const GONE_KNOWN_TIMEOUT: Duration = Duration::from_secs(3);
 /// Timeout for the beginning of a response: longer than any call.
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Response headers that describe the connection, or that this node sets itself.
-const NOT_HANDED_BACK: [HeaderName; 4] = [
+const NOT_RELAYED: [HeaderName; 4] = [
     header::CONNECTION,
     header::TRANSFER_ENCODING,
     header::DATE,
@@ -50,7 +50,7 @@ const NOT_HANDED_BACK: [HeaderName; 4] = [
 /// The response of the node with the session of this request; `None` if this node has it, or if there is no session.
 ///
 /// A `message` that can be repeated safely outlasts the loss of one node during the request.
-pub(super) async fn hand_on(
+pub(super) async fn to_node_of_session(
     context: &MessageContext<'_>,
     method: Method,
     headers: &HeaderMap,
@@ -60,7 +60,7 @@ pub(super) async fn hand_on(
         return Ok(None);
     };
     let sessions = &context.state.sessions;
-    if context.is_handed_on
+    if context.is_forwarded
         && let Some(epoch) = epoch_of(headers)
     {
         sessions.reaches(epoch).await;
@@ -89,7 +89,7 @@ pub(super) async fn hand_on(
         })
     };
     let interrupted_by = || headers.get(INTERRUPTED_BY)?.to_str().ok()?.parse().ok();
-    let mut lost_node = context.is_handed_on.then(interrupted_by).flatten();
+    let mut lost_node = context.is_forwarded.then(interrupted_by).flatten();
     loop {
         let node = match sessions.place(id).await {
             SessionPlace::Here => {
@@ -107,7 +107,7 @@ pub(super) async fn hand_on(
                 }
                 return Ok(None);
             }
-            SessionPlace::At(_) | SessionPlace::Nowhere(_) if context.is_handed_on => {
+            SessionPlace::At(_) | SessionPlace::Nowhere(_) if context.is_forwarded => {
                 return Ok(Some(misdirected(sessions.epoch())));
             }
             SessionPlace::Nowhere(reason) => return Err(no_node(reason)),
@@ -122,7 +122,7 @@ pub(super) async fn hand_on(
                 RequestFault::no_node("the session is moving between nodes")
             }
             Ok(response) => {
-                return Ok(Some(handed_back(
+                return Ok(Some(relay_response(
                     response,
                     &context.state.cluster,
                     node,
@@ -175,7 +175,7 @@ fn is_repeatable(context: &MessageContext<'_>, message: &Message<'_>) -> bool {
 ///
 /// # Errors
 /// When the node is up but did not respond. The call is still suspended, and the client can retry.
-pub(super) async fn hand_to(
+pub(super) async fn to_node_of_call(
     context: &MessageContext<'_>,
     node: NodeId,
     headers: &HeaderMap,
@@ -184,7 +184,14 @@ pub(super) async fn hand_to(
     let until = Instant::now() + cluster.with_failover(PATIENCE);
     while is_alive(cluster, node) {
         let error = match ask(context, node, &Method::POST, headers, None).await {
-            Ok(response) => return Ok(Some(handed_back(response, cluster, node, || None::<fn(NodeId)>))),
+            Ok(response) => {
+                return Ok(Some(relay_response(
+                    response,
+                    cluster,
+                    node,
+                    || None::<fn(NodeId)>,
+                )));
+            }
             Err(error) => error,
         };
         if let PeerError::Lost(detail) = error {
@@ -242,14 +249,14 @@ async fn ask(
 }
 
 /// The response without the headers of the connection between the nodes. Its stream ends with the node.
-fn handed_back<R: FnOnce(NodeId) + Send + 'static>(
+fn relay_response<R: FnOnce(NodeId) + Send + 'static>(
     response: Response,
     cluster: &ClusterHandle,
     node: NodeId,
     loss_recorder: impl FnOnce() -> Option<R>,
 ) -> Response {
     let (mut parts, body) = response.into_parts();
-    for name in NOT_HANDED_BACK {
+    for name in NOT_RELAYED {
         parts.headers.remove(name);
     }
     let is_stream = parts

@@ -294,7 +294,7 @@ async fn take(
         .find(id, &owner, &context.endpoint)
     else {
         // The stream may be open on another node.
-        let answer = forward::hand_on(context, Method::POST, headers, None).await?;
+        let answer = forward::to_node_of_session(context, Method::POST, headers, None).await?;
         return answer.ok_or_else(RequestFault::unknown_stream);
     };
     let session = to_client.session.get();

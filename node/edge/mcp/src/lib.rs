@@ -15,6 +15,9 @@
 //! Which server answers and how, sessions and notices: `troupe_calls`. Host, origin and caller are checked
 //! before a handler here runs.
 //!
+//! A call takes these steps: `McpPost::answer` (trace and caller), `handle_post` (headers and body), `dispatch_by_era`, the `receive` of its
+//! era (session), and that era's `call`, which passes it to the gateway and writes the response.
+//!
 //! A `POST` to one of these paths skips the HTTP router, because the router would take a tenth of a call's
 //! instructions. Everything before a handler (trace, host and origin, caller and role) is one function for both ways,
 //! and a test compares their answers.
@@ -194,7 +197,7 @@ impl McpPost {
                 return unauthenticated().into_response();
             };
             let endpoint = self.endpoint(&state, &caller, request.uri().path()).await;
-            let received = take(&state, caller, endpoint, request).await;
+            let received = handle_post(&state, caller, endpoint, request).await;
             received.unwrap_or_else(RequestFault::into_response)
         };
         trace::answer(&state, self.on_route(), request, handler).await
@@ -209,7 +212,7 @@ struct MessageContext<'a> {
     headers: McpHeaders<'a>,
     accepts: AcceptedFormats,
     /// Whether another node forwarded the request.
-    is_handed_on: bool,
+    is_forwarded: bool,
     /// The body, if there is one. Tasks that handle the message share it, so that it uses the memory budget until they are done,
     /// even if the client disconnects earlier.
     body: Option<WholeBody>,
@@ -237,7 +240,7 @@ impl<'a> MessageContext<'a> {
         Ok(Self {
             state,
             endpoint,
-            is_handed_on: caller.proof == Proof::Node,
+            is_forwarded: caller.proof == Proof::Node,
             principal: caller.principal,
             headers,
             accepts,
@@ -416,11 +419,11 @@ async fn receive(
     at: Result<PathEndpoint, RequestFault>,
     request: Request,
 ) -> Result<Response, RequestFault> {
-    take(&state, caller, at.map(|PathEndpoint(endpoint)| endpoint), request).await
+    handle_post(&state, caller, at.map(|PathEndpoint(endpoint)| endpoint), request).await
 }
 
-/// Receives and handles a message.
-async fn take(
+/// Checks the headers, reads the message, and passes it on.
+async fn handle_post(
     state: &McpState,
     caller: Caller,
     endpoint: Result<McpEndpoint, RequestFault>,
@@ -446,10 +449,10 @@ async fn take(
         Err(error) => return Err(RequestFault::not_a_message(&error)),
     };
     let received = match client_trace::parent_of(state, &message) {
-        None => answer(&context, &message, &parts.headers).await,
+        None => dispatch_by_era(&context, &message, &parts.headers).await,
         // Boxed, because it is rare.
         Some(parent) => {
-            let answered = || answer(&context, &message, &parts.headers);
+            let answered = || dispatch_by_era(&context, &message, &parts.headers);
             boxed(|| client_trace::within(state, parent, &message, answered())).await
         }
     };
@@ -465,7 +468,7 @@ async fn with_request_id(state: &McpState, request: Request, fault: RequestFault
     }
 }
 
-async fn answer(
+async fn dispatch_by_era(
     context: &MessageContext<'_>,
     message: &Message<'_>,
     headers: &HeaderMap,
@@ -523,7 +526,7 @@ async fn open(
     all_headers: HeaderMap,
 ) -> Result<Response, RequestFault> {
     let context = MessageContext::of_stream(&state, endpoint, caller, &all_headers)?;
-    match forward::hand_on(&context, Method::GET, &all_headers, None).await? {
+    match forward::to_node_of_session(&context, Method::GET, &all_headers, None).await? {
         Some(answer) => Ok(answer),
         None => legacy::open_stream(&context, &all_headers).await,
     }
@@ -537,7 +540,7 @@ async fn end(
     all_headers: HeaderMap,
 ) -> Result<Response, RequestFault> {
     let context = MessageContext::of_session(&state, endpoint, caller, &all_headers)?;
-    match forward::hand_on(&context, Method::DELETE, &all_headers, None).await? {
+    match forward::to_node_of_session(&context, Method::DELETE, &all_headers, None).await? {
         Some(answer) => Ok(answer),
         None => legacy::end_session(&context).await,
     }

@@ -49,9 +49,9 @@ pub(super) async fn receive(
         _ => {
             let params = message.params.map(Params::from);
             let elsewhere = context.state.gateway.parked_at(params.as_ref());
-            if !context.is_handed_on
+            if !context.is_forwarded
                 && let Some(node) = elsewhere
-                && let Some(answer) = boxed(|| forward::hand_to(context, node, headers)).await?
+                && let Some(answer) = boxed(|| forward::to_node_of_call(context, node, headers)).await?
             {
                 return Ok(answer);
             }
