@@ -1,7 +1,7 @@
 //! Live connections to MCP servers: processes and HTTP servers, both eras of the protocol.
 //!
 //! # Layout
-//! A module uses only those in the lines below it.
+//! A module uses only those that follow it in this list.
 //! - `assembly`: puts the parts together; `host`: answers other nodes for the servers that run here
 //! - `call`: [`UpstreamsHandle`], and the steps of a call; `long`: calls that continue without their caller. These two use each
 //!   other, because a long call branches off from the steps, and its runner takes the same steps on the server's node

@@ -1,7 +1,7 @@
 //! All processes of one server on this node, for the component that moves and copies the server's files.
 //!
 //! # Layout
-//! - `disk_writes`: evidence of such files; `process_tree`: what the system tells about a process
+//! - `disk_writes`: evidence that a process has written files; `process_tree`: what the system tells about a process
 //! - `running_calls`: the moments between calls, for copies of files
 
 pub(super) mod disk_writes;

@@ -1,4 +1,12 @@
 //! The handle of all servers, for the rest of the node.
+//!
+//! # Layout
+//! - `server`: the handle of one server; `sharing`, `accounts`: which connection a caller gets
+//! - `steps`: a request, from its check to its record. Its parts are `permits`, `guarded`, `approval`, `screened`, `notices` and
+//!   `error_message`
+//! - `requests`: notifications and headers; `lists`, `stored_lists`, `instructions`: what servers offer
+//! - `sessions`, `windows`: the events of clients
+//! - `parts`: the way to the other jobs, which are `logins`, `placement`, `preparation`, `trials` and `sandboxes`
 
 use std::collections::HashMap;
 use std::sync::Arc;

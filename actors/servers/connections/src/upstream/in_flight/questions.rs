@@ -1,6 +1,6 @@
 //! Requests that a session-based server sends to its client during a call, such as `elicitation/create`.
 //!
-//! Troupe forwards them to the client whose call the server works on; `calls/attribution.rs` identifies the client.
+//! Troupe forwards them to the client whose call the server works on; `attribution.rs` identifies the client.
 
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};

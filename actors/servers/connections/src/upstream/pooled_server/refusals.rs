@@ -1,4 +1,4 @@
-//! What a sandbox has refused, with the remedy: in a failed call.
+//! Adds to a failed call what its sandbox has refused, and the remedy.
 //!
 //! A refusal does not name its call. If the process has also worked for another caller meanwhile, a caller reads only the hosts and
 //! paths in the call's own arguments. Only administrators can infer from a refusal that a file exists.

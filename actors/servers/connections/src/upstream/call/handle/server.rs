@@ -1,4 +1,4 @@
-//! The handle of one server, and what it knows of the server. See also `requests`, `permits` and `lists`.
+//! The handle of one server, and what it knows of the server. Its requests are in `steps`.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,10 +1,14 @@
 //! The steps of a request, from where all ways in meet: check, enter, send, check the result, record.
 //!
-//! Its caller has routed it: a handle stands for one connection. What is rare branches off in a boxed future, so that other requests
-//! reserve no memory for it: a long call (`long`), guards (`guarded`), an approval (`approval`), another node (`placed`).
+//! The request is already routed, because a handle stands for one connection. What is rare branches off in a boxed future, so that other
+//! requests reserve no memory for it: a long call (`long`), guards (`guarded`), an approval (`approval`), another node (`placed`). A
+//! request that does not enter is recorded by the step that refuses it.
 //!
-//! A call touches no disk, unless it is a long call, outdates one, or concerns a rule with `after`. The first call of the day is
-//! stored, too: that of a client in a session at a URL, and that of a window or MCP session at a process that may keep state.
+//! A call touches the disk only in these cases:
+//! - It is a long call, or makes the result of one out of date.
+//! - It concerns a rule with `after`.
+//! - It is a client's first call of the day in a session at a URL.
+//! - It is the first call of the day of a window or MCP session at a process that may keep state.
 
 use std::sync::Arc;
 
@@ -30,7 +34,7 @@ impl UpstreamHandle {
     /// As [`Self::call`], for parameters whose envelope is not read yet.
     ///
     /// # Errors
-    /// As there.
+    /// As [`Self::call`].
     pub async fn request(
         &self,
         method: &str,
@@ -80,7 +84,7 @@ impl UpstreamHandle {
         })
     }
 
-    /// `runner` is that of a long call.
+    /// Takes a request through the steps. The runner of a long call passes itself as `runner`.
     pub(in crate::upstream) async fn take_steps(
         &self,
         method: &str,
@@ -91,6 +95,7 @@ impl UpstreamHandle {
         let gate = self.gate();
         let principal = match &options.principal {
             Some(principal) if !gate.is_open() => Arc::clone(principal),
+            // Troupe's own requests, such as health checks, have no caller to check or record.
             _ => return self.send(method, Envelope::of(params.as_ref()), options).await,
         };
         // Moved, not cloned: only the gate and the guards read them.
@@ -103,7 +108,7 @@ impl UpstreamHandle {
             ..CallContext::new(&source, &principal, self.name(), method, None)
         };
 
-        // Check: guards may change the parameters, so all later steps see those that the server will get.
+        // Check: guards see what rules and limits would permit. Later steps see the parameters as guards have changed them.
         let mut guarded = None;
         if runner.is_some() || gate.is_guarded() {
             match boxed(|| self.guard_request(&request, &mut params, deadline)).await? {
