@@ -73,7 +73,11 @@ impl UpstreamConnectionPool {
             && (key.is_legacy || !self.is_modern(name))
             && !self.is_personal(name)
             && self.places_sessions();
-        is_placed.then(|| self.cluster.locate(&address_of(name, &key.identity)))
+        is_placed.then(|| match self.find(name, key) {
+            // Its address has a digest, which need not be computed for each call.
+            Some(connection) => self.cluster.locate(&connection.placement.address),
+            None => self.cluster.locate(&address_of(name, &key.identity)),
+        })
     }
 }
 
