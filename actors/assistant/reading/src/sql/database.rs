@@ -240,14 +240,7 @@ fn load(
             "{rows} have nothing in “{name}”, and may belong to a name in another row."
         ));
     }
-    let below = written.figures_below(text);
-    if below.len() > 1 {
-        let lines = below.iter().map(|line| shortened(&shown(line), ROW_CHARS_MAX));
-        table.add_doubt(format!(
-            "Below the table, and not counted: {}.",
-            lines.collect::<Vec<_>>().join("; ")
-        ));
-    }
+    note_figures_below(&mut table, written, text);
     if !totals.is_empty() {
         let count = counted(survey.totals.left_out.len(), "row");
         let rows = totals.join("; ");
@@ -256,6 +249,17 @@ fn load(
             .push(format!("Left out as totals of other rows: {count} ({rows})."));
     }
     Ok(table)
+}
+
+fn note_figures_below(table: &mut Table, written: &Written<'_>, text: &str) {
+    let below = written.figures_below(text);
+    if below.len() > 1 {
+        let lines = below.iter().map(|line| shortened(&shown(line), ROW_CHARS_MAX));
+        table.add_doubt(format!(
+            "Below the table, and not counted: {}.",
+            lines.collect::<Vec<_>>().join("; ")
+        ));
+    }
 }
 
 impl Table {
