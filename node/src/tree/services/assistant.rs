@@ -5,8 +5,7 @@ use std::sync::Arc;
 use troupe_config::Config;
 use troupe_connections::health::{self, HealthHandle};
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_conversation::model_services::OfflineServerLookup;
-use troupe_conversation::model_services::{IntroductionLookup, ModelServices};
+use troupe_conversation::model_services::ModelServices;
 use troupe_conversation::{ConversationServices, ConversationsHandle};
 use troupe_documents::DocumentsHandle;
 use troupe_documents::ProducedFiles;
@@ -87,8 +86,6 @@ pub(super) fn build(
     )?;
     let (documents, documents_child) = documents::build(config, ground, &router, &vision, access.policy())?;
     let calculator = builtin::calculator();
-    let introduction = introductions::lookup(registry.clone(), upstreams, store);
-    let offline_servers = introductions::offline_servers(health.clone(), access.policy().clone());
     let services = ConversationServices {
         store: ground.store.clone(),
         router: router.clone(),
@@ -103,7 +100,7 @@ pub(super) fn build(
             file_bytes_max: config.documents.file_bytes_max.count(),
         })),
         for_tools: builtin::for_tools(&documents, &calculator),
-        for_model: for_model(&documents, &language_model, introduction, offline_servers),
+        for_model: for_model(ground, records, upstreams, &health, &documents, &language_model),
     };
     let (conversations, conversations_child) =
         ConversationsHandle::build(system, top.child("conversations"), services)?;
@@ -144,11 +141,15 @@ pub(super) fn build(
 }
 
 fn for_model(
+    ground: &ServiceDependencies<'_>,
+    records: &RecordHandles,
+    upstreams: &UpstreamsHandle,
+    health: &HealthHandle,
     documents: &DocumentsHandle,
     models: &LanguageModelHandle,
-    introduction: IntroductionLookup,
-    offline_servers: OfflineServerLookup,
 ) -> ModelServices {
+    let introduction = introductions::lookup(records.registry.clone(), upstreams, ground.store);
+    let offline_servers = introductions::offline_servers(health.clone(), records.access.policy().clone());
     ModelServices {
         attachments: Some(Arc::new(documents.clone())),
         meter: Some(Arc::new(models.clone())),
