@@ -113,7 +113,7 @@ impl Sheet<'_> {
         let is_current = self.profile.head.iter().any(|term| term == "current");
         let takes_day =
             |slot: &Slot<'_>| matches!(slot.role, Role::Date | Role::DateTime | Role::DateInWords);
-        let knows_past = !is_current || self.slots.iter().any(takes_day);
+        let knows_other_days = !is_current || self.slots.iter().any(takes_day);
         let has_place = |at: usize| {
             let question = self.question;
             let word = self.question.word(at);
@@ -127,8 +127,8 @@ impl Sheet<'_> {
                             .any(|slot| slot.parameter.name.eq_ignore_ascii_case(word))
                 }
                 Some(_) => false,
-                // The current weather does not say what the weather was.
-                None if !knows_past && tense::looks_back(word) => false,
+                // The current weather does not say what the weather was, or will be.
+                None if !knows_other_days && (tense::looks_back(word) || word == "will") => false,
                 None if question.is_filler(at) => true,
                 // Unless the message repeats what the tool does.
                 None if question.binds[at] => {
