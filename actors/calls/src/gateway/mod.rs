@@ -7,6 +7,7 @@
 //! does not cross eras or nodes, notifications about tasks are not sent, and clients run no tasks for servers.
 //!
 //! # Layout
+//! - [`route`]: the steps from a request to its server; [`reply`]: the reply in the client's era; [`log_level`]: a session's level
 //! - [`assembly`]: the parts, and which of them each uses; [`connector`]: the connection for a request
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
 //! - [`newer_era`]: requests that a shared process can serve only in the newer era
@@ -34,13 +35,16 @@ pub mod input;
 pub mod introduction;
 mod links;
 mod listings;
+mod log_level;
 mod long_calls;
 pub mod newer_era;
 mod offers;
 mod permitted;
 pub mod refusal;
 mod repeat;
+mod reply;
 mod resolve;
+mod route;
 mod script;
 mod skills;
 pub mod subscriptions;
@@ -49,7 +53,6 @@ mod unavailable;
 pub mod url_elicitation;
 mod virtual_server;
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,7 +63,6 @@ use compact_str::CompactString;
 use connector::ServerConnector;
 use counting::RefusalCounter;
 use exchange::RequestExchanger;
-use futures::future::BoxFuture;
 use introduction::EndpointIntroducer;
 use long_calls::LongCallReader;
 use permitted::ServerDirectory;
@@ -70,31 +72,23 @@ use subscriptions::ResourceSubscriptions;
 use tasks::of_long_call::ExposedTasks;
 use tasks::support::TaskDeclarations;
 use tokio::sync::mpsc;
-use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{
     CallOptions, CallTimeout, Envelope, ParamHeaders, Params, UpstreamsHandle, WindowEvent,
 };
-use troupe_outbound::UpstreamError;
-use troupe_policy::early;
 use troupe_protocol::access::{Identity, Principal};
-use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
-use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
-use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, Profile, method};
-use troupe_protocol::server::{Audience, ServerName};
+use troupe_protocol::jsonrpc::RawMessage;
+use troupe_protocol::mcp::{ClientCapabilities, Era, Profile};
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
-use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
+use troupe_runtime::{Deadline, OpaqueArc, boxed_future};
 use virtual_server::VirtualEndpoints;
 
-use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 use crate::sessions::messages::{SessionError, SessionsHandle};
 use crate::sessions::session::Session;
 use crate::suspended::ParkingHandle;
-use crate::translation::bridge;
 use crate::translation::merge::PageLimits;
-use refusal::GatewayRefusal;
 pub use script::CallInScript;
 
 /// The member of a retry's parameters that names the call to continue (2026-07-28, basic/patterns/mrtr).
@@ -262,70 +256,6 @@ impl Gateway {
         &self.parts.virtual_endpoints
     }
 
-    /// The answer to a request. What goes wrong on the way is an answer too.
-    pub fn answer(&self, request: ClientRequest) -> BoxFuture<'_, GatewayResponse> {
-        boxed(|| early::as_one_request(self.answer_request(request)))
-    }
-
-    async fn answer_request(&self, mut request: ClientRequest) -> GatewayResponse {
-        call_tool::drop_arguments(&mut request);
-        let era = request.client.era;
-        let audience = Audience::of(&request.client.principal);
-        let requested = request.method.clone();
-        let is_tool_call = requested == method::TOOLS_CALL;
-        let endpoint = request.endpoint.clone();
-        let principal = Arc::clone(&request.client.principal);
-        let takes_task = is_tool_call && tasks::takes_task(&request.client, request.envelope());
-        // Boxed: each is large, and who waits for this would have to have room for all of them at once.
-        let about_long_call = match long_calls::named_in(&request) {
-            Some(id) => boxed(|| self.parts.exposed_tasks.about_long_call(id, &request))
-                .await
-                .transpose(),
-            None => None,
-        };
-        let answered = match (about_long_call, &endpoint) {
-            (Some(answered), _) => answered,
-            _ if is_subscriber(&request) => {
-                boxed(|| self.parts.subscriptions.answer_subscriber(&request)).await
-            }
-            (_, McpEndpoint::Aggregate) => boxed(|| self.parts.aggregate.answer_for_all(request)).await,
-            (_, McpEndpoint::Server(server)) => boxed(|| self.pass_through(server, request)).await,
-            (_, McpEndpoint::Virtual(name)) => {
-                boxed(|| self.parts.virtual_endpoints.answer_for_virtual(name, request)).await
-            }
-        };
-        match &answered {
-            Ok(_) => self.parts.counter.count_served(&principal, &requested),
-            Err(_) if early::is_counted() => {}
-            Err(refusal) => self
-                .parts
-                .counter
-                .count_refusal(&endpoint, &principal, &requested, refusal),
-        }
-        match answered.map_err(|refusal| self.parts.directory.told_to(audience, refusal)) {
-            Err(GatewayRefusal::Upstream(UpstreamError::EarlierCall(call))) => {
-                boxed(|| {
-                    self.parts
-                        .long_calls
-                        .about_earlier_call(call, &endpoint, &principal, era, takes_task)
-                })
-                .await
-            }
-            Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
-                tasks::of_long_call::created(&call, era)
-            }
-            Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) => long_calls::describe(
-                &call,
-                self.parts.long_calls.reader_at(&endpoint, &principal).as_deref(),
-                era,
-            ),
-            Ok(answer) if matches!(endpoint, McpEndpoint::Server(_)) => answer,
-            Ok(answer) => answer.without_status(),
-            Err(refusal) if is_tool_call => refusal.into_tool_answer(&endpoint, era),
-            Err(refusal) => refusal.into_answer_at(&endpoint, era),
-        }
-    }
-
     /// Passes a legacy client's notification on to its server, on the connection of clients like it. A notification that is
     /// not accepted in time is lost.
     pub fn notify(&self, session: &Arc<Session>, method: &str, params: Option<&RawValue>) {
@@ -407,47 +337,6 @@ impl Gateway {
             .elsewhere(&Envelope::of(params).request_state()?)
     }
 
-    async fn pass_through(
-        &self,
-        server: &ServerName,
-        request: ClientRequest,
-    ) -> Result<GatewayResponse, GatewayRefusal> {
-        if call_tool::is_wrapped(server, &request) {
-            return self.parts.forwarder.call_wrapped(server, request).await;
-        }
-        let began = Instant::now();
-        let upstream = self.parts.connector.connect_for(server, &request).await?;
-        let wanted = wanted_log_level(&request)?;
-        if let Some(answer) = answer_here(request.client.era, upstream.era(), &request.method) {
-            note_wanted(wanted);
-            return answer;
-        }
-        let client_era = request.client.era;
-        let method = request.method.clone();
-        let listed = permitted::kind_of(&method).map(|kind| (kind, request.client.principal.clone()));
-        let (server_era, mut reply) = self
-            .parts
-            .exchanger
-            .exchange_in_either_era(server, upstream, request, None, began)
-            .await?;
-        if let Some((kind, principal)) = listed {
-            reply = self
-                .parts
-                .directory
-                .permitted_page(&principal, server, kind, reply);
-            if kind == ListKind::Tools && client_era == Era::Legacy {
-                reply = self.parts.task_declarations.page_with_long_calls(server, reply);
-            }
-        }
-        // A server that refuses the level sends what it sent before.
-        note_wanted(if matches!(reply, RawReply::Result(_)) {
-            wanted
-        } else {
-            None
-        });
-        translate(server, server_era, client_era, &method, reply)
-    }
-
     /// The session of this name, if it is this owner's and on this node. One that another node had until now gets its
     /// subscriptions here, too.
     pub async fn session(&self, id: &str, owner: &Principal) -> Option<Arc<Session>> {
@@ -473,111 +362,5 @@ pub(super) fn options_within(
         progress,
         client: client.capabilities.clone(),
         ..CallOptions::on_behalf_of(client.principal.clone(), Deadline::within(timeout.total))
-    }
-}
-
-/// Whether a legacy client subscribes to a resource or unsubscribes. Not every such request reaches the server.
-fn is_subscriber(request: &ClientRequest) -> bool {
-    let method = request.method.as_str();
-    request.client.era == Era::Legacy
-        && matches!(
-            method,
-            method::RESOURCES_SUBSCRIBE | method::RESOURCES_UNSUBSCRIBE
-        )
-}
-
-/// The response to methods that the server's era or the client's does not have; the server is not asked.
-fn answer_here(client: Era, server: Era, method: &str) -> Option<Result<GatewayResponse, GatewayRefusal>> {
-    let not_found = || Some(Err(GatewayRefusal::MethodNotFound(method.to_owned())));
-    match (client, server, method) {
-        // 2026-07-28 has taken these away (changelog).
-        (
-            Era::Modern,
-            _,
-            method::INITIALIZE
-            | method::PING
-            | method::LOGGING_SET_LEVEL
-            | method::RESOURCES_SUBSCRIBE
-            | method::RESOURCES_UNSUBSCRIBE
-            | method::TASKS_RESULT,
-        ) => not_found(),
-        (Era::Legacy, _, method::DISCOVER | method::SUBSCRIPTIONS_LISTEN) => not_found(),
-        // Between legacy peers each client is shown its own ([`crate::gateway::tasks`]); the extension has no such thing.
-        (Era::Legacy, Era::Legacy, method::TASKS_LIST) => None,
-        (_, _, method::TASKS_LIST) => not_found(),
-        (Era::Legacy, Era::Modern, method::PING | method::LOGGING_SET_LEVEL) => {
-            Some(Ok(GatewayResponse::Result("{}".into())))
-        }
-        _ => None,
-    }
-}
-
-/// Notes from which level on a legacy client wants log messages, if this request says so.
-pub(super) fn note_log_level(request: &ClientRequest) -> Result<(), GatewayRefusal> {
-    note_wanted(wanted_log_level(request)?);
-    Ok(())
-}
-
-/// From which level on a legacy client wants log messages, and in which session, if this request says so.
-fn wanted_log_level(request: &ClientRequest) -> Result<Option<(Arc<Session>, LogLevel)>, GatewayRefusal> {
-    let session = request.session.as_ref();
-    if request.method != method::LOGGING_SET_LEVEL {
-        return Ok(None);
-    }
-    let Some(session) = session else {
-        return Ok(None);
-    };
-    let params = request.params.as_deref();
-    let level = params.and_then(|params| edit::string_member(params, "level"));
-    let level = level.and_then(|level| LogLevel::of(&level)).ok_or_else(|| {
-        GatewayRefusal::InvalidParams(
-            "params.level is required and must be a log level such as \"info\"".to_owned(),
-        )
-    })?;
-    Ok(Some((Arc::clone(session), level)))
-}
-
-fn note_wanted(wanted: Option<(Arc<Session>, LogLevel)>) {
-    if let Some((session, level)) = wanted {
-        session.set_log_level(level);
-    }
-}
-
-/// A server's reply as the client's era has it; between peers of one era the very bytes.
-pub(super) fn translate(
-    server: &ServerName,
-    server_era: Era,
-    client_era: Era,
-    method: &str,
-    reply: RawReply,
-) -> Result<GatewayResponse, GatewayRefusal> {
-    match reply {
-        RawReply::Result(result) => {
-            let changed = bridge::result_for(client_era, server_era, method, &result)
-                .map_err(|bridge::InputRequired| GatewayRefusal::InputRequired(server.clone()))?;
-            let changed = owned(changed);
-            Ok(GatewayResponse::Result(changed.unwrap_or_else(|| result.into())))
-        }
-        RawReply::Error(error) if server.is_builtin() && has_invalid_arguments(&error) => Ok(
-            GatewayResponse::Result(call_tool::tool_error(client_era, error.get(), "").into()),
-        ),
-        RawReply::Error(error) => {
-            let changed = owned(bridge::error_for(client_era, server_era, method, &error));
-            Ok(GatewayResponse::of_error(changed.unwrap_or_else(|| error.into())))
-        }
-    }
-}
-
-/// Whether a built-in tool refuses its arguments. The model can correct them, so it must see the error.
-fn has_invalid_arguments(error: &RawValue) -> bool {
-    let code = edit::member(error, "data").and_then(|data| edit::string_member(data, "code"));
-    code.is_some_and(|code| code == Code::ArgumentsInvalid.to_string())
-}
-
-/// The text if it was changed: what was not is moved instead of copied.
-pub(super) fn owned(text: Cow<'_, str>) -> Option<Box<str>> {
-    match text {
-        Cow::Borrowed(_) => None,
-        Cow::Owned(text) => Some(text.into()),
     }
 }

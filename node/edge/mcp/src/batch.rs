@@ -10,9 +10,10 @@ use troupe_calls::Session;
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError};
 use troupe_protocol::mcp::{Era, ProtocolVersion, method};
 
+use crate::context::MessageContext;
 use crate::fault::RequestFault;
 use crate::reply::{accepted, json};
-use crate::{MessageContext, event_stream, forward, legacy};
+use crate::{event_stream, forward, legacy};
 
 /// Largest number of messages in a batch.
 const MESSAGES_MAX: usize = 100;

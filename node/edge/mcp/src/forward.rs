@@ -24,7 +24,7 @@ use troupe_protocol::mcp::method::TOOLS_CALL;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 
-use crate::MessageContext;
+use crate::context::MessageContext;
 use crate::fault::RequestFault;
 
 /// The epoch of the node that sends or returns a request.

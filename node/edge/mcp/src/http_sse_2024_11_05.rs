@@ -31,13 +31,17 @@ use troupe_protocol::mcp::{Era, method};
 use troupe_runtime::Ticker;
 use troupe_runtime::trace;
 
+use crate::context::MessageContext;
+use crate::endpoint::PathEndpoint;
+use crate::era::McpHeaders;
 use crate::fault::RequestFault;
 use crate::legacy::{self, NOTIFICATIONS_MAX};
 use crate::negotiation::{self, AcceptedFormats};
+use crate::post::{read_message, with_request_id};
 use crate::reply::accepted;
 use crate::state::McpState;
 use crate::streams::{StreamItem, ToClient};
-use crate::{McpHeaders, MessageContext, PathEndpoint, forward, read_message, resumption, with_request_id};
+use crate::{forward, resumption};
 
 /// Queue length for a slow client; senders wait when the queue is full.
 const WAITING_MAX: usize = 64;

@@ -23,11 +23,12 @@ use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, method};
 use troupe_runtime::{boxed, trace};
 
+use crate::context::MessageContext;
 use crate::event_stream::{self, NoticeStream};
 use crate::fault::RequestFault;
 use crate::reply::{ReplyTo, accepted};
 use crate::resumption::{self, LastSeen, PendingCall, ResumableSession};
-use crate::{MessageContext, era, forward};
+use crate::{era, forward};
 
 /// Maximum size of the client's description of itself, in bytes: the session stores it.
 const CAPABILITIES_BYTES_MAX: usize = 16 * 1024;

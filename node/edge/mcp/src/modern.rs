@@ -15,13 +15,14 @@ use troupe_protocol::jsonrpc::{Kind, Message, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, meta, method};
 use troupe_runtime::{boxed, trace};
 
+use crate::context::MessageContext;
 use crate::era::{self, RequestMeta};
 use crate::event_stream::{self, NoticeStream};
 use crate::fault::RequestFault;
+use crate::forward;
 use crate::legacy::NOTIFICATIONS_MAX;
 use crate::reply::{ReplyTo, accepted};
 use crate::resumption::PendingCall;
-use crate::{MessageContext, forward};
 
 /// A message of a modern client.
 pub(super) async fn receive(

@@ -26,7 +26,7 @@ use troupe_protocol::jsonrpc::{RawMessage, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::header;
 use troupe_runtime::Ticker;
 
-use crate::MessageContext;
+use crate::context::MessageContext;
 use crate::fault::RequestFault;
 
 /// Reconnection delay for clients, in milliseconds.
