@@ -54,16 +54,34 @@ impl RequestExchanger {
             );
             return Ok((era, with_notice(reply, advice)));
         }
-        let Some((request, older)) = repeatable else {
-            return Ok((era, reply));
-        };
+        match repeatable {
+            Some((request, older)) if matches!(reply, RawReply::Error(_)) => {
+                boxed(|| self.retry_in_newer_era(older, request, reply, timeout, began)).await
+            }
+            _ => Ok((era, reply)),
+        }
+    }
+
+    /// Repeats a request that has failed for its era, or adds the remedy to the error. Any other reply stays as it is.
+    async fn retry_in_newer_era(
+        &self,
+        older: UpstreamHandle,
+        request: ClientRequest,
+        reply: RawReply,
+        timeout: Option<Duration>,
+        began: Instant,
+    ) -> Result<(Era, RawReply), GatewayRefusal> {
+        let server = older.name();
+        let era = Era::Legacy;
         let RawReply::Error(error) = &reply else {
             return Ok((era, reply));
         };
         let Some(refusal) = ErrorObject::read(error).filter(is_about_era) else {
             return Ok((era, reply));
         };
-        let newer = boxed(|| upstreams.in_newer_era(&older, self.connector.deadline(server)));
+        let newer = self
+            .upstreams
+            .in_newer_era(&older, self.connector.deadline(server));
         if let Some(newer) = newer.await {
             let reply = boxed(|| self.exchange(server, newer, request, timeout, began)).await?;
             return Ok((Era::Modern, reply));

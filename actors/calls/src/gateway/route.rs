@@ -1,4 +1,10 @@
-//! The steps from a client's request to the connection of its server.
+//! The steps from a client's request to the connection of its server, and back to the answer.
+//!
+//! 1. [`Gateway::take_steps`] chooses by the endpoint. One of several servers first finds the server by the exposed name.
+//! 2. The connector finds the connection, and the exchanger makes the request in the way that the two eras need.
+//! 3. The reply is translated into the client's era, and a refusal is counted and put into words.
+//!
+//! What is rare branches off in a boxed future: a request about a long call, a subscription, a call that goes on.
 
 use std::sync::Arc;
 
@@ -21,10 +27,10 @@ use crate::endpoint::McpEndpoint;
 impl Gateway {
     /// The answer to a request. What goes wrong on the way is an answer too.
     pub fn answer(&self, request: ClientRequest) -> BoxFuture<'_, GatewayResponse> {
-        boxed(|| early::as_one_request(self.answer_request(request)))
+        boxed(|| early::as_one_request(self.take_steps(request)))
     }
 
-    async fn answer_request(&self, mut request: ClientRequest) -> GatewayResponse {
+    async fn take_steps(&self, mut request: ClientRequest) -> GatewayResponse {
         call_tool::drop_arguments(&mut request);
         let era = request.client.era;
         let audience = Audience::of(&request.client.principal);
@@ -33,7 +39,8 @@ impl Gateway {
         let endpoint = request.endpoint.clone();
         let principal = Arc::clone(&request.client.principal);
         let takes_task = is_tool_call && tasks::takes_task(&request.client, request.envelope());
-        // Boxed: each is large, and who waits for this would have to have room for all of them at once.
+
+        // Route.
         let about_long_call = match long_calls::named_in(&request) {
             Some(id) => boxed(|| self.parts.exposed_tasks.about_long_call(id, &request))
                 .await
@@ -46,11 +53,13 @@ impl Gateway {
                 boxed(|| self.parts.subscriptions.answer_subscriber(&request)).await
             }
             (_, McpEndpoint::Aggregate) => boxed(|| self.parts.aggregate.answer_for_all(request)).await,
-            (_, McpEndpoint::Server(server)) => boxed(|| self.pass_through(server, request)).await,
+            (_, McpEndpoint::Server(server)) => boxed(|| self.answer_for_server(server, request)).await,
             (_, McpEndpoint::Virtual(name)) => {
                 boxed(|| self.parts.virtual_endpoints.answer_for_virtual(name, request)).await
             }
         };
+
+        // Count.
         match &answered {
             Ok(_) => self.parts.counter.count_served(&principal, &requested),
             Err(_) if early::is_counted() => {}
@@ -59,6 +68,8 @@ impl Gateway {
                 .counter
                 .count_refusal(&endpoint, &principal, &requested, refusal),
         }
+
+        // Answer.
         match answered.map_err(|refusal| self.parts.directory.told_to(audience, refusal)) {
             Err(GatewayRefusal::Upstream(UpstreamError::EarlierCall(call))) => {
                 boxed(|| {
@@ -83,7 +94,8 @@ impl Gateway {
         }
     }
 
-    async fn pass_through(
+    /// The answer at a server's own endpoint.
+    async fn answer_for_server(
         &self,
         server: &ServerName,
         request: ClientRequest,

@@ -49,17 +49,21 @@ pub(super) fn address_of(id: &str) -> Address {
 impl SessionsHandle {
     /// Which node has the session of this name. Waits, for a while, when that is being settled.
     pub async fn place(&self, id: &str) -> SessionPlace {
-        let is_here = |session: &Arc<Session>| {
+        if self.is_open_here(id) {
+            return SessionPlace::Here;
+        }
+        Box::pin(self.wait_for_place(id)).await
+    }
+
+    /// Whether this node has a session in its table, and owns it.
+    pub fn is_open_here(&self, id: &str) -> bool {
+        let is_owned = |session: &Arc<Session>| {
             matches!(
                 self.shared.cluster.locate(&session.address),
                 ActorLocation::Here(_)
             )
         };
-        if self.shared.table.read().get(id).is_some_and(is_here) {
-            return SessionPlace::Here;
-        }
-        // Boxed, because it is rare.
-        Box::pin(self.wait_for_place(id)).await
+        self.shared.table.read().get(id).is_some_and(is_owned)
     }
 
     async fn wait_for_place(&self, id: &str) -> SessionPlace {

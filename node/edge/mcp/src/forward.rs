@@ -47,6 +47,12 @@ const NOT_RELAYED: [HeaderName; 4] = [
     HeaderName::from_static("x-correlation-id"),
 ];
 
+/// Whether a request needs [`to_node_of_session`]. A forwarded one must first compare epochs.
+pub(super) fn may_be_elsewhere(context: &MessageContext<'_>) -> bool {
+    let session_id = context.headers.session_id;
+    session_id.is_some_and(|id| context.is_forwarded || !context.state.sessions.is_open_here(id))
+}
+
 /// The response of the node with the session of this request; `None` if this node has it, or if there is no session.
 ///
 /// A `message` that can be repeated safely outlasts the loss of one node during the request.
@@ -113,7 +119,6 @@ pub(super) async fn to_node_of_session(
             SessionPlace::Nowhere(reason) => return Err(no_node(reason)),
             SessionPlace::At(node) => node,
         };
-        // Boxed: most sessions are on this node, and their calls should not reserve memory for it.
         let trouble = match Box::pin(ask(context, node, &method, headers, lost_node)).await {
             Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST => {
                 if let Some(epoch) = epoch_of(response.headers()) {

@@ -44,7 +44,10 @@ pub(super) async fn receive(
     if message.kind == Kind::Request && message.method() == method::INITIALIZE {
         return boxed(|| initialize(context, message)).await;
     }
-    if let Some(answer) = forward::to_node_of_session(context, Method::POST, headers, Some(message)).await? {
+    if forward::may_be_elsewhere(context)
+        && let Some(answer) =
+            boxed(|| forward::to_node_of_session(context, Method::POST, headers, Some(message))).await?
+    {
         return Ok(answer);
     }
     let session = session_of(context).await?;

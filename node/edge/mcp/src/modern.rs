@@ -42,7 +42,6 @@ pub(super) async fn receive(
     }
     let capabilities = era::check_modern(&context.headers, message, meta)?;
     match message.method() {
-        // Boxed, like everything rare: otherwise every call would reserve memory for it.
         method::DISCOVER => boxed(|| discover(context, message)).await,
         method::SUBSCRIPTIONS_LISTEN => {
             boxed(|| listen(context, message, capabilities, url_era(headers))).await

@@ -1,7 +1,11 @@
-//! The steps of a message, from its `POST` to the handler of its era.
+//! The steps of a message, from its `POST` to the gateway.
 //!
-//! A call takes these steps: `McpPost::answer` (trace and caller), `handle_post` (headers and body), `dispatch_by_era`, the `receive` of its
-//! era (session), and that era's `call`, which passes it to the gateway and writes the response.
+//! 1. [`McpPost::answer`] begins the trace, and finds the caller and the endpoint.
+//! 2. [`take_steps`] checks the headers, reads the message, and chooses its era.
+//! 3. The `receive` of that era finds the session, if the era has one, and passes a request to the gateway.
+//!
+//! What is rare branches off in a boxed future, so that other calls reserve no memory for it: a refusal, a batch, a client's trace, a
+//! greeting, another node.
 //!
 //! A `POST` to one of these paths skips the HTTP router, because the router would take a tenth of a call's
 //! instructions. Everything before a handler (trace, host and origin, caller and role) is one function for both ways,
@@ -108,7 +112,7 @@ impl McpPost {
                 return unauthenticated().into_response();
             };
             let endpoint = self.endpoint(&state, &caller, request.uri().path()).await;
-            let received = handle_post(&state, caller, endpoint, request).await;
+            let received = take_steps(&state, caller, endpoint, request).await;
             received.unwrap_or_else(RequestFault::into_response)
         };
         trace::answer(&state, self.on_route(), request, handler).await
@@ -122,22 +126,23 @@ pub(crate) async fn receive(
     at: Result<PathEndpoint, RequestFault>,
     request: Request,
 ) -> Result<Response, RequestFault> {
-    handle_post(&state, caller, at.map(|PathEndpoint(endpoint)| endpoint), request).await
+    take_steps(&state, caller, at.map(|PathEndpoint(endpoint)| endpoint), request).await
 }
 
-/// Checks the headers, reads the message, and passes it on.
-async fn handle_post(
+async fn take_steps(
     state: &McpState,
     caller: Caller,
     endpoint: Result<McpEndpoint, RequestFault>,
     request: Request,
 ) -> Result<Response, RequestFault> {
+    // Check the headers.
     let checked = endpoint.and_then(|endpoint| Ok((endpoint, accepted_forms(state, request.headers())?)));
     let (endpoint, accepts) = match checked {
         Ok(checked) => checked,
-        // Boxed, like everything rare: otherwise every call would reserve memory for it.
         Err(fault) => return Err(boxed(|| with_request_id(state, request, fault)).await),
     };
+
+    // Read the message.
     let (parts, body) = request.into_parts();
     let body = read_message(state, &parts, body).await?;
     let headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of_body(&body))?;
@@ -147,13 +152,13 @@ async fn handle_post(
     context.keep_client_headers(&parts.headers);
     let message = match Message::parse(&body) {
         Ok(message) => message,
-        // Boxed, because it is rare.
         Err(ParseError::Batch) => return boxed(|| batch::receive(&context, &body, &parts.headers)).await,
         Err(error) => return Err(RequestFault::not_a_message(&error)),
     };
+
+    // Answer it in its era.
     let received = match client_trace::parent_of(state, &message) {
         None => dispatch_by_era(&context, &message, &parts.headers).await,
-        // Boxed, because it is rare.
         Some(parent) => {
             let answered = || dispatch_by_era(&context, &message, &parts.headers);
             boxed(|| client_trace::within(state, parent, &message, answered())).await
