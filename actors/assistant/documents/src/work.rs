@@ -17,6 +17,7 @@ use super::index::{IndexSegment, PassageText, PassageVectors, indexed};
 use super::notes::{ReadingNotes, lacks_line_of};
 use super::parser_process::DocumentParser;
 use super::passages::DocumentText;
+use super::pdf_end;
 use super::record::{
     DerivedFiles, DocumentRecord, DocumentTrees, ProcessingStage, TERMS_VERSION, TEXT_VERSION,
 };
@@ -288,6 +289,13 @@ impl ProcessingJob<'_> {
                 let lost = format!("its images could not be read ({reason})");
                 return Err(DocumentError::from(ReadError::TooMuch(lost)).into());
             }
+        }
+        if kind == Kind::Pdf && pdf_end::is_missing(file).await {
+            // An earlier version is better than a part of this one.
+            if record.is_awaited() && record.version.as_ref().is_some_and(|version| version.number > 1) {
+                return Err(DocumentError::from(ReadError::Damaged("its end is missing".to_owned())).into());
+            }
+            notes.remark("The end of the file is missing, so its text may be incomplete.");
         }
         let mut cut = cut(text, kind).await?;
         if let Some(look) = look {

@@ -155,6 +155,12 @@ async fn a_missing_folder_warns_until_it_is_dismissed(node: &Node, folder: &Path
 
 async fn the_earlier_version_outlasts_a_damaged_save(node: &Node, folder: &Path) {
     let before = ids(node).await;
+    // The reader recovers text from this much.
+    write(folder, "contract.pdf", &CONTRACT[..CONTRACT.len() * 4 / 5]);
+    let synced = sync(node, folder, &[]).await;
+    assert!(synced.stderr.contains("its end is missing"), "{synced:?}");
+    assert_eq!(ids(node).await, before);
+
     write(folder, "contract.pdf", &CONTRACT[..CONTRACT.len() / 10]);
     for options in [&[][..], &[], &["--dry-run"]] {
         let synced = sync(node, folder, options).await;
@@ -201,12 +207,12 @@ async fn a_renamed_damaged_file_keeps_its_versions(node: &Node, folder: &Path) {
     write(folder, "lease.pdf", [CONTRACT, b"\n"].concat());
     sync(node, folder, &[]).await.ok();
     let failed = format!("/api/v1/documents/{}", moved["failed_version"].as_str().unwrap());
-    assert_eq!(node.api.get(&failed).await.ok()["version"], 2);
+    assert_eq!(node.api.get(&failed).await.ok()["version"], 3);
     let shown = node
         .cli(&["document", "show", "lease.pdf", "--json"])
         .await
         .json();
-    assert_eq!(shown["document"]["version"], 3, "{shown}");
+    assert_eq!(shown["document"]["version"], 4, "{shown}");
     assert!(!shown.to_string().contains("stale"), "{shown}");
 }
 
