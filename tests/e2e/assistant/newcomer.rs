@@ -168,6 +168,7 @@ async fn no_answer_is_wrong_by_keywords() {
         "Cancel 2 orders",
         "Show 2 tickets",
         "What was the weather in Paris?",
+        "What will the weather be in London?",
         "Is the helpdesk open?",
     ] {
         let turn = node.ask(question).await;

@@ -53,6 +53,8 @@ pub struct NamedFiles {
     pub unresolved: Option<String>,
     /// What is said if nothing answers, as one paragraph of Markdown. Clients that show forms show no further one.
     pub reason: Option<String>,
+    /// Whether that name fits a document, and also another document or a file.
+    is_ambiguous_document: bool,
     /// Whether the names are those of the question before.
     pub is_inherited: bool,
     /// Whether the message asks something, and requests no action.
@@ -90,6 +92,17 @@ impl NamedFiles {
         self.unresolved.is_none() || self.is_inherited
     }
 
+    /// Why a file server must not show a file with this name: it is that of a document.
+    pub fn why_no_file(self) -> Option<String> {
+        if self.is_ambiguous_document {
+            return self.reason;
+        }
+        let name = escape_markdown(self.names.first().filter(|_| !self.documents.is_empty())?);
+        Some(format!(
+            "“{name}” is a document, and no file of a file server. Ask a question about it, or say “summarise {name}”."
+        ))
+    }
+
     /// A text without the names. They choose the sources, and a statement that repeats their words is no better for it.
     pub fn remove_names(&self, text: &str) -> String {
         let mut rest = text.to_owned();
@@ -106,6 +119,7 @@ impl NamedFiles {
         // An address has to decide, because it may also be the end of a path on a file server.
         let means_document =
             name.contains('/') || attachments.any(|file| file.name.eq_ignore_ascii_case(name));
+        let path_count = candidates.len();
         match lookup.tools.match_document(name) {
             DocumentMatch::One { id, .. } if candidates.is_empty() || means_document => {
                 candidates.clear();
@@ -118,6 +132,7 @@ impl NamedFiles {
         }
         self.names.push(name.to_owned());
         if candidates.len() > 1 {
+            self.is_ambiguous_document = candidates.len() > path_count;
             self.unresolved = Some(name.to_owned());
             self.reason = Some(format!(
                 "Several files fit “{}”. Say it again with one name:{}",

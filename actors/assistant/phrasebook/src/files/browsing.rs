@@ -6,6 +6,7 @@ use troupe_protocol::text::{counted, shortened};
 use troupe_router::responder::ReadCall;
 
 use super::folders::{self, File};
+use super::named;
 use super::request::{Action, LINES_MAX, LISTED, Request, Stop, Tried, answered, bullets, fits, naming};
 use crate::asking::{Ability, Outcome};
 
@@ -13,6 +14,9 @@ const SHOWN_CHARS_MAX: usize = 12_000;
 const COMPARED_FILES_MAX: usize = 100;
 
 pub async fn show(request: &Request<'_>) -> Tried {
+    if let Some(reason) = named::resolve(request.ask, 0..0).await.why_no_file() {
+        return Ok(Outcome::declined(reason));
+    }
     let file = request.file()?.ok_or(Stop::Unfit)?;
     if file.is_folder {
         return show_folder(request, &file).await;
