@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
-use reqwest::header::{CONTENT_ENCODING, HeaderMap, HeaderName, HeaderValue};
+use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, ClientBuilder, redirect};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::address::is_on_this_machine;
@@ -120,26 +120,6 @@ fn cached_client(
         cached.pop_first();
     }
     Ok(cached.entry(key).or_insert(client).clone())
-}
-
-/// Refuses a body that is still encoded. The clients decode gzip, and request no other encoding.
-pub fn check_decoded(headers: &HeaderMap) -> Result<(), String> {
-    // Some servers name their character set in this header.
-    let is_compression = |name: &&str| {
-        ["br", "compress", "deflate", "gzip", "zstd"]
-            .iter()
-            .any(|known| name.to_lowercase().contains(known))
-    };
-    let encoding = headers
-        .get(CONTENT_ENCODING)
-        .and_then(|encoding| encoding.to_str().ok());
-    match encoding.filter(is_compression) {
-        Some(encoding) => Err(format!(
-            "the response is compressed with {encoding}, which Troupe has not requested; use gzip or no \
-             compression"
-        )),
-        None => Ok(()),
-    }
 }
 
 fn build(url: &Url, adjust: impl FnOnce(ClientBuilder) -> ClientBuilder) -> Result<Client, String> {

@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - [`http_client`]: HTTP clients; [`trust`]: certificates of single servers; [`caller_name`]: the caller's name in headers
+//! - [`content_coding`]: compressed responses
 //! - `error`: why a request got no reply; [`programs`]: programs that start servers, and how to install them
 //! - `options`: the settings of a connection beside its transport; [`runner`]: the command lines of `npx` and `uvx`
 //! - [`sources`]: where settings and secrets come from; [`inline_secrets`]: secrets in URLs and command lines
@@ -9,6 +10,7 @@
 
 mod builtin;
 pub mod caller_name;
+pub mod content_coding;
 mod error;
 pub mod http_client;
 pub mod http_error;

@@ -9,7 +9,7 @@ use reqwest::Response;
 use reqwest::header::{CONTENT_TYPE, LOCATION};
 use secrecy::ExposeSecret;
 use serde_json::{Value, json};
-use troupe_outbound::http_client::check_decoded;
+use troupe_outbound::content_coding;
 
 use super::charset::{decoded, is_text};
 use super::request::encoded;
@@ -179,14 +179,14 @@ pub(crate) fn text_block(text: &str) -> Value {
     json!({ "type": "text", "text": text })
 }
 
-async fn whole(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, String> {
+async fn whole(response: Response, bytes_max: usize) -> Result<Vec<u8>, String> {
     let too_large = || {
         format!(
             "the response exceeds {bytes_max} bytes. Request less data, or raise upstream.message_bytes_max \
              in cluster.toml"
         )
     };
-    check_decoded(response.headers())?;
+    let mut response = content_coding::decode(response)?;
     let announced = response.content_length();
     if announced.is_some_and(|bytes| bytes > bytes_max as u64) {
         return Err(too_large());

@@ -5,14 +5,13 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use async_compression::tokio::bufread::GzipDecoder;
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 use http_body::Body as _;
 use reqwest::{Body, StatusCode};
-use tokio_util::io::{ReaderStream, StreamReader};
-use troupe_outbound::http_client::{check_decoded, describe};
+use troupe_outbound::content_coding::{check_decoded, gunzip, is_gzip};
+use troupe_outbound::http_client::describe;
 
 use super::http1_pool::PooledResponse;
 
@@ -34,13 +33,11 @@ impl Response {
         let response = Self::Pooled(response);
         match response.header("content-encoding") {
             None => Ok(response),
-            Some(b"gzip") if response.bytes_expected() == Some(0) => Ok(response),
-            Some(b"gzip") => {
+            Some(coding) if is_gzip(coding) && response.bytes_expected() == Some(0) => Ok(response),
+            Some(coding) if is_gzip(coding) => {
                 let status = response.status();
                 let headers = response.headers().into_owned();
-                let mut decoder = GzipDecoder::new(StreamReader::new(response.map_err(io::Error::other)));
-                decoder.multiple_members(true);
-                let mut decoded = http::Response::new(Body::wrap_stream(ReaderStream::new(decoder)));
+                let mut decoded = http::Response::new(gunzip(response.map_err(io::Error::other)));
                 *decoded.status_mut() = status;
                 *decoded.headers_mut() = headers;
                 Ok(Self::General(Box::new(decoded)))

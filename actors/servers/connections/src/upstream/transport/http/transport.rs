@@ -15,7 +15,8 @@ use reqwest::{Method, StatusCode};
 use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::{self, CallerHeaders};
-use troupe_outbound::http_client::{AGENT, check_decoded, describe, for_mcp_server, with_remedy};
+use troupe_outbound::content_coding;
+use troupe_outbound::http_client::{AGENT, describe, for_mcp_server, with_remedy};
 use troupe_protocol::address::is_on_this_machine;
 use troupe_runtime::boxed;
 use url::Url;
@@ -350,7 +351,7 @@ impl HttpTarget {
             }
         })?;
         self.keep_cookies(response.headers(), response.url(), caller, address);
-        check_decoded(response.headers()).map_err(SendError::Broken)?;
+        let response = content_coding::decode(response).map_err(SendError::Broken)?;
         if self.may_want_login(response.status()) {
             boxed(|| self.discover_oauth(response.headers())).await;
         }
