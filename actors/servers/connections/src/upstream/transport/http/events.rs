@@ -133,7 +133,7 @@ impl SseParser {
                 self.buffer.push(b'\n');
                 self.line_start = self.buffer.len();
             }
-            b"event" if !value.is_empty() => self.event.kind = Some(text()),
+            b"event" => self.event.kind = (!value.is_empty()).then(text),
             b"id" if !value.contains(&0) => self.event.id = Some(text()),
             b"retry" if value.iter().all(u8::is_ascii_digit) => {
                 self.event.retry_ms = text().parse().ok().or(self.event.retry_ms);
@@ -195,6 +195,14 @@ mod tests {
                 matches!(read(text, 7, 10), Err(TransportFailure::TooLarge(10))),
                 "{text}"
             );
+        }
+    }
+
+    #[test]
+    fn an_empty_event_line_resets_the_type() {
+        for line in ["event:", "event: ", "event"] {
+            let events = read(&format!("event: ping\n{line}\ndata: 1\n\n"), 7, 10).unwrap();
+            assert_eq!(events[0].kind, None, "{line}");
         }
     }
 
