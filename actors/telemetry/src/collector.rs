@@ -1,5 +1,6 @@
 //! Requests to the collector.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
@@ -104,7 +105,7 @@ fn gzip(plain: &[u8]) -> io::Result<Vec<u8>> {
 #[derive(Debug)]
 pub struct Collector {
     client: Client,
-    headers: HeaderMap,
+    headers: HashMap<Signal, HeaderMap>,
 }
 
 impl Collector {
@@ -128,13 +129,18 @@ impl Collector {
         })
     }
 
-    async fn send(&self, url: &Url, body: RequestBody) -> Result<PartialSuccess, ExportError> {
+    async fn send(
+        &self,
+        signal: Signal,
+        url: &Url,
+        body: RequestBody,
+    ) -> Result<PartialSuccess, ExportError> {
         let unreachable =
             |error: reqwest::Error| ExportError::Unreachable(innermost(&error.without_url()).to_string());
         let mut request = self
             .client
             .post(url.clone())
-            .headers(self.headers.clone())
+            .headers(self.headers.get(&signal).cloned().unwrap_or_default())
             .header(CONTENT_TYPE, PROTOBUF);
         if body.is_compressed {
             request = request.header(CONTENT_ENCODING, "gzip");
@@ -202,7 +208,7 @@ impl SignalEndpoint {
         let started = Instant::now();
         let mut attempts = 0;
         let (lost, reason) = loop {
-            let error = match collector.send(&self.url, body.clone()).await {
+            let error = match collector.send(self.signal, &self.url, body.clone()).await {
                 Ok(PartialSuccess {
                     rejected_spans: rejected,
                     error_message,
@@ -238,7 +244,7 @@ impl SignalEndpoint {
         request: &impl Message,
     ) -> Result<(), (String, Option<Duration>)> {
         let body = RequestBody::of(request, self.is_compressed).await;
-        match collector.send(&self.url, body).await {
+        match collector.send(self.signal, &self.url, body).await {
             Ok(accepted) if accepted.rejected_spans == 0 => Ok(()),
             Ok(_) => Err((
                 "the collector (telemetry.endpoint) rejected records".to_owned(),
@@ -308,7 +314,7 @@ mod tests {
     fn collector() -> Collector {
         Collector {
             client: http_client::builder().no_proxy().build().unwrap(),
-            headers: HeaderMap::new(),
+            headers: HashMap::new(),
         }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! A wrong variable is a warning and not an error: it may be set for all programs of the machine.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
@@ -18,7 +19,7 @@ const METRIC_INTERVAL_DEFAULT_MS: u64 = 60_000;
 const METRIC_INTERVAL_MS_MIN: u64 = 100;
 
 /// What is exported.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Signal {
@@ -47,8 +48,8 @@ pub struct TelemetrySettings {
     pub logs: Option<Url>,
     /// The signals whose requests are compressed with gzip.
     pub compressed: Vec<Signal>,
-    /// Their values do not show in logs.
-    pub headers: HeaderMap,
+    /// The headers of each exported signal. Their values do not show in logs.
+    pub headers: HashMap<Signal, HeaderMap>,
     pub sampler: Sampler,
     /// For one request.
     pub timeout: Duration,
@@ -119,17 +120,20 @@ pub fn resolve(choice: &TelemetryChoice, variable: impl Fn(&str) -> Option<Strin
         (Signal::Metrics, &metrics),
         (Signal::Logs, &logs),
     ];
-    let exported = exported.into_iter().filter(|(_, url)| url.is_some());
-    let compressed = exported
-        .map(|(signal, _)| signal)
-        .filter(|signal| variables.is_compressed(*signal))
-        .collect();
+    let mut compressed = Vec::new();
+    let mut headers = HashMap::new();
+    for (signal, _) in exported.into_iter().filter(|(_, url)| url.is_some()) {
+        if variables.is_compressed(signal) {
+            compressed.push(signal);
+        }
+        headers.insert(signal, variables.headers(choice, signal));
+    }
     let settings = TelemetrySettings {
         compressed,
         traces,
         metrics,
         logs,
-        headers: variables.headers(choice),
+        headers,
         sampler: variables.sampler(choice),
         timeout: variables.millis("OTEL_EXPORTER_OTLP_TIMEOUT", TIMEOUT_DEFAULT_MS, 1),
         metric_interval: variables.millis(
@@ -212,14 +216,19 @@ impl Variables<'_> {
         value == "gzip"
     }
 
-    fn headers(&mut self, choice: &TelemetryChoice) -> HeaderMap {
-        const NAME: &str = "OTEL_EXPORTER_OTLP_HEADERS";
+    /// A signal's own variable replaces the general one, whose key may be meant for another collector.
+    fn headers(&mut self, choice: &TelemetryChoice, signal: Signal) -> HeaderMap {
+        let own_name = format!("OTEL_EXPORTER_OTLP_{}_HEADERS", signal.in_variables());
+        let names = [&*own_name, "OTEL_EXPORTER_OTLP_HEADERS"];
         let (from, text) = match &choice.headers {
             Some(headers) => (
                 "a header in telemetry.headers_file",
                 headers.expose_secret().to_owned(),
             ),
-            None => (NAME, (self.read)(NAME).unwrap_or_default()),
+            None => names
+                .into_iter()
+                .find_map(|name| Some((name, (self.read)(name)?)))
+                .unwrap_or_default(),
         };
         let mut headers = HeaderMap::new();
         for (name, value) in pairs(&text) {

@@ -89,7 +89,7 @@ fn endpoints_come_from_the_settings_or_the_standard_variables() {
             Some("http://collector:4318/v1/logs")
         ]
     );
-    assert_eq!(settings.headers["authorization"], "Bearer abc");
+    assert_eq!(settings.headers[&Signal::Traces]["authorization"], "Bearer abc");
     assert!(!format!("{settings:?}").contains("abc"), "secrets are not shown");
     assert_eq!(settings.timeout, Duration::from_millis(500));
     assert_eq!(
@@ -102,6 +102,19 @@ fn endpoints_come_from_the_settings_or_the_standard_variables() {
         .map(|(_, value)| value.as_str())
         .collect();
     assert_eq!(resource, ["test", "gateway"]);
+}
+
+#[test]
+fn the_headers_of_a_signal_replace_the_general_ones() {
+    let variables = [
+        ("OTEL_EXPORTER_OTLP_HEADERS", "authorization=general"),
+        ("OTEL_EXPORTER_OTLP_TRACES_HEADERS", "x-key=traces"),
+    ];
+    let settings = resolved(&choice("http://collector:4318"), &variables).settings;
+    let headers = settings.unwrap().headers;
+    assert_eq!(headers[&Signal::Traces]["x-key"], "traces");
+    assert_eq!(headers[&Signal::Traces].len(), 1);
+    assert_eq!(headers[&Signal::Logs]["authorization"], "general");
 }
 
 #[test]
