@@ -273,7 +273,10 @@ impl ConnectionStarter {
     async fn follow(&self, name: &ServerName) {
         let servers = &self.connection_pool.servers;
         if servers.find(name).is_none() {
-            self.connection_pool.logs.retain(|server| server != name);
+            // Not only this one: a late line may have brought back the log of a server that was removed before.
+            self.connection_pool
+                .logs
+                .retain(|server| servers.find(server).is_some());
         }
         if !self.connection_pool.is_placed(name) {
             self.connection_pool.forget_remote(name);
