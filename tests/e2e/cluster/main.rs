@@ -17,6 +17,7 @@ mod limits;
 mod links;
 mod long_calls;
 mod machines;
+mod memory;
 mod monitoring;
 mod moves;
 mod operation;
