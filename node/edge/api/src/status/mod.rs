@@ -9,17 +9,16 @@ pub(crate) mod setup;
 pub(crate) mod sharing;
 pub(crate) mod sponsored_keys;
 mod syncs;
+mod upgrade_steps;
 pub(crate) mod warnings;
 pub(crate) mod withdrawal;
 
 use std::time::Duration;
 
 use axum::{Json, extract::State};
-use troupe_edge::ApiResult;
 use troupe_edge::{Caller, certificates::CertificateStore};
 use troupe_multimodal::speech::language::LanguageHint;
 use troupe_protocol::access::Principal;
-use troupe_protocol::api::UpgradeStep;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Remedy, Warning, WarningCode, WarningScope},
@@ -49,7 +48,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(show_status))
         .routes(routes!(settings::show_settings))
-        .routes(routes!(list_upgrade_steps))
+        .routes(routes!(upgrade_steps::list_upgrade_steps))
 }
 
 /// Returns the node's status and warnings.
@@ -66,28 +65,6 @@ async fn show_status(State(state): State<ApiState>, caller: Caller) -> Json<Node
         .extend(findings.into_iter().map(|found| found.warning));
     status.warnings.sort_by_key(Warning::harm_order);
     Json(status)
-}
-
-/// Lists the upgrade steps that concern the objects of this cluster.
-#[utoipa::path(get, path = "/api/v1/cluster/upgrade-steps", tag = "cluster", responses((status = 200, body = Vec<UpgradeStep>)))]
-async fn list_upgrade_steps(State(state): State<ApiState>, _: Caller) -> ApiResult<Json<Vec<UpgradeStep>>> {
-    let mut steps = Vec::new();
-    let mut suspended = state.access.list();
-    suspended.retain(|key| state.suspending_setting(key.id).is_some());
-    if !suspended.is_empty() {
-        steps.push(UpgradeStep {
-            from: "0.5".to_owned(),
-            text: "edge.user_keys or edge.user_clients now suspends these keys and clients, which users have created; give \
-                   the users keys with `troupe key add NAME --user USER`, or turn the setting on"
-                .to_owned(),
-            objects: suspended.into_iter().map(|key| key.name).collect(),
-        });
-    }
-    // Only a cluster that began with 0.5 or later has this default.
-    if !troupe_conversation::defaults::confirms_urls(&state.store) {
-        steps.extend(state.setups.upgrade_steps().await?);
-    }
-    Ok(Json(steps))
 }
 
 /// The warnings that only a person who asks gets: they depend on what the principal may know, or need all nodes.
