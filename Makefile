@@ -89,7 +89,7 @@ test-long: setup ## the long and exhaustive tests that make test leaves out; wee
 test-day: ## whole jobs of Claude Code, Codex and Gemini CLI through three nodes, compared with the same jobs done directly; weekly in CI
 	tests/setup npm pypi sandbox network nginx fastmcp claude agents
 	$(CARGO) build --workspace --bins --test day
-	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test day -- --ignored
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test day -- --ignored --skip upgrade::
 
 test-planner: ## a real llama-server, and the language model in the node; needs cmake, libclang and tests/setup planner once; minutes to compile
 	@models="$(CURDIR)/tests/.cache/models"; \
@@ -119,11 +119,12 @@ test-image: ## build the container image, and install recipes in it as the chart
 	packages=$$(mktemp -d); trap "rm -rf $$packages" EXIT; \
 	    .ci/package/build --quick "$(or $(TROUPE_BIN),$(DEBUG_BIN))" "$$packages"; .ci/package/image "$$packages"
 
-test-upgrade: ## a rolling upgrade from the last release, under load; builds that release once
+test-upgrade: ## a rolling upgrade from the last release, under load; needs setup once, and builds that release once
 	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
-	$(CARGO) build --workspace --bins --test upgrade
+	$(CARGO) build --workspace --bins --test upgrade --test day
 	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory \
 	    $(CARGO) test --workspace --test upgrade -- --ignored --nocapture
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test day -- --ignored upgrade::
 
 # Not in memory, because the packages are large.
 test-catalog: ## install each recipe of the built-in catalogue from npm and PyPI, and call it; needs setup once
@@ -136,7 +137,7 @@ test-kubernetes: ## install and upgrade the Helm chart on a real control plane; 
 	$(if $(TROUPE_BIN),,$(CARGO) build --workspace --bins)
 	tests/.cache/kubernetes/bin/python -B tests/kubernetes/upgrades.py "$(or $(TROUPE_BIN),$(DEBUG_BIN))" $(RELEASED_COMMIT)
 
-faults: ## the long fault tests: 50 kills, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
+faults: ## the long fault tests: 50 kills, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, memory under mixed traffic (MEMORY_ROUNDS), ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --no-fail-fast \
 	    --test cluster -- --ignored --test-threads=1 --skip replicas:: --skip homes::costs::
 	TROUPE_KILLS=200 TROUPE_POWER_CUTS=200 $(CARGO) test --workspace --lib -- tests::kill tests::power::compactions --skip log::

@@ -51,10 +51,16 @@ pub struct Day {
 impl Day {
     /// `None` if a part is not set up.
     pub async fn begin(client: Client) -> Option<Self> {
+        Self::begin_with(client, binary::path()).await
+    }
+
+    /// Begins with this program as the nodes and as `troupe connect`.
+    pub async fn begin_with(client: Client, program: &Path) -> Option<Self> {
         client.program()?;
         let folder = tempfile::tempdir().expect("a temporary folder");
         let paths = Paths::create_in(folder.path());
-        let starting = ClusterOptions::default().start_with_homes(3, folder.path());
+        let options = ClusterOptions::default().program(program.to_owned());
+        let starting = options.start_with_homes(3, folder.path());
         let (servers, cluster) = tokio::join!(Servers::start(&paths, Ipv4Addr::LOCALHOST.into()), starting);
         let servers = servers?;
         let port = Nginx::free_port();
@@ -78,7 +84,8 @@ impl Day {
         }
         let direct = Agent::start(client, &direct_home, &paths.work, &entries.into()).await;
         let home = new_folder(folder.path(), CONNECTED_HOME);
-        let through = connect(client, &home, &paths.work, &url, &key).await;
+        add_client(program, client, &home, &url, &key).await;
+        let through = Agent::start(client, &home, &paths.work, &json!({})).await;
         Some(Self {
             client,
             window: Window {
@@ -113,14 +120,15 @@ impl Day {
 
     /// Replaces the agent that uses Troupe with a new one.
     pub async fn connect_again(&mut self) {
-        self.window.through = connect(
-            self.client,
-            &self.new_home(),
-            &self.paths.work,
-            &self.url,
-            &self.key,
-        )
-        .await;
+        let home = self.new_home();
+        add_client(binary::path(), self.client, &home, &self.url, &self.key).await;
+        self.window.through = Agent::start(self.client, &home, &self.paths.work, &json!({})).await;
+    }
+
+    /// Lets the windows that open from now on run this release's `troupe connect`.
+    pub async fn upgrade_entry(&self) {
+        let home = self.folder.path().join(CONNECTED_HOME);
+        add_client(binary::path(), self.client, &home, &self.url, &self.key).await;
     }
 
     /// Opens a window in a new project folder, and switches to it. To start quickly, its direct agent has only
@@ -300,15 +308,9 @@ fn new_folder(parent: &Path, name: &str) -> PathBuf {
     folder
 }
 
-/// Connects a client as a person does on a machine without a node, and starts it.
-async fn connect(client: Client, home: &Path, work: &Path, url: &str, key: &str) -> Agent {
-    add_client(client, home, url, key).await;
-    Agent::start(client, home, work, &json!({})).await
-}
-
-/// Writes Troupe's entry into the client's configuration in `home`.
-pub async fn add_client(client: Client, home: &Path, url: &str, key: &str) {
-    let added = Command::new(binary::path())
+/// Writes Troupe's entry into the client's configuration in `home`, as a person does on a machine without a node.
+pub async fn add_client(program: &Path, client: Client, home: &Path, url: &str, key: &str) {
+    let added = Command::new(program)
         .args(["client", "add", client.name(), "--node", url, "--key", key])
         .env_clear()
         .env("HOME", home)

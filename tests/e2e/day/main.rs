@@ -12,6 +12,7 @@
 //! - [`failover`]: a node dies, with servers as their READMEs add them
 //! - [`faults`]: real faults, their warnings and their remedies
 //! - [`import`]: a client's configuration is imported into the sandbox
+//! - [`upgrade`]: the nodes are upgraded from the last release during the day
 //! - [`sign_in`]: agents sign in and renew their tokens without the internet
 //! - [`slow_server`]: Codex begins while a server starts
 
@@ -24,6 +25,7 @@ mod jobs;
 mod servers;
 mod sign_in;
 mod slow_server;
+mod upgrade;
 mod windows;
 
 use troupe_tests::network::isolated;

@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::timeout;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::network::isolated;
-use troupe_tests::{Node, parts};
+use troupe_tests::{Node, binary, parts};
 
 use crate::agent::{Agent, Client, text};
 use crate::day::{ENTRY, add_client};
@@ -27,7 +27,14 @@ async fn begin_beside_a_slow_server() -> Option<()> {
     node.add_server("project", &paths.project_command()?).await;
     node.cli(&["user", "add", "ada"]).await.ok();
     let key = node.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
-    add_client(Client::Codex, folder.path(), &node.url(""), key.trim()).await;
+    add_client(
+        binary::path(),
+        Client::Codex,
+        folder.path(),
+        &node.url(""),
+        key.trim(),
+    )
+    .await;
 
     node.stop(SETTLED_WITHIN).await;
     fs::write(&paths.hold_start, "").expect("the file is written");
