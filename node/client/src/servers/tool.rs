@@ -23,6 +23,8 @@ const NOTE_AFTER: Duration = Duration::from_secs(3);
 mod arguments;
 
 const DESCRIPTION_CHARS_MAX: usize = 80;
+/// How the list of a server's tools is refused. A server that is hidden from the caller is not found.
+const REFUSALS: [Code; 3] = [Code::Unauthenticated, Code::AccessDenied, Code::ServerNotFound];
 
 #[derive(Debug, Subcommand)]
 pub enum ToolCommand {
@@ -246,10 +248,8 @@ async fn call(client: &Client, first: &str, rest: &[String], output: Output) -> 
 /// The tool's input schema; `null` if the server does not list the tool, which the call itself reports.
 async fn input_schema(client: &Client, server: &str, tool: &str) -> Result<Value, CliError> {
     let mut listed = match client.get(&["servers", server, "tools"], &[]).await {
-        // The call gets the same refusal, and only that one is counted.
-        Err(error) if error.has_code(Code::Unauthenticated) || error.has_code(Code::AccessDenied) => {
-            return Ok(Value::Null);
-        }
+        // The call is refused, too, and only that refusal is recorded.
+        Err(error) if REFUSALS.into_iter().any(|code| error.has_code(code)) => return Ok(Value::Null),
         listed => listed?,
     };
     let mut tools = listed["items"].as_array_mut().into_iter().flatten();
