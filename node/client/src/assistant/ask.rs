@@ -289,15 +289,16 @@ impl LastConversation {
 fn describe(answer: &AskAnswer) -> String {
     let turn = &answer.turn;
     let mut text = format!("{}\n\n", turn.answer.trim_end());
-    for route in turn.route.iter().chain(&turn.further_routes) {
+    let routes: Vec<&Route> = turn.route.iter().chain(&turn.further_routes).collect();
+    for route in &routes {
         let is_of_route = |call: &&ToolCall| call.server == route.server && call.tool == route.tool;
         let is_refused = |call: &ToolCall| call.started_at.is_none() && call.problem.is_some();
         let was_refused = turn.calls.iter().rfind(is_of_route).is_some_and(is_refused);
         text.push_str(&choice(route, turn.status, was_refused));
         text.push('\n');
     }
+    text.push_str(&further_calls(&routes, &turn.calls));
     if let Some(usage) = &turn.usage {
-        text.push_str(&further_calls(turn.route.as_ref(), &turn.calls));
         let _ = writeln!(text, "{}", describe_usage(usage));
     }
     if let Some(ms) = turn.duration_ms {
@@ -307,16 +308,15 @@ fn describe(answer: &AskAnswer) -> String {
     text
 }
 
-/// A line for each call of a language model after the one that has the route. The calls of a script count as one.
-fn further_calls(route: Option<&Route>, calls: &[ToolCall]) -> String {
-    let routed = route.and_then(|route| {
-        calls
-            .iter()
-            .position(|call| call.server == route.server && call.tool == route.tool)
-    });
+/// A line for each call that no route names. The calls of a script count as one.
+fn further_calls(routes: &[&Route], calls: &[ToolCall]) -> String {
+    let mut unmatched = routes.to_vec();
     let mut text = String::new();
-    for (number, call) in calls.iter().enumerate() {
-        if Some(number) != routed && call.script.is_none() && call.started_at.is_some() {
+    for call in calls {
+        let is_of_call = |route: &&Route| call.server == route.server && call.tool == route.tool;
+        if let Some(at) = unmatched.iter().position(is_of_call) {
+            unmatched.remove(at);
+        } else if call.script.is_none() && call.started_at.is_some() {
             let _ = writeln!(text, "called {}/{} {}", call.server, call.tool, call.arguments);
         }
     }
@@ -385,10 +385,7 @@ mod tests {
             serde_json::from_value(call).unwrap()
         };
         let calls = [call("current_time"), call("calculate")];
-        assert_eq!(
-            further_calls(Some(&route), &calls),
-            "called troupe/calculate {}\n"
-        );
+        assert_eq!(further_calls(&[&route], &calls), "called troupe/calculate {}\n");
         let refused = called.replace("called", "selected");
         assert_eq!(choice(&route, TurnStatus::Answered, true), refused);
     }

@@ -68,7 +68,7 @@ impl RunningTurn {
 }
 
 fn route(read: &ReadCall, confidence: f32) -> Route {
-    let why = "The result of this tool has the answer.".to_owned();
+    let why = "The answer uses the result of this tool.".to_owned();
     Route {
         confidence,
         by_search: true,
