@@ -427,7 +427,7 @@ impl FilesAcquirer<'_> {
         if let Some(place) = blocking(move || folders.discard_homes(&superseded, ending)).await?? {
             let node = self.context.cluster.name_of(self.context.own);
             let text = format!(
-                "{name} had other files on {node} than those that it uses now. They were set aside in {place}."
+                "{name} no longer uses the files that it had on {node}. They were set aside in {place}."
             );
             self.context.announce(name, Severity::Warning, text).await;
         }

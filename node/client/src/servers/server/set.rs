@@ -318,7 +318,10 @@ async fn note_other_home(
             .sharing
             .is_some_and(|sharing| sharing.is_shared() != is_shared)
     {
-        output.note("warning: the server will no longer answer from the files in its present home folder; they are kept");
+        output.note(
+            "warning: the server will no longer answer from the files in its present home folder; they are kept, and it \
+             uses them again if you undo this change",
+        );
     } else if patch.stateless == Some(true) {
         output.note("warning: the private home folder of a stateless server is neither copied nor moved with the server");
     }

@@ -32,7 +32,8 @@ use crate::upstream::transport::endpoint::ResolvedEndpoint;
 const NEW_SESSION_NOTICE: &str = "The earlier session at this server has ended, and Troupe has opened a new one. Whatever the server \
                                   kept for the earlier session is gone.";
 const NEW_PROCESS_NOTICE: &str = "The earlier process of this server has ended, and Troupe has started a new one. Whatever state \
-                                  that process kept in memory, such as an open page or a login, is gone.";
+                                  that process kept in memory, such as an open page or a login, is gone. If its node has failed, \
+                                  its latest changes to files may be missing, too.";
 /// A session in use is stored again after this time, so that it does not count as unused.
 const STORE_AGAIN_AFTER: Duration = Duration::from_secs(24 * 3_600);
 /// Pause after a failed attempt to store a session, because a call waits for each.
