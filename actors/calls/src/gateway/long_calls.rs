@@ -39,7 +39,7 @@ use super::aggregate::with_addresses;
 use super::links::LinkSealer;
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::reply::translate;
+use super::route::reply::translate;
 use super::tasks::of_long_call::ExposedTasks;
 use super::virtual_server::address_at;
 use super::{ClientRequest, call_tool, input, tasks};

@@ -7,7 +7,7 @@
 //! does not cross eras or nodes, notifications about tasks are not sent, and clients run no tasks for servers.
 //!
 //! # Layout
-//! - [`route`]: the steps from a request to its server; [`reply`]: the reply in the client's era; [`log_level`]: a session's level
+//! - [`route`]: the steps from a request to its server, and back
 //! - [`assembly`]: the parts, and which of them each uses; [`connector`]: the connection for a request
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
 //! - [`newer_era`]: requests that a shared process can serve only in the newer era
@@ -35,14 +35,12 @@ pub mod input;
 pub mod introduction;
 mod links;
 mod listings;
-mod log_level;
 mod long_calls;
 pub mod newer_era;
 mod offers;
 mod permitted;
 pub mod refusal;
 mod repeat;
-mod reply;
 mod resolve;
 mod route;
 mod script;

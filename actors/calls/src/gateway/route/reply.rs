@@ -8,13 +8,13 @@ use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::ServerName;
 
-use super::call_tool;
-use super::refusal::GatewayRefusal;
 use crate::answer::GatewayResponse;
+use crate::gateway::call_tool;
+use crate::gateway::refusal::GatewayRefusal;
 use crate::translation::bridge;
 
 /// A server's reply as the client's era has it; between peers of one era the very bytes.
-pub(super) fn translate(
+pub fn translate(
     server: &ServerName,
     server_era: Era,
     client_era: Era,
@@ -45,7 +45,7 @@ fn has_invalid_arguments(error: &RawValue) -> bool {
 }
 
 /// The text if it was changed: what was not is moved instead of copied.
-pub(super) fn owned(text: Cow<'_, str>) -> Option<Box<str>> {
+pub fn owned(text: Cow<'_, str>) -> Option<Box<str>> {
     match text {
         Cow::Borrowed(_) => None,
         Cow::Owned(text) => Some(text.into()),

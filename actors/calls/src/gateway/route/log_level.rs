@@ -5,20 +5,18 @@ use std::sync::Arc;
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::{LogLevel, method};
 
-use super::ClientRequest;
-use super::refusal::GatewayRefusal;
+use crate::gateway::ClientRequest;
+use crate::gateway::refusal::GatewayRefusal;
 use crate::sessions::session::Session;
 
 /// Notes from which level on a legacy client wants log messages, if this request says so.
-pub(super) fn note_log_level(request: &ClientRequest) -> Result<(), GatewayRefusal> {
+pub fn note_log_level(request: &ClientRequest) -> Result<(), GatewayRefusal> {
     note_wanted(wanted_log_level(request)?);
     Ok(())
 }
 
 /// From which level on a legacy client wants log messages, and in which session, if this request says so.
-pub(super) fn wanted_log_level(
-    request: &ClientRequest,
-) -> Result<Option<(Arc<Session>, LogLevel)>, GatewayRefusal> {
+pub fn wanted_log_level(request: &ClientRequest) -> Result<Option<(Arc<Session>, LogLevel)>, GatewayRefusal> {
     let session = request.session.as_ref();
     if request.method != method::LOGGING_SET_LEVEL {
         return Ok(None);
@@ -36,7 +34,7 @@ pub(super) fn wanted_log_level(
     Ok(Some((Arc::clone(session), level)))
 }
 
-pub(super) fn note_wanted(wanted: Option<(Arc<Session>, LogLevel)>) {
+pub fn note_wanted(wanted: Option<(Arc<Session>, LogLevel)>) {
     if let Some((session, level)) = wanted {
         session.set_log_level(level);
     }

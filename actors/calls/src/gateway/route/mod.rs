@@ -5,6 +5,12 @@
 //! 3. The reply is translated into the client's era, and a refusal is counted and put into words.
 //!
 //! What is rare branches off in a boxed future: a request about a long call, a subscription, a call that goes on.
+//!
+//! # Layout
+//! - [`reply`]: the reply in the client's era; [`log_level`]: a session's level
+
+pub(super) mod log_level;
+pub(super) mod reply;
 
 use std::sync::Arc;
 
@@ -17,9 +23,9 @@ use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_runtime::boxed;
 
-use super::log_level::{note_wanted, wanted_log_level};
+use self::log_level::{note_wanted, wanted_log_level};
+use self::reply::translate;
 use super::refusal::GatewayRefusal;
-use super::reply::translate;
 use super::{ClientRequest, Gateway, call_tool, long_calls, permitted, tasks};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
