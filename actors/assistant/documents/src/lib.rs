@@ -26,8 +26,7 @@
 //! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
 //! - `reindexing`: new terms for the texts that an earlier release has indexed; `term_renewal`: the job that stores them
-//! - `work`: from a file to its index; `notes`: what was not read; `pdf_end`: files that were cut
-//! - [`bench`]: how well passages are found
+//! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
 //! - here: the actor, which keeps the node's blobs and segments in line with the records
 
 pub mod attachments;
@@ -50,7 +49,6 @@ mod notes;
 pub mod parser_process;
 mod parts;
 pub mod passages;
-mod pdf_end;
 mod produced;
 mod querying;
 pub mod quoting;

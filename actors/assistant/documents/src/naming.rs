@@ -97,7 +97,10 @@ impl NamedFiles {
         if self.is_ambiguous_document {
             return self.reason;
         }
-        let name = escape_markdown(self.names.first().filter(|_| !self.documents.is_empty())?);
+        if self.documents.is_empty() {
+            return None;
+        }
+        let name = escape_markdown(self.names.first()?);
         Some(format!(
             "“{name}” is a document, and no file of a file server. Ask a question about it, or say “summarise {name}”."
         ))

@@ -1,6 +1,8 @@
 //! Processes a file into its index: reads it, splits it into passages, computes their vectors and stores the result. Runs beside
 //! the actor, on the assigned node. Interrupted work starts over, on this node or another, with the same result.
 
+mod pdf_end;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,7 +19,6 @@ use super::index::{IndexSegment, PassageText, PassageVectors, indexed};
 use super::notes::{ReadingNotes, lacks_line_of};
 use super::parser_process::DocumentParser;
 use super::passages::DocumentText;
-use super::pdf_end;
 use super::record::{
     DerivedFiles, DocumentRecord, DocumentTrees, ProcessingStage, TERMS_VERSION, TEXT_VERSION,
 };
