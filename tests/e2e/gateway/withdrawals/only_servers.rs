@@ -1,7 +1,8 @@
 //! "Only these servers", and the answer to "who may use this server?".
 
 use serde_json::{Value, json};
-use troupe_tests::{Api, Node, NodeOptions};
+use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::{Api, Node, NodeOptions, eventually};
 
 use super::{add_key, run};
 use crate::grants::{echo, shop};
@@ -75,6 +76,22 @@ async fn assert_rules_warn_with_and_without_a_preview(node: &Node) {
         let warnings = added.headers["troupe-warning"].to_str().unwrap();
         assert!(warnings.contains(expected), "{warnings}");
     }
+}
+
+#[tokio::test]
+async fn a_command_that_calls_another_server_is_refused_and_recorded() {
+    let (node, upstream) = shop(NodeOptions::default()).await;
+    node.add_url_server("wiki", &upstream.url).await;
+    run(&node, "user add ada --only wiki").await;
+    let key = node.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
+    let call = ["tool", "call", "shop", "echo", "text=hello", "--key", key.trim()];
+    let refusal = node.cli(&call).await.failed();
+    assert!(refusal.contains("T4012"), "{refusal}");
+    eventually("the record of the refusal", SETTLED_WITHIN, async || {
+        let records = node.api.try_get("/api/v1/call-records?server=shop").await?;
+        (records["items"][0]["outcome"] == "refused").then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
