@@ -6,6 +6,8 @@
 mod files;
 #[path = "upgrade/homes.rs"]
 mod homes;
+#[path = "upgrade/steps.rs"]
+mod steps;
 #[path = "upgrade/windows.rs"]
 mod windows;
 

@@ -285,11 +285,12 @@ async fn is_as_expected(node: &Node, release: &str, expected: &Value) {
 async fn check_upgrade_steps(api: &Api, release: &str) {
     let guard = json!({ "keep_results_over_bytes": 1_000_000 });
     api.put("/api/v1/guards/concerned", &guard).await.ok();
-    let steps = api.get("/api/v1/cluster/upgrade-steps").await.text;
+    let steps = api.get("/api/v1/cluster/upgrade-steps").await.ok();
     if release == "0.5.0" {
-        assert_eq!(steps, "[]");
+        assert_eq!(steps.as_array().map(Vec::len), Some(1), "{steps}");
+        assert_eq!(steps[0]["objects"], json!(["after-a-read", "asks-after-a-read"]));
     } else {
-        assert!(steps.contains("concerned"), "{steps}");
+        assert!(steps.to_string().contains("concerned"), "{steps}");
     }
     api.delete("/api/v1/guards/concerned").await.ok();
 }

@@ -87,18 +87,19 @@ fn find_earlier_servers(state: &ApiState, is_concerned: impl Fn(&Operation) -> b
 
 /// Whether a server runs a built-in recipe without the sandbox, and has this fault.
 fn is_unsandboxed_with(operation: &Operation, has_fault: fn(&ServerJson, &Operation) -> bool) -> bool {
-    let Some(origin) = operation.origin.as_ref().filter(|_| operation.sandbox.is_none()) else {
+    let Some(origin) = &operation.origin else {
         return false;
     };
     let mut recipes = PACKAGE_RECIPES.iter();
-    recipes.any(|manifest| manifest.name == origin.entry && has_fault(manifest, operation))
+    operation.sandbox.is_none()
+        && recipes.any(|manifest| manifest.name == origin.entry && has_fault(manifest, operation))
 }
 
-/// A path in the private home folder moves with its server, and needs no permission.
+/// A path in the private home folder moves with its server, and a path that it may write to has always bound it.
 fn may_leave_data_path(operation: &Operation) -> bool {
     let mut paths = operation.data_path.iter();
     let mut sandbox = operation.sandbox.iter();
-    sandbox.any(|sandbox| !sandbox.allow_read.is_empty() || !sandbox.allow_write.is_empty())
+    sandbox.any(|sandbox| !sandbox.allow_read.is_empty() && sandbox.allow_write.is_empty())
         && operation.on.is_none()
         && !operation.stateless
         && paths.any(|path| path.named_by.is_some() && !path.binds_in_sandbox)
