@@ -256,16 +256,21 @@ impl GuardsHandle {
     }
 
     /// A result that a guard keeps for this principal.
-    fn large_result(&self, id: &str, principal: &Principal) -> Option<StoredResult> {
-        let stored = self.stored_results().read(id, Some(principal)).ok()?;
+    #[boxed_future]
+    async fn large_result(&self, id: &str, principal: &Principal) -> Option<StoredResult> {
+        let stored = self
+            .stored_results()
+            .read_latest(id, Some(principal))
+            .await
+            .ok()?;
         stored.filter(|stored| stored.call.is_none())
     }
 
     /// The stored result that a request to read a resource is about, and its address. It may have expired.
-    pub fn result_at(&self, request: &CallContext<'_>) -> Option<(String, Option<StoredResult>)> {
+    pub async fn result_at(&self, request: &CallContext<'_>) -> Option<(String, Option<StoredResult>)> {
         let uri = request.name().filter(|uri| uri.starts_with(RESULT_SCHEME))?;
         let id = uri.strip_prefix(RESULT_SCHEME)?;
-        let stored = self.large_result(id, request.principal);
+        let stored = self.large_result(id, request.principal).await;
         Some((
             uri.into_owned(),
             stored.filter(|stored| stored.server == *request.server),
@@ -273,9 +278,9 @@ impl GuardsHandle {
     }
 
     /// The server that gave a stored result to this principal, and its own address for it. `link`: as any endpoint writes it.
-    pub fn origin_of_result(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
+    pub async fn origin_of_result(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
         let (_, id) = link.rsplit_once(RESULT_SCHEME)?;
-        let stored = self.large_result(id, principal)?;
+        let stored = self.large_result(id, principal).await?;
         Some((stored.server, format!("{RESULT_SCHEME}{id}")))
     }
 

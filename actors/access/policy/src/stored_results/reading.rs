@@ -31,17 +31,26 @@ impl ResultsHandle {
         Ok(record.map(|record| self.context.renames.with_present_name(record)))
     }
 
+    /// As [`Self::read`], also for a record that another node has only just written.
+    pub(crate) async fn read_latest(
+        &self,
+        key: &str,
+        of: Option<&Principal>,
+    ) -> Result<Option<StoredResult>, ResultsError> {
+        if !self.context.records.contains(key)? {
+            self.context.linearize().await?;
+        }
+        Ok(self.read(key, of)?)
+    }
+
     /// A long call of this principal, or with `None` of any caller.
     ///
     /// # Errors
     /// [`ResultsError::NotFound`], also for the call of another caller.
     #[boxed_future]
     pub async fn get(&self, id: LongCallId, of: Option<&Principal>) -> Result<LongCallRecord, ResultsError> {
-        let key = id.to_string();
-        if !self.context.records.contains(&key)? {
-            self.context.linearize().await?;
-        }
-        let call = self.read(&key, of)?.and_then(|record| record.call);
+        let record = self.read_latest(&id.to_string(), of).await?;
+        let call = record.and_then(|record| record.call);
         call.ok_or(ResultsError::NotFound(id))
     }
 

@@ -66,7 +66,7 @@ impl UpstreamsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Option<String> {
-        let (server, uri) = self.gate().guards()?.origin_of_result(link, principal)?;
+        let (server, uri) = self.gate().guards()?.origin_of_result(link, principal).await?;
         let on_behalf_of = OnBehalfOf::principal(principal);
         let upstream = self.get_for(&server, &on_behalf_of, deadline).await.ok()?;
         let params = to_raw_value(&json!({ "uri": uri })).ok();
@@ -299,7 +299,7 @@ impl UpstreamHandle {
             return None;
         }
         let guards = self.gate().guards()?;
-        let (uri, stored) = guards.result_at(request)?;
+        let (uri, stored) = guards.result_at(request).await?;
         let missing = || Some(RawReply::Error(no_stored_result(&uri)));
         let Some(stored) = stored else {
             return missing();
