@@ -40,8 +40,9 @@ const HAS_TASKS: SharingNote = SharingNote {
 };
 const NO_ROOTS: SharingNote = SharingNote {
     effect: "the process asks for the client's roots, but gets none: all clients and users share it",
-    advice: "nothing is needed if its arguments name its folders. To give each window its own process, which works in that \
-             window's roots, set --sharing per_session; --sharing shared keeps one process, and ends this note",
+    advice: "nothing is needed if its arguments name its folders. To give each window of `troupe connect` and each MCP \
+             session its own process with its roots, set --sharing per_session (a client with neither shares its user's, \
+             without roots); to keep one process, --sharing shared",
 };
 const ONE_SESSION: SharingNote = SharingNote {
     effect: "all users share one session, and what the server keeps in it",
