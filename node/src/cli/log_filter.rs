@@ -179,6 +179,10 @@ const MOVED_MODULES: &[(&str, &str)] = &[
         "troupe_connections::upstream::to_client::watch",
         "troupe_connections::upstream::watch",
     ),
+    (
+        "troupe_calls::gateway::client_lists",
+        "troupe_calls::gateway::listings::client_lists",
+    ),
     ("troupe_placement::keeper", "troupe_placement::reconciler"),
     ("troupe_placement::shared", "troupe_placement::context"),
     ("troupe_policy::kept", "troupe_policy::stored_results"),

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 use troupe_calls::gateway::input::{INPUT_ROUNDS_MAX, requests_of, with_input};
-use troupe_calls::gateway::newer_era::is_about_era;
+use troupe_calls::gateway::is_about_era;
 use troupe_calls::gateway::url_elicitation;
 use troupe_connections::upstream::{CallOptions, QuestionsTo, UpstreamHandle, UpstreamsHandle};
 use troupe_outbound::UpstreamError;

@@ -5,64 +5,20 @@
 //! -32042, in 2026-07-28 as a request for input. All others read it in the answer.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 
 use serde_json::json;
 use serde_json::value::RawValue;
-use troupe_connections::upstream::{OnBehalfOf, UpstreamHandle};
-use troupe_outbound::UpstreamError;
-use troupe_policy::CallContext;
-use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::{Era, Profile, code, method};
 use troupe_protocol::server::ServerName;
 
 use super::ClientRequest;
-use super::connector::ServerConnector;
-use super::refusal::GatewayRefusal;
 use crate::answer::GatewayResponse;
 
 /// The name of our request for input, by which a client answers it.
 const INPUT: &str = "troupe-account";
 const INPUT_RESPONSES: &str = "inputResponses";
-
-impl ServerConnector {
-    /// The connection to a server for this request. Without an account, a client is listed what everyone is.
-    pub(super) async fn connect_as_caller(
-        &self,
-        call: &CallContext<'_>,
-        request: &ClientRequest,
-    ) -> Result<UpstreamHandle, GatewayRefusal> {
-        let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
-        let upstreams = &self.upstreams;
-        let server = call.server;
-        let connection = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
-        let connected = upstreams.connecting(call, pin!(connection)).await;
-        match connected {
-            Err(UpstreamError::NeedsAccount { .. }) if is_list(&request.method) => self.connect(server).await,
-            Err(UpstreamError::NeedsAccount { server, url }) if opens_addresses(request) => {
-                Err(GatewayRefusal::NeedsAccount { server, url })
-            }
-            connected => Ok(connected?),
-        }
-    }
-
-    /// The state of the connection that this principal sees: that of the own account, if there is one.
-    pub(super) async fn connect_to_introduce(
-        &self,
-        server: &ServerName,
-        principal: &Principal,
-    ) -> Result<UpstreamHandle, GatewayRefusal> {
-        let on_behalf_of = OnBehalfOf::principal(principal);
-        let upstreams = &self.upstreams;
-        let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
-        match connected.await {
-            Err(UpstreamError::NeedsAccount { .. }) => self.connect(server).await,
-            connected => Ok(connected?),
-        }
-    }
-}
 
 /// Whether a request is answered for callers without an account, too.
 pub(super) fn is_list(requested: &str) -> bool {
@@ -80,7 +36,7 @@ pub(super) fn is_list(requested: &str) -> bool {
 
 /// Whether the client shows its person an address in answer to this request. Who was there without connecting an account is not sent
 /// there again.
-fn opens_addresses(request: &ClientRequest) -> bool {
+pub(super) fn opens_addresses(request: &ClientRequest) -> bool {
     let may_wait = matches!(
         request.method.as_str(),
         method::TOOLS_CALL | method::PROMPTS_GET | method::RESOURCES_READ

@@ -2,12 +2,10 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde_json::value::RawValue;
 use troupe_protocol::access::{Principal, ToolsShown};
-use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
-use troupe_protocol::jsonrpc::string_of;
+use troupe_protocol::jsonrpc::edit::{self, json_string};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
@@ -16,28 +14,22 @@ use troupe_runtime::boxed;
 
 use super::GatewayLimits;
 use super::call_tool::RequestForwarder;
-use super::client_lists::ListClient;
+use super::exposed_tasks::ExposedTasks;
 use super::listings::ListReader;
+use super::listings::client_lists::ListClient;
+use super::log_level::note_log_level;
 use super::long_calls::LongCallReader;
+use super::params::{no_reference, required_uri, start_of, with_member};
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
+use super::reply::listed;
 use super::resolve::NameResolver;
-use super::route::log_level::note_log_level;
-use super::route::reply::owned;
 use super::skills::SkillReader;
-use super::tasks::of_long_call::ExposedTasks;
 use super::tasks::{self, exposed::AboutTask};
 use super::{ClientRequest, unavailable};
 use crate::answer::GatewayResponse;
-use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedList;
-use crate::translation::merge::{self, ListPage, PagePosition, ServerListing};
-use crate::translation::readdress::{readdressed, readdressed_error};
-
-/// How long a client may cache a complete list of several servers without a TTL. Clients are also notified of changes.
-const LIST_TTL: Duration = Duration::from_secs(5);
-/// How long it may at most, whatever they say: others may be registered.
-const LIST_TTL_MAX: Duration = Duration::from_secs(60);
+use crate::translation::merge::{self, PagePosition, ServerListing};
 
 /// The tools that find and call all others.
 const SEARCH_TOOLS: [&str; 2] = ["find_tools", names::CALL_TOOL];
@@ -268,77 +260,10 @@ fn name_unavailable(kind: ListKind, listings: &mut Vec<ServerListing<ExposedList
     listings.insert(0, ServerListing::of("", Ok(Arc::new(bare))));
 }
 
-/// A server's answer with its addresses as they are `exposed`.
-pub(super) fn with_addresses(
-    method: &str,
-    mut answer: GatewayResponse,
-    exposed: &dyn Fn(&str) -> Option<String>,
-) -> GatewayResponse {
-    match &mut answer {
-        GatewayResponse::Result(result) => {
-            let changed = edit::known(result).and_then(|result| owned(readdressed(method, exposed, result)));
-            if let Some(changed) = changed {
-                *result = changed;
-            }
-        }
-        GatewayResponse::Error { object, .. } => {
-            let error = serde_json::from_str::<&RawValue>(object).ok();
-            if let Some(changed) = error.and_then(|error| readdressed_error(exposed, error)) {
-                *object = changed.into();
-            }
-        }
-    }
-    answer
-}
-
 /// The name of the tool or prompt that a request is about.
 fn name_in(request: &ClientRequest) -> Result<Cow<'_, str>, GatewayRefusal> {
     let name = request.envelope().name();
     name.ok_or_else(|| {
         GatewayRefusal::InvalidParams("params.name is required and must be a string".to_owned())
     })
-}
-
-/// Where the page begins that a client asks for.
-pub(super) fn start_of(request: &ClientRequest) -> Result<PagePosition, GatewayRefusal> {
-    let params = request.params.as_deref();
-    let Some(cursor) = params.and_then(|params| edit::member(params, "cursor")) else {
-        return Ok(PagePosition::default());
-    };
-    let start = string_of(cursor).and_then(|cursor| PagePosition::from_cursor(&cursor));
-    start.ok_or_else(|| {
-        GatewayRefusal::InvalidParams("params.cursor must be the nextCursor of the previous page".to_owned())
-    })
-}
-
-/// A page as the answer for a client of this era; `ttl` is the time for which the shortest-lived part of it counts,
-/// nothing if no part says.
-pub(super) fn listed(method: &str, page: ListPage, ttl: Option<Duration>, client: Era) -> GatewayResponse {
-    if client == Era::Legacy {
-        return GatewayResponse::Result(page.result.into());
-    }
-    let ttl = ttl.unwrap_or(LIST_TTL).min(LIST_TTL_MAX);
-    let ttl_ms = if page.is_incomplete { 0 } else { ttl.as_millis() };
-    let timed = page.result.replacen('{', &format!("{{\"ttlMs\":{ttl_ms},"), 1);
-    GatewayResponse::Result(bridge::completed(method, &timed).into())
-}
-
-/// The address of the resource that a request is about.
-pub(super) fn required_uri(params: Option<&RawValue>) -> Result<Cow<'_, str>, GatewayRefusal> {
-    let uri = params.and_then(|params| edit::string_member(params, "uri"));
-    uri.ok_or_else(|| GatewayRefusal::InvalidParams("params.uri is required and must be a string".to_owned()))
-}
-
-/// A completion does not say what it is for.
-pub(super) fn no_reference() -> GatewayRefusal {
-    GatewayRefusal::InvalidParams("params.ref is required and must refer to a prompt or resource".to_owned())
-}
-
-/// The object with one member set; nothing if there is no object.
-pub(super) fn with_member(object: Option<&RawValue>, key: &str, value: String) -> Option<Box<RawValue>> {
-    let edits = ObjectEdits {
-        set: vec![(key, Cow::Owned(value))],
-        remove: Vec::new(),
-    };
-    edit::known(&edit::with_members(object?, &edits)?).map(ToOwned::to_owned)
 }

@@ -1,35 +1,30 @@
-//! What the gateway does to a tool call before access rules see it: it drops the arguments that the key names, reads texts by
-//! the schemas that Troupe owns, and unwraps `call_tool`, whose call then takes the way of a call by name.
+//! What the gateway does to a tool call before access rules see it: it drops the arguments that the key names, and
+//! unwraps `call_tool`, whose call then takes the way of a call by name.
 
 use futures::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_connections::upstream::{Params, UpstreamHandle};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{early, guards};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::{RawReply, string_of};
-use troupe_protocol::mcp::{Era, arguments, code, method, names, wants_input};
+use troupe_protocol::mcp::{Era, code, method, names, wants_input};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_runtime::OpaqueArc;
 use troupe_runtime::boxed;
 
-use super::aggregate::with_addresses;
-use super::aggregate::with_member;
-use super::call_tool;
 use super::connector::ServerConnector;
 use super::counting::RefusalCounter;
-use super::exchange::NOTIFICATIONS_WAITING_MAX;
-use super::exchange::RequestExchanger;
+use super::exchanger::{NOTIFICATIONS_WAITING_MAX, RequestExchanger};
+use super::params::{calls_builtin, with_member};
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
+use super::reply::{tool_error, translate, with_addresses};
 use super::resolve::NameResolver;
-use super::route::reply::translate;
 use super::script::ScriptHosts;
 use super::{ClientRequest, REQUEST_STATE, tasks};
 use crate::answer::GatewayResponse;
@@ -72,7 +67,7 @@ impl RequestForwarder {
             params: changed.map(Into::into).or(request.params),
             ..request
         };
-        if call_tool::is_wrapped(server, &request) {
+        if is_wrapped(server, &request) {
             return self.call_wrapped(server, request).await;
         }
         let began = Instant::now();
@@ -304,50 +299,9 @@ impl RequestForwarder {
     }
 }
 
-impl RequestExchanger {
-    /// [Reads](arguments::read_texts) the texts in the arguments of a tool call by the tool's schema; `None` if the call is
-    /// not understood here. Only for servers that Troupe implements: others may accept more than their schemas say.
-    pub(super) async fn read_texts(
-        &self,
-        upstream: &UpstreamHandle,
-        params: &mut Option<Params>,
-    ) -> Option<()> {
-        let [name, given] = edit::find(params.as_deref()?, ["name", "arguments"]);
-        let name = string_of(name?)?.into_owned();
-        let given: Value = serde_json::from_str(given?.get()).ok()?;
-        let tools = upstream
-            .tools(self.connector.deadline(upstream.name()))
-            .await
-            .ok()?;
-        let schema = tools.iter().find(|tool| tool.name == name)?.tool().input_schema;
-        let mut read = given.clone();
-        arguments::read_texts(&mut read, &schema, &schema);
-        if read != given {
-            *params = with_member(params.as_deref(), "arguments", read.to_string()).map(Params::from);
-        }
-        Some(())
-    }
-
-    /// Whether Troupe wrote the schemas of this server's tools.
-    pub(super) fn owns_schemas(&self, server: &ServerName) -> bool {
-        let registered = self.registry.load();
-        let transport = registered
-            .entry(server.as_str())
-            .and_then(|entry| entry.operation.transport.as_ref());
-        server.is_builtin() || transport.is_some_and(|transport| transport.is_described())
-    }
-}
-
 /// Whether this request to this server is a call of `call_tool`.
 pub(super) fn is_wrapped(server: &ServerName, request: &ClientRequest) -> bool {
     calls_builtin(server, request, names::CALL_TOOL)
-}
-
-/// Whether this request to this server is a call of this built-in tool.
-pub(super) fn calls_builtin(server: &ServerName, request: &ClientRequest, tool: &str) -> bool {
-    server.is_builtin()
-        && request.method == method::TOOLS_CALL
-        && request.envelope().name().is_some_and(|name| name == tool)
 }
 
 /// Removes the arguments that the caller's client adds to every tool call.
@@ -365,24 +319,4 @@ pub(super) fn drop_arguments(request: &mut ClientRequest) {
     if let Some(changed) = kept.and_then(|kept| with_member(params, "arguments", kept)) {
         request.params = Some(changed.into());
     }
-}
-
-/// The message and the code of a JSON-RPC error object.
-pub(super) fn error_text(error: &str) -> String {
-    let error: Value = serde_json::from_str(error).unwrap_or_default();
-    let message = error["message"].as_str().unwrap_or("the call failed");
-    let code = error["data"]["code"]
-        .as_str()
-        .map_or_else(|| error["code"].to_string(), str::to_owned);
-    format!("{message} ({code})")
-}
-
-/// A JSON-RPC error object as the result of a tool that failed.
-pub(super) fn tool_error(client: Era, error: &str, advice: &str) -> String {
-    let text = error_text(error) + advice;
-    let mut result = json!({ "content": [{ "type": "text", "text": text }], "isError": true });
-    if client == Era::Modern {
-        result["resultType"] = "complete".into();
-    }
-    result.to_string()
 }

@@ -1,20 +1,21 @@
 //! The connection to a server, for a client.
 
-use super::ClientRequest;
-use super::exchange;
-use super::exchange::source_of;
-use super::refusal::GatewayRefusal;
 use std::pin::pin;
+
 use tokio::time::Instant;
-use troupe_connections::upstream::OnBehalfOf;
-use troupe_connections::upstream::UpstreamHandle;
-use troupe_connections::upstream::UpstreamsHandle;
+use troupe_connections::upstream::{OnBehalfOf, UpstreamHandle, UpstreamsHandle};
+use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
-use troupe_protocol::mcp::Era;
-use troupe_protocol::mcp::method;
+use troupe_protocol::access::Principal;
+use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
+
+use super::exchange::{profile_of, source_of};
+use super::refusal::GatewayRefusal;
+use super::{ClientRequest, account_link};
+
 /// Finds the connection on which a request reaches its server.
 pub(super) struct ServerConnector {
     pub upstreams: UpstreamsHandle,
@@ -51,7 +52,7 @@ impl ServerConnector {
             let on_behalf_of = OnBehalfOf {
                 profile: request
                     .window_profile()
-                    .unwrap_or_else(|| exchange::profile_of(client, None, false)),
+                    .unwrap_or_else(|| profile_of(client, None, false)),
                 ..OnBehalfOf::principal(principal)
             };
             let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
@@ -60,8 +61,7 @@ impl ServerConnector {
         let is_about_task = request.method.starts_with("tasks/")
             || (request.method == method::TOOLS_CALL && request.envelope().task.is_some());
         let mut on_behalf_of = session.on_behalf_of();
-        on_behalf_of.profile =
-            exchange::profile_of(&request.client, Some(session), request.notifications.is_some());
+        on_behalf_of.profile = profile_of(&request.client, Some(session), request.notifications.is_some());
         // Only the list of that era says which tools have tasks.
         let lists_tasks = request.method == method::TOOLS_LIST
             && !on_behalf_of.profile.can_be_asked()
@@ -71,6 +71,43 @@ impl ServerConnector {
         }
         let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
         Ok(upstreams.connecting(&call, older).await?)
+    }
+
+    /// The connection to a server for this request. Without an account, a client is listed what everyone is.
+    async fn connect_as_caller(
+        &self,
+        call: &CallContext<'_>,
+        request: &ClientRequest,
+    ) -> Result<UpstreamHandle, GatewayRefusal> {
+        let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
+        let upstreams = &self.upstreams;
+        let server = call.server;
+        let connection = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
+        let connected = upstreams.connecting(call, pin!(connection)).await;
+        match connected {
+            Err(UpstreamError::NeedsAccount { .. }) if account_link::is_list(&request.method) => {
+                self.connect(server).await
+            }
+            Err(UpstreamError::NeedsAccount { server, url }) if account_link::opens_addresses(request) => {
+                Err(GatewayRefusal::NeedsAccount { server, url })
+            }
+            connected => Ok(connected?),
+        }
+    }
+
+    /// The state of the connection that this principal sees: that of the own account, if there is one.
+    pub(super) async fn connect_to_introduce(
+        &self,
+        server: &ServerName,
+        principal: &Principal,
+    ) -> Result<UpstreamHandle, GatewayRefusal> {
+        let on_behalf_of = OnBehalfOf::principal(principal);
+        let upstreams = &self.upstreams;
+        let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
+        match connected.await {
+            Err(UpstreamError::NeedsAccount { .. }) => self.connect(server).await,
+            connected => Ok(connected?),
+        }
     }
 
     pub(super) fn has_url(&self, server: &ServerName) -> bool {

@@ -17,11 +17,11 @@ use troupe_runtime::boxed_future;
 use super::connector::ServerConnector;
 use super::counting::RefusalCounter;
 use super::listings::ListReader;
+use super::long_calls::declarations::TaskDeclarations;
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
 use super::skills::SkillReader;
-use super::tasks;
-use super::tasks::support::TaskDeclarations;
+use super::{exposed_tasks, tasks};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 use crate::translation::bridge;
@@ -98,7 +98,7 @@ impl EndpointIntroducer {
                 let mut introduction = of_server(client, &info);
                 introduction.instructions = gate.shown_instructions(server, info.instructions.as_deref());
                 if self.task_declarations.makes_tasks_for(server) {
-                    tasks::of_long_call::announce(&mut introduction.capabilities, client);
+                    exposed_tasks::announce(&mut introduction.capabilities, client);
                 }
                 Ok(introduction)
             }

@@ -12,6 +12,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::names;
 use troupe_protocol::server::ServerName;
+use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::VirtualServer;
 use troupe_runtime::clock;
 
@@ -136,6 +137,26 @@ impl LinkSeal<'_> {
             &expires_at,
             exposed.as_bytes(),
         ])
+    }
+}
+
+/// The address that a resource of this server has at the virtual server; `None` where it is the same.
+pub(super) fn address_at(server: &VirtualServer, behind: &ServerName, uri: &str) -> Option<String> {
+    let mut items = server.definition.items.iter();
+    let chosen =
+        items.find(|item| item.kind() == VirtualKind::Resource && item.server == *behind && item.name == uri);
+    match chosen {
+        Some(item) => item.exposed_as.clone(),
+        None if guards::is_result_uri(uri) => Some(names::exposed_uri(behind.as_str(), uri)),
+        None if !uri.starts_with(names::INTERFACE_SCHEME) => None,
+        None if server
+            .find_resource(uri)
+            .is_some_and(|item| item.server == *behind) =>
+        {
+            None
+        }
+        // Two servers may have interfaces at the same address.
+        None => Some(names::exposed_uri(behind.as_str(), uri)),
     }
 }
 

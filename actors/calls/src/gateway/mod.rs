@@ -7,40 +7,44 @@
 //! does not cross eras or nodes, notifications about tasks are not sent, and clients run no tasks for servers.
 //!
 //! # Layout
-//! - [`route`]: the steps from a request to its server, and back
-//! - [`assembly`]: the parts, and which of them each uses; [`connector`]: the connection for a request
-//! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
-//! - [`newer_era`]: requests that a shared process can serve only in the newer era
-//! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong; [`script`]: the calls of `run_script`
-//! - [`offers`]: what a virtual server offers now; [`links`]: the links in its results
-//! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
-//! - [`counting`]: refusals in the history of calls
-//! - [`listings`], [`client_lists`]: the lists of servers, gathered; [`unavailable`]: the servers that a list lacks
-//! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
-//!   wants it of a legacy client; [`url_elicitation`]: the same where a legacy server needs a person to visit a web address
-//! - [`account_link`]: the link for callers who have to connect an account at a server
+//! A module uses only those on its line and below it. One circle is real: the calls of a [`script`] begin at the [`Gateway`] again.
+//!
+//! - [`route`]: the steps from a request to its server, and back; [`assembly`]: the parts, and which of them each uses
+//! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`introduction`]: how clients are greeted
+//! - [`skills`]: the skills of several servers; [`exposed_tasks`]: lists of tasks, and long calls as tasks
 //! - [`repeat`]: which requests may be made again; [`subscriptions`]: resources to which clients subscribe
-//! - [`long_calls`]: calls that continue after their client was answered
-//! - [`tasks`]: tasks where client and server are of different eras
+//! - [`call_tool`]: a request whose server is found, and the call inside `call_tool`; [`resolve`]: from a name to a server
+//! - [`exchanger`]: a request in the way that the two eras need; [`script`]: the calls of `run_script`
+//! - [`long_calls`]: calls that continue after their client was answered; [`tasks`]: whose they are, and their form in each era
+//! - [`offers`]: what a virtual server offers now; [`links`]: the addresses in its results
+//! - [`listings`]: the lists of servers, gathered; [`unavailable`]: the servers that a list lacks
+//! - [`permitted`]: what clients are shown; [`counting`]: refusals in the history of calls
+//! - [`connector`]: the connection for a request; [`exchange`]: a request on that connection
+//! - [`input`]: what a modern server wants of a legacy client; [`url_elicitation`]: a web address that a person must visit
+//! - [`params`], [`reply`], [`log_level`]: a request's parameters, the reply in the client's era, and a session's level
+//! - [`refusal`]: why a client gets no answer; [`account_link`]: the link for callers who have to connect an account
 
 mod account_link;
 mod aggregate;
 mod assembly;
 mod call_tool;
-mod client_lists;
 mod connector;
 mod counting;
 mod exchange;
+mod exchanger;
+mod exposed_tasks;
 pub mod input;
 pub mod introduction;
 mod links;
 mod listings;
+mod log_level;
 mod long_calls;
-pub mod newer_era;
 mod offers;
+mod params;
 mod permitted;
 pub mod refusal;
 mod repeat;
+mod reply;
 mod resolve;
 mod route;
 mod script;
@@ -60,15 +64,15 @@ use call_tool::RequestForwarder;
 use compact_str::CompactString;
 use connector::ServerConnector;
 use counting::RefusalCounter;
-use exchange::RequestExchanger;
+use exchanger::RequestExchanger;
+use exposed_tasks::ExposedTasks;
 use introduction::EndpointIntroducer;
 use long_calls::LongCallReader;
+use long_calls::declarations::TaskDeclarations;
 use permitted::ServerDirectory;
 use repeat::RetryClassifier;
 use serde_json::value::RawValue;
 use subscriptions::ResourceSubscriptions;
-use tasks::of_long_call::ExposedTasks;
-use tasks::support::TaskDeclarations;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{
@@ -87,6 +91,7 @@ use crate::sessions::messages::{SessionError, SessionsHandle};
 use crate::sessions::session::Session;
 use crate::suspended::ParkingHandle;
 use crate::translation::merge::PageLimits;
+pub use exchanger::newer_era::is_about_era;
 pub use script::CallInScript;
 
 /// The member of a retry's parameters that names the call to continue (2026-07-28, basic/patterns/mrtr).

@@ -17,12 +17,11 @@ use troupe_registry::virtual_servers::view;
 use troupe_runtime::OpaqueArc;
 
 use super::ClientRequest;
-use super::client_lists::ListClient;
 use super::connector::ServerConnector;
 use super::listings::ListReader;
+use super::listings::client_lists::ListClient;
 use super::permitted::ServerDirectory;
-use super::refusal::GatewayRefusal;
-use super::virtual_server::not_chosen;
+use super::refusal::{GatewayRefusal, not_chosen};
 use crate::translation::merge::{self, MissingReason};
 use crate::translation::readdress::interface_of;
 

@@ -11,7 +11,7 @@ use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, code as mcp_code, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::VirtualKind;
-use troupe_registry::VirtualServerError;
+use troupe_registry::{VirtualServer, VirtualServerError};
 
 use super::account_link;
 use crate::answer::{GatewayResponse, NotBegun};
@@ -286,6 +286,14 @@ const fn list_method(kind: VirtualKind) -> &'static str {
         VirtualKind::Resource => method::RESOURCES_LIST,
         VirtualKind::ResourceTemplate => method::RESOURCES_TEMPLATES_LIST,
         VirtualKind::Prompt => method::PROMPTS_LIST,
+    }
+}
+
+pub(super) fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> GatewayRefusal {
+    GatewayRefusal::NotChosen {
+        server: server.name.clone(),
+        kind,
+        name: name.to_owned(),
     }
 }
 

@@ -16,13 +16,13 @@ use troupe_runtime::OpaqueArc;
 
 use super::ClientRequest;
 use super::McpClient;
-use super::client_lists::ListClient;
 use super::connector::ServerConnector;
 use super::listings::ListReader;
+use super::listings::client_lists::ListClient;
 use super::long_calls::LongCallReader;
+use super::long_calls::declarations::TaskDeclarations;
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::tasks::support::TaskDeclarations;
 use crate::translation::exposed_list::ExposedList;
 use crate::translation::exposed_list::ExposedLists;
 use crate::translation::merge::PagePosition;

@@ -22,8 +22,10 @@ use troupe_runtime::clock;
 
 use super::GatewayParts;
 use super::connector::ServerConnector;
+use super::params::calls_builtin;
 use super::refusal::GatewayRefusal;
-use super::{ClientRequest, Gateway, call_tool};
+use super::reply::error_text;
+use super::{ClientRequest, Gateway};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 
@@ -77,7 +79,7 @@ impl ScriptHosts {
         server: &ServerName,
         request: &ClientRequest,
     ) -> Option<Arc<dyn ScriptHost>> {
-        if !call_tool::calls_builtin(server, request, names::RUN_SCRIPT) {
+        if !calls_builtin(server, request, names::RUN_SCRIPT) {
             return None;
         }
         let mut request = request.clone();
@@ -116,7 +118,7 @@ impl ScriptHosts {
         upstream: &UpstreamHandle,
         request: &ClientRequest,
     ) -> Result<(), GatewayRefusal> {
-        if call_tool::calls_builtin(upstream.name(), request, names::RUN_SCRIPT) {
+        if calls_builtin(upstream.name(), request, names::RUN_SCRIPT) {
             return Err(GatewayRefusal::InvalidParams(
                 "a script cannot run a script".to_owned(),
             ));
@@ -168,7 +170,7 @@ impl ClientHost {
                 self.results_bytes.fetch_add(result.len(), Relaxed);
                 complete(&result)
             }
-            GatewayResponse::Error { object, .. } => Err(call_tool::error_text(&object)),
+            GatewayResponse::Error { object, .. } => Err(error_text(&object)),
         };
         if learnt.is_read_only.load(Relaxed) && !learnt.is_wrapped.load(Relaxed) {
             self.reads.lock().insert(call.name.clone());

@@ -25,12 +25,12 @@ use troupe_registry::VirtualServer;
 use troupe_runtime::OpaqueArc;
 
 use super::GatewayLimits;
-use super::aggregate::{listed, required_uri, start_of, with_member};
 use super::call_tool::RequestForwarder;
 use super::connector::ServerConnector;
+use super::params::{required_uri, start_of, unambiguous, with_member};
 use super::permitted::ServerDirectory;
-use super::refusal::GatewayRefusal;
-use super::virtual_server::{not_chosen, unambiguous};
+use super::refusal::{GatewayRefusal, not_chosen};
+use super::reply::listed;
 use super::{ClientRequest, McpClient};
 use crate::answer::GatewayResponse;
 use crate::translation::exposed_list::{ExposedItem, ExposedList};

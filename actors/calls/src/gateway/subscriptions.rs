@@ -20,9 +20,9 @@ use troupe_registry::VirtualServersHandle;
 use troupe_runtime::OpaqueArc;
 use troupe_runtime::{Deadline, boxed_future};
 
-use super::aggregate::required_uri;
 use super::connector::ServerConnector;
 use super::offers::VirtualOffers;
+use super::params::required_uri;
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
 use super::resolve::NameResolver;

@@ -14,8 +14,8 @@ use serde_json::json;
 use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_protocol::server::ServerName;
 
-use super::client_lists::ListClient;
 use super::listings::ListReader;
+use super::listings::client_lists::ListClient;
 use crate::answer::GatewayResponse;
 use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedItem;

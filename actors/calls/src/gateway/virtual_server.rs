@@ -23,20 +23,21 @@ use troupe_runtime::{boxed, boxed_future};
 
 use super::ClientRequest;
 use super::GatewayLimits;
-use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::call_tool::RequestForwarder;
-use super::client_lists::ListClient;
+use super::exposed_tasks::ExposedTasks;
 use super::introduction::EndpointIntroducer;
-use super::links::LinkSealer;
+use super::links::{LinkSealer, address_at};
 use super::listings::ListReader;
+use super::listings::client_lists::ListClient;
+use super::log_level::note_log_level;
+use super::long_calls::declarations::TaskDeclarations;
 use super::offers::VirtualOffers;
 use super::offers::{OfferedItem, offers, with_interface};
+use super::params::{no_reference, not_offered, required_uri, start_of, unambiguous, with_member};
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::route::log_level::note_log_level;
+use super::reply::listed;
 use super::skills::SkillReader;
-use super::tasks::of_long_call::ExposedTasks;
-use super::tasks::support::TaskDeclarations;
 use super::tasks::{self, exposed::AboutTask};
 use crate::answer::GatewayResponse;
 use crate::translation::exposed_list::{ExposedItem, ExposedList};
@@ -526,39 +527,6 @@ impl VirtualEndpoints {
     }
 }
 
-/// The address that a resource of this server has at the virtual server; `None` where it is the same.
-pub(super) fn address_at(server: &VirtualServer, behind: &ServerName, uri: &str) -> Option<String> {
-    let mut items = server.definition.items.iter();
-    let chosen =
-        items.find(|item| item.kind() == VirtualKind::Resource && item.server == *behind && item.name == uri);
-    match chosen {
-        Some(item) => item.exposed_as.clone(),
-        None if guards::is_result_uri(uri) => Some(names::exposed_uri(behind.as_str(), uri)),
-        None if !uri.starts_with(names::INTERFACE_SCHEME) => None,
-        None if server
-            .find_resource(uri)
-            .is_some_and(|item| item.server == *behind) =>
-        {
-            None
-        }
-        // Two servers may have interfaces at the same address.
-        None => Some(names::exposed_uri(behind.as_str(), uri)),
-    }
-}
-
-fn not_offered(refused: view::NotOffered) -> GatewayRefusal {
-    GatewayRefusal::InvalidParams(refused.to_string())
-}
-
-/// What some servers would read otherwise than it is read here is refused.
-pub(super) fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Result<(), GatewayRefusal> {
-    // `null` and absent are the same.
-    let object = object.filter(|object| object.get() != "null");
-    object.map_or(Ok(()), |object| {
-        members::check_members(object, looked_at).map_err(not_offered)
-    })
-}
-
 fn shaped(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, MissingReason> {
     view::shape(thing, item).map_err(|refused| MissingReason {
         code: Code::HiddenArgumentRequired,
@@ -605,13 +573,5 @@ fn warning(item: &VirtualItem, reason: String) -> VirtualWarning {
         name: item.exposed_name().to_owned(),
         server: item.server.clone(),
         reason,
-    }
-}
-
-pub(super) fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> GatewayRefusal {
-    GatewayRefusal::NotChosen {
-        server: server.name.clone(),
-        kind,
-        name: name.to_owned(),
     }
 }

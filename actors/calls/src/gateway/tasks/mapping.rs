@@ -14,11 +14,11 @@ use troupe_protocol::mcp::ClientCapabilities;
 use troupe_protocol::mcp::extensions;
 
 /// The key of `_meta` that says to which task a legacy message belongs.
-pub(super) const RELATED_TASK: &str = "io.modelcontextprotocol/related-task";
+pub(in crate::gateway) const RELATED_TASK: &str = "io.modelcontextprotocol/related-task";
 
 /// Whether a tool's calls can be tasks at a legacy server (`execution.taskSupport`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum TaskSupport {
+pub(in crate::gateway) enum TaskSupport {
     Forbidden,
     Optional,
     Required,
@@ -42,7 +42,7 @@ pub(crate) fn legacy_server_has(capabilities: &Value) -> bool {
 }
 
 /// Whether a modern client supports tasks.
-pub(super) fn client_knows(capabilities: &ClientCapabilities) -> bool {
+pub(in crate::gateway) fn client_knows(capabilities: &ClientCapabilities) -> bool {
     let Ok(all) = serde_json::from_str::<&RawValue>(capabilities.as_str()) else {
         return false;
     };
@@ -51,7 +51,7 @@ pub(super) fn client_knows(capabilities: &ClientCapabilities) -> bool {
 }
 
 /// The capabilities of a client with the extension among them.
-pub(super) fn knowing(capabilities: &ClientCapabilities) -> Option<ClientCapabilities> {
+pub(in crate::gateway) fn knowing(capabilities: &ClientCapabilities) -> Option<ClientCapabilities> {
     let all: &RawValue = serde_json::from_str(capabilities.as_str()).ok()?;
     let empty = raw("{}")?;
     let extensions = edit::member(all, "extensions").unwrap_or(&empty);
@@ -61,7 +61,7 @@ pub(super) fn knowing(capabilities: &ClientCapabilities) -> Option<ClientCapabil
 }
 
 /// The capabilities of a client without the extension.
-pub(super) fn unknowing(capabilities: &ClientCapabilities) -> Option<ClientCapabilities> {
+pub(in crate::gateway) fn unknowing(capabilities: &ClientCapabilities) -> Option<ClientCapabilities> {
     let all: &RawValue = serde_json::from_str(capabilities.as_str()).ok()?;
     let extensions = edit::member(all, "extensions")?;
     let extensions = with(extensions, &[], &[extensions::TASKS])?;
@@ -70,16 +70,16 @@ pub(super) fn unknowing(capabilities: &ClientCapabilities) -> Option<ClientCapab
 }
 
 /// The parameters of a legacy call that is to be a task, and of one that is not.
-pub(super) fn as_task(params: &RawValue) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn as_task(params: &RawValue) -> Option<Box<RawValue>> {
     with(params, &[("task", Cow::Borrowed("{}"))], &[])
 }
 
-pub(super) fn without_task(params: &RawValue) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn without_task(params: &RawValue) -> Option<Box<RawValue>> {
     with(params, &[], &["task"])
 }
 
 /// Converts a legacy server's response to a call that became a task; `None` for an ordinary result.
-pub(super) fn created_for_modern(result: &RawValue) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn created_for_modern(result: &RawValue) -> Option<Box<RawValue>> {
     let task = modern(edit::member(result, "task")?, &[])?;
     let mut set = vec![("resultType", Cow::Borrowed("\"task\""))];
     let meta = edit::member(result, "_meta").and_then(unrelated);
@@ -90,7 +90,7 @@ pub(super) fn created_for_modern(result: &RawValue) -> Option<Box<RawValue>> {
 }
 
 /// Converts a modern server's response to a call that became a task; `None` for an ordinary result.
-pub(super) fn created_for_legacy(result: &RawValue) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn created_for_legacy(result: &RawValue) -> Option<Box<RawValue>> {
     if edit::string_member(result, "resultType").is_none_or(|kind| kind != "task") {
         return None;
     }
@@ -99,7 +99,7 @@ pub(super) fn created_for_legacy(result: &RawValue) -> Option<Box<RawValue>> {
 }
 
 /// A legacy task as a modern one, with these members besides.
-pub(super) fn modern(task: &RawValue, more: &[(&str, &RawValue)]) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn modern(task: &RawValue, more: &[(&str, &RawValue)]) -> Option<Box<RawValue>> {
     let ttl = edit::member(task, "ttl");
     let interval = edit::member(task, "pollInterval");
     let mut set = vec![("ttlMs", Cow::Borrowed(ttl.map_or("null", RawValue::get)))];
@@ -111,7 +111,7 @@ pub(super) fn modern(task: &RawValue, more: &[(&str, &RawValue)]) -> Option<Box<
 }
 
 /// A modern task as a legacy one.
-pub(super) fn legacy(task: &RawValue) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn legacy(task: &RawValue) -> Option<Box<RawValue>> {
     const MODERN_MEMBERS: [&str; 7] = [
         "ttlMs",
         "pollIntervalMs",
@@ -131,7 +131,7 @@ pub(super) fn legacy(task: &RawValue) -> Option<Box<RawValue>> {
 }
 
 /// A legacy task with the response to `tasks/result`, as a modern task. A tool error is a result, too.
-pub(super) fn ended_for_modern(task: &RawValue, outcome: &RawReply) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn ended_for_modern(task: &RawValue, outcome: &RawReply) -> Option<Box<RawValue>> {
     let completed = raw("\"completed\"")?;
     let failed = raw("\"failed\"")?;
     match outcome {
@@ -144,7 +144,7 @@ pub(super) fn ended_for_modern(task: &RawValue, outcome: &RawReply) -> Option<Bo
 }
 
 /// The response to `tasks/result` for a modern task; `None` if the task has not ended.
-pub(super) fn outcome_for_legacy(task: &RawValue, id: &str) -> Option<RawReply> {
+pub(in crate::gateway) fn outcome_for_legacy(task: &RawValue, id: &str) -> Option<RawReply> {
     match status(task)?.as_ref() {
         "completed" => {
             let result = edit::member(task, "result")?;
@@ -159,7 +159,7 @@ pub(super) fn outcome_for_legacy(task: &RawValue, id: &str) -> Option<RawReply> 
     }
 }
 
-pub(super) fn status(task: &RawValue) -> Option<Cow<'_, str>> {
+pub(in crate::gateway) fn status(task: &RawValue) -> Option<Cow<'_, str>> {
     edit::string_member(task, "status")
 }
 
@@ -179,7 +179,10 @@ pub(crate) fn created_id(result: &RawValue) -> Option<Cow<'_, str>> {
 }
 
 /// A legacy server's list of tasks with those alone that are to be shown.
-pub(super) fn tasks_shown(result: &RawValue, is_shown: impl Fn(&str) -> bool) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn tasks_shown(
+    result: &RawValue,
+    is_shown: impl Fn(&str) -> bool,
+) -> Option<Box<RawValue>> {
     let tasks: Vec<&RawValue> = serde_json::from_str(edit::member(result, "tasks")?.get()).ok()?;
     let shown = tasks
         .into_iter()
@@ -190,7 +193,7 @@ pub(super) fn tasks_shown(result: &RawValue, is_shown: impl Fn(&str) -> bool) ->
 }
 
 /// The interval between two `tasks/get` that a modern server requests, in milliseconds.
-pub(super) fn interval_ms(task: &RawValue) -> Option<u64> {
+pub(in crate::gateway) fn interval_ms(task: &RawValue) -> Option<u64> {
     edit::member(task, "pollIntervalMs")?.get().parse().ok()
 }
 
@@ -200,7 +203,7 @@ pub(crate) fn tools_for_legacy(result: &RawValue) -> Option<Box<RawValue>> {
 }
 
 /// A page of `tools/list` in which `change` has replaced some tools.
-pub(super) fn with_changed_tools(
+pub(in crate::gateway) fn with_changed_tools(
     result: &RawValue,
     change: impl Fn(&RawValue) -> Option<Box<RawValue>>,
 ) -> Option<Box<RawValue>> {
@@ -220,7 +223,7 @@ pub(super) fn with_changed_tools(
 }
 
 /// A tool of a modern server with tasks; nothing if it says itself whether its calls may become tasks.
-pub(super) fn tool_for_legacy(tool: &RawValue) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn tool_for_legacy(tool: &RawValue) -> Option<Box<RawValue>> {
     if edit::member(tool, "execution").is_some() {
         return None;
     }
@@ -228,13 +231,13 @@ pub(super) fn tool_for_legacy(tool: &RawValue) -> Option<Box<RawValue>> {
 }
 
 /// A tool whose calls a legacy client may request as tasks.
-pub(super) fn with_optional_tasks(tool: &RawValue) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn with_optional_tasks(tool: &RawValue) -> Option<Box<RawValue>> {
     let execution = r#"{"taskSupport":"optional"}"#;
     with(tool, &[("execution", Cow::Borrowed(execution))], &[])
 }
 
 /// An object with the mark that it belongs to a task.
-pub(super) fn related(object: &RawValue, id: &str) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn related(object: &RawValue, id: &str) -> Option<Box<RawValue>> {
     let mut task = String::from("{\"taskId\":");
     edit::push_string(&mut task, id);
     task.push('}');
@@ -261,11 +264,11 @@ fn unrelated(meta: &RawValue) -> Option<Box<RawValue>> {
     with(meta, &[], &[RELATED_TASK]).filter(|meta| meta.get() != "{}")
 }
 
-pub(super) fn raw(text: &str) -> Option<Box<RawValue>> {
+pub(in crate::gateway) fn raw(text: &str) -> Option<Box<RawValue>> {
     RawValue::from_string(text.to_owned()).ok()
 }
 
-pub(super) fn with(
+pub(in crate::gateway) fn with(
     object: &RawValue,
     set: &[(&str, Cow<'_, str>)],
     remove: &[&'static str],

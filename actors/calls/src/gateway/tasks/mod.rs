@@ -4,8 +4,7 @@
 //! - `mapping`: tasks in the format of each era (pure)
 //! - `table`: the owners of tasks, and open requests for input; `elsewhere`: the owners of tasks that other nodes know
 //! - `exposed`: tasks behind `/mcp` and virtual servers
-//! - `of_legacy`: tasks of legacy servers for modern clients; `of_modern`: tasks of modern servers for legacy clients
-//! - `of_long_call`: long calls as tasks, from their records
+//! - `of_legacy`: tasks of legacy servers for modern clients. The [exchanger](super::exchanger) has the opposite case
 //!
 //! Between peers of one era, requests about tasks pass unchanged, but only from the task's owner. The state of a task stays
 //! at its server. Behind `/mcp` and virtual servers, the task's ID contains the server's name.
@@ -20,11 +19,8 @@
 
 mod elsewhere;
 pub(super) mod exposed;
-mod mapping;
+pub(super) mod mapping;
 pub(super) mod of_legacy;
-pub(super) mod of_long_call;
-mod of_modern;
-pub(super) mod support;
 mod table;
 
 use std::sync::Arc;
@@ -52,7 +48,7 @@ use crate::sessions::messages::SessionsHandle;
 use troupe_connections::upstream::CallOptions;
 
 /// Timeout for the result of a task, including the time that the client takes to answer requests for input.
-const CALL_TIME_MAX: Duration = Duration::from_secs(3_600);
+pub(super) const CALL_TIME_MAX: Duration = Duration::from_secs(3_600);
 
 /// Knows whose each task is, on whichever node it began.
 pub(super) struct TaskTracker {
@@ -94,7 +90,7 @@ impl TaskTracker {
     }
 
     /// Options of a request about the client's task.
-    fn options_about_task(&self, exchange: &Exchange<'_>) -> CallOptions {
+    pub(super) fn options_about_task(&self, exchange: &Exchange<'_>) -> CallOptions {
         let timeout = self.upstreams.call_timeout(exchange.server);
         CallOptions {
             source: source_of(exchange.endpoint),
@@ -126,7 +122,7 @@ impl TaskTracker {
     }
 
     /// The task that the parameters name, if this node knows it.
-    fn own_task(
+    pub(super) fn own_task(
         &self,
         exchange: &Exchange<'_>,
         params: Option<&RawValue>,

@@ -22,7 +22,7 @@ type TaskKey = (ServerName, Box<str>);
 
 /// A task and its owner.
 #[derive(Debug, Clone)]
-pub(super) struct Task {
+pub(in crate::gateway) struct Task {
     pub owner: Arc<str>,
     /// The client's capabilities when it created the task: a legacy server knows the task on the connection with these.
     pub profile: Profile,
@@ -43,7 +43,7 @@ struct Tasks {
 
 /// The task belongs to another caller, for whom it does not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct NotYours;
+pub(in crate::gateway) struct NotYours;
 
 impl TaskTable {
     /// Adds a new task.
@@ -75,7 +75,7 @@ impl TaskTable {
     }
 
     /// A task of any owner.
-    pub(super) fn get(&self, server: &ServerName, id: &str) -> Option<Task> {
+    pub(in crate::gateway) fn get(&self, server: &ServerName, id: &str) -> Option<Task> {
         let key = (server.clone(), Box::from(id));
         self.0.lock().by_key.get(&key).cloned()
     }
@@ -84,7 +84,12 @@ impl TaskTable {
     ///
     /// # Errors
     /// [`NotYours`] if another caller created it.
-    pub(super) fn find(&self, server: &ServerName, id: &str, owner: &str) -> Result<Option<Task>, NotYours> {
+    pub(in crate::gateway) fn find(
+        &self,
+        server: &ServerName,
+        id: &str,
+        owner: &str,
+    ) -> Result<Option<Task>, NotYours> {
         match self.get(server, id) {
             Some(task) if *task.owner != *owner => Err(NotYours),
             task => Ok(task),
@@ -94,7 +99,7 @@ impl TaskTable {
 
 /// The unanswered requests for input that a legacy server has sent for a task.
 #[derive(Debug, Default)]
-pub(super) struct PendingInputRequests {
+pub(in crate::gateway) struct PendingInputRequests {
     pub open: Mutex<OpenQuestions>,
     pub asked: Notify,
     is_listening: AtomicBool,

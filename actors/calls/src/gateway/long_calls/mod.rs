@@ -1,13 +1,14 @@
 //! Long calls as their clients see them: the answer that a call is still running, and `read_result` with the call's ID.
-//! Clients with tasks get a [task](super::tasks::of_long_call) instead.
+//! Clients with tasks get a [task](super::exposed_tasks) instead.
 //!
 //! The gateway answers `read_result` itself, because the result needs the era of the client and the addresses of the endpoint.
 //! The right to call the tool decides who reads its result.
 //!
 //! # Layout
-//! - here: the early answer and `read_result`
+//! - here: the early answer and `read_result`; `declarations`: which tools can run as tasks
 //! - `earlier`: the answer in place of a result that is out of date; `questions`: the server's questions to a client that waits by ID
 
+pub(super) mod declarations;
 mod earlier;
 pub(super) mod questions;
 
@@ -35,14 +36,11 @@ use troupe_registry::VirtualServersHandle;
 use troupe_runtime::Deadline;
 use troupe_runtime::OpaqueArc;
 
-use super::aggregate::with_addresses;
-use super::links::LinkSealer;
+use super::links::{LinkSealer, address_at};
 use super::permitted::ServerDirectory;
 use super::refusal::GatewayRefusal;
-use super::route::reply::translate;
-use super::tasks::of_long_call::ExposedTasks;
-use super::virtual_server::address_at;
-use super::{ClientRequest, call_tool, input, tasks};
+use super::reply::{tool_error, translate, with_addresses};
+use super::{ClientRequest, input, tasks};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 
@@ -132,7 +130,7 @@ impl LongCallReader {
     }
 
     /// Whether a call at this endpoint can reach the server.
-    fn leads_to(&self, endpoint: &McpEndpoint, server: &ServerName) -> bool {
+    pub(super) fn leads_to(&self, endpoint: &McpEndpoint, server: &ServerName) -> bool {
         // The built-in `call_tool` reaches every server.
         let reaches = |item: &VirtualItem| {
             item.server == *server
@@ -148,7 +146,7 @@ impl LongCallReader {
         }
     }
 
-    fn calls_reader(&self, request: &ClientRequest) -> bool {
+    pub(super) fn calls_reader(&self, request: &ClientRequest) -> bool {
         let Some(name) = request.envelope().name() else {
             return false;
         };
@@ -180,7 +178,7 @@ impl LongCallReader {
     }
 
     /// The whole result; `None` if the client asks for a part of it, which the built-in server cuts out.
-    async fn read_result(
+    pub(super) async fn read_result(
         &self,
         request: &ClientRequest,
         mut call: LongCall,
@@ -219,7 +217,7 @@ impl LongCallReader {
         Ok(match self.answer_of(request, &call.server, outcome) {
             // As an error of the protocol, it would seem to concern `read_result`.
             GatewayResponse::Error { object, .. } => Some(GatewayResponse::Result(
-                call_tool::tool_error(request.client.era, &object, "").into(),
+                tool_error(request.client.era, &object, "").into(),
             )),
             _ if asks_for_part(request.params.as_deref())
                 && self.may_call_reader(&request.endpoint, &request.client.principal) =>
@@ -279,61 +277,6 @@ impl LongCallReader {
             }
         }
     }
-}
-
-impl ExposedTasks {
-    /// Answers a request that [names](named_in) this ID; `None` if the request is about something else, such as a server's task.
-    pub(super) async fn about_long_call(
-        &self,
-        id: LongCallId,
-        request: &ClientRequest,
-    ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
-        let is_tool_call = request.method == method::TOOLS_CALL;
-        if is_tool_call && !self.long_calls.calls_reader(request) {
-            return Ok(None);
-        }
-        // A server's own task can have such an ID, and the search for a missing record needs the cluster's majority.
-        if !self.long_calls.may_have_long_calls(&request.endpoint)
-            && !self.upstreams.long_calls().contains(id)
-        {
-            return Ok(None);
-        }
-        let (call, outcome) = match self.long_calls.wait_for(id, request, Duration::ZERO).await {
-            Err(error) if error.code() == Code::LongCallNotFound => return Ok(None),
-            found => found?,
-        };
-        // The token of a client may be for this address alone.
-        if self.upstreams.gate().is_grant(&request.client.principal)
-            && !self.long_calls.leads_to(&request.endpoint, &call.server)
-        {
-            return Ok(None);
-        }
-        if is_tool_call {
-            self.long_calls.read_result(request, call, outcome).await
-        } else {
-            self.task_of_long_call(request, call, outcome).await.map(Some)
-        }
-    }
-}
-
-/// The task or the argument `result` of a request, if it has the form of a long call's ID.
-pub(super) fn named_in(request: &ClientRequest) -> Option<LongCallId> {
-    let params = request.params.as_deref()?;
-    let id = match request.method.as_str() {
-        method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
-            tasks::id_of(params)
-        }
-        method::TOOLS_CALL => {
-            // Only arguments that contain the word are parsed.
-            let arguments = request.envelope().arguments;
-            edit::string_member(
-                arguments.filter(|arguments| edit::may_have(arguments.get(), "result"))?,
-                "result",
-            )
-        }
-        _ => None,
-    };
-    id?.trim().parse().ok()
 }
 
 /// A reply for `read_result`, with this further notice. The client knows no output schema for that tool, so all notices fit.

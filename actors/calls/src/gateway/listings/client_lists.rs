@@ -13,17 +13,17 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, Profile};
 use troupe_runtime::Deadline;
 
-use super::ClientRequest;
-use super::listings::ListReader;
+use super::ListReader;
+use crate::gateway::ClientRequest;
 use crate::sessions::session::Session;
 
 /// The client for which lists are read.
 #[derive(Clone)]
-pub(super) struct ListClient {
+pub(in crate::gateway) struct ListClient {
     pub principal: Arc<Principal>,
     pub profile: Profile,
     pub session: Option<Arc<Session>>,
-    /// See [`super::McpClient`].
+    /// See [`crate::gateway::McpClient`].
     pub era: Era,
     pub url_era: Era,
 }
@@ -54,7 +54,7 @@ impl ListClient {
 
 impl ListReader {
     /// The list of a server for this client if it may differ from the common list.
-    pub(super) async fn own_list(
+    pub(in crate::gateway) async fn own_list(
         &self,
         upstream: &UpstreamHandle,
         kind: ListKind,

@@ -1,11 +1,11 @@
 //! Which tools can run as tasks.
 
-use super::exposed;
-use super::exposed::for_legacy;
-use super::exposed::server_has;
-use super::mapping;
-use crate::gateway::long_calls::LongCallReader;
+use super::LongCallReader;
 use crate::gateway::permitted::ServerDirectory;
+use crate::gateway::tasks::exposed;
+use crate::gateway::tasks::exposed::for_legacy;
+use crate::gateway::tasks::exposed::server_has;
+use crate::gateway::tasks::mapping;
 use serde_json::value::RawValue;
 use std::sync::Arc;
 use troupe_connections::upstream::UpstreamsHandle;
@@ -15,6 +15,7 @@ use troupe_protocol::mcp::Descriptor;
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::OpaqueArc;
+
 /// Says which tools can run as tasks, and declares that in their definitions.
 pub(in crate::gateway) struct TaskDeclarations {
     pub upstreams: UpstreamsHandle,

@@ -5,12 +5,6 @@
 //! 3. The reply is translated into the client's era, and a refusal is counted and put into words.
 //!
 //! What is rare branches off in a boxed future: a request about a long call, a subscription, a call that goes on.
-//!
-//! # Layout
-//! - [`reply`]: the reply in the client's era; [`log_level`]: a session's level
-
-pub(super) mod log_level;
-pub(super) mod reply;
 
 use std::sync::Arc;
 
@@ -23,10 +17,10 @@ use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_runtime::boxed;
 
-use self::log_level::{note_wanted, wanted_log_level};
-use self::reply::translate;
+use super::log_level::{note_wanted, wanted_log_level};
 use super::refusal::GatewayRefusal;
-use super::{ClientRequest, Gateway, call_tool, long_calls, permitted, tasks};
+use super::reply::translate;
+use super::{ClientRequest, Gateway, call_tool, exposed_tasks, long_calls, permitted, tasks};
 use crate::answer::GatewayResponse;
 use crate::endpoint::McpEndpoint;
 
@@ -47,7 +41,7 @@ impl Gateway {
         let takes_task = is_tool_call && tasks::takes_task(&request.client, request.envelope());
 
         // Route.
-        let about_long_call = match long_calls::named_in(&request) {
+        let about_long_call = match exposed_tasks::long_call::named_in(&request) {
             Some(id) => boxed(|| self.parts.exposed_tasks.about_long_call(id, &request))
                 .await
                 .transpose(),
@@ -86,7 +80,7 @@ impl Gateway {
                 .await
             }
             Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
-                tasks::of_long_call::created(&call, era)
+                exposed_tasks::created(&call, era)
             }
             Err(GatewayRefusal::Upstream(UpstreamError::StillRunning(call))) => long_calls::describe(
                 &call,

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::{LogLevel, method};
 
-use crate::gateway::ClientRequest;
-use crate::gateway::refusal::GatewayRefusal;
+use super::ClientRequest;
+use super::refusal::GatewayRefusal;
 use crate::sessions::session::Session;
 
 /// Notes from which level on a legacy client wants log messages, if this request says so.

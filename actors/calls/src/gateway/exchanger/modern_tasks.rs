@@ -19,13 +19,13 @@ use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{method, names};
 use troupe_protocol::server::ServerName;
 
-use super::{CALL_TIME_MAX, mapping};
+use super::RequestExchanger;
 use crate::endpoint::McpEndpoint;
 use crate::gateway::McpClient;
 use crate::gateway::exchange::Exchange;
-use crate::gateway::exchange::RequestExchanger;
 use crate::gateway::input::{self, InputRequest};
 use crate::gateway::refusal::GatewayRefusal;
+use crate::gateway::tasks::{CALL_TIME_MAX, mapping};
 use crate::sessions::session::Session;
 
 /// The interval between two `tasks/get`, in milliseconds: the server's `pollIntervalMs` within these bounds.
@@ -35,7 +35,7 @@ const POLL_MS_MAX: u64 = 5_000;
 
 impl RequestExchanger {
     /// Handles tool calls as tasks and requests about tasks; returns `None` for other requests.
-    pub(crate) async fn task_of_modern(
+    pub(super) async fn task_of_modern(
         &self,
         exchange: &Exchange<'_>,
         session: &Session,

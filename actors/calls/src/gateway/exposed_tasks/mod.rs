@@ -1,6 +1,8 @@
 //! Long calls as tasks. The task has the call's ID and is read from the call's record, so every node answers for it.
 //!
-//! A task is written in the format of 2025-11-25, and [mapped](super::mapping) for modern clients.
+//! A task is written in the format of 2025-11-25, and [mapped](super::tasks::mapping) for modern clients.
+
+pub(super) mod long_call;
 
 use std::sync::Arc;
 
@@ -20,20 +22,19 @@ use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::OpaqueArc;
 
-use super::TaskTable;
-use super::exposed::AT_ONCE_MAX;
-use super::exposed::CAPTURE_TIME_MAX;
-use super::exposed::PAGE_TASKS;
-use super::support::TaskDeclarations;
-use super::{CALL_TIME_MAX, exposed, mapping};
+use super::ClientRequest;
+use super::call_tool::RequestForwarder;
+use super::long_calls::LongCallReader;
+use super::long_calls::declarations::TaskDeclarations;
+use super::long_calls::questions::input_requests;
+use super::params::with_member;
+use super::permitted::ServerDirectory;
+use super::refusal::{CHECK_FIRST, GatewayRefusal};
+use super::reply::error_text;
+use super::tasks::TaskTable;
+use super::tasks::exposed::{AT_ONCE_MAX, CAPTURE_TIME_MAX, PAGE_TASKS};
+use super::tasks::{CALL_TIME_MAX, exposed, mapping};
 use crate::answer::GatewayResponse;
-use crate::gateway::aggregate::with_member;
-use crate::gateway::call_tool::RequestForwarder;
-use crate::gateway::long_calls::LongCallReader;
-use crate::gateway::long_calls::questions::input_requests;
-use crate::gateway::permitted::ServerDirectory;
-use crate::gateway::refusal::{CHECK_FIRST, GatewayRefusal};
-use crate::gateway::{ClientRequest, call_tool};
 use crate::translation::bridge;
 
 const POLL_INTERVAL_MS: u64 = 1_000;
@@ -311,7 +312,7 @@ pub(super) fn task_of(call: &LongCall, answer: Option<&GatewayResponse>) -> Valu
             "failed",
             format!("The tool was called, outcome unknown. {CHECK_FIRST}."),
         ),
-        (_, Some(GatewayResponse::Error { object, .. })) => ("failed", call_tool::error_text(object)),
+        (_, Some(GatewayResponse::Error { object, .. })) => ("failed", error_text(object)),
         (LongCallState::Failed, _) => ("failed", "The call failed; its result has the reason.".to_owned()),
         (LongCallState::Succeeded, _) => ("completed", "The call has ended.".to_owned()),
     };

@@ -17,11 +17,10 @@ use troupe_protocol::mcp::{self, Era, ProtocolVersion, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::boxed;
 
-use super::ClientRequest;
-use super::aggregate::with_member;
-use super::exchange::RequestExchanger;
-use super::exchange::may_want_input;
-use super::refusal::GatewayRefusal;
+use super::{RequestExchanger, may_want_input};
+use crate::gateway::ClientRequest;
+use crate::gateway::params::with_member;
+use crate::gateway::refusal::GatewayRefusal;
 
 /// The whole error of the official Python SDK for a result that its era lacks. Other SDKs name the revision.
 const INVALID_RESULT: &str = "Handler returned an invalid result";
@@ -30,7 +29,7 @@ const REFUSAL_BYTES_MAX: usize = 1_024;
 
 impl RequestExchanger {
     /// As [`Self::exchange`], in the newer era if the request needs it. Also returns the era of the reply.
-    pub(super) async fn exchange_in_either_era(
+    pub(in crate::gateway) async fn exchange_in_either_era(
         &self,
         server: &ServerName,
         upstream: UpstreamHandle,

@@ -3,8 +3,9 @@
 //! No client waits longer than the limit. A server that is late, or moves to another node, is answered for by its stored list: a
 //! call would wait for it, too. Its list is still read to the end, and clients are notified if it differs from what they got. Until
 //! then, they do not wait for it again. A server that has failed, or has no stored list, is [named](super::unavailable).
-//! [`wait`] says which servers a list does not wait for.
+//! [`wait`] says which servers a list does not wait for, and [`client_lists`] which lists depend on the client.
 
+pub(super) mod client_lists;
 pub(super) mod wait;
 
 use std::collections::{HashMap, HashSet};
@@ -28,9 +29,9 @@ use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
 use troupe_runtime::OpaqueArc;
 
+use self::client_lists::ListClient;
 use self::wait::{GRACE_PERIOD, ListWaitPolicy};
 use super::GatewayLimits;
-use super::client_lists::ListClient;
 use super::permitted::ServerDirectory;
 use crate::sessions::messages::SessionsHandle;
 use crate::translation::merge::{MissingReason, PagePosition, ServerListing};
