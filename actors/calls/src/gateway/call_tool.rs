@@ -90,7 +90,7 @@ impl RequestForwarder {
         let exchanged = match to_client_of_tasks {
             None => {
                 self.exchanger
-                    .exchange_in_either_era(server, upstream, request, time_max, began)
+                    .exchange(server, upstream, request, time_max, began)
                     .await
             }
             Some(to_client) => {
@@ -102,7 +102,7 @@ impl RequestForwarder {
                 // Of no type of its own: types of futures in futures can be too deep for the compiler.
                 let exchange: BoxFuture<'_, _> = boxed(|| {
                     self.exchanger
-                        .exchange_in_either_era(server, upstream, request, time_max, began)
+                        .exchange(server, upstream, request, time_max, began)
                 });
                 tasks::exposed::telling(server, &to_client, from_server, exchange).await
             }
@@ -198,7 +198,7 @@ impl RequestForwarder {
         // the built-in server does not run this tool.
         if request.client.principal.via.is_some() {
             let upstream = self.connector.connect_for(builtin, &request).await?;
-            let reply =
+            let (_, reply) =
                 Box::pin(
                     self.exchanger
                         .exchange(builtin, upstream, request.clone(), None, Instant::now()),

@@ -116,7 +116,7 @@ impl Gateway {
         let (server_era, mut reply) = self
             .parts
             .exchanger
-            .exchange_in_either_era(server, upstream, request, None, began)
+            .exchange(server, upstream, request, None, began)
             .await?;
         if let Some((kind, principal)) = listed {
             reply = self

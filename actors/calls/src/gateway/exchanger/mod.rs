@@ -80,7 +80,7 @@ pub(super) struct RequestExchanger {
 
 impl RequestExchanger {
     /// Makes a request that arrived at `began`, and has the client give what the server wants for it. A `timeout` replaces that
-    /// of the server.
+    /// of the server. Also returns the era of the reply.
     pub(super) async fn exchange(
         &self,
         server: &ServerName,
@@ -88,7 +88,8 @@ impl RequestExchanger {
         mut request: ClientRequest,
         timeout: Option<Duration>,
         began: Instant,
-    ) -> Result<RawReply, GatewayRefusal> {
+    ) -> Result<(Era, RawReply), GatewayRefusal> {
+        let remedy = self.era_remedy(&upstream, &request, timeout, began);
         if request.method == method::TOOLS_CALL && self.owns_schemas(server) {
             boxed(|| self.read_texts(&upstream, &mut request.params)).await;
         }
@@ -174,16 +175,19 @@ impl RequestExchanger {
         };
         exchange.task_tool = self.task_tracker.check_task(&exchange, params.as_deref())?;
         let tells_of_tasks = client.era == info.era && tasks::may_tell_of_tasks(&method, &client, envelope);
-        let reply = tokio::select! {
+        let mut reply = tokio::select! {
             biased;
             // Otherwise the client would seem to wait, and its next equal call would run a second time.
             () = cancelled(if is_long { disconnected } else { None }) => Err(GatewayRefusal::Disconnected),
             reply = self.between_eras(&exchange, info.era, session, params) => reply,
         }?;
         if tells_of_tasks {
-            return Ok(self.task_tracker.seen_task(&exchange, reply));
+            reply = tracker.seen_task(&exchange, reply);
         }
-        Ok(reply)
+        match remedy {
+            Some(remedy) => self.apply_remedy(remedy, reply).await,
+            None => Ok((info.era, reply)),
+        }
     }
 
     fn timeout_of(

@@ -8,6 +8,7 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 use troupe_connections::upstream::UpstreamHandle;
 use troupe_policy::guards::with_notice;
@@ -27,49 +28,85 @@ const INVALID_RESULT: &str = "Handler returned an invalid result";
 /// A longer reply is not searched for an SDK's refusal to ask.
 const REFUSAL_BYTES_MAX: usize = 1_024;
 
+/// What to do if a request fails because of the era of its process.
+pub(super) enum EraRemedy {
+    /// Name the option that chooses the older era for this server.
+    AdviseOlder(ServerName),
+    /// Make the request again in the newer era.
+    RetryInNewer(Box<RepeatableRequest>),
+}
+
+pub(super) struct RepeatableRequest {
+    older: UpstreamHandle,
+    request: ClientRequest,
+    timeout: Option<Duration>,
+    began: Instant,
+}
+
 impl RequestExchanger {
-    /// As [`Self::exchange`], in the newer era if the request needs it. Also returns the era of the reply.
-    pub(in crate::gateway) async fn exchange_in_either_era(
+    /// The remedy that this request may need. It is prepared first, because sending consumes the request.
+    pub(super) fn era_remedy(
         &self,
-        server: &ServerName,
-        upstream: UpstreamHandle,
-        request: ClientRequest,
+        upstream: &UpstreamHandle,
+        request: &ClientRequest,
         timeout: Option<Duration>,
         began: Instant,
-    ) -> Result<(Era, RawReply), GatewayRefusal> {
-        let era = upstream.era();
-        let upstreams = &self.upstreams;
-        let may_need_newer = may_want_input(&request.method) && upstreams.is_shared_older_process(&upstream);
-        let repeatable = may_need_newer.then(|| (request.clone(), upstream.clone()));
-        let may_need_older = request.client.era == Era::Modern
-            && may_want_input(&request.method)
-            && upstreams.is_newer_by_default(&upstream);
-        let reply = self.exchange(server, upstream, request, timeout, began).await?;
-        if may_need_older && is_refusal_to_ask(&reply) && !self.connector.has_url(server) {
-            let advice = format!(
-                "In revision {}, a tool cannot ask during a call. To allow that, run `troupe server set {server} \
-                 --generation legacy`.",
-                ProtocolVersion::LATEST_MODERN,
-            );
-            return Ok((era, with_notice(reply, advice)));
+    ) -> Option<EraRemedy> {
+        if !may_want_input(&request.method) {
+            return None;
         }
-        match repeatable {
-            Some((request, older)) if matches!(reply, RawReply::Error(_)) => {
-                boxed(|| self.retry_in_newer_era(older, request, reply, timeout, began)).await
+        if self.upstreams.is_shared_older_process(upstream) {
+            return Some(EraRemedy::RetryInNewer(Box::new(RepeatableRequest {
+                older: upstream.clone(),
+                request: request.clone(),
+                timeout,
+                began,
+            })));
+        }
+        let may_need_older =
+            request.client.era == Era::Modern && self.upstreams.is_newer_by_default(upstream);
+        may_need_older.then(|| EraRemedy::AdviseOlder(upstream.name().clone()))
+    }
+
+    /// Applies the remedy if the reply calls for it. Also returns the era of the reply.
+    pub(super) fn apply_remedy(
+        &self,
+        remedy: EraRemedy,
+        reply: RawReply,
+    ) -> BoxFuture<'_, Result<(Era, RawReply), GatewayRefusal>> {
+        match remedy {
+            EraRemedy::AdviseOlder(server) => {
+                let advised = self.with_advice(&server, reply);
+                Box::pin(std::future::ready(Ok((Era::Modern, advised))))
             }
-            _ => Ok((era, reply)),
+            EraRemedy::RetryInNewer(repeatable) => boxed(|| self.retry_in_newer_era(*repeatable, reply)),
         }
+    }
+
+    fn with_advice(&self, server: &ServerName, reply: RawReply) -> RawReply {
+        if !is_refusal_to_ask(&reply) || self.connector.has_url(server) {
+            return reply;
+        }
+        let advice = format!(
+            "In revision {}, a tool cannot ask during a call. To allow that, run `troupe server set {server} \
+             --generation legacy`.",
+            ProtocolVersion::LATEST_MODERN,
+        );
+        with_notice(reply, advice)
     }
 
     /// Repeats a request that has failed for its era, or adds the remedy to the error. Any other reply stays as it is.
     async fn retry_in_newer_era(
         &self,
-        older: UpstreamHandle,
-        request: ClientRequest,
+        repeatable: RepeatableRequest,
         reply: RawReply,
-        timeout: Option<Duration>,
-        began: Instant,
     ) -> Result<(Era, RawReply), GatewayRefusal> {
+        let RepeatableRequest {
+            older,
+            request,
+            timeout,
+            began,
+        } = repeatable;
         let server = older.name();
         let era = Era::Legacy;
         let RawReply::Error(error) = &reply else {
@@ -82,8 +119,7 @@ impl RequestExchanger {
             .upstreams
             .in_newer_era(&older, self.connector.deadline(server));
         if let Some(newer) = newer.await {
-            let reply = boxed(|| self.exchange(server, newer, request, timeout, began)).await?;
-            return Ok((Era::Modern, reply));
+            return boxed(|| self.exchange(server, newer, request, timeout, began)).await;
         }
         let remedy = format!("`troupe server set {server} --generation modern`");
         // The server may have passed on Troupe's own refusal of its question.
