@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use troupe_words::thesaurus::other_phrases;
+
 use super::question::Kind;
 use super::sheet::Sheet;
 use super::vocabulary::{FORMS, Role, WORDS, is_changing};
@@ -68,8 +70,11 @@ impl Sheet<'_> {
         let words = self.text_start(slot, loose.start)..self.text_end(loose.end);
         let is_named =
             (0..question.count()).any(|at| self.is_subject(at) && (at <= words.start || at >= words.end));
-        // In "look up holidays", the first word may belong to the verb or to the text.
-        let is_particle = words.start == question.lead + 1 && WORDS.linking.has(question.word(words.start));
+        // In "look up holidays" and "find out about returns", the first word may belong to the verb or to the text.
+        let verb = question.text(&(question.lead..words.start + 1));
+        let is_phrase = || other_phrases(verb).iter().any(|(at, _)| at.len() == verb.len());
+        let is_particle = words.start == question.lead + 1
+            && (WORDS.linking.has(question.word(words.start)) || is_phrase());
         if !is_named
             || (is_particle && !question.is_in_name(words.start))
             || matches!(question.word(words.start), "by" | "from")
