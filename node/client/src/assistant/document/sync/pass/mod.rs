@@ -1,9 +1,14 @@
 //! One comparison of the folder with the collection, and the changes that follow from it.
+//!
+//! # Layout
+//! - here: the plan; `changes`: moves, uploads and removals; `verification`: whether the documents can be searched
+
+mod changes;
+mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::{StreamExt, stream};
-use troupe_protocol::document::{Document, DocumentPatch, DocumentStatus, SyncReport, SyncTarget};
+use troupe_protocol::document::{Document, SyncReport, SyncTarget};
 use troupe_protocol::{error::Code, text::counted};
 
 use super::marks::DifferingDocuments;
@@ -11,17 +16,12 @@ use super::outcome::SyncOutcome;
 use super::pictures::PicturesWithoutText;
 use super::{FolderMirror, failed_versions};
 use crate::assistant::document::comparison::{ChecksumCache, beyond_limits, by_path};
-use crate::assistant::document::folder::{
-    CHANGED, EMPTY_FOLDER, LocalFile, LocalFolder, UNSUPPORTED, composed,
-};
+use crate::assistant::document::folder::{EMPTY_FOLDER, LocalFile, LocalFolder, UNSUPPORTED, composed};
 use crate::assistant::document::list;
 use crate::assistant::document::progress::ProgressNotes;
-use crate::assistant::document::upload::{self, fails_for_all};
-use crate::assistant::offer::{self, ModelWork};
+use crate::assistant::document::upload::fails_for_all;
 use crate::error::CliError;
 
-/// So many files of the default maximum size fit into the node's memory for requests.
-const UPLOADS_AT_ONCE: usize = 3;
 const STAYS: &str = "the earlier version stays in the collection";
 
 /// What a pass leaves for the next one.
@@ -260,196 +260,6 @@ impl<'a> SyncPass<'a> {
             error.to_string()
         };
         self.outcome.failures.insert(path, reason);
-        Ok(())
-    }
-
-    async fn move_documents(&mut self) -> Result<(), CliError> {
-        let moves = self.outcome.plan.moves.clone();
-        for (done, (path, former)) in moves.iter().enumerate() {
-            self.progress.note("moved", done, moves.len());
-            let id = self.documents[former].id.to_string();
-            match self
-                .mirror
-                .client
-                .patch(&["documents", &id], &DocumentPatch { path: path.clone() })
-                .await
-            {
-                Ok(moved) => {
-                    let moved = upload::document_of(moved)?;
-                    let document = self.failed_version_like(path, former).unwrap_or(moved);
-                    self.documents.insert(path.clone(), document);
-                }
-                Err(error) => {
-                    self.fail(path.clone(), error)?;
-                    self.fail(
-                        former.clone(),
-                        CliError::Failed(format!("it cannot move to {path}")),
-                    )?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    async fn upload(&mut self) -> Result<(), CliError> {
-        let mirror = self.mirror;
-        let plan = &self.outcome.plan;
-        // A file whose reading has failed may be readable now, for example with the local models.
-        let is_retried =
-            |path: &&String| mirror.is_first && self.documents[*path].status == DocumentStatus::Failed;
-        let mut uploads = Vec::new();
-        for path in plan
-            .add
-            .iter()
-            .chain(&plan.replace)
-            .chain(plan.unchanged.iter().filter(is_retried))
-        {
-            let file = &self.folder.files[path];
-            let path = path.clone();
-            let options = [
-                ("collection", mirror.args.collection.clone()),
-                ("path", path.clone()),
-            ];
-            uploads.push(async move { (path, upload::add(mirror.client, &file.location, &options).await) });
-        }
-        let total = uploads.len();
-        let mut running = stream::iter(uploads)
-            .buffer_unordered(UPLOADS_AT_ONCE)
-            .enumerate();
-        while let Some((done, (path, uploaded))) = running.next().await {
-            self.progress.note("uploaded", done + 1, total);
-            match uploaded {
-                Ok(document) => {
-                    self.documents.insert(path, document);
-                }
-                Err(error) => self.fail(path, error)?,
-            }
-        }
-        Ok(())
-    }
-
-    async fn remove(&mut self) -> Result<(), CliError> {
-        let paths = self.outcome.plan.remove.clone();
-        if paths.is_empty() {
-            return Ok(());
-        }
-        // The uploads may have taken long.
-        let now = LocalFolder::read(&self.mirror.args.folder, &self.mirror.filter)?;
-        for (done, path) in paths.iter().enumerate() {
-            self.progress.note("removed", done, paths.len());
-            if now.files.contains_key(path) {
-                self.outcome.failures.insert(path.clone(), CHANGED.to_owned());
-            } else {
-                self.remove_document(path).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn remove_document(&mut self, path: &str) -> Result<(), CliError> {
-        match self
-            .mirror
-            .client
-            .delete(&["documents", &self.documents[path].id.to_string()])
-            .await
-        {
-            Err(error) if !error.has_code(Code::DocumentNotFound) => self.fail(path.to_owned(), error),
-            _ => Ok(()),
-        }
-    }
-
-    /// Waits until the documents are read, and reports each that cannot be searched or differs from its file.
-    async fn verify(&mut self) -> Result<(), CliError> {
-        let FolderMirror {
-            client,
-            output,
-            args,
-            is_first,
-            ..
-        } = *self.mirror;
-        let plan = &self.outcome.plan;
-        let mut paths = plan.unchanged.clone();
-        if !args.dry_run {
-            paths.extend(
-                plan.add
-                    .iter()
-                    .chain(&plan.replace)
-                    .chain(plan.moves.keys())
-                    .cloned(),
-            );
-        }
-        let mut has_unread_images = self.outcome.pictures.need_model();
-        for (done, path) in paths.iter().enumerate() {
-            let mut document = self.documents[path].clone();
-            if !document.status.is_final() && !args.dry_run {
-                self.progress.note("read", done, paths.len());
-                document = match upload::read(client, document.id, output).await {
-                    Ok(document) => document,
-                    Err(error) if fails_for_all(&error) => return Err(error),
-                    Err(error) => {
-                        self.outcome.failures.insert(path.clone(), error.to_string());
-                        continue;
-                    }
-                };
-                upload::print_notes(&document, output);
-                // The node loads the index of an earlier version that answers again.
-                if let Some(earlier) = document.replaced_by
-                    && document.problem.is_some()
-                    && let Err(error) = upload::read(client, earlier, output).await
-                    && fails_for_all(&error)
-                {
-                    return Err(error);
-                }
-            }
-            if let Some(earlier) = document.replaced_by
-                && document.problem.is_some()
-            {
-                self.outcome.differing.add_earlier_version(path, earlier);
-            }
-            has_unread_images |= upload::has_unread_images(&document);
-            let checksum = self.memory.checksums.get(path, &self.folder.files[path]);
-            let failure = match document.problem {
-                _ if !checksum.is_ok_and(|checksum| checksum == document.sha256) => {
-                    // Its size and time may be the same.
-                    self.memory.checksums.forget(path);
-                    CHANGED.to_owned()
-                }
-                Some(problem) if document.replaced_by.is_some() => {
-                    format!("{}: {}; {STAYS}", problem.code, problem.detail)
-                }
-                _ if document.replaced_by.is_some() => "another upload has replaced the document".to_owned(),
-                Some(problem) if document.media_type.starts_with("image/") => {
-                    self.outcome.pictures.remember(&document.sha256, &problem.detail);
-                    self.skip_picture(path, problem.detail).await?;
-                    continue;
-                }
-                Some(problem) => {
-                    self.outcome.unreadable.insert(path.clone());
-                    format!("{}: {}", problem.code, problem.detail)
-                }
-                None if document.status == DocumentStatus::Ready => continue,
-                None => "the document is still being read".to_owned(),
-            };
-            self.outcome.failures.insert(path.clone(), failure);
-        }
-        if has_unread_images && is_first {
-            offer::note(client, ModelWork::Images, output).await;
-        }
-        Ok(())
-    }
-
-    async fn skip_picture(&mut self, path: &str, reason: String) -> Result<(), CliError> {
-        // Only what this sync has added goes: answers may cite an earlier document.
-        if self.outcome.plan.add.iter().any(|added| added == path) {
-            self.remove_document(path).await?;
-        }
-        self.memory
-            .skipped_pictures
-            .insert(path.to_owned(), (self.folder.files[path].clone(), reason.clone()));
-        self.outcome
-            .plan
-            .drop_steps(&BTreeMap::from([(path.to_owned(), reason.clone())]));
-        self.outcome.skipped.insert(path.to_owned(), reason);
         Ok(())
     }
 }
