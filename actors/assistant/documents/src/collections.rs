@@ -153,13 +153,11 @@ impl DocumentsHandle {
         let mut kept = BTreeSet::new();
         for known in collections {
             if let Some(sync) = trees.sync(&known.name)?
-                && identities.contains(&sync.reporter)
+                && sync.reporters().any(|reporter| identities.contains(reporter))
             {
-                let forget_reporter = |sync: &mut SyncRecord| {
-                    sync.forget_paths();
-                    sync.reporter.clear();
-                };
-                trees.change_sync(&known.name, forget_reporter).await?;
+                trees
+                    .change_sync(&known.name, SyncRecord::forget_reporters)
+                    .await?;
             }
             let mut changed = known.clone();
             forget(&mut changed)?;

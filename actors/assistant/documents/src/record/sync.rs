@@ -17,6 +17,9 @@ pub struct SyncRecord {
     pub report: SyncReport,
     /// The identity of the principal that reported.
     pub reporter: String,
+    /// The identity that first reported this source, if it is another one. The path may tell of that person, too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_reporter: Option<String>,
     pub reported_at: Timestamp,
     pub completed_at: Option<Timestamp>,
     /// Whether the sync is unfinished, and the one before it has failed.
@@ -47,6 +50,9 @@ impl SyncRecord {
         };
         let follows_failure = report.is_unfinished && self.is_stale(now);
         let is_dismissed = self.is_dismissed && !report.is_complete() && self.is_repeated_by(&report);
+        let first_reporter = self.first_reporter.unwrap_or(self.reporter);
+        let is_inherited = report.source == self.report.source
+            && ![reporter.as_str(), ""].contains(&first_reporter.as_str());
         let mut pictures = report
             .pictures_without_text
             .take()
@@ -57,12 +63,24 @@ impl SyncRecord {
         Self {
             report,
             reporter,
+            first_reporter: is_inherited.then_some(first_reporter),
             reported_at: now,
             completed_at,
             follows_failure,
             is_dismissed,
             pictures_without_text: pictures,
         }
+    }
+
+    /// The identities of whom the paths may tell.
+    pub fn reporters(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.reporter).chain(&self.first_reporter)
+    }
+
+    pub fn forget_reporters(&mut self) {
+        self.reporter.clear();
+        self.first_reporter = None;
+        self.forget_paths();
     }
 
     /// Removes what tells of a person's machine and files.
@@ -194,5 +212,22 @@ mod tests {
         let record = record.after_report(failure(false), String::new(), minute(1));
         assert!(record.pictures_without_text.len() > 4_000);
         assert!(serde_json::json!(record).to_string().len() < troupe_store::RECORD_BYTES_MAX);
+    }
+
+    #[test]
+    fn a_source_keeps_its_first_reporter_until_it_changes() {
+        let report = |source: &str| SyncReport {
+            source: source.to_owned(),
+            ..SyncReport::default()
+        };
+        let mut record = SyncRecord::first(report("/home/a"), "a".to_owned(), minute(0));
+        for (source, reporter, expected) in [
+            ("/home/a", "b", &["b", "a"][..]),
+            ("/home/a", "c", &["c", "a"]),
+            ("/home/c", "c", &["c"]),
+        ] {
+            record = record.after_report(report(source), reporter.to_owned(), minute(1));
+            assert_eq!(record.reporters().collect::<Vec<_>>(), expected);
+        }
     }
 }

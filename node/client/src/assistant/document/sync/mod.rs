@@ -84,6 +84,7 @@ pub(super) async fn run(client: &Client, args: &SyncArgs, output: Output) -> Res
         stored_exclude: Vec::new(),
         folder: None,
         is_source: false,
+        last_report: None,
         is_first: true,
     };
     let mut memory = SyncMemory::default();
@@ -113,8 +114,10 @@ struct FolderMirror<'a> {
     filter: FileFilter,
     /// As it was last listed with this filter.
     folder: Option<LocalFolder>,
-    /// Whether the collection names this folder as its source. The error of a mistyped folder is none of the collection.
+    /// Whether the collection names this folder as its source.
     is_source: bool,
+    /// The collection's last report, as this sync found it.
+    last_report: Option<SyncReport>,
     is_first: bool,
 }
 
@@ -193,6 +196,7 @@ impl FolderMirror<'_> {
             .await?;
         let target: SyncTarget =
             serde_json::from_value(target).map_err(|error| CliError::unknown_format(&error))?;
+        self.last_report.clone_from(&target.report);
         self.is_source = target
             .report
             .as_ref()
@@ -288,14 +292,22 @@ impl FolderMirror<'_> {
     }
 
     async fn report_error(&self, error: &CliError) {
-        if self.is_source && !self.args.dry_run {
-            let report = SyncReport {
+        let report = match &self.last_report {
+            _ if self.args.dry_run => return,
+            _ if self.is_source => SyncReport {
                 error: Some(error.to_string()),
                 exclude: self.stored_exclude.clone(),
                 ..self.report.clone()
-            };
-            // The person sees the error itself, and the node notices missing reports.
-            let _ = self.send(&report).await;
-        }
+            },
+            // A mistyped folder must not become the source, whose files the next sync would add without a confirmation.
+            Some(last) => SyncReport {
+                error: Some(error.to_string()),
+                is_unfinished: false,
+                ..last.clone()
+            },
+            None => return,
+        };
+        // The person sees the error itself, and the node notices missing reports.
+        let _ = self.send(&report).await;
     }
 }
