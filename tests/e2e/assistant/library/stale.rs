@@ -164,10 +164,27 @@ async fn a_wrong_folder_warns_and_does_not_become_the_source(node: &Node, folder
         for _ in 0..2 {
             assert_eq!(sync(node, &wrong, &[]).await.code, Some(1));
             assert!(warning(node).await.is_some());
-            assert_eq!(sync_state(node).await["report"]["source"], json!(folder));
+            let report = sync_state(node).await["report"].take();
+            assert_eq!(report["source"], json!(folder));
+            let error = report["error"].as_str().unwrap();
+            assert!(
+                error.contains(wrong.to_str().unwrap()) && !error.contains("--yes"),
+                "{error}"
+            );
             assert_eq!(ids(node).await, before);
         }
     }
+
+    // The same mistake says nothing about a collection that a watching sync keeps up to date.
+    let mut report = sync_state(node).await["report"].take();
+    report["is_watching"] = true.into();
+    report["error"].take();
+    node.api.put("/api/v1/collections/depot/sync", &report).await.ok();
+    assert_eq!(
+        sync(node, &node.scratch().join("mistyped"), &[]).await.code,
+        Some(1)
+    );
+    assert_eq!(warning(node).await, None);
 }
 
 async fn the_earlier_version_outlasts_a_damaged_save(node: &Node, folder: &Path) {

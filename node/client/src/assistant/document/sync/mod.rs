@@ -300,12 +300,16 @@ impl FolderMirror<'_> {
                 ..self.report.clone()
             },
             // A mistyped folder must not become the source, whose files the next sync would add without a confirmation.
-            Some(last) => SyncReport {
-                error: Some(error.to_string()),
+            Some(last) if !last.is_watching => SyncReport {
+                error: Some(format!(
+                    "it was started for a different folder, {}, and has changed nothing",
+                    self.report.source
+                )),
                 is_unfinished: false,
                 ..last.clone()
             },
-            None => return,
+            // A watching sync reports for itself, and the node notices when it stops.
+            _ => return,
         };
         // The person sees the error itself, and the node notices missing reports.
         let _ = self.send(&report).await;
