@@ -18,7 +18,8 @@ use troupe_protocol::mcp::{self, Era, ProtocolVersion, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::boxed;
 
-use super::{RequestExchanger, may_want_input};
+use super::RequestExchanger;
+use super::questions::may_want_input;
 use crate::gateway::ClientRequest;
 use crate::gateway::params::with_member;
 use crate::gateway::refusal::GatewayRefusal;
