@@ -235,7 +235,7 @@ pub async fn result(
     }
     let mut notice = None;
     if let (Ok(id), Some(upstreams)) = (arguments.result.trim().parse(), (services.upstreams)()) {
-        notice = upstreams.long_calls().outdated_notice(id, principal).await;
+        notice = upstreams.outdated_notice(id, principal).await;
     }
     let stored = match results::stored(services, &arguments.result, principal, deadline).await {
         Ok(stored) => stored,

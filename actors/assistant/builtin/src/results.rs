@@ -70,8 +70,7 @@ async fn of_long_call(
     principal: &Principal,
 ) -> Result<Option<Value>, Value> {
     let outcome = match upstreams
-        .long_calls()
-        .get(id, principal, Deadline::within(Duration::ZERO))
+        .long_call(id, principal, Deadline::within(Duration::ZERO))
         .await
     {
         Ok((_, Some(outcome))) => outcome,

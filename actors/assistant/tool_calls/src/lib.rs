@@ -124,7 +124,7 @@ pub trait ToolCaller: Send + Sync + 'static {
     /// Whether a call of this tool is a long call.
     fn is_long(&self, server: &str, tool: &str) -> bool {
         let found = self.upstreams().zip(ServerName::new(server).ok());
-        found.is_some_and(|(upstreams, server)| upstreams.long_calls().answer_within(&server, tool).is_some())
+        found.is_some_and(|(upstreams, server)| upstreams.answer_within(&server, tool).is_some())
     }
 }
 

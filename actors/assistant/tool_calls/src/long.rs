@@ -44,7 +44,7 @@ pub fn last_round(upstreams: &UpstreamsHandle, first: LongCallId) -> Option<Long
     let rounds = std::iter::successors(Some(first), |id| Some(next_round(*id)));
     rounds
         .take(INPUT_ROUNDS_MAX)
-        .filter(|id| upstreams.long_calls().contains(*id))
+        .filter(|id| upstreams.has_long_call(*id))
         .last()
 }
 
@@ -63,8 +63,7 @@ pub async fn rejoin(
             return Ok(None);
         }
         let read = upstreams
-            .long_calls()
-            .get(id, principal, Deadline::within(PROGRESS_INTERVAL))
+            .long_call(id, principal, Deadline::within(PROGRESS_INTERVAL))
             .await;
         let (call, outcome) = match read {
             Ok(read) => read,
@@ -108,7 +107,7 @@ async fn needs_request(upstreams: &UpstreamsHandle, id: LongCallId) -> bool {
 pub async fn cancel(upstreams: &UpstreamsHandle, first: LongCallId) {
     for _ in 0..TRIES_MAX {
         if let Some((id, kept)) = last_round(upstreams, first).zip(upstreams.gate().stored_results()) {
-            match upstreams.long_calls().cancel(id, None).await {
+            match upstreams.cancel_long_call(id, None).await {
                 Ok(call) => {
                     // An equal call of the same person must not get this outcome.
                     kept.deliver(id);

@@ -209,7 +209,7 @@ impl Gateway {
         limits: GatewayLimits,
     ) -> Self {
         let table = Arc::downgrade(&sessions.shared);
-        upstreams.sessions().keep_for_sessions(Box::new(move || {
+        upstreams.keep_for_sessions(Box::new(move || {
             let table = table.upgrade();
             table.map(|table| table.open_in_cluster()).unwrap_or_default()
         }));
@@ -297,12 +297,7 @@ impl Gateway {
         let gateway = self.clone();
         let session = Arc::clone(session);
         self.parts.sessions.finish(Box::pin(async move {
-            gateway
-                .parts
-                .upstreams
-                .sessions()
-                .roots_changed(session.id.as_str())
-                .await;
+            gateway.parts.upstreams.roots_changed(session.id.as_str()).await;
         }));
     }
 
@@ -327,9 +322,9 @@ impl Gateway {
         let sessions = &self.parts.sessions;
         sessions.close(id.as_str(), &session.settled.owner).await?;
         let upstreams = self.parts.upstreams.clone();
-        sessions.finish(Box::pin(async move {
-            upstreams.sessions().session_ended(id.as_str()).await
-        }));
+        sessions.finish(Box::pin(
+            async move { upstreams.session_ended(id.as_str()).await },
+        ));
         Ok(())
     }
 

@@ -80,12 +80,7 @@ impl RetryClassifier {
             }
             called => called,
         };
-        called.is_some_and(|(server, tool)| {
-            self.upstreams
-                .long_calls()
-                .answer_within(&server, &tool)
-                .is_some()
-        })
+        called.is_some_and(|(server, tool)| self.upstreams.answer_within(&server, &tool).is_some())
     }
 
     /// The server and its own name for the called tool, as far as this node knows without asking a server.

@@ -24,9 +24,7 @@ impl ExposedTasks {
             return Ok(None);
         }
         // A server's own task can have such an ID, and the search for a missing record needs the cluster's majority.
-        if !self.long_calls.may_have_long_calls(&request.endpoint)
-            && !self.upstreams.long_calls().contains(id)
-        {
+        if !self.long_calls.may_have_long_calls(&request.endpoint) && !self.upstreams.has_long_call(id) {
             return Ok(None);
         }
         let (call, outcome) = match self.long_calls.wait_for(id, request, Duration::ZERO).await {

@@ -57,7 +57,7 @@ impl ExposedTasks {
         is_part: impl Fn(&ServerName) -> bool,
     ) -> Result<GatewayResponse, GatewayRefusal> {
         let principal = &*request.client.principal;
-        let mut long_calls = self.upstreams.long_calls().list(Some(principal)).await?;
+        let mut long_calls = self.upstreams.long_calls(Some(principal)).await?;
         long_calls.retain(|call| self.task_declarations.makes_tasks_for(&call.server));
         let mut own: Vec<(ServerName, Box<str>)> = Vec::new();
         for call in long_calls.iter().rev() {
@@ -168,7 +168,7 @@ impl ExposedTasks {
             let is_declared = request.is_notice_declared();
             let told = upstreams.with_structured_notice(&call, &request.client.principal, ended, is_declared);
             outcome = Some(told.await);
-            upstreams.long_calls().deliver(call.id);
+            upstreams.deliver_long_call(call.id);
         }
         if let Some(Ok(RawReply::Result(result))) = outcome.as_ref().map(|outcome| &outcome.reply)
             && let Some(own) = mapping::created_id(result)
@@ -181,8 +181,7 @@ impl ExposedTasks {
                 .principal_at(&request.client.principal, &request.endpoint);
             call = self
                 .upstreams
-                .long_calls()
-                .cancel(call.id, Some(&*principal))
+                .cancel_long_call(call.id, Some(&*principal))
                 .await?;
         }
         let answer = outcome.map(|outcome| self.long_calls.answer_of(request, &call.server, outcome));

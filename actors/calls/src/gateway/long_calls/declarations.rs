@@ -103,7 +103,7 @@ impl TaskDeclarations {
         if !self.makes_tasks_for(server) {
             return None;
         }
-        self.upstreams.long_calls().answer_within(server, name)?;
+        self.upstreams.answer_within(server, name)?;
         mapping::with_optional_tasks(tool)
     }
 }

@@ -67,8 +67,7 @@ impl LongCallReader {
     ) -> Option<String> {
         let principal = self.directory.principal_at(principal, endpoint);
         let at_once = Deadline::within(std::time::Duration::ZERO);
-        let long_calls = self.upstreams.long_calls();
-        let looking = long_calls.look_at(call.id, &principal, at_once);
+        let looking = self.upstreams.look_at_long_call(call.id, &principal, at_once);
         let (_, outcome) = looking.await.ok()?;
         let RawReply::Result(result) = outcome?.reply.ok()? else {
             return None;

@@ -80,7 +80,7 @@ impl LongCallReader {
             return false;
         }
         let tool = request.envelope().name();
-        tool.is_some_and(|tool| self.upstreams.long_calls().answer_within(server, &tool).is_some())
+        tool.is_some_and(|tool| self.upstreams.answer_within(server, &tool).is_some())
     }
 
     /// Whether this built-in tool is `read_result`, and the principal can make long calls. `/mcp` then lists it for every key.
@@ -172,8 +172,7 @@ impl LongCallReader {
             .directory
             .principal_at(&request.client.principal, &request.endpoint);
         self.upstreams
-            .long_calls()
-            .look_at(id, &principal, Deadline::within(time))
+            .look_at_long_call(id, &principal, Deadline::within(time))
             .await
     }
 
@@ -185,10 +184,7 @@ impl LongCallReader {
         mut outcome: Option<LongCallOutcome>,
     ) -> Result<Option<GatewayResponse>, GatewayRefusal> {
         if outcome.is_none() {
-            let time = self
-                .upstreams
-                .long_calls()
-                .answer_within(&call.server, &call.tool);
+            let time = self.upstreams.answer_within(&call.server, &call.tool);
             let time = time.unwrap_or(READ_WAIT_MAX).min(READ_WAIT_MAX);
             let id = call.id;
             self.take_answers(id, request).await;
@@ -206,13 +202,12 @@ impl LongCallReader {
         };
         let notice = self
             .upstreams
-            .long_calls()
             .outdated_notice(call.id, &request.client.principal)
             .await;
         outcome.reply = outcome.reply.map(|reply| with_notices(reply, notice));
         // A modern server needs the arguments again with the answers. So its question is left for the repeated call.
         if !matches!(&outcome.reply, Ok(RawReply::Result(result)) if wants_input(result)) {
-            self.upstreams.long_calls().deliver(call.id);
+            self.upstreams.deliver_long_call(call.id);
         }
         Ok(match self.answer_of(request, &call.server, outcome) {
             // As an error of the protocol, it would seem to concern `read_result`.

@@ -260,7 +260,7 @@ async fn hand_over(state: &ApiState, caller: &Caller, member: &Member) -> ApiRes
 
 /// Fails while long calls run on a member, because its removal stops it.
 async fn check_no_long_calls(state: &ApiState, member: &Member) -> ApiResult<()> {
-    let mut calls = state.upstreams.long_calls().list(None).await?;
+    let mut calls = state.upstreams.long_calls(None).await?;
     calls.retain(|call| call.node == member.id && call.state == LongCallState::Running);
     let Some(oldest) = calls.first() else {
         return Ok(());

@@ -206,7 +206,6 @@ impl LongCallClient<'_> {
             source: self.options.source.clone(),
         };
         upstreams
-            .long_calls()
             .show_long_call(self.results, call, self.request.principal)
             .await
     }

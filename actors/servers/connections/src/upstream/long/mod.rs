@@ -41,49 +41,42 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Timeout for reading an outcome, or for checking the rights of its reader.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Reads and cancels long calls for their owners.
-#[derive(Clone, Copy)]
-pub struct LongCallAccess<'a> {
-    pub(in crate::upstream) upstreams: &'a UpstreamsHandle,
-}
-
-impl LongCallAccess<'_> {
+impl UpstreamsHandle {
     /// The time after which a call of this tool is answered early; `None` if its calls are not long calls.
-    pub fn answer_within(self, server: &ServerName, tool: &str) -> Option<Duration> {
-        let servers = &self.upstreams.connection_pool.servers;
+    pub fn answer_within(&self, server: &ServerName, tool: &str) -> Option<Duration> {
+        let servers = &self.connection_pool.servers;
         servers.answer_within(server, &|| Some(tool.to_owned()))
     }
 
     /// Whether this node has the record of a long call.
-    pub fn contains(self, id: LongCallId) -> bool {
-        self.upstreams
-            .gate()
+    pub fn has_long_call(&self, id: LongCallId) -> bool {
+        self.gate()
             .stored_results()
             .is_some_and(|results| results.contains(id))
     }
 
-    /// [Looks at](Self::look_at) a long call, and [delivers](Self::deliver) a returned outcome.
+    /// [Looks at](Self::look_at_long_call) a long call, and [delivers](Self::deliver_long_call) a returned outcome.
     ///
     /// # Errors
     /// As for looking.
     #[boxed_future]
-    pub async fn get(
+    pub async fn long_call(
         &self,
         id: LongCallId,
         principal: &Principal,
         wait: Deadline,
     ) -> Result<(LongCall, Option<LongCallOutcome>), UpstreamError> {
-        let (mut call, outcome) = self.look_at(id, principal, wait).await?;
+        let (mut call, outcome) = self.look_at_long_call(id, principal, wait).await?;
         if outcome.is_some() {
-            self.deliver(id);
+            self.deliver_long_call(id);
             call.is_delivered = true;
         }
         Ok((call, outcome))
     }
 
     /// Notes that a client receives the outcome as the call's result, or that the caller discards it. An equal call then runs again.
-    pub fn deliver(self, id: LongCallId) {
-        if let Some(results) = self.upstreams.gate().stored_results() {
+    pub fn deliver_long_call(&self, id: LongCallId) {
+        if let Some(results) = self.gate().stored_results() {
             results.deliver(id);
         }
     }
@@ -92,7 +85,6 @@ impl LongCallAccess<'_> {
     #[boxed_future]
     pub async fn outdated_notice(&self, id: LongCallId, principal: &Principal) -> Option<String> {
         let results = self
-            .upstreams
             .gate()
             .stored_results()
             .filter(|results| results.contains(id))?;
@@ -113,7 +105,7 @@ impl LongCallAccess<'_> {
     /// # Errors
     /// If the call does not exist or is another caller's, the principal may no longer call the tool, or the outcome cannot be read.
     #[boxed_future]
-    pub async fn look_at(
+    pub async fn look_at_long_call(
         &self,
         id: LongCallId,
         principal: &Principal,
@@ -151,8 +143,8 @@ impl LongCallAccess<'_> {
     /// # Errors
     /// If the store cannot read them.
     #[boxed_future]
-    pub async fn list(&self, of: Option<&Principal>) -> Result<Vec<LongCall>, UpstreamError> {
-        let Some(results) = self.upstreams.gate().stored_results() else {
+    pub async fn long_calls(&self, of: Option<&Principal>) -> Result<Vec<LongCall>, UpstreamError> {
+        let Some(results) = self.gate().stored_results() else {
             return Ok(Vec::new());
         };
         let calls = results.list(of)?;
@@ -161,7 +153,7 @@ impl LongCallAccess<'_> {
 
     /// Each call as the API shows it. A principal sees the progress only of tools that it may still call.
     async fn show_long_calls(
-        self,
+        &self,
         results: &ResultsHandle,
         calls: &[LongCallRecord],
         of: Option<&Principal>,
@@ -183,7 +175,7 @@ impl LongCallAccess<'_> {
     }
 
     async fn show_long_call(
-        self,
+        &self,
         results: &ResultsHandle,
         call: &LongCallRecord,
         principal: &Principal,
@@ -199,11 +191,15 @@ impl LongCallAccess<'_> {
     /// # Errors
     /// If the call does not exist or is another caller's, or the cluster does not take the write.
     #[boxed_future]
-    pub async fn cancel(&self, id: LongCallId, of: Option<&Principal>) -> Result<LongCall, UpstreamError> {
+    pub async fn cancel_long_call(
+        &self,
+        id: LongCallId,
+        of: Option<&Principal>,
+    ) -> Result<LongCall, UpstreamError> {
         let results = self.retention(id)?;
         let approval = results.get(id, of).await?.approval();
         let cancelled = results.cancel(id, of).await?;
-        if let Some((approvals, approval)) = self.upstreams.gate().asking().zip(approval)
+        if let Some((approvals, approval)) = self.gate().asking().zip(approval)
             && let Err(error) = approvals.withdraw(approval).await
         {
             tracing::warn!(%approval, %error, "cannot withdraw the approval request of a cancelled call");
@@ -212,34 +208,30 @@ impl LongCallAccess<'_> {
     }
 
     fn retention(&self, id: LongCallId) -> Result<&ResultsHandle, UpstreamError> {
-        self.upstreams
-            .gate()
+        self.gate()
             .stored_results()
             .ok_or_else(|| ResultsError::NotFound(id).into())
     }
 
     /// The access rules of a removed server are gone, and those of a new one with its name do not count.
-    fn is_of_removed_server(self, call: &LongCallRecord) -> bool {
-        self.upstreams.connection_pool.servers.registered_at(&call.server) != call.server_registered_at
+    fn is_of_removed_server(&self, call: &LongCallRecord) -> bool {
+        self.connection_pool.servers.registered_at(&call.server) != call.server_registered_at
     }
 
     /// Checks that the principal may still call the tool, and marks it as a reader.
-    async fn check_reader(self, call: &LongCallRecord, principal: &Principal) -> Result<(), UpstreamError> {
-        let source = self.upstreams.source();
+    async fn check_reader(&self, call: &LongCallRecord, principal: &Principal) -> Result<(), UpstreamError> {
+        let source = self.source();
         let request = CallContext {
             task_tool: Some(&call.tool),
             ..CallContext::new(&source, principal, &call.server, method::TASKS_RESULT, None)
         };
-        let decided = if self.upstreams.gate().needs_annotations(&request) {
+        let decided = if self.gate().needs_annotations(&request) {
             let on_behalf_of = OnBehalfOf::principal(principal);
             let deadline = Deadline::within(READ_TIMEOUT);
-            let upstream = self
-                .upstreams
-                .get_for(&call.server, &on_behalf_of, deadline)
-                .await?;
+            let upstream = self.get_for(&call.server, &on_behalf_of, deadline).await?;
             upstream.decide_again(&request, deadline).await
         } else {
-            self.upstreams.gate().check_again(&request)
+            self.gate().check_again(&request)
         };
         decided.map_err(|denial| {
             if !call.may_be_sent() {
@@ -253,7 +245,7 @@ impl LongCallAccess<'_> {
             }
         })?;
         if call.may_be_sent() {
-            self.upstreams.gate().mark_result(&request).await?;
+            self.gate().mark_result(&request).await?;
         }
         Ok(())
     }

@@ -149,7 +149,6 @@ async fn a_process_lives_as_long_as_the_session_that_used_it() {
     let open = Arc::new(Mutex::new(HashSet::from([CallerId::of_session("1")])));
     let sessions = Arc::clone(&open);
     bed.upstreams
-        .sessions()
         .keep_for_sessions(Box::new(move || sessions.lock().clone()));
     bed.register_script("shell", LEGACY);
     bed.share("shell", Sharing::PerSession);
@@ -168,7 +167,7 @@ async fn a_process_of_a_session_ends_with_it() {
     bed.share("shell", Sharing::PerSession);
     let ann = principal("ann");
     let [first, second] = [pid(&bed, &ann, Some("1")).await, pid(&bed, &ann, Some("2")).await];
-    bed.upstreams.sessions().session_ended("1").await;
+    bed.upstreams.session_ended("1").await;
     bed.logged(&format!("end {first}\n")).await;
     assert_eq!(pid(&bed, &ann, Some("2")).await, second);
 }
@@ -235,7 +234,7 @@ async fn a_server_of_one_session_has_its_roots_before_the_first_call_and_after_e
     bed.share("rooted", Sharing::PerSession);
     assert_eq!(root_seen(&bed, "1", "file:///a").await, "file:///a");
     assert_eq!(root_seen(&bed, "2", "file:///b").await, "file:///b");
-    bed.upstreams.sessions().roots_changed("1").await;
+    bed.upstreams.roots_changed("1").await;
     assert_eq!(root_seen(&bed, "1", "file:///c").await, "file:///c");
     assert_eq!(
         root_seen(&bed, "2", "file:///d").await,

@@ -147,13 +147,7 @@ impl LongBed {
     /// `None` if the call has not ended by the deadline.
     async fn reply(&self, id: LongCallId, deadline: Deadline) -> Option<Result<RawReply, UpstreamError>> {
         let ada = admin("ada");
-        let (_, outcome) = self
-            .bed
-            .upstreams
-            .long_calls()
-            .get(id, &ada, deadline)
-            .await
-            .unwrap();
+        let (_, outcome) = self.bed.upstreams.long_call(id, &ada, deadline).await.unwrap();
         outcome.map(|outcome| outcome.reply)
     }
 
@@ -194,18 +188,14 @@ async fn only_a_caller_with_the_right_reads_a_result() {
     let long = LongBed::new().await;
     let id = long.running("pid", true).await.id;
     let upstreams = &long.bed.upstreams;
-    let (call, outcome) = upstreams
-        .long_calls()
-        .get(id, &admin("ada"), soon())
-        .await
-        .unwrap();
+    let (call, outcome) = upstreams.long_call(id, &admin("ada"), soon()).await.unwrap();
     assert_eq!(call.state, LongCallState::Succeeded);
     assert!(outcome.unwrap().reply.is_ok());
-    let of_other = upstreams.long_calls().get(id, &admin("bob"), soon()).await;
+    let of_other = upstreams.long_call(id, &admin("bob"), soon()).await;
     assert_eq!(of_other.unwrap_err().code(), Code::LongCallNotFound);
 
     long.set_rule(RuleEffect::Deny);
-    let denied = upstreams.long_calls().get(id, &admin("ada"), soon()).await;
+    let denied = upstreams.long_call(id, &admin("ada"), soon()).await;
     assert_eq!(denied.unwrap_err().code(), Code::AccessDenied);
     assert_eq!(long.call("token").await.unwrap_err().code(), Code::AccessDenied);
     assert_eq!(long.calls_at_server(), 1);
@@ -235,13 +225,13 @@ async fn only_a_caller_with_the_right_sees_progress() {
         message: Some("reading salaries".to_owned()),
     });
     assert!(
-        upstreams.long_calls().list(Some(&ada)).await.unwrap()[0]
+        upstreams.long_calls(Some(&ada)).await.unwrap()[0]
             .progress
             .is_some()
     );
     long.set_rule(RuleEffect::Deny);
     assert!(
-        upstreams.long_calls().list(Some(&ada)).await.unwrap()[0]
+        upstreams.long_calls(Some(&ada)).await.unwrap()[0]
             .progress
             .is_none()
     );
@@ -266,7 +256,7 @@ async fn a_cancellation_reaches_the_server() {
     let long = LongBed::new().await;
     let id = long.running("hang", false).await.id;
     long.bed.logged("tools/call").await;
-    long.bed.upstreams.long_calls().cancel(id, None).await.unwrap();
+    long.bed.upstreams.cancel_long_call(id, None).await.unwrap();
     long.bed.logged("notifications/cancelled").await;
     assert_eq!(long.call("hang").await.unwrap_err().code(), Code::CallCancelled);
 }
@@ -292,8 +282,7 @@ async fn a_decision_ends_the_wait_for_approval_without_a_caller() {
         let (call, _) = long
             .bed
             .upstreams
-            .long_calls()
-            .get(waiting.id, &admin("ada"), soon())
+            .long_call(waiting.id, &admin("ada"), soon())
             .await
             .unwrap();
         assert_eq!((call.state, long.calls_at_server()), (state, 1));
@@ -308,12 +297,11 @@ async fn a_cancellation_withdraws_the_request_for_approval() {
     let id = long.running("pid", true).await.id;
     let upstreams = &long.bed.upstreams;
     let (call, _) = upstreams
-        .long_calls()
-        .get(id, &ada, Deadline::within(Duration::ZERO))
+        .long_call(id, &ada, Deadline::within(Duration::ZERO))
         .await
         .unwrap();
     assert_eq!(call.state, LongCallState::WaitingForApproval);
-    upstreams.long_calls().cancel(id, Some(&ada)).await.unwrap();
+    upstreams.cancel_long_call(id, Some(&ada)).await.unwrap();
     assert!(long.approvals.list(by(&ada)).unwrap().is_empty());
     assert_eq!(long.calls_at_server(), 0);
 }
@@ -353,7 +341,7 @@ async fn a_refusal_expires_when_its_caller_has_it() {
 
     assert_eq!(long.call("pid").await.unwrap_err().code(), Code::ApprovalRejected);
     // No actor writes deliveries here, so the list has all calls that have not expired.
-    let listed = long.bed.upstreams.long_calls().list(None).await.unwrap();
+    let listed = long.bed.upstreams.long_calls(None).await.unwrap();
     assert_eq!(
         listed.iter().map(|call| call.id).collect::<Vec<_>>(),
         [waiting.id]

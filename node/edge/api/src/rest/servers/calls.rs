@@ -53,7 +53,7 @@ async fn list_calls(
     let mut page = everywhere::calls(here, others);
     let viewer = state.viewer(&caller.principal);
     if matches!(scope, RequestScope::Everywhere { .. }) {
-        add_long_calls(&mut page.items, state.upstreams.long_calls().list(None).await?);
+        add_long_calls(&mut page.items, state.upstreams.long_calls(None).await?);
         page.total = page.items.len() as u64;
     }
     page.items = page.items.into_iter().map(|call| viewer.call(call)).collect();
@@ -130,7 +130,7 @@ async fn cancel_call(
 
 /// Fails for a call that has ended in another way, because that call may have taken effect.
 async fn cancel_long_call(state: &ApiState, id: LongCallId) -> ApiResult<()> {
-    let call = state.upstreams.long_calls().cancel(id, None).await?;
+    let call = state.upstreams.cancel_long_call(id, None).await?;
     if call.state.has_ended() && call.state != LongCallState::Cancelled {
         let detail = format!("call {id} has already ended, with the state `{}`", call.state);
         return Err(ApiError::new(Code::CallNotFound, detail));
@@ -146,7 +146,7 @@ async fn list_own_calls(
     State(state): State<ApiState>,
     caller: Caller,
 ) -> ApiResult<Json<Page<CallInFlight>>> {
-    let mut calls = state.upstreams.long_calls().list(Some(&caller.principal)).await?;
+    let mut calls = state.upstreams.long_calls(Some(&caller.principal)).await?;
     calls.retain(|call| !call.is_delivered);
     calls.sort_by_key(|call| call.began_at);
     Ok(Json(Page::whole(calls.into_iter().map(listed).collect())))
@@ -174,8 +174,9 @@ async fn show_own_call(
                 .error_for(Audience::of(principal), error),
         )
     };
-    let long_calls = state.upstreams.long_calls();
-    let found = long_calls.look_at(id, principal, Deadline::within(END_TIMEOUT));
+    let found = state
+        .upstreams
+        .look_at_long_call(id, principal, Deadline::within(END_TIMEOUT));
     let (call, outcome) = found.await.map_err(for_caller)?;
     let (result, error) = match outcome.map(|outcome| outcome.reply) {
         None => (None, None),
@@ -201,8 +202,8 @@ async fn cancel_own_call(
 ) -> ApiResult<Json<LongCall>> {
     let id = long_call_id(&id)?;
     let principal = &*caller.principal;
-    let mut call = state.upstreams.long_calls().cancel(id, Some(principal)).await?;
-    state.upstreams.long_calls().deliver(id);
+    let mut call = state.upstreams.cancel_long_call(id, Some(principal)).await?;
+    state.upstreams.deliver_long_call(id);
     call.is_delivered = true;
     Ok(Json(call))
 }

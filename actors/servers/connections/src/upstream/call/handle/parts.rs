@@ -1,15 +1,13 @@
-//! The parts of [`UpstreamsHandle`], one for each job.
+//! The parts of [`UpstreamsHandle`] that administer servers, one for each job.
 
 use super::logins::ServerLogins;
 use super::placement::LocalServers;
 use super::preparation::ServerPackages;
 use super::sandboxes::ServerSandboxes;
-use super::sessions::SessionConnections;
 use super::stored_lists::UpstreamLists;
 use super::trials::ConnectionTester;
 use crate::upstream::UpstreamsHandle;
 use crate::upstream::disclosure::ServerDiagnostics;
-use crate::upstream::long::LongCallAccess;
 
 impl UpstreamsHandle {
     pub fn logins(&self) -> ServerLogins<'_> {
@@ -46,16 +44,6 @@ impl UpstreamsHandle {
 
     pub fn diagnostics(&self) -> ServerDiagnostics<'_> {
         ServerDiagnostics {
-            connection_pool: &self.connection_pool,
-        }
-    }
-
-    pub fn long_calls(&self) -> LongCallAccess<'_> {
-        LongCallAccess { upstreams: self }
-    }
-
-    pub fn sessions(&self) -> SessionConnections<'_> {
-        SessionConnections {
             connection_pool: &self.connection_pool,
         }
     }

@@ -5,11 +5,10 @@ use std::time::Duration;
 use futures::future::join_all;
 use troupe_protocol::server::Sharing;
 use troupe_runtime::Deadline;
-use troupe_runtime::OpaqueArc;
 
+use super::UpstreamsHandle;
 use crate::upstream::connection_key::ConnectionIdentity;
 use crate::upstream::in_flight::CallerId;
-use crate::upstream::pool::UpstreamConnectionPool;
 use crate::upstream::pool::sessions::OpenSessions;
 use crate::upstream::remote::wire::SessionNews;
 use crate::upstream::session::NamedClient;
@@ -17,28 +16,22 @@ use crate::upstream::session::NamedClient;
 /// Timeout for informing another node. Connections that it does not end then are closed when they have been idle.
 const HEARD_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The connections that belong to one session of a client.
-#[derive(Clone, Copy)]
-pub struct SessionConnections<'a> {
-    pub(in crate::upstream) connection_pool: &'a OpaqueArc<UpstreamConnectionPool>,
-}
-
-impl SessionConnections<'_> {
+impl UpstreamsHandle {
     /// Sets the source of the open sessions. A process lives as long as a session that used it.
-    pub fn keep_for_sessions(self, open_sessions: OpenSessions) {
+    pub fn keep_for_sessions(&self, open_sessions: OpenSessions) {
         // Only the first one counts: there is one table of sessions.
         let _ = self.connection_pool.open_sessions.set(open_sessions);
     }
 
     /// The roots of the session's client have changed: servers with a connection for this session ask for them before
     /// its next call.
-    pub async fn roots_changed(self, session: &str) {
+    pub async fn roots_changed(&self, session: &str) {
         self.announce_session_change(session, SessionNews::RootsChanged)
             .await;
     }
 
     /// The session has ended: closes the connections and processes that only it used.
-    pub async fn session_ended(self, session: &str) {
+    pub async fn session_ended(&self, session: &str) {
         self.announce_session_change(session, SessionNews::Ended).await;
         if let Some(sessions) = &self.connection_pool.settings.stored_sessions {
             sessions
@@ -47,8 +40,8 @@ impl SessionConnections<'_> {
         }
     }
 
-    async fn announce_session_change(self, session: &str, news: SessionNews) {
-        let connection_pool = self.connection_pool;
+    async fn announce_session_change(&self, session: &str, news: SessionNews) {
+        let connection_pool = &self.connection_pool;
         let identity = ConnectionIdentity::of_session(session);
         connection_pool.session_changed(&identity, news);
         let remotes = connection_pool.remotes.load_full();
