@@ -2,13 +2,19 @@
 
 use axum::Router;
 use axum::routing::get;
+use reqwest::Method;
+use reqwest::multipart::{Form, Part};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use troupe_testbed::node::clean_command;
+use troupe_tests::api::Answer;
 use troupe_tests::{Node, binary};
 
 const FETCH: &str = "`troupe model fetch`";
+/// A WAV file with two samples of 16 bits at 16 kHz.
+const SILENCE: &[u8] =
+    b"RIFF\x28\0\0\0WAVEfmt \x10\0\0\0\x01\0\x01\0\x80\x3e\0\0\0\x7d\0\0\x02\0\x10\0data\x04\0\0\0\0\0\0\0";
 
 #[tokio::test]
 async fn the_doctor_has_only_notes_for_a_new_node() {
@@ -72,6 +78,7 @@ async fn limited_results_offer_the_models_except_to_the_role_user() {
             printed.stderr.contains(limit) && printed.stderr.contains(FETCH),
             "{command:?}: {printed:?}"
         );
+        assert!(printed.stderr.contains("`troupe model install "), "{printed:?}");
         for flags in [&as_user[..], &["--json"]] {
             let printed = node.cli(&[command, flags].concat()).await;
             assert!(
@@ -82,6 +89,33 @@ async fn limited_results_offer_the_models_except_to_the_role_user() {
     }
     let complete = node.cli(&["ask", "what time is it?"]).await;
     assert_eq!((complete.code, complete.stderr.as_str()), (Some(0), ""));
+}
+
+#[tokio::test]
+async fn only_administrators_read_the_command_for_a_missing_model() {
+    let node = Node::start().await;
+    let key = json!({ "name": "laptop", "role": "user" });
+    let key = node.api.post("/api/v1/keys", &key).await.ok();
+    let user = node.api.with_key(key["key"].as_str());
+    for (api, is_administrator) in [(&node.api, true), (&user, false)] {
+        let speech = json!({ "model": "tts-1", "input": "Hello." });
+        let embeddings = json!({ "model": "minilm-l6-v2", "input": "Hello." });
+        let recording = Part::bytes(SILENCE).file_name("silence.wav");
+        let form = Form::new().text("model", "whisper-1").part("file", recording);
+        let transcription = api.request(Method::POST, "/v1/audio/transcriptions");
+        for refused in [
+            api.post("/v1/audio/speech", &speech).await,
+            api.post("/v1/embeddings", &embeddings).await,
+            Answer::of(transcription.multipart(form)).await,
+        ] {
+            assert_eq!(refused.status, 503, "{refused:?}");
+            assert_eq!(refused.text.contains(FETCH), is_administrator, "{refused:?}");
+            assert_eq!(
+                refused.text.contains("an administrator can install it"),
+                !is_administrator
+            );
+        }
+    }
 }
 
 #[tokio::test]

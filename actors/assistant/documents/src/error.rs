@@ -100,8 +100,7 @@ pub enum DocumentError {
     /// The image has no vector to compare.
     #[error(
         "the image {0:?} cannot be compared with others, because it shows a page of text or was added \
-         without the model `vit-base`. For photos, run `troupe model fetch vit-base`, then add the image \
-         again"
+         without the models for images. Add a photo again after an administrator has installed them"
     )]
     NoLook(String),
     #[error("the encoding {0:?} is unknown; use a name such as {ENCODING_EXAMPLES}")]

@@ -1,10 +1,10 @@
-//! The note that offers `troupe model fetch` below a result that a missing model has limited.
+//! The note that says how to install a model, below a result that its absence has limited.
 
 use serde_json::Value;
 use troupe_protocol::model::RERANKER_NAME;
 use troupe_protocol::{
     api::NodeStatus,
-    model::ModelShelf,
+    model::{ModelFeature, ModelShelf},
     routing::{ModelState, ModelStatus},
     server::name::BUILTIN_SERVER,
 };
@@ -64,18 +64,17 @@ async fn describe(client: &Client, work: ModelWork) -> Option<String> {
         let commands: Vec<String> = commands_in(&model.detail)
             .map(|line| format!("`{line}`"))
             .collect();
-        (model.state == ModelState::Missing).then(|| commands.join(" and "))
+        (model.state == ModelState::Missing).then(|| install_commands(work, &commands.join(" and ")))
     };
     if work == ModelWork::Images {
         return Some(format!(
-            "to read images, run {} on the node's machine, then repeat this command",
+            "to read images, run {}. Then repeat this command",
             install(&status.reading)?
         ));
     }
     if let Some(commands) = install(&status.model) {
         return Some(format!(
-            "search matches only keywords, because the model for semantic search is not installed. Run {commands} on the \
-             node's machine"
+            "search matches only keywords, because the model for semantic search is not installed. Run {commands}"
         ));
     }
     if work == ModelWork::ToolSearch {
@@ -84,6 +83,17 @@ async fn describe(client: &Client, work: ModelWork) -> Option<String> {
     let shelf: ModelShelf = serde_json::from_value(client.get(&["models"], &[]).await.ok()?).ok()?;
     let reranker = shelf.models.iter().find(|model| model.name == RERANKER_NAME)?;
     (!reranker.is_present).then(|| {
-        format!("the model that finds the best passage is not installed. Run `{FETCH}` on the node's machine")
+        let commands = install_commands(work, &format!("`{FETCH}`"));
+        format!("the model that finds the best passage is not installed. Run {commands}")
     })
+}
+
+/// The command for all nodes, and then `fetch`, which fills only the folder of the machine on which it runs.
+fn install_commands(work: ModelWork, fetch: &str) -> String {
+    let feature = match work {
+        ModelWork::ToolSearch => ModelFeature::Search,
+        ModelWork::DocumentSearch => ModelFeature::Documents,
+        ModelWork::Images => ModelFeature::Images,
+    };
+    format!("`troupe model install {feature}` for all nodes, or {fetch} on each node's machine")
 }

@@ -12,6 +12,7 @@ use futures::stream;
 use http::header;
 use multer::Multipart;
 use strum::VariantNames;
+use troupe_edge::Caller;
 use troupe_edge::body::{BodyLimits, read_body_of};
 use troupe_multimodal::speech::Transcript;
 use troupe_multimodal::speech::language::{Language, LanguageHint};
@@ -32,7 +33,11 @@ const REQUEST_BYTES_MAX: usize = 48 * 1024 * 1024;
 const FIELD_BYTES_MAX: usize = 4 * 1024;
 
 /// Transcribes a file.
-pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> HandlerResult<Response> {
+pub async fn transcribe(
+    State(state): State<OpenAiState>,
+    caller: Caller,
+    request: Request,
+) -> HandlerResult<Response> {
     let (parts, body) = request.into_parts();
     let content_type = parts
         .headers
@@ -63,7 +68,8 @@ pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> H
         None if model == models::WIDER_TRANSCRIPTION => LanguageHint::Any,
         None => LanguageHint::Usual,
     };
-    let transcript = state.speech.transcribe_file(form.file, spoken).await?;
+    let transcript = state.speech.transcribe_file(form.file, spoken).await;
+    let transcript = transcript.map_err(|error| OpenAiRefusal::of_speech(error, &caller))?;
     Ok(written(&transcript, form.format))
 }
 

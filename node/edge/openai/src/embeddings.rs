@@ -3,7 +3,7 @@
 use axum::{Json, extract::State};
 use serde_json::Value;
 use tokio::time::timeout;
-use troupe_edge::ApiJson;
+use troupe_edge::{ApiJson, Caller};
 use troupe_multimodal::embedding::{EmbedError, Vector};
 use troupe_multimodal::endpoint::EndpointError;
 use troupe_protocol::{
@@ -12,6 +12,7 @@ use troupe_protocol::{
         chat::tokens_of,
         embeddings::{Embedding, EmbeddingsAnswer, EmbeddingsRequest, EmbeddingsUsage, Encoding},
     },
+    routing::ModelState,
 };
 
 use super::{
@@ -26,6 +27,7 @@ const TEXTS_MAX: usize = 2_048;
 /// Returns the embeddings of texts. The node's own model reads the first 256 tokens of a text.
 pub async fn embed(
     State(state): State<OpenAiState>,
+    caller: Caller,
     ApiJson(request): ApiJson<EmbeddingsRequest>,
 ) -> HandlerResult<Json<EmbeddingsAnswer>> {
     let embedder = state.router.embedder();
@@ -53,7 +55,7 @@ pub async fn embed(
     let bytes: usize = texts.iter().map(String::len).sum();
     let vectors = timeout(
         state.work_deadline().remaining(),
-        vectors(&state, texts, encoding),
+        vectors(&state, &caller, texts, encoding),
     );
     let data = vectors.await.map_err(|_| {
         let detail = "the model did not finish in time; send fewer texts per request";
@@ -74,16 +76,21 @@ pub async fn embed(
 /// Limits concurrent requests, because all of them share one model.
 async fn vectors(
     state: &OpenAiState,
+    caller: &Caller,
     texts: Vec<String>,
     encoding: Encoding,
 ) -> HandlerResult<Vec<Embedding>> {
     let _turn = state.budgets.embeddings.acquire().await;
-    let vectors = state.router.embedder().embed_for_client(texts).await;
+    let embedder = state.router.embedder();
+    let vectors = embedder.embed_for_client(texts).await;
     let vectors = vectors.map_err(|error| match error {
         EmbedError::Endpoint(EndpointError::Refused(reason)) => OpenAiRefusal::at(
             "input",
             format!("was rejected by the embedding endpoint: {reason}"),
         ),
+        EmbedError::NotReady(_) if embedder.status().state == ModelState::Missing => {
+            OpenAiRefusal::model_missing(error.to_string(), caller)
+        }
         error => OpenAiRefusal::new(error.code(), error.to_string()),
     })?;
     let embedding = |(index, vector): (u32, &Vector)| Embedding {

@@ -5,14 +5,16 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderName, HeaderValue, StatusCode, header};
-use troupe_edge::ApiError;
 use troupe_edge::problem::PROBLEM_JSON;
+use troupe_edge::{ApiError, Caller};
+use troupe_multimodal::speech::SpeechError;
 use troupe_protocol::{
     error::{Code, Problem},
     openai::{
         error::{ErrorBody, status_of},
         question::Unsupported,
     },
+    server::Audience,
 };
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
@@ -22,6 +24,16 @@ const SHOULD_RETRY: HeaderName = HeaderName::from_static("x-should-retry");
 /// The paths whose errors have this format.
 pub fn is_face(path: &str) -> bool {
     path.starts_with("/v1/")
+}
+
+/// What this caller reads about a missing model.
+pub fn missing_model_text(detail: String, caller: &Caller) -> String {
+    match Audience::of(&caller.principal) {
+        Audience::Administrators => detail,
+        Audience::Others => {
+            "a model that this request needs is not installed; an administrator can install it".to_owned()
+        }
+    }
 }
 
 /// An error.
@@ -52,6 +64,19 @@ impl OpenAiRefusal {
             param: Some("model".to_owned()),
             code: Some("model_not_found"),
             ..Self::new(Code::NotFound, detail)
+        }
+    }
+
+    /// The node lacks a local model. Only administrators get the `detail`, which names files and commands.
+    pub fn model_missing(detail: impl Into<String>, caller: &Caller) -> Self {
+        Self::new(Code::ModelMissing, missing_model_text(detail.into(), caller))
+    }
+
+    /// An error of recognising or generating speech.
+    pub fn of_speech(error: SpeechError, caller: &Caller) -> Self {
+        match error {
+            SpeechError::Missing(files) => Self::model_missing(files.to_string(), caller),
+            other => other.into(),
         }
     }
 

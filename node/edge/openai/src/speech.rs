@@ -8,7 +8,7 @@ use axum::{
 use bytes::Bytes;
 use futures::stream;
 use http::{HeaderValue, header};
-use troupe_edge::ApiJson;
+use troupe_edge::{ApiJson, Caller};
 use troupe_multimodal::speech::kokoro::Voice;
 use troupe_multimodal::speech::sound::mp3::Mp3File;
 use troupe_multimodal::speech::sound::opus::OpusFile;
@@ -31,6 +31,7 @@ const SPEED: std::ops::RangeInclusive<f32> = 0.25..=4.0;
 /// Speaks a text. The audio is sent while it is generated.
 pub async fn speak(
     State(state): State<OpenAiState>,
+    caller: Caller,
     ApiJson(request): ApiJson<SpeechRequest>,
 ) -> HandlerResult<Response> {
     let voice = voices::of(&request.model, request.voice.as_ref(), voices::has_kokoro(&state))?;
@@ -73,6 +74,7 @@ pub async fn speak(
     };
     let mut saying = SpeechStream {
         speech: state.speech.clone(),
+        caller,
         sentences: sentences::of(&request.input).into_iter(),
         voice,
         speed,
@@ -121,6 +123,7 @@ impl AudioEncoder {
 
 struct SpeechStream {
     speech: Speech,
+    caller: Caller,
     sentences: std::vec::IntoIter<String>,
     voice: Option<Voice>,
     speed: f32,
@@ -138,7 +141,8 @@ impl SpeechStream {
         let said = self
             .speech
             .say(sentence, self.voice, self.speed, Priority::Live)
-            .await?;
+            .await
+            .map_err(|error| OpenAiRefusal::of_speech(error, &self.caller))?;
         let Some(mut encoder) = self.encoder.take() else {
             return Ok(None);
         };

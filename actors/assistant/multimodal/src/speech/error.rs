@@ -22,7 +22,7 @@ pub enum SpeechError {
     /// A voice gave numbers that are no sound. The known cause is <https://github.com/microsoft/onnxruntime/pull/27671>.
     #[error(
         "the model for text to speech gave invalid sound. ONNX Runtime before 1.25 causes this on Intel processors with AMX; \
-         delete libonnxruntime in the model folder, run `troupe model fetch`, and restart the node"
+         an administrator can delete libonnxruntime in the model folder, restart the node, and install the models for speech again"
     )]
     InvalidSound,
     #[error(

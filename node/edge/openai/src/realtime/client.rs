@@ -33,7 +33,7 @@ use super::audio_input::{AudioInput, hold, whole};
 use super::pending::PendingAnswer;
 use super::remark::WrittenRemark;
 use super::talk::{VoiceSession, new_id};
-use crate::error::{HandlerResult, OpenAiRefusal};
+use crate::error::{HandlerResult, OpenAiRefusal, missing_model_text};
 use crate::state::OpenAiState;
 use crate::voices;
 
@@ -96,7 +96,7 @@ impl RealtimeClient {
     /// A client without input.
     pub fn new(state: OpenAiState, caller: Caller, model: String, place: LiveClient) -> Self {
         let voice = state.speech.speaks();
-        let mute = (voice.state != ModelState::Ready).then_some(voice.detail);
+        let mute = (voice.state != ModelState::Ready).then(|| missing_model_text(voice.detail, &caller));
         Self {
             talk: VoiceSession::new(model, mute),
             audio_input: None,
@@ -241,7 +241,7 @@ impl RealtimeClient {
                 if let Some(better) = voice.map(|_| self.state.speech.embedded().has_voices())
                     && better.state != ModelState::Ready
                 {
-                    return Err(OpenAiRefusal::new(Code::ModelMissing, better.detail));
+                    return Err(OpenAiRefusal::model_missing(better.detail, &self.caller));
                 }
                 self.talk.on(ClientEvent::SessionUpdate { session })
             }
@@ -257,7 +257,7 @@ impl RealtimeClient {
         if self.audio_input.is_none() {
             let hearing = self.state.speech.hears(self.talk.spoken());
             if hearing.state != ModelState::Ready {
-                return Err(OpenAiRefusal::new(Code::ModelMissing, hearing.detail));
+                return Err(OpenAiRefusal::model_missing(hearing.detail, &self.caller));
             }
         }
         match &mut self.audio_input {
@@ -351,7 +351,7 @@ impl RealtimeClient {
         let transcript = match understood.transcript {
             Ok(transcript) => transcript,
             Err(error) => {
-                let error = OpenAiRefusal::from(error).body().error;
+                let error = OpenAiRefusal::of_speech(error, &self.caller).body().error;
                 return vec![EventBody::NotTranscribed {
                     item_id,
                     content_index: 0,
