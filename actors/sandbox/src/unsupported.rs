@@ -78,6 +78,10 @@ impl Refusals {
         match *self {}
     }
 
+    pub fn refuse_writes(&self, _folder: &Path) -> std::io::Result<()> {
+        match *self {}
+    }
+
     pub fn since(&self, _since: Instant) -> Vec<Refusal> {
         match *self {}
     }

@@ -1,11 +1,13 @@
 //! What a sandbox has refused to a running program.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
 use super::network::NetworkFilter;
 use super::paths::SandboxPaths;
+use super::temporary;
 use crate::Refusal;
 
 /// The refusals of a program's sandbox, also after its end.
@@ -30,6 +32,14 @@ impl Refusals {
     /// The refusal of a path, whether or not it exists.
     pub fn presumed(&self, path: &Path, may_lack_write: bool) -> Option<Refusal> {
         self.paths.presumed_refusal(path, may_lack_write)
+    }
+
+    /// Refuses writes to a client's folder that is not allowed, also if its path lies in the program's own `/tmp`.
+    ///
+    /// # Errors
+    /// If that temporary folder cannot be changed.
+    pub fn refuse_writes(&self, folder: &Path) -> io::Result<()> {
+        temporary::block(&self.paths, folder)
     }
 
     /// The hosts and paths that were reported since this time, the latest first.

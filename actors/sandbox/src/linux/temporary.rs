@@ -1,8 +1,11 @@
 //! The folders of one process for temporary files. Their paths are short, because the path of a Unix socket has at most 107 bytes.
 
+use std::io;
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
+use rustix::fs::{Mode, OFlags, fchmod, open, openat, symlinkat};
+use rustix::io::Errno;
 use tempfile::TempPath;
 
 use super::paths::{PathAccess, SandboxPaths};
@@ -12,6 +15,8 @@ use crate::{LaunchRequest, OnRefusal, Refusal};
 /// The usual places, and the names of the folders behind them.
 const PLACES: [(&str, &str); 2] = [("/tmp", "tmp"), ("/dev/shm", "shm")];
 const VARIABLE: &str = "TMPDIR";
+/// A path that no sandbox has, and that its program cannot create.
+const ABSENT: &str = "/not-allowed";
 
 /// Adds the folders to the paths, and sets `TMPDIR`. Returns a link that has to exist as long as the process.
 pub(super) fn provide(
@@ -61,4 +66,95 @@ pub(super) fn provide(
         link.as_deref().unwrap_or(&folder).display().to_string(),
     );
     Ok(link)
+}
+
+/// Keeps the program from writing to a real folder's path in its own temporary folder, where the files would be lost. The folder
+/// then behaves like any other that is not allowed.
+pub(super) fn block(paths: &SandboxPaths, folder: &Path) -> io::Result<()> {
+    if paths.access(folder).is_some() {
+        return Ok(());
+    }
+    for (place, source) in &paths.temporary {
+        if let Ok(relative) = folder.strip_prefix(place)
+            && relative.file_name().is_some()
+        {
+            block_below(source, relative)?;
+        }
+    }
+    Ok(())
+}
+
+/// The program controls the content of `source`, so no link is followed.
+fn block_below(source: &Path, relative: &Path) -> io::Result<()> {
+    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+    let mut parent = open(source, flags, Mode::empty())?;
+    for component in relative.components() {
+        let Component::Normal(name) = component else {
+            return Ok(());
+        };
+        match openat(&parent, name, flags, Mode::empty()) {
+            Ok(folder) => parent = folder,
+            // An empty folder would pass for the real one. A dangling link can be neither read nor created.
+            Err(Errno::NOENT) => return Ok(symlinkat(ABSENT, &parent, name)?),
+            Err(Errno::NOTDIR | Errno::LOOP) => return Ok(()),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    // It exists on the way to an allowed path.
+    Ok(fchmod(&parent, Mode::RUSR | Mode::XUSR)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    fn paths_with_own_tmp(source: &Path) -> SandboxPaths {
+        let mut paths = SandboxPaths::default();
+        paths.temporary.insert("/tmp".into(), source.to_owned());
+        paths
+    }
+
+    fn is_writable(folder: &Path) -> bool {
+        fs::metadata(folder).unwrap().permissions().mode() & 0o200 != 0
+    }
+
+    #[test]
+    fn a_blocked_folder_cannot_be_created_or_written() {
+        let source = tempfile::tempdir().unwrap();
+        let mut paths = paths_with_own_tmp(source.path());
+        paths.granted.insert("/tmp/site/out".into(), PathAccess::Write);
+        fs::create_dir_all(source.path().join("site/out")).unwrap();
+        for folder in [
+            "/tmp",
+            "/srv/shop",
+            "/tmp/work/shop",
+            "/tmp/work/shop",
+            "/tmp/site/out",
+            "/tmp/site",
+        ] {
+            block(&paths, Path::new(folder)).unwrap();
+        }
+        assert!(!source.path().join("work").exists());
+        assert!(fs::create_dir_all(source.path().join("work/shop")).is_err());
+        assert!(!is_writable(&source.path().join("site")));
+        assert!(is_writable(&source.path().join("site/out")));
+        assert!(is_writable(source.path()));
+    }
+
+    #[test]
+    fn blocking_changes_nothing_outside_the_temporary_folder() {
+        let root = tempfile::tempdir().unwrap();
+        let [source, other] = ["tmp", "other"].map(|name| root.path().join(name));
+        fs::create_dir(&source).unwrap();
+        fs::create_dir(&other).unwrap();
+        symlink(&other, source.join("link")).unwrap();
+        for folder in ["/tmp/link", "/tmp/link/new", "/tmp/../other", "/tmp/../other/new"] {
+            block(&paths_with_own_tmp(&source), Path::new(folder)).unwrap();
+        }
+        assert!(is_writable(&other));
+        assert_eq!(fs::read_dir(&other).unwrap().count(), 0);
+    }
 }

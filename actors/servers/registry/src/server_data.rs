@@ -86,8 +86,8 @@ fn check_words<'a>(
     Ok(())
 }
 
-/// By its form, because the server's node may have another data folder than this one.
-fn is_in_own_folder(path: &str) -> bool {
+/// Whether a path lies in such a folder. By its form, because the server's node may have another data folder than this one.
+pub fn is_in_own_folder(path: &str) -> bool {
     Path::new(path).ancestors().any(|folder| {
         let time = folder.extension().and_then(|time| time.to_str());
         let has_time = time.is_some_and(|time| time.len() == TIME_DIGITS && time.parse::<i64>().is_ok());

@@ -326,6 +326,34 @@ async fn assert_new_sandboxes_hide_no_data(node: &Node) {
 }
 
 #[tokio::test]
+async fn a_sandbox_does_not_hide_the_data_that_an_existing_secret_names() {
+    let Some(_) = parts::sandbox() else { return };
+    let node = Node::start().await;
+    let path = node.data().join("server-data/memory.1800000000000/memory.jsonl");
+    let secret = json!({ "value": path });
+    node.api.put("/api/v1/secrets/graph-file", &secret).await.ok();
+    let command = reaching().join(" ");
+    for (rest, place) in [
+        (
+            format!("--env FILE=${{secret:graph-file}} -- {command}"),
+            "the variable FILE",
+        ),
+        (format!("-- {command} ${{secret:graph-file}}"), "an argument"),
+    ] {
+        let refused = run(
+            &node,
+            &format!("server add graph --sandbox --require-online {rest}"),
+        )
+        .await;
+        let text = refused.stdout + &refused.stderr;
+        assert_ne!(refused.code, Some(0), "{text}");
+        assert_has(&text, &[&format!("would hide the data that {place} names")]);
+        assert!(!text.contains("1800000000000"), "{text}");
+        node.api.delete("/api/v1/servers/graph").await.ok();
+    }
+}
+
+#[tokio::test]
 async fn an_administrator_sees_a_refused_host_that_a_variable_holds() {
     let Some(_) = parts::sandbox() else { return };
     let node = Node::start().await;

@@ -20,6 +20,7 @@ use tokio_util::task::AbortOnDropHandle;
 use troupe_packages::installations::bundle;
 use troupe_processes::process;
 use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply, edit};
+use troupe_protocol::mcp::method;
 use troupe_protocol::server::SandboxSupport;
 use troupe_protocol::server::audience::OUTPUT_AFTER_CALLS;
 use troupe_protocol::upstream::LogSource;
@@ -161,7 +162,7 @@ impl StdioLink {
             stop_timeout: Duration::from_millis(settings.stop_timeout_ms),
             startup: Arc::clone(startup),
             permit: permit.clone(),
-            _confinement: confinement,
+            confinement,
             _of_server: of_server,
             _running: running,
         };
@@ -304,7 +305,7 @@ struct ProcessIo {
     stop_timeout: Duration,
     startup: Arc<Startup>,
     permit: ProcessPermit,
-    _confinement: Option<Confinement>,
+    confinement: Option<Confinement>,
     /// Dropped last, after the process has ended.
     _of_server: Option<(RunningProcess, Arc<ServerProcesses>)>,
     _running: RunningProcess,
@@ -407,9 +408,13 @@ impl ProcessIo {
     }
 
     fn received_message(&self, message: &Message<'_>) {
-        let answer = self
-            .connection_context
-            .received(message, None, || self.answer_to());
+        let answer_to = || match &self.confinement {
+            Some(confinement) if message.method() == method::ROOTS_LIST => {
+                sandboxed::roots::refusing_writes(confinement.running.refusals(), self.answer_to())
+            }
+            _ => self.answer_to(),
+        };
+        let answer = self.connection_context.received(message, None, answer_to);
         if let Some(answer) = answer {
             (self.answer_to())(answer);
         }

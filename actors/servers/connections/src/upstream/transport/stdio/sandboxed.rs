@@ -1,8 +1,9 @@
 //! Starts a server in its sandbox.
 //!
 //! # Layout
-//! - here: what a server gets; `test_run`: what it gets in a test
+//! - here: what a server gets; `test_run`: what it gets in a test; `roots`: the folders of its client
 
+pub(super) mod roots;
 mod test_run;
 
 use std::collections::BTreeMap;
@@ -17,7 +18,7 @@ use troupe_packages::versions;
 use troupe_processes::CommandLine;
 use troupe_processes::sandboxed::start;
 use troupe_protocol::server::{InstalledPackage, Operation, Sandbox, ServerName};
-use troupe_registry::package_locks;
+use troupe_registry::{package_locks, server_data};
 use troupe_sandbox::{LaunchRequest, RunningSandbox};
 
 use crate::upstream::transport::dependencies::ConnectionDependencies;
@@ -58,6 +59,7 @@ pub(super) async fn spawn(
     let files = dependencies.settings.server_files.as_deref();
     let files = files.ok_or_else(|| refused(NO_FOLDER.to_owned()))?;
     // Before the download, which would be in vain.
+    check_hides_no_data(line).map_err(refused)?;
     files.launcher.check_hosts(allowed).await.map_err(refused)?;
     let folder = files.of(dependencies.calls.server());
     let kept = dependencies.options.file_persistence;
@@ -154,6 +156,29 @@ pub(super) async fn spawn(
         _scratch: scratch,
     };
     Ok((tree, pipes, confinement))
+}
+
+/// Checks that the command names no data that the sandbox would hide. The registry cannot check the values of existing secrets.
+fn check_hides_no_data(line: &CommandLine<'_>) -> Result<(), String> {
+    let refusal = |place: &str| {
+        format!(
+            "it would hide the data that {place} names, below server-data/ in the node's data folder. Copy the data to a place \
+             outside that folder, and give the server that path instead"
+        )
+    };
+    for (name, value) in line.env {
+        if server_data::is_in_own_folder(value.expose_secret()) {
+            return Err(refusal(&format!("the variable {name}")));
+        }
+    }
+    if line
+        .args
+        .iter()
+        .any(|argument| server_data::is_in_own_folder(argument))
+    {
+        return Err(refusal("an argument"));
+    }
+    Ok(())
 }
 
 /// Installs the packages of a registered server, without starting it.
