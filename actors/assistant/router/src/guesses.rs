@@ -268,7 +268,7 @@ fn written_guesses(first: &ToolOffer, offers: &[ToolOffer]) -> String {
         "Reply with a number, or yes for the first"
     };
     format!(
-        "I called nothing. I can only guess which tool you need:\n\n{}\n\n{reply}. You can also ask in other words.",
+        "I can only guess which tool you need, so I called nothing from this list:\n\n{}\n\n{reply}. You can also ask in other words.",
         numbered_lines(offers)
     )
 }
