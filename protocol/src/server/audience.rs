@@ -15,6 +15,8 @@ use crate::sandbox::NODE_REMEDIES;
 pub const SET_CREDENTIALS: &str = "replace the secret with the credentials, or add the header \"Authorization: Bearer KEY\" if there is none";
 /// Advice after a server has redirected a request.
 pub const SET_URL: &str = "set this URL with `troupe server set`";
+/// Introduces the command that moves a server whose node is away. It ends the message.
+pub const START_OR_MOVE: &str = ". Start that node, or run ";
 /// Advice that only administrators can follow, and its replacement for other users.
 const ADVICE: [(&str, &str); 2] = [
     (SET_CREDENTIALS, "ask an administrator to set the credentials"),
@@ -153,6 +155,10 @@ impl Messages {
         let text = match text.split_once(OUTPUT_AFTER_CALLS) {
             Some((before, _)) => format!("{before} (the server's log has its last output)"),
             None => text.to_owned(),
+        };
+        let text = match text.split_once(START_OR_MOVE) {
+            Some((before, _)) => format!("{before}. Ask an administrator to start that node"),
+            None => text,
         };
         let text = ADVICE.iter().fold(text, advised);
         pieces.iter().fold(text, hide)
@@ -375,6 +381,18 @@ mod tests {
             url: url.into(),
             headers: BTreeMap::new(),
         }
+    }
+
+    #[test]
+    fn only_administrators_get_the_command_that_moves_a_server() {
+        let text =
+            format!("its node is away{START_OR_MOVE}`troupe server move playwright NODE --leave-files`");
+        let transport = stdio(&["@playwright/mcp"]);
+        assert_eq!(Audience::Administrators.message(&text, Some(&transport)), text);
+        assert_eq!(
+            Audience::Others.message(&text, Some(&transport)),
+            "its node is away. Ask an administrator to start that node"
+        );
     }
 
     #[test]

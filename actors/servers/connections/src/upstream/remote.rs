@@ -20,6 +20,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
+use troupe_protocol::server::audience::START_OR_MOVE;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::wire::AsJson;
 
@@ -559,7 +560,7 @@ pub(super) fn why_away(cluster: &ClusterHandle, name: &ServerName) -> Option<Str
     let remedy = format!("`troupe server move {name} NODE --leave-files`");
     Some(match cluster.membership().members.get(&node) {
         Some(member) => format!(
-            "its node {} is away, and {stays}. Start that node, or run {remedy}",
+            "its node {} is away, and {stays}{START_OR_MOVE}{remedy}",
             member.name
         ),
         None => format!("its node is not a member of this cluster, and {stays}. Run {remedy}"),
