@@ -75,7 +75,15 @@ impl VisionServers {
             .filter(|tool| self.named.is_empty() || place(tool).is_some())
             .filter_map(|tool| Some((sight(&tool, !self.named.is_empty())?, tool)))
             .collect();
-        fitting.sort_by_key(|(sight, tool)| (place(tool), *sight, tool.server.clone(), tool.name.clone()));
+        fitting.sort_by_key(|(sight, tool)| {
+            (
+                place(tool),
+                *sight,
+                tool.server.clone(),
+                !is_named_after_view(tool),
+                tool.name.clone(),
+            )
+        });
         fitting
     }
 
@@ -181,6 +189,16 @@ fn sight(tool: &ToolDocument, is_named: bool) -> Option<VisionCapability> {
         (_, true) => Some(VisionCapability::Shows),
         _ => None,
     }
+}
+
+/// Whether the tool's name ends as one of the phrases does. Other tools may only mention the view, as one that searches it does.
+fn is_named_after_view(tool: &ToolDocument) -> bool {
+    let name = tool.name.to_lowercase();
+    let mut nouns = TELLS
+        .iter()
+        .chain(&SHOWS)
+        .filter_map(|phrase| phrase.rsplit(' ').next());
+    nouns.any(|noun| name.ends_with(noun))
 }
 
 #[cfg(test)]
