@@ -78,7 +78,19 @@ impl Refusals {
         match *self {}
     }
 
-    pub fn refuse_writes(&self, _folder: &Path) -> std::io::Result<()> {
+    pub fn set_projects(&self, _folders: Vec<PathBuf>) -> std::io::Result<()> {
+        match *self {}
+    }
+
+    pub fn refused_project(&self) -> Option<PathBuf> {
+        match *self {}
+    }
+
+    pub fn write_refusal(&self, _folder: &Path) -> Option<Refusal> {
+        match *self {}
+    }
+
+    pub fn temporary_entry(&self, _path: &Path) -> Option<PathBuf> {
         match *self {}
     }
 

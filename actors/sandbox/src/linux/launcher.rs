@@ -346,7 +346,11 @@ impl Launch {
         let serving = network::serve(Arc::clone(&gate), sockets, self.proxy).doing("connect the sandbox")?;
         Ok(RunningSandbox {
             support: self.plan.support,
-            refusals: Arc::new(Refusals { paths, gate }),
+            refusals: Arc::new(Refusals {
+                paths,
+                gate,
+                refused_projects: parking_lot::Mutex::default(),
+            }),
             held: self.held,
             _connection: connection,
             _network: AbortOnDropHandle::new(tokio::spawn(serving)),

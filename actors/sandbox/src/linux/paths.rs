@@ -56,6 +56,8 @@ pub(super) struct SandboxPaths {
     pub emptied: Vec<PathBuf>,
     /// Folders such as `/tmp` that a mount namespace has for itself, with the real folders behind them.
     pub temporary: BTreeMap<PathBuf, PathBuf>,
+    /// Without its own `/tmp`: the link to the program's temporary folder.
+    pub temporary_link: Option<PathBuf>,
     pub overlay: Option<Overlay>,
     /// Granted paths for which a mount namespace shows a copy, with that copy.
     pub copies: BTreeMap<PathBuf, PathBuf>,

@@ -1,12 +1,14 @@
 //! What a sandbox has refused to a running program.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
+use parking_lot::Mutex;
+
 use super::network::NetworkFilter;
-use super::paths::SandboxPaths;
+use super::paths::{PathAccess, SandboxPaths};
 use super::temporary;
 use crate::Refusal;
 
@@ -14,6 +16,8 @@ use crate::Refusal;
 pub struct Refusals {
     pub(super) paths: SandboxPaths,
     pub(super) gate: Arc<NetworkFilter>,
+    /// The project folders of the program's client that the program cannot write.
+    pub(super) refused_projects: Mutex<Vec<PathBuf>>,
 }
 
 impl Refusals {
@@ -29,17 +33,47 @@ impl Refusals {
         self.paths.unreadable(path).is_some()
     }
 
-    /// The refusal of a path, whether or not it exists.
+    /// The refusal of a path, whether or not it exists. In a project folder, a write needs that folder: the file may be new.
     pub fn presumed(&self, path: &Path, may_lack_write: bool) -> Option<Refusal> {
-        self.paths.presumed_refusal(path, may_lack_write)
+        let refusal = self.paths.presumed_refusal(path, may_lack_write)?;
+        let projects = self.refused_projects.lock();
+        let project = projects
+            .iter()
+            .find(|folder| may_lack_write && path.starts_with(folder));
+        project
+            .and_then(|folder| self.write_refusal(folder))
+            .or(Some(refusal))
     }
 
-    /// Refuses writes to a client's folder that is not allowed, also if its path lies in the program's own `/tmp`.
+    /// Notes the project folders of the program's client. Writes to one that is not allowed then fail, also if its path lies in the
+    /// program's own `/tmp`.
     ///
     /// # Errors
     /// If that temporary folder cannot be changed.
-    pub fn refuse_writes(&self, folder: &Path) -> io::Result<()> {
-        temporary::block(&self.paths, folder)
+    pub fn set_projects(&self, mut folders: Vec<PathBuf>) -> io::Result<()> {
+        folders.retain(|folder| {
+            let real = folder.canonicalize().unwrap_or_else(|_| folder.clone());
+            self.paths.access(&real) < Some(PathAccess::Write)
+        });
+        self.refused_projects.lock().clone_from(&folders);
+        folders
+            .iter()
+            .try_for_each(|folder| temporary::block(&self.paths, folder))
+    }
+
+    /// The first project folder that the program cannot write.
+    pub fn refused_project(&self) -> Option<PathBuf> {
+        self.refused_projects.lock().first().cloned()
+    }
+
+    /// The permission for writing to a folder, if an administrator could sensibly give it.
+    pub fn write_refusal(&self, folder: &Path) -> Option<Refusal> {
+        self.paths.write_refusal(folder)
+    }
+
+    /// The file or folder in the program's own temporary folder that is or holds this path.
+    pub fn temporary_entry(&self, path: &Path) -> Option<PathBuf> {
+        temporary::entry_of(&self.paths, path)
     }
 
     /// The hosts and paths that were reported since this time, the latest first.

@@ -50,6 +50,7 @@ pub(super) fn provide(
             .iter()
             .find_map(|(place, _)| link_in(place).ok())
             .map(|link| link.into_temp_path());
+        paths.temporary_link = link.as_deref().map(Path::to_owned);
     }
     // A package tool has only the node's value.
     if let Some(own) = request.env.get(VARIABLE)
@@ -66,6 +67,26 @@ pub(super) fn provide(
         link.as_deref().unwrap_or(&folder).display().to_string(),
     );
     Ok(link)
+}
+
+/// The file or folder in the program's own temporary folder that is or holds this path.
+pub(super) fn entry_of(paths: &SandboxPaths, path: &Path) -> Option<PathBuf> {
+    if paths.access(path).is_some() {
+        return None;
+    }
+    let linked = paths.temporary_link.iter().map(|link| (link, link));
+    for (place, source) in paths.temporary.iter().chain(linked) {
+        if let Ok(relative) = path.strip_prefix(place)
+            && let Some(Component::Normal(name)) = relative.components().next()
+            && source
+                .join(name)
+                .symlink_metadata()
+                .is_ok_and(|entry| !entry.is_symlink())
+        {
+            return Some(place.join(name));
+        }
+    }
+    None
 }
 
 /// Keeps the program from writing to a real folder's path in its own temporary folder, where the files would be lost. The folder
@@ -142,6 +163,31 @@ mod tests {
         assert!(!is_writable(&source.path().join("site")));
         assert!(is_writable(&source.path().join("site/out")));
         assert!(is_writable(source.path()));
+    }
+
+    #[test]
+    fn only_what_the_program_has_created_is_temporary() {
+        let source = tempfile::tempdir().unwrap();
+        let mut paths = paths_with_own_tmp(source.path());
+        paths.granted.insert("/tmp/allowed".into(), PathAccess::Write);
+        paths.temporary_link = Some(source.path().to_owned());
+        for name in ["shots", "allowed"] {
+            fs::create_dir(source.path().join(name)).unwrap();
+        }
+        block(&paths, Path::new("/tmp/project")).unwrap();
+        let entry = |path: &str| entry_of(&paths, Path::new(path));
+        assert_eq!(entry("/tmp/shots/a.png"), Some("/tmp/shots".into()));
+        let linked = source.path().join("shots");
+        assert_eq!(entry_of(&paths, &linked.join("a.png")), Some(linked));
+        for path in [
+            "/tmp",
+            "/tmp/absent",
+            "/tmp/allowed/a.png",
+            "/tmp/project/a.png",
+            "/shots",
+        ] {
+            assert_eq!(entry(path), None, "{path}");
+        }
     }
 
     #[test]

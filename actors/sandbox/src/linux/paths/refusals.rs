@@ -55,6 +55,11 @@ impl SandboxPaths {
         }
     }
 
+    /// The permission for writing to a folder, whether or not it exists.
+    pub fn write_refusal(&self, folder: &Path) -> Option<Refusal> {
+        self.advice(folder, folder, true)
+    }
+
     /// The refusal of a path, if an administrator could sensibly allow it. `real` is the path without links.
     fn advice(&self, path: &Path, real: &Path, is_write: bool) -> Option<Refusal> {
         let is_in = |folders: &str| folders.split(' ').any(|folder| real.starts_with(folder));

@@ -5,13 +5,13 @@
 //! # Layout
 //! - here: the tests; `cases`: the inputs and calls of each recipe; `fixtures`: the files and listeners that they name
 //! - `ageing`: older versions of real servers, and newer tools; `pasted`: the same packages as their READMEs configure them
-//! - `projects`: a browser's files in the project folder of a window
+//! - `browser`: a browser's files, and its page as the screen
 
 mod ageing;
+mod browser;
 mod cases;
 mod fixtures;
 mod pasted;
-mod projects;
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -16,10 +16,8 @@ const ROOTS_MAX: usize = 64;
 /// Sends the answer to `roots/list` once the sandbox refuses writes to the roots that it does not allow.
 pub(in crate::upstream) fn refusing_writes(refusals: Arc<Refusals>, answer_to: AnswerTo) -> AnswerTo {
     Box::new(move |line| {
-        for folder in folders_in(&line) {
-            if let Err(error) = refusals.refuse_writes(&folder) {
-                tracing::warn!(%error, "cannot keep a client's root out of a sandbox's temporary folder");
-            }
+        if let Err(error) = refusals.set_projects(folders_in(&line)) {
+            tracing::warn!(%error, "cannot keep a client's root out of a sandbox's temporary folder");
         }
         answer_to(line);
     })

@@ -1,0 +1,63 @@
+//! A browser in a person's work: its files in the project folder of a window, and its page as the screen.
+
+use serde_json::json;
+use troupe_tests::NodeOptions;
+use troupe_tests::mcp::Era;
+use troupe_tests::window::WindowOptions;
+
+use super::{assert_has, case_of, install, node_for, run};
+
+/// The sandbox has its own `/tmp`, in which the browser could create the project's path, and to which it falls back.
+#[tokio::test]
+async fn a_screenshot_is_in_the_project_unless_the_result_says_otherwise() {
+    let case = case_of("playwright");
+    let Some((node, fixtures)) = node_for(case, NodeOptions::default()).await else {
+        return;
+    };
+    install(&node, case, &fixtures).await;
+    let key = json!({ "name": "laptop", "role": "user" });
+    let key = node.api.post("/api/v1/keys", &key).await.ok();
+    let project = tempfile::tempdir_in("/tmp").unwrap();
+    let file = project.path().join("page.png");
+    let remedy = format!("server set playwright --allow-write {}", project.path().display());
+    for is_allowed in [false, true] {
+        if is_allowed {
+            run(&node, &remedy).await.ok();
+        }
+        let mut options = WindowOptions::new(&node, Era::Legacy);
+        options.arguments.pop();
+        options.arguments.push(key["key"].as_str().unwrap().to_owned());
+        options.root = project.path().to_owned();
+        let mut window = options.open().await;
+        let page = json!({ "url": fixtures.fill("http://{site}/") });
+        window.call("playwright__browser_navigate", page).await;
+        // Without a name, the browser chooses the folder.
+        for (arguments, needs_project) in [(json!({}), false), (json!({ "filename": file }), true)] {
+            let response = window
+                .try_call("playwright__browser_take_screenshot", arguments)
+                .await;
+            let has_failed = response["result"]["isError"] == true;
+            assert_eq!(has_failed, needs_project && !is_allowed, "{response}");
+            if is_allowed {
+                assert!(!response.to_string().contains("Troupe's sandbox"), "{response}");
+            } else {
+                assert_has(&response.to_string(), &[&format!("{remedy}`")]);
+            }
+        }
+        assert_eq!(file.exists(), is_allowed);
+        window.close().await;
+    }
+}
+
+/// The browser has further tools whose descriptions mention its snapshot.
+#[tokio::test]
+async fn the_screen_is_read_from_the_browsers_page() {
+    let case = case_of("playwright");
+    let Some((node, fixtures)) = node_for(case, NodeOptions::default()).await else {
+        return;
+    };
+    install(&node, case, &fixtures).await;
+    let page = json!({ "url": fixtures.fill("http://{site}/") });
+    node.call_tool("playwright", "browser_navigate", page).await;
+    assert_has(&run(&node, "screen").await.ok(), &["Hours"]);
+}
