@@ -74,7 +74,7 @@ impl Refusals {
         match *self {}
     }
 
-    pub fn presumed(&self, _path: &Path, _may_lack_write: bool) -> Option<Refusal> {
+    pub fn presumed(&self, _path: &Path, _may_lack_write: bool) -> Vec<Refusal> {
         match *self {}
     }
 

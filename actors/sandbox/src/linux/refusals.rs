@@ -33,16 +33,10 @@ impl Refusals {
         self.paths.unreadable(path).is_some()
     }
 
-    /// The refusal of a path, whether or not it exists. In a project folder, a write needs that folder: the file may be new.
-    pub fn presumed(&self, path: &Path, may_lack_write: bool) -> Option<Refusal> {
-        let refusal = self.paths.presumed_refusal(path, may_lack_write)?;
-        let projects = self.refused_projects.lock();
-        let project = projects
-            .iter()
-            .find(|folder| may_lack_write && path.starts_with(folder));
-        project
-            .and_then(|folder| self.write_refusal(folder))
-            .or(Some(refusal))
+    /// The permissions that a path may lack, whether or not it exists.
+    pub fn presumed(&self, path: &Path, may_lack_write: bool) -> Vec<Refusal> {
+        self.paths
+            .presumed_refusals(path, may_lack_write, &self.refused_projects.lock())
     }
 
     /// Notes the project folders of the program's client. Writes to one that is not allowed then fail, also if its path lies in the

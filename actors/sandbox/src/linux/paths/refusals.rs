@@ -42,7 +42,7 @@ impl SandboxPaths {
     }
 
     /// The same, but the result does not show whether a path outside the sandbox exists.
-    pub fn presumed_refusal(&self, path: &Path, may_lack_write: bool) -> Option<Refusal> {
+    fn presumed_refusal(&self, path: &Path, may_lack_write: bool) -> Option<Refusal> {
         // Other texts begin with a slash too, such as the path of a URL.
         let top: PathBuf = path.components().take(2).collect();
         if !top.exists() || path.components().any(|part| part == Component::ParentDir) {
@@ -52,6 +52,21 @@ impl SandboxPaths {
             None => self.advice(path, path, false),
             Some(PathAccess::Read) if may_lack_write => self.refusal_of(path, true),
             Some(_) => None,
+        }
+    }
+
+    /// In one of the client's `projects`, the permissions for that folder replace the path's own: the file may be new, and a server
+    /// does not start with a permission for a missing file. Even a read-only tool may want to save its result there.
+    pub fn presumed_refusals(&self, path: &Path, may_lack_write: bool, projects: &[PathBuf]) -> Vec<Refusal> {
+        let own = self.presumed_refusal(path, may_lack_write);
+        let project = projects.iter().find(|folder| path.starts_with(folder));
+        let Some(write) = project.and_then(|folder| self.write_refusal(folder)) else {
+            return own.into_iter().collect();
+        };
+        match own {
+            Some(Refusal::Read(_)) if !may_lack_write => vec![Refusal::Read(write.subject().into()), write],
+            Some(_) => vec![write],
+            None => Vec::new(),
         }
     }
 
@@ -118,6 +133,24 @@ mod tests {
         for path in ["/", "/new.txt", "/etc/new.txt", "/usr/lib/new.txt", "/api/users"] {
             assert_eq!(paths.refusal_of(Path::new(path), true), None, "{path}");
         }
+    }
+
+    #[test]
+    fn a_path_in_a_project_lacks_the_permissions_for_that_project() {
+        let (_folder, root) = folder(&["project/data/key", "shop/out/a"]);
+        let paths = paths(&root, "x", &[], &["shop/out"]).unwrap();
+        let shop = root.join("shop");
+        let presumed = |name: &str, may_lack_write| {
+            paths.presumed_refusals(&root.join(name), may_lack_write, std::slice::from_ref(&shop))
+        };
+        let write = Refusal::Write(shop.clone());
+        assert_eq!(
+            presumed("shop/new.png", false),
+            [Refusal::Read(shop.clone()), write.clone()]
+        );
+        assert_eq!(presumed("shop/new.png", true), [write]);
+        assert_eq!(presumed("shop/out/new.png", true), []);
+        assert_eq!(presumed("notes", true), [Refusal::Read(root.join("notes"))]);
     }
 
     #[test]

@@ -29,6 +29,8 @@ async fn a_screenshot_is_in_the_project_unless_the_result_says_otherwise() {
         options.arguments.push(key["key"].as_str().unwrap().to_owned());
         options.root = project.path().to_owned();
         let mut window = options.open().await;
+        // As an agent does. The list says that the screenshot only reads.
+        assert!(window.lists_tool("playwright__browser_take_screenshot").await);
         let page = json!({ "url": fixtures.fill("http://{site}/") });
         window.call("playwright__browser_navigate", page).await;
         // Without a name, the browser chooses the folder.

@@ -63,7 +63,7 @@ pub(super) fn with_refusals(
     }
     let presumed = paths
         .iter()
-        .filter_map(|path| refusals.presumed(path, may_lack_write));
+        .flat_map(|path| refusals.presumed(path, may_lack_write));
     match (outcome, refusal_notice(pooled_server, refusals, call, presumed)) {
         (Ok(reply), Some(notice)) => Ok(with_notice(reply, notice)),
         (outcome, notice) => outcome.map_err(|lost| lost.with_sandbox_refusal(notice)),
