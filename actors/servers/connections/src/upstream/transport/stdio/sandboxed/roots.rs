@@ -1,5 +1,5 @@
-//! The roots that a sandboxed server learns. Below `/tmp`, it could create a root in its own temporary folder, and report files as
-//! saved that nobody finds.
+//! The roots that a sandboxed server learns. Below `/tmp`, it could create a root in its own temporary folder. The files that it
+//! saves there would be lost.
 
 use std::path::PathBuf;
 use std::sync::Arc;
