@@ -20,7 +20,8 @@ FUZZ_SECONDS ?= 600
 FUZZ_FILES ?= 50000
 # The release from which test-upgrade upgrades, and its program; TROUPE_RELEASED may name one that is built already.
 RELEASED_COMMIT = 352a427b
-RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RELEASED_COMMIT))
+# Its file is called troupe, as an installed one is: `troupe client add` recognises its own entries by that name.
+RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/programs/$(RELEASED_COMMIT)/troupe)
 # The catalogue that CATALOG_FILE names, for a benchmark's command. Asked when it is used, so that other targets need none.
 WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs CATALOG_FILE=FILE, an existing catalogue; tests/harness/catalog_file.rs has the format))"
 # Asked when it is used: the setup just before may have put it there.
