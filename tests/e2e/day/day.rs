@@ -145,8 +145,14 @@ impl Day {
         let home = self.folder.path().join(CONNECTED_HOME);
         let direct = Agent::start(self.client, &direct_home, &project, &entries).await;
         let through = Agent::start(self.client, &home, &project, &json!({})).await;
-        if through.latest.tools != self.window.through.latest.tools {
-            self.differs("the second window has other tools than the first");
+        let first = self.window.through.latest.tools.clone();
+        let second = &through.latest.tools;
+        let names: BTreeSet<&String> = first.keys().chain(second.keys()).collect();
+        for name in names {
+            let pair = (first.get(name), second.get(name));
+            if pair.0 != pair.1 {
+                self.differs(&format!("the two windows differ in the tool {name}: {pair:?}"));
+            }
         }
         self.other_window = Some(Window {
             direct,
