@@ -43,16 +43,22 @@ async fn greeting_on(cluster: &Cluster, index: usize) -> String {
     text.unwrap_or_else(|| panic!("{answer:#}")).to_owned()
 }
 
+/// A package registry, and the options for nodes that use it.
+async fn start_registry() -> (ServerProcess, Api, ClusterOptions) {
+    let address = free_address();
+    let line = ["python3", REGISTRY, &address.port().to_string()].map(str::to_owned);
+    let process = ServerProcess::start(&line.to_vec(), &[]).await;
+    let registry = Api::new(format!("http://{address}"), None);
+    let options = ClusterOptions::default().environment("NPM_CONFIG_REGISTRY", &format!("http://{address}/"));
+    (process, registry, options)
+}
+
 #[tokio::test]
 async fn a_server_moves_with_its_versions_while_the_registry_is_away_or_has_newer_ones() {
     if parts::sandbox().is_none() {
         return;
     }
-    let address = free_address();
-    let line = ["python3", REGISTRY, &address.port().to_string()].map(str::to_owned);
-    let _process = ServerProcess::start(&line.to_vec(), &[]).await;
-    let registry = Api::new(format!("http://{address}"), None);
-    let options = ClusterOptions::default().environment("NPM_CONFIG_REGISTRY", &format!("http://{address}/"));
+    let (_process, registry, options) = start_registry().await;
     let cluster = options.start(3).await;
     let command = ["npx", "-y", "greeter@1.0.0"].map(str::to_owned);
     cluster.nodes[0]
@@ -81,4 +87,27 @@ async fn a_server_moves_with_its_versions_while_the_registry_is_away_or_has_newe
     let target = json!({ "node": Cluster::name(third) });
     witness.api.post("/api/v1/servers/hello/move", &target).await.ok();
     assert_eq!(greeting_on(&cluster, third).await, GREETING);
+}
+
+#[tokio::test]
+async fn a_failed_installation_is_not_blamed_on_the_command() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let (_process, registry, options) = start_registry().await;
+    registry.post("/state", &json!({ "is_up": false })).await.ok();
+    let cluster = options
+        .environment("NPM_CONFIG_FETCH_RETRIES", "0")
+        .start(1)
+        .await;
+    let node = &cluster.nodes[0];
+    let server = json!({ "name": "hello", "command": "npx", "args": ["-y", "greeter@1.0.0"], "sandbox": {} });
+    node.api.post("/api/v1/servers", &server).await.ok();
+    node.wait_status("hello", "offline").await;
+    let status = node.cli(&["status"]).await.stdout;
+    let words: Vec<&str> = status.split_whitespace().collect();
+    assert!(
+        words.join(" ").contains("`troupe server move hello NODE`"),
+        "{status}"
+    );
 }

@@ -74,7 +74,7 @@ use self::warnings::HealthVerdict;
 use crate::history::alerts::{Alert, UsualDurations};
 use crate::history::recent_calls::{CallsBySubject, OwnRecentCalls, RECENT_CALLS_STEP_S};
 
-pub use self::offer::{ActiveServer, ActiveServers, ServerKind};
+pub use self::offer::{ActiveServer, ActiveServers, ServerKind, StartObstacle};
 pub use self::remedy::review_tool_changes;
 pub use self::traffic::{RecentTraffic, RouteCalls};
 pub use self::wording::outage_warning;

@@ -6,7 +6,10 @@ use std::sync::Arc;
 use troupe_policy::OTHER;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::crash_series::CrashSeries;
+use troupe_protocol::health::HealthReport;
+use troupe_protocol::sandbox::{INSTALLATION_FAILED, SANDBOX_FAILED};
 use troupe_protocol::time::Timestamp;
+use troupe_protocol::upstream::StartStep;
 
 /// A server that is in service.
 #[derive(Debug, Clone, Default)]
@@ -27,6 +30,7 @@ pub struct ActiveServer {
     pub missing_secret: Option<SecretName>,
     /// Whether it is allowed hosts that the sandbox of its node cannot enforce. Known only during an outage.
     pub cannot_allow_hosts: bool,
+    pub start_obstacle: Option<StartObstacle>,
     /// The command that takes back the last change of its package, if it has not answered since.
     pub undo_command: Option<String>,
     /// Its last restart, or the last change of its settings or secrets.
@@ -47,6 +51,37 @@ pub enum ServerKind {
     Builtin,
     Process,
     Url,
+}
+
+/// What keeps a process from starting, although its command may be right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StartObstacle {
+    Installation,
+    Sandbox,
+    SlowStart,
+}
+
+impl StartObstacle {
+    /// As the last health check has seen it.
+    pub fn of(report: &HealthReport) -> Option<Self> {
+        // A later start is only the next attempt after a failure.
+        if let Some(progress) = &report.starting
+            && Some(progress.since) <= report.last_probe
+        {
+            return Some(match progress.step {
+                StartStep::WaitingToInstall | StartStep::InstallingPackages => Self::Installation,
+                StartStep::Starting => Self::SlowStart,
+            });
+        }
+        let error = report.last_error.as_deref()?;
+        if report.failures_in_a_row == 0 {
+            None
+        } else if error.contains(INSTALLATION_FAILED) {
+            Some(Self::Installation)
+        } else {
+            error.contains(SANDBOX_FAILED).then_some(Self::Sandbox)
+        }
+    }
 }
 
 impl ActiveServer {

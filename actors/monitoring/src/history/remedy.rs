@@ -6,7 +6,7 @@ use troupe_protocol::api::{Remedy, RemedyAction};
 use troupe_protocol::call_fault::UNKNOWN_CLIENT;
 use troupe_protocol::error::Code;
 
-use super::offer::{ActiveServer, ServerKind};
+use super::offer::{ActiveServer, ServerKind, StartObstacle};
 
 /// For failed calls or health checks. Cancellations have no code.
 pub fn for_server(
@@ -39,6 +39,12 @@ pub fn for_server(
     {
         let advice = format!("its package has not answered since it was changed; to go back, run `{undo}`");
         return Remedy::manual("Undo the change", advice);
+    }
+    if let Some(obstacle) = offer.start_obstacle
+        && matches!(code, Some(Code::UpstreamUnreachable | Code::UpstreamTimeout))
+        && !offer.cannot_allow_hosts
+    {
+        return for_start(server, obstacle);
     }
     match (code, offer.kind) {
         (Some(Code::UpstreamNeedsLogin | Code::LoginFailed), _) => Remedy::new(
@@ -98,6 +104,23 @@ pub fn for_server(
         (_, ServerKind::Url) => check_service("if others run it, tell them"),
         (_, ServerKind::Builtin) => review_calls(server),
     }
+}
+
+fn for_start(server: &str, obstacle: StartObstacle) -> Remedy {
+    let advice = match obstacle {
+        StartObstacle::Installation => format!(
+            "see `troupe server log {server}`; correct a wrong package with `troupe server set {server}`; if its node \
+             cannot reach the package registry, wait, or run `troupe server move {server} NODE`"
+        ),
+        StartObstacle::Sandbox => format!(
+            "if a permission is wrong, remove it with `troupe server set {server} --disallow PATH`; otherwise run `troupe \
+             doctor` on the server's node"
+        ),
+        StartObstacle::SlowStart => {
+            format!("wait for its start; if that does not end, see `troupe server log {server}`")
+        }
+    };
+    Remedy::new(RemedyAction::OpenServer, "Check the start", advice)
 }
 
 /// Whether another version of a package can be the cause: it is not installed, ends, hangs, or speaks no MCP.
@@ -200,6 +223,8 @@ mod tests {
         };
         let label = |offer: &ActiveServer, code| for_server("notes", offer, Some(code), None).label;
         assert_eq!(label(&offer, Code::UpstreamUnreachable), "Edit command");
+        offer.start_obstacle = Some(StartObstacle::SlowStart);
+        assert_eq!(label(&offer, Code::UpstreamUnreachable), "Check the start");
         offer.undo_command = Some("troupe catalog upgrade notes --undo".to_owned());
         assert_eq!(label(&offer, Code::UpstreamUnreachable), "Undo the change");
         assert_eq!(label(&offer, Code::CommandNotFound), "Edit command");

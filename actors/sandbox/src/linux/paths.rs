@@ -147,9 +147,11 @@ impl SandboxPaths {
         let shown = path.display();
         let missing = || {
             let folder = path.parent().unwrap_or(path).display();
-            format!(
-                "the allowed path {shown} does not exist on this node; create it, or allow the server to write to {folder}"
-            )
+            let remedy = match access {
+                PathAccess::Write => format!("allow the server to write to {folder}"),
+                _ => "remove the permission".to_owned(),
+            };
+            format!("the allowed path {shown} does not exist on this node; create it, or {remedy}")
         };
         let real = self.resolve(path).ok_or_else(missing)?;
         if real.starts_with(&self.hidden) || self.hidden.starts_with(&real) {

@@ -475,3 +475,17 @@ async fn real_servers_work_with_one_permission() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_missing_allowed_path_is_not_blamed_on_the_command() {
+    if parts::sandbox().is_none() {
+        return;
+    }
+    let node = Node::start().await;
+    let sandbox = json!({ "allow_read": [node.scratch().join("absent")] });
+    let server = json!({ "name": "notes", "command": "cat", "sandbox": sandbox });
+    node.api.post("/api/v1/servers", &server).await.ok();
+    node.wait_status("notes", "offline").await;
+    let status = run(&node, "status").await.stdout;
+    assert_has(&status, &["or remove the permission", "--disallow"]);
+}

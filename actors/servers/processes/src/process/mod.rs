@@ -13,6 +13,7 @@ use secrecy::{ExposeSecret, SecretString};
 use tokio::process::{ChildStderr, ChildStdin, ChildStdout, Command};
 use troupe_outbound::on_path;
 use troupe_outbound::programs::installs_packages;
+use troupe_protocol::sandbox::{INSTALLATION_FAILED, SANDBOX_FAILED};
 
 use super::environment::inherited;
 use crate::process::orphans::{OrphanGuard, RecordGuard};
@@ -43,9 +44,9 @@ pub enum SpawnError {
     /// The server's files are not on this node.
     #[error("{0}")]
     Files(String),
-    #[error("the server cannot start in its sandbox: {0}")]
+    #[error("{SANDBOX_FAILED}: {0}")]
     Sandbox(String),
-    #[error("the packages cannot be installed ({0})")]
+    #[error("{INSTALLATION_FAILED} ({0})")]
     Packages(String),
 }
 

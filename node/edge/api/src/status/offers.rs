@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use troupe_edge::Caller;
-use troupe_monitoring::history::{ActiveServer, ActiveServers, ServerKind};
+use troupe_monitoring::history::{ActiveServer, ActiveServers, ServerKind, StartObstacle};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::error::Code;
@@ -76,6 +76,7 @@ pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Acti
         }
     }
     if let Some(report) = state.health.report(&entry.name) {
+        offer.start_obstacle = StartObstacle::of(&report);
         offer.outage_ended_us = report.outage_ended_at.map_or(0, micros);
         // The shared connection of personal accounts has none of their tools and credentials.
         if !offer.has_personal_accounts {
