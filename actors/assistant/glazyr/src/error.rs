@@ -16,8 +16,8 @@ pub enum GlazyrError {
     SwitchedOff(&'static str),
     /// No source can read the principal's screen.
     #[error(
-        "Troupe cannot see your screen. Send a screenshot, or ask an administrator to connect your browser \
-         ([glazyr] in cluster.toml)"
+        "Troupe cannot see your screen: no browser is connected, or its server is offline. Send a screenshot, or ask an \
+         administrator to check the browser's server (`troupe status`) or to connect one ([glazyr] in cluster.toml)"
     )]
     NoSource,
     /// The source failed.

@@ -11,6 +11,8 @@ use troupe_protocol::time::Timestamp;
 
 use super::observation::{Observation, ObservedPart, Picture};
 
+/// The address of a browser that has no page open.
+pub const BLANK_PAGE: &str = "about:blank";
 /// Most nodes that are read.
 const NODES_MAX: usize = 20_000;
 /// Deepest tree that is read.
@@ -232,7 +234,7 @@ fn snapshot(text: &str, seen: &mut Observation) -> bool {
             rect: None,
         });
     }
-    is_known && !seen.parts.is_empty()
+    is_known && (!seen.parts.is_empty() || seen.url.as_deref() == Some(BLANK_PAGE))
 }
 
 /// What stands in quotation marks at the beginning, and the rest.

@@ -92,7 +92,7 @@ impl VisionServers {
         let first = tools.first();
         let (_, first) = first.ok_or(SourceError::Absent)?;
         let mut answer = self.ask(first, look).await?;
-        if answer.seen.url.as_deref() == Some("about:blank") {
+        if answer.seen.url.as_deref() == Some(payload::BLANK_PAGE) {
             return Err(SourceError::Nothing(format!(
                 "the browser of server {} has no page open",
                 first.server
