@@ -86,6 +86,14 @@ impl Refusals {
         match *self {}
     }
 
+    pub fn knows_projects(&self) -> bool {
+        match *self {}
+    }
+
+    pub fn is_file_in_home(&self, _relative: &Path) -> bool {
+        match *self {}
+    }
+
     pub fn write_refusal(&self, _folder: &Path) -> Option<Refusal> {
         match *self {}
     }

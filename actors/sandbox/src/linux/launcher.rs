@@ -343,12 +343,23 @@ impl Launch {
         };
         let gate = Arc::new(self.gate);
         let paths = self.plan.paths;
+        let is_at_home = self
+            .plan
+            .env
+            .get("HOME")
+            .is_some_and(|home| Path::new(home) == self.plan.cwd);
+        let working_home = if is_at_home {
+            self.plan.cwd.canonicalize().ok()
+        } else {
+            None
+        };
         let serving = network::serve(Arc::clone(&gate), sockets, self.proxy).doing("connect the sandbox")?;
         Ok(RunningSandbox {
             support: self.plan.support,
             refusals: Arc::new(Refusals {
                 paths,
                 gate,
+                working_home,
                 refused_projects: parking_lot::Mutex::default(),
             }),
             held: self.held,

@@ -3,7 +3,9 @@
 //! A refusal does not name its call. If the process has also worked for another caller meanwhile, a caller reads only the hosts and
 //! paths in the call's own arguments. Only administrators can infer from a refusal that a file exists.
 
-use std::path::{Path, PathBuf};
+mod private_files;
+
+use std::path::PathBuf;
 
 use serde_json::Value;
 use troupe_policy::guards::with_notice;
@@ -18,6 +20,7 @@ use url::Url;
 use super::PooledServer;
 use crate::upstream::failure::TransportFailure;
 use crate::upstream::transport::connection::{Connection, TransportCall};
+use private_files::with_private_files_notice;
 
 /// Maximum number of paths in a call's arguments that are examined, and the length of each.
 const PATHS_MAX: usize = 16;
@@ -52,14 +55,10 @@ pub(super) fn with_refusals(
         refusals.report(path, may_lack_write);
     }
     if !has_failed {
-        return outcome.map(
-            |reply| match temporary_files_notice(&pooled_server.name, refusals, &reply) {
-                Some(notice) if call.method == method::TOOLS_CALL => {
-                    with_notice(reply, pooled_server.log.clean(&notice))
-                }
-                _ => reply,
-            },
-        );
+        return outcome.map(|reply| match call.method {
+            method::TOOLS_CALL => with_private_files_notice(pooled_server, refusals, reply),
+            _ => reply,
+        });
     }
     let presumed = paths
         .iter()
@@ -68,46 +67,6 @@ pub(super) fn with_refusals(
         (Ok(reply), Some(notice)) => Ok(with_notice(reply, notice)),
         (outcome, notice) => outcome.map_err(|lost| lost.with_sandbox_refusal(notice)),
     }
-}
-
-/// A server that cannot write to its client's project may save files in its temporary folder instead, and report success.
-fn temporary_files_notice(server: &ServerName, refusals: &Refusals, reply: &RawReply) -> Option<String> {
-    let project = refusals.refused_project()?;
-    let RawReply::Result(result) = reply else {
-        return None;
-    };
-    let entry = paths_in_text(result.get(), &project).find_map(|path| refusals.temporary_entry(&path))?;
-    let mut notice = format!(
-        "This result names a file that is not in your project: Troupe's sandbox does not allow writing to {}. The server's {} \
-         exists only in its sandbox, and is deleted when its process ends.",
-        project.display(),
-        entry.display()
-    );
-    if let Some(refusal) = refusals.write_refusal(&project) {
-        notice += &format!(
-            " If the project is on the server's node, an administrator can run `{}`.",
-            remedy(server, &refusal)
-        );
-    }
-    Some(notice)
-}
-
-/// The words of a JSON text that are absolute paths, or that lead out of `folder` with `../`.
-fn paths_in_text(text: &str, folder: &Path) -> impl Iterator<Item = PathBuf> {
-    // An escape such as `\n` ends a word, and its letter belongs to no path.
-    let lines = text
-        .split('\\')
-        .map(|line| line.strip_prefix(['n', 'r', 't']).unwrap_or(line));
-    let words = lines.flat_map(|line| line.split(|c: char| c.is_whitespace() || "\"'`()[]<>,".contains(c)));
-    let paths = words.filter(|word| word.starts_with('/') || word.starts_with("../"));
-    paths.map(move |mut word| {
-        let mut base = folder;
-        while let Some(rest) = word.strip_prefix("../") {
-            base = base.parent().unwrap_or(base);
-            word = rest;
-        }
-        base.join(word)
-    })
 }
 
 fn refusal_notice(
@@ -123,7 +82,7 @@ fn refusal_notice(
     let mut shown = Vec::new();
     let mut has_withheld = false;
     let messages = audience.messages(Some(&*pooled_server.config.transport.lock()));
-    for refusal in refusals.since(began.into_std()) {
+    for refusal in without_unrelated_hosts(refusals.since(began.into_std()), params) {
         let subject = refusal.subject();
         if refusal.kind() != PermissionKind::Host {
             if is_alone && audience == Audience::Administrators {
@@ -162,6 +121,16 @@ fn refusal_notice(
             pooled_server.name
         )
     })
+}
+
+/// A refused host that the call names explains its failure. The others may be update checks, which nobody should allow for it.
+fn without_unrelated_hosts(mut refusals: Vec<Refusal>, params: &str) -> Vec<Refusal> {
+    let is_host = |refusal: &Refusal| refusal.kind() == PermissionKind::Host;
+    let is_named = |refusal: &Refusal| is_host(refusal) && names_host(params, &refusal.subject());
+    if refusals.iter().any(is_named) {
+        refusals.retain(|refusal| !is_host(refusal) || is_named(refusal));
+    }
+    refusals
 }
 
 pub(in crate::upstream) fn with_remedy(server: &ServerName, refusal: &Refusal) -> SandboxRefusal {
@@ -214,18 +183,5 @@ fn add_paths(value: &Value, paths: &mut Vec<PathBuf>) {
         Value::Array(items) => items.iter().for_each(|item| add_paths(item, paths)),
         Value::Object(members) => members.values().for_each(|member| add_paths(member, paths)),
         _ => {}
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn paths_are_found_in_links_and_lines_of_a_result() {
-        let text =
-            r#"{"text":"[Page](../../../tmp/out/a.png) and ./b.png at http://shop/c, saved:\n/tmp/d.pdf"}"#;
-        let paths: Vec<PathBuf> = paths_in_text(text, Path::new("/srv/shop")).collect();
-        assert_eq!(paths, ["/tmp/out/a.png", "/tmp/d.pdf"].map(PathBuf::from));
     }
 }
