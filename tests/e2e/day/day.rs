@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
+use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::{Cluster, ClusterOptions, Nginx, binary};
 
 use crate::agent::{Agent, Client, text};
@@ -14,6 +16,8 @@ use crate::servers::{Paths, Servers};
 
 /// The entry that `troupe client add` writes.
 pub const ENTRY: &str = "troupe";
+/// The tool that stands for the servers that are still starting.
+const UNAVAILABLE_TOOL: &str = "troupe_unavailable_servers";
 /// The home folder in which the day begins with that entry.
 const CONNECTED_HOME: &str = "through";
 
@@ -85,7 +89,8 @@ impl Day {
         let direct = Agent::start(client, &direct_home, &paths.work, &entries.into()).await;
         let home = new_folder(folder.path(), CONNECTED_HOME);
         add_client(program, client, &home, &url, &key).await;
-        let through = Agent::start(client, &home, &paths.work, &json!({})).await;
+        let mut through = Agent::start(client, &home, &paths.work, &json!({})).await;
+        wait_for_starting_servers(&mut through, &servers).await;
         Some(Self {
             client,
             window: Window {
@@ -144,11 +149,13 @@ impl Day {
         }
         let home = self.folder.path().join(CONNECTED_HOME);
         let direct = Agent::start(self.client, &direct_home, &project, &entries).await;
-        let through = Agent::start(self.client, &home, &project, &json!({})).await;
+        let mut through = Agent::start(self.client, &home, &project, &json!({})).await;
+        wait_for_starting_servers(&mut through, &self.servers).await;
         let first = self.window.through.latest.tools.clone();
         let second = &through.latest.tools;
         let names: BTreeSet<&String> = first.keys().chain(second.keys()).collect();
-        for name in names {
+        // Claude Code keeps that tool after the servers have arrived.
+        for name in names.into_iter().filter(|name| !name.ends_with(UNAVAILABLE_TOOL)) {
             let pair = (first.get(name), second.get(name));
             if pair.0 != pair.1 {
                 self.differs(&format!("the two windows differ in the tool {name}: {pair:?}"));
@@ -305,6 +312,29 @@ impl Day {
             }
         }
         text
+    }
+}
+
+/// A window's own process may need longer to start than a list waits. The model then calls the tool that waits for it, until the client
+/// has read the list again.
+async fn wait_for_starting_servers(agent: &mut Agent, servers: &Servers) {
+    let began = Instant::now();
+    loop {
+        let tools = &agent.latest.tools;
+        let Some((_, entry)) = tools.iter().find(|(name, _)| name.ends_with(UNAVAILABLE_TOOL)) else {
+            return;
+        };
+        let entry = entry.to_string();
+        let is_listed = |server: &str| tools.keys().any(|name| name.contains(&format!("{server}__")));
+        let mut named = servers.all.iter().filter(|server| entry.contains(server.name));
+        if named.all(|server| is_listed(server.name)) {
+            return;
+        }
+        assert!(
+            began.elapsed() < SETTLED_WITHIN,
+            "a server stays unavailable: {entry}"
+        );
+        agent.call(ENTRY, UNAVAILABLE_TOOL, &json!({})).await;
     }
 }
 
