@@ -149,7 +149,9 @@ impl SandboxPaths {
             let folder = path.parent().unwrap_or(path).display();
             let remedy = match access {
                 PathAccess::Write => format!("allow the server to write to {folder}"),
-                _ => "remove the permission".to_owned(),
+                _ => format!(
+                    "remove the permission. If the server itself creates it, allow the server to write to {folder}"
+                ),
             };
             format!("the allowed path {shown} does not exist on this node; create it, or {remedy}")
         };

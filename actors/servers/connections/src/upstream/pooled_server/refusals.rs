@@ -123,7 +123,7 @@ fn refusal_notice(
     })
 }
 
-/// A refused host that the call names explains its failure. The others may be update checks, which nobody should allow for it.
+/// A refused host that the call names explains its failure. Others, such as those of update checks, are left out.
 fn without_unrelated_hosts(mut refusals: Vec<Refusal>, params: &str) -> Vec<Refusal> {
     let is_host = |refusal: &Refusal| refusal.kind() == PermissionKind::Host;
     let is_named = |refusal: &Refusal| is_host(refusal) && names_host(params, &refusal.subject());
