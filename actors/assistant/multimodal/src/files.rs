@@ -170,7 +170,7 @@ impl ModelRequirement {
                     (true, Some(_)) => format!("`troupe model fetch` and {by_name}"),
                 };
                 Err(MissingFiles(format!(
-                    "{} requires {}. Run {commands}, or set TROUPE_MODELS to the folder with these files",
+                    "{} requires {}. Run {commands}, or set TROUPE_MODELS to the folder with these files. Do this on each node's machine",
                     self.job,
                     missing.join(" and "),
                 )))
@@ -267,6 +267,7 @@ mod tests {
             "libonnxruntime.so",
             "silero-vad/{silero_vad_16k_sequence.onnx}",
             "Run `troupe model fetch`, or set TROUPE_MODELS",
+            "on each node's machine",
         ] {
             assert!(missing.detail.contains(part), "{}", missing.detail);
         }
