@@ -109,6 +109,8 @@ async fn the_screen_is_read_from_the_browsers_page() {
     let Some((node, fixtures)) = node_with_browser().await else {
         return;
     };
+    // A call waits for the browser's start; reading the screen gives up after a few seconds.
+    node.call_tool("playwright", "browser_snapshot", json!({})).await;
     assert_has(&run(&node, "screen").await.stderr, &["has no page open"]);
     let page = json!({ "url": fixtures.fill("http://{site}/") });
     node.call_tool("playwright", "browser_navigate", page).await;
