@@ -19,7 +19,7 @@ FUZZ_SECONDS ?= 600
 # Damaged files that the readers of documents are given.
 FUZZ_FILES ?= 50000
 # The release from which test-upgrade upgrades, and its program; TROUPE_RELEASED may name one that is built already.
-RELEASED_COMMIT = 352a427b
+RELEASED_COMMIT = 83efae28f
 # Its file is called troupe, as an installed one is: `troupe client add` recognises its own entries by that name.
 RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/programs/$(RELEASED_COMMIT)/troupe)
 # The catalogue that CATALOG_FILE names, for a benchmark's command. Asked when it is used, so that other targets need none.

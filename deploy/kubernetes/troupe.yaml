@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -25,7 +25,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -34,7 +34,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
@@ -48,7 +48,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -66,7 +66,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
 spec:
   type: ClusterIP
   selector:
@@ -85,7 +85,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -104,7 +104,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
 spec:
   replicas: 3
   serviceName: troupe-nodes
@@ -125,7 +125,7 @@ spec:
       labels:
         app.kubernetes.io/instance: troupe
         app.kubernetes.io/name: troupe
-        app.kubernetes.io/version: 0.6.0
+        app.kubernetes.io/version: 0.7.0
       annotations:
         troupe/cluster.toml: |
           [upstream]
@@ -168,7 +168,7 @@ spec:
               app.kubernetes.io/instance: troupe
       containers:
         - name: troupe
-          image: "troupe:0.6.0"
+          image: "troupe:0.7.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: TROUPE_NODE_NAME
