@@ -66,6 +66,7 @@ releases! {
     a_node_opens_the_folder_of_0_3: "0.3.0",
     a_node_opens_the_folder_of_0_4: "0.4.0",
     a_node_opens_the_folder_of_0_5: "0.5.0",
+    a_node_opens_the_folder_of_0_6: "0.6.0",
 }
 
 #[test]
@@ -286,7 +287,9 @@ async fn check_upgrade_steps(api: &Api, release: &str) {
     let guard = json!({ "keep_results_over_bytes": 1_000_000 });
     api.put("/api/v1/guards/concerned", &guard).await.ok();
     let steps = api.get("/api/v1/cluster/upgrade-steps").await.ok();
-    if release == "0.5.0" {
+    if release == "0.6.0" {
+        assert_eq!(steps, json!([]));
+    } else if release == "0.5.0" {
         assert_eq!(steps.as_array().map(Vec::len), Some(1), "{steps}");
         assert_eq!(steps[0]["objects"], json!(["after-a-read", "asks-after-a-read"]));
     } else {
