@@ -92,15 +92,10 @@ test-day: ## whole jobs of Claude Code, Codex and Gemini CLI through three nodes
 	$(CARGO) build --workspace --bins --test day
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test day -- --ignored --skip upgrade::
 
-test-planner: ## a real llama-server, and the language model in the node; needs cmake, libclang and tests/setup planner once; minutes to compile
-	@models="$(CURDIR)/tests/.cache/models"; \
-	if [ ! -f "$$models/qwen2.5-coder-0.5b-instruct-q4_k_m.gguf" ]; then \
-	    echo "language model in the node: SKIPPED: it is not in $$models (tests/setup planner)"; test -z "$${CI:-}"; exit; \
-	fi; \
-	$(CARGO) build --workspace --bins && \
-	TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture providers::llama_server && \
-	CMAKE_PROJECT_INCLUDE="$(CURDIR)/actors/assistant/embedded_llm/engine.cmake" LLAMA_LIB_PROFILE=Release TROUPE_TEST_MODELS="$$models" \
-	    $(CARGO) test --workspace --features troupe-embedded-llm/engine --test planner -- --nocapture --test-threads=1
+test-planner: ## a conversation with a small language model in a real llama-server
+	tests/setup planner
+	$(CARGO) build --workspace --bins
+	TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture providers::llama_server
 
 test-clients: ## MCP client libraries and agent frameworks through a node; needs setup and test-rust once
 	tests/setup frameworks livekit

@@ -76,7 +76,7 @@ pub enum PlannerKind {
     Rules,
     /// The configured OpenAI-compatible endpoint.
     Endpoint,
-    /// A small language model in the node.
+    /// A language model in the node. Only in conversations that a release before 0.7 stored.
     Embedded,
 }
 

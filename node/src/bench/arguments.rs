@@ -13,7 +13,6 @@ use troupe_router::bench::parse_lines;
 use url::Url;
 
 use super::endpoint_planner::EndpointPlanner;
-use crate::tree::embedded_planner;
 
 /// Timeout of one question.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -23,13 +22,6 @@ pub struct ArgumentsArgs {
     /// File with pairs of a tool and a question, one JSON object per line, such as tests/arguments/pairs.jsonl.
     #[arg(long, value_name = "FILE")]
     pairs: PathBuf,
-    /// Use the language model that runs inside the node instead of the phrasebook.
-    #[arg(long, conflicts_with = "url")]
-    embedded: bool,
-    /// Folder with the language model [default: the folder in the environment variable TROUPE_MODELS, the folder of the
-    /// program, or the data folder].
-    #[arg(long, value_name = "DIR", requires = "embedded")]
-    models: Option<PathBuf>,
     /// Use the language model at the OpenAI-compatible endpoint with this base URL.
     #[arg(long, requires = "model")]
     url: Option<Url>,
@@ -61,16 +53,6 @@ pub async fn run(args: ArgumentsArgs, output: Output) -> Result<ExitCode, CliErr
 
 fn planner(args: &ArgumentsArgs) -> Result<Arc<dyn Planner>, CliError> {
     let failed = CliError::Failed;
-    if args.embedded {
-        let folders = super::model_folders(args.models.as_deref())?;
-        return embedded_planner(&folders).ok_or_else(|| {
-            failed(
-                "this program has no embedded language model: build Troupe with --features embedded-llm, and copy \
-                 the model into the folder of --models"
-                    .to_owned(),
-            )
-        });
-    }
     let Some(url) = &args.url else {
         return Ok(Arc::new(RulesPlanner));
     };
@@ -83,7 +65,7 @@ fn planner(args: &ArgumentsArgs) -> Result<Arc<dyn Planner>, CliError> {
         ..EndpointSettings::new(url.clone(), model, QUESTION_TIMEOUT)
     };
     let client = ChatClient::new(settings).map_err(|error| failed(error.to_string()))?;
-    Ok(EndpointPlanner::new(client, Arc::new(RulesPlanner)))
+    Ok(EndpointPlanner::new(client))
 }
 
 fn describe(report: &ArgumentsReport, planner: &dyn Planner) -> String {

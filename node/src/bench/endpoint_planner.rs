@@ -1,5 +1,5 @@
 //! A configured language model fills the arguments: native tool calling, one repair when they do not fit
-//! the schema, the next planner when the endpoint does not answer.
+//! the schema, the phrasebook when the endpoint does not answer.
 //!
 //! The endpoint sees the question and the one tool that was selected; which tool to call is not its choice, but it may
 //! decline.
@@ -21,37 +21,23 @@ use troupe_tools::schema;
 /// Fills through the endpoint.
 pub struct EndpointPlanner {
     client: Arc<ChatClient>,
-    next: Arc<dyn Planner>,
 }
 
 impl EndpointPlanner {
-    /// A planner that asks this endpoint, and the next one when it does not answer.
-    pub fn new(client: Arc<ChatClient>, next: Arc<dyn Planner>) -> Arc<Self> {
-        Arc::new(Self { client, next })
+    /// A planner that asks this endpoint, and the phrasebook when it does not answer.
+    pub fn new(client: Arc<ChatClient>) -> Arc<Self> {
+        Arc::new(Self { client })
     }
 
     async fn plan(&self, request: PlanRequest<'_>) -> Plan {
         if self.client.has_just_failed() {
-            return self.next.fill(request).await;
+            return RulesPlanner::plan(request);
         }
-        let until = Deadline::within(request.within);
-        let error = match self.fill_and_repair(request).await {
-            Ok(plan) => return plan,
-            Err(error) => error,
-        };
-        let next = match self.next.kind() {
-            PlannerKind::Rules => "the phrasebook",
-            PlannerKind::Embedded => "the node's own language model",
-            PlannerKind::Endpoint => "another endpoint",
-        };
-        let request = PlanRequest {
-            within: until.remaining(),
-            ..request
-        };
-        let plan = self.next.fill(request).await;
-        plan.with_note(format!(
-            "the arguments were filled in by {next}, because the language model endpoint {error}"
-        ))
+        self.fill_and_repair(request).await.unwrap_or_else(|error| {
+            RulesPlanner::plan(request).with_note(format!(
+                "the arguments were filled in by the phrasebook, because the language model endpoint {error}"
+            ))
+        })
     }
 
     async fn fill_and_repair(&self, request: PlanRequest<'_>) -> Result<Plan, EndpointError> {
@@ -116,7 +102,6 @@ impl EndpointPlanner {
             sources: call.arguments.keys().map(source).collect(),
             arguments: call.arguments,
             note: None,
-            planner: PlannerKind::Endpoint,
         }
     }
 }

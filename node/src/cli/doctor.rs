@@ -26,13 +26,12 @@ use troupe_config::{CLUSTER_LISTEN_DEFAULT, Config, Flags};
 use troupe_edge::certificates::CertificateFiles;
 use troupe_multimodal::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT};
 use troupe_outbound::programs::install_hint;
-use troupe_phrasebook::routing::planner::file;
 use troupe_protocol::routing::ModelState;
 use troupe_runtime::clock;
 use troupe_store::{Store, StoreError};
 
 use super::model;
-use crate::tree::{HAS_ENGINE, model_folders};
+use crate::tree::model_folders;
 
 /// Commands that registered servers often start with.
 const TOOLS: [(&str, &str); 4] = [
@@ -180,7 +179,6 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
                 checks.push(Check::new("discovery", CheckVerdict::Error, error.to_string()));
             }
             checks.push(model_files(&config, &folder));
-            checks.push(language_model(&config, &folder));
             checks.extend(files_of_models(&config, &folder));
         }
         Err(error) => checks.push(Check::new("data folder", CheckVerdict::Error, error.to_string())),
@@ -384,33 +382,6 @@ fn model_files(config: &Config, data: &Path) -> Check {
                 Check::new(MODEL_FILES, CheckVerdict::Warning, detail)
             }
         }
-    }
-}
-
-/// The model that fills arguments in the node; where there is none, rules do.
-fn language_model(config: &Config, data: &Path) -> Check {
-    let name = "model for arguments";
-    match (file::find(&model_folders(config, data)), HAS_ENGINE) {
-        (Some(path), true) => Check::new(name, CheckVerdict::Ok, path.display().to_string()),
-        (Some(path), false) => Check::new(
-            name,
-            CheckVerdict::Warning,
-            format!(
-                "this build of Troupe cannot use {}; to connect another language model, run `troupe llm connect`",
-                path.display()
-            ),
-        ),
-        (None, true) => Check::note(
-            name,
-            format!(
-                "{} is not installed, so the phrasebook fills in arguments",
-                file::FILE
-            ),
-        ),
-        (None, false) => Check::note(
-            name,
-            "no language model is built in; the chat uses one if you connect it with `troupe llm connect`",
-        ),
     }
 }
 

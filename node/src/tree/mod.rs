@@ -14,7 +14,6 @@
 mod builtin;
 mod cluster;
 mod documents;
-mod embedded_model;
 mod error;
 mod introductions;
 mod key_peers;
@@ -52,7 +51,6 @@ use troupe_runtime::{
 use troupe_secrets::vault;
 use troupe_store::{DataFolder, Store, StoreError};
 
-pub use embedded_model::{HAS_ENGINE, embedded_planner};
 pub use error::{REMOVED, StartError};
 pub use media::{model_folders, models};
 

@@ -1,13 +1,12 @@
 //! The router with its models, and its sources of servers.
 
-use std::{path::PathBuf, sync::Arc};
+use std::sync::Arc;
 
 use troupe_cluster::ClusterHandle;
 use troupe_config::{Config, RouterConfig, read_key_file};
 use troupe_connections::health::HealthHandle;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_multimodal::endpoint::usage::Prices;
-use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
 use troupe_policy::PolicyHandle;
 use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
 use troupe_providers::connected::ConnectedModels;
@@ -19,7 +18,7 @@ use troupe_router::{NodeServers, RouterHandle, RouterServices, RouterStorage, To
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
 
-use super::{StartError, embedded_model::embedded_planner, media};
+use super::{StartError, media};
 
 /// The source of servers for the router.
 pub struct RouterSources<'a> {
@@ -91,11 +90,6 @@ fn share_of(cluster: ClusterHandle) -> Arc<dyn Fn() -> WorkShare + Send + Sync> 
         let own = up.iter().position(|node| *node == cluster.node_id());
         own.map_or(WorkShare::WHOLE, |place| WorkShare { place, of: up.len() })
     })
-}
-
-/// What fills arguments while no connected language model answers: the model in the node, if there is one; else the rules.
-pub fn planner(folders: &[PathBuf]) -> Arc<dyn Planner> {
-    embedded_planner(folders).unwrap_or_else(|| Arc::new(RulesPlanner))
 }
 
 /// The language model of the configuration file.

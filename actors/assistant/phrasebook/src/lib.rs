@@ -46,8 +46,6 @@ mod sums;
 mod tables;
 mod talk;
 
-use std::sync::Arc;
-
 use futures::future::BoxFuture;
 use jiff::Zoned;
 use serde::Deserialize;
@@ -58,18 +56,10 @@ use troupe_router::responder::{Responder, ResponderRequest, Response, Toolbox, T
 
 use asking::{Ask, Memo, Tools};
 use matcher::Sentence;
-use routing::planner::Planner;
 
-pub struct Phrasebook {
-    planner: Arc<dyn Planner>,
-}
+pub struct Phrasebook;
 
 impl Phrasebook {
-    /// `planner` fills the arguments of tools that no form knows.
-    pub fn new(planner: Arc<dyn Planner>) -> Self {
-        Self { planner }
-    }
-
     async fn step(&self, request: ResponderRequest<'_>) -> TurnStep {
         let before = request
             .memo
@@ -89,7 +79,7 @@ impl Phrasebook {
         let outcome = if request.may_call {
             match screen::answer(&ask, request.has_looked) {
                 Some(outcome) => outcome,
-                None => answering::answer(&ask, &*self.planner, request).await,
+                None => answering::answer(&ask, request).await,
             }
         } else {
             results::of_calls(&ask)

@@ -147,7 +147,6 @@ proptest! {
 
     #[test]
     fn every_message_ends_the_turn(messages in prop::collection::vec(damaged(), 3)) {
-        let phrasebook = Phrasebook::new(Arc::new(routing::planner::RulesPlanner));
         let mut turns = Vec::<Turn>::new();
         let mut memo = None;
         for question in messages {
@@ -164,7 +163,7 @@ proptest! {
                 has_model: false,
                 is_admin: false,
             };
-            let step = futures::executor::block_on(phrasebook.respond(request));
+            let step = futures::executor::block_on(Phrasebook.respond(request));
             prop_assert!(matches!(&step.response, Response::Ended(ending) if !ending.text.is_empty()), "{step:?}");
             memo = step.memo;
         }

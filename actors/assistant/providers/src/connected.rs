@@ -9,17 +9,10 @@ use super::models::LanguageModels;
 
 #[derive(Default)]
 pub struct ConnectedModels {
-    /// What fills arguments while none is connected.
-    without: PlannerKind,
     models: ArcSwap<LanguageModels>,
 }
 
 impl ConnectedModels {
-    pub fn new(without: PlannerKind) -> Arc<Self> {
-        let models = ArcSwap::default();
-        Arc::new(Self { without, models })
-    }
-
     /// Uses these language models from the next question on.
     pub fn connect(&self, models: LanguageModels) {
         self.models.store(Arc::new(models));
@@ -38,7 +31,7 @@ impl ConnectedModels {
         if self.is_any() {
             PlannerKind::Endpoint
         } else {
-            self.without
+            PlannerKind::Rules
         }
     }
 }

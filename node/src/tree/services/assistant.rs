@@ -57,8 +57,7 @@ pub(super) fn build(
         cluster.clone(),
     );
     let outcomes = Outcomes::new(store, cluster.node_id());
-    let planner = routing::planner(&media::model_folders(config, store.folder()));
-    let connected = ConnectedModels::new(planner.kind());
+    let connected = Arc::new(ConnectedModels::default());
     let (language_model, language_model_child) = language_model(config, ground, records, &connected)?;
     let sources = routing::RouterSources {
         language_models: connected,
@@ -94,7 +93,7 @@ pub(super) fn build(
         settings: settings::conversations(config, access.policy().clone()),
         virtual_servers: records.virtual_servers.clone(),
         cluster: cluster.clone(),
-        phrasebook: Arc::new(troupe_phrasebook::Phrasebook::new(planner)),
+        phrasebook: Arc::new(troupe_phrasebook::Phrasebook),
         files: Some(Arc::new(ProducedFiles {
             documents: documents.clone(),
             file_bytes_max: config.documents.file_bytes_max.count(),

@@ -16,21 +16,20 @@ use troupe_protocol::text::escape_markdown;
 use troupe_router::responder::{ReadCall, ResponderRequest, Response};
 
 use crate::asking::{Ask, Memo, Outcome};
-use crate::routing::planner::Planner;
 use crate::{databases, dates, files, git, notes, quotes, routing, sums, tables, talk};
 
-pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, request: ResponderRequest<'_>) -> Outcome {
+pub async fn answer(ask: &Ask<'_>, request: ResponderRequest<'_>) -> Outcome {
     let outcome = match by_form(ask).await {
         Some(outcome) => Some(outcome),
-        None => match of_several(ask, planner).await {
+        None => match of_several(ask).await {
             Some(outcome) => Some(outcome),
-            None => without_form(ask, planner).await,
+            None => without_form(ask).await,
         },
     };
     declining::explained(outcome, ask, request).await
 }
 
-async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+async fn of_several(ask: &Ask<'_>) -> Option<Outcome> {
     let mut answers: Vec<_> = Vec::new();
     let mut memo: Memo = ask.memo.clone();
     for question in several::questions(&ask.sentence) {
@@ -40,7 +39,7 @@ async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
         };
         let outcome = match by_form(&part).await {
             Some(outcome) => Some(outcome),
-            None => without_form(&part, planner).await,
+            None => without_form(&part).await,
         };
         memo = outcome
             .as_ref()
@@ -52,9 +51,9 @@ async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
 }
 
 /// A follow-up, or else a search.
-async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+async fn without_form(ask: &Ask<'_>) -> Option<Outcome> {
     if ask.has_new_attachments() {
-        return by_search(ask, planner).await;
+        return by_search(ask).await;
     }
     if let Some(outcome) = details::answer(ask) {
         return Some(outcome);
@@ -65,7 +64,7 @@ async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
         let ask = ask.with(&completed.question);
         let outcome = match by_form(&ask).await {
             Some(outcome) => Some(outcome),
-            None => by_search(&ask, planner).await,
+            None => by_search(&ask).await,
         };
         if let Some(mut outcome) = outcome {
             match (&mut outcome.response, completed.note) {
@@ -81,7 +80,7 @@ async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
             return Some(outcome);
         }
     }
-    by_search(ask, planner).await
+    by_search(ask).await
 }
 
 /// The subjects whose sentences have fixed forms. They read with tools only after a pattern has matched.
@@ -106,8 +105,8 @@ async fn by_form(ask: &Ask<'_>) -> Option<Outcome> {
 }
 
 /// Any tool, table or text may have the answer.
-async fn by_search(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
-    let routed = Box::pin(routing::answer(ask, planner)).await;
+async fn by_search(ask: &Ask<'_>) -> Option<Outcome> {
+    let routed = Box::pin(routing::answer(ask)).await;
     if routed.as_ref().is_some_and(|routed| routed.is_certain) {
         return routed.map(|routed| asked(routed.outcome, ask));
     }

@@ -123,7 +123,7 @@ impl Candidate {
     }
 
     /// Works out how likely the tool is meant.
-    pub fn estimate(&mut self) {
+    fn estimate(&mut self) {
         let reading = &self.reading;
         let lead = self.lead;
         let known = (reading.subjects + reading.typed).min(3) as f32;

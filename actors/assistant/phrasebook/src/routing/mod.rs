@@ -2,7 +2,7 @@
 //! the tool or its arguments; otherwise its form is offered with the values that are certain.
 //!
 //! # Layout
-//! - `arguments`: a message as the arguments of one tool; [`planner`]: language models that fill them instead
+//! - `arguments`: a message as the arguments of one tool; [`planner`]: the benchmark of that
 //! - `choosing`: which tool is meant; `offers`: calls and forms; `replies`: replies to forms and to requests for approval
 //! - `guessing`: the values of the tools that are guessed after a decline
 
@@ -16,10 +16,9 @@ mod replies;
 mod tests;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde_json::Value;
-use troupe_protocol::routing::{Decision, PlannerKind};
+use troupe_protocol::routing::Decision;
 use troupe_router::selection::RankedTool;
 use troupe_tools::{Arguments, SERVER_NAME, ToolDocument, form, results};
 use troupe_words::analysis;
@@ -30,11 +29,7 @@ pub(crate) use replies::{consent, reply};
 
 use crate::asking::{self, Ask, Outcome, only};
 use arguments::{Known, Question, Reading, WORDS, is_changing};
-use choosing::{Candidate, Choice};
-use planner::{Plan, PlanContext, PlanRequest, Planner};
-
-/// How long a language model may take to fill arguments.
-const PLAN_TIMEOUT: Duration = Duration::from_secs(30);
+use choosing::Choice;
 
 pub(crate) struct Routed {
     pub outcome: Outcome,
@@ -47,7 +42,7 @@ fn is_for_quotes(tool: &ToolDocument) -> bool {
 }
 
 /// Calls or forms. Nothing if no tool is near.
-pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Routed> {
+pub(crate) async fn answer(ask: &Ask<'_>) -> Option<Routed> {
     if let Some(outcome) = by_name(ask) {
         return Some(Routed {
             outcome,
@@ -86,11 +81,7 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
         )
     };
     let ranked = node.rank(&text, is_for_quotes).await;
-    let mut choice = Choice::of(ranked, read);
-    let first = choice.candidates.first_mut()?;
-    let (kind, note) = by_model(ask, planner, first, &known)
-        .await
-        .unwrap_or((PlannerKind::Rules, None));
+    let choice = Choice::of(ranked, read);
     let first = choice.candidates.first()?;
     if !first.is_evident() {
         let mut others = node.tools().iter().filter(|tool| &*tool.server != SERVER_NAME);
@@ -104,9 +95,7 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
     }
     let tool = &first.ranked.tool;
     let reading = &first.reading;
-    let mut route = offers::ranked_route(&choice, first, Decision::Call);
-    route.planner = kind;
-    route.why.extend(note.map(|note| format!(" Note: {note}.")));
+    let route = offers::ranked_route(&choice, first, Decision::Call);
     // A table or a text may have what a tool reads, but it does not do what a tool does.
     let is_named = reading.unsaid == 0
         && (!ask.has_new_attachments() || (reading.has_verb && !question.asks) || reading.typed > 0);
@@ -179,46 +168,4 @@ fn pointed_at<'a>(ask: &Ask<'a>, question: &Question<'_>, known: &Known) -> Opti
         ..Known::default()
     };
     Some((&call.server, pointed))
-}
-
-/// Lets a language model fill the arguments of the best tool. The words that it leaves out stay without a place.
-async fn by_model(
-    ask: &Ask<'_>,
-    planner: &dyn Planner,
-    first: &mut Candidate,
-    known: &Known,
-) -> Option<(PlannerKind, Option<String>)> {
-    if planner.kind() == PlannerKind::Rules
-        || first.reading.subjects == 0
-        || !first.reading.further.is_empty()
-    {
-        return None;
-    }
-    let request = PlanRequest {
-        question: &ask.sentence.text,
-        tool: &first.ranked.tool,
-        context: &PlanContext {
-            earlier: known.earlier.clone(),
-        },
-        now: &ask.sentence.now,
-        within: PLAN_TIMEOUT,
-    };
-    let (filled, missing) = match planner.fill(request).await {
-        Plan::Filled(filled) => (filled, Vec::new()),
-        Plan::Missing { filled, names, .. } => (filled, names),
-        Plan::Refused { .. } => return None,
-    };
-    if filled.planner != PlannerKind::Rules {
-        let written = analysis::terms(&Value::Object(filled.arguments.clone()).to_string());
-        let reading = &mut first.reading;
-        reading
-            .unplaced
-            .retain(|part| analysis::terms(part).iter().any(|term| !written.contains(term)));
-        reading.unplaced_words = reading.unplaced_words.min(reading.unplaced.len());
-        reading.arguments = filled.arguments;
-        reading.sources = filled.sources;
-        reading.missing = missing;
-        first.estimate();
-    }
-    Some((filled.planner, filled.note))
 }

@@ -14,7 +14,7 @@ use troupe_words::{analysis, places};
 use crate::asking::{Ability, Ask};
 use crate::english::parsed;
 use crate::matcher::values;
-use crate::routing::{self, planner::RulesPlanner};
+use crate::routing;
 
 /// Servers that are described, and tools of each.
 const SERVERS_MAX: usize = 12;
@@ -87,7 +87,7 @@ impl Suggestion {
             return None;
         }
         let question = ask.with(&self.about(&self.place));
-        let routed = Box::pin(routing::answer(&question, &RulesPlanner)).await?;
+        let routed = Box::pin(routing::answer(&question)).await?;
         let Response::Calls { planned, .. } = routed.outcome.response else {
             return None;
         };

@@ -54,7 +54,6 @@ pub struct Filled {
     pub sources: Vec<(String, ValueSource)>,
     /// Something people should see, as "the configured endpoint did not answer; filled by rules".
     pub note: Option<String>,
-    pub planner: PlannerKind,
 }
 
 impl Plan {
