@@ -1,8 +1,7 @@
 //! Which servers a user has lately read, for rules with `after`. All keys and clients of a user share the marks, because one agent
 //! can hold several. A key without a user has its own.
 //!
-//! Release 0.5 writes and reads the marks of every key under that key. So these count for the key's user, and are also written until the
-//! cluster has format 6.
+//! Releases up to 0.5 stored every mark under its key, so the marks of a user's keys count for the user.
 //!
 //! A majority stores a mark before its data leaves, and a lookup first catches up with the majority. So no node misses a mark, and a
 //! node without a majority can do neither.
@@ -14,7 +13,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{EarlierRead, KeyId, Principal};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
@@ -46,7 +44,6 @@ pub struct ReadMarks {
     /// For how long a read counts at least.
     period: Duration,
     is_registered: Box<dyn Fn(&ServerName) -> bool + Send + Sync>,
-    format: Box<dyn Fn() -> ClusterFormat + Send + Sync>,
 }
 
 impl ReadMarks {
@@ -54,36 +51,23 @@ impl ReadMarks {
         store: &Store,
         period: Duration,
         is_registered: impl Fn(&ServerName) -> bool + Send + Sync + 'static,
-        format: impl Fn() -> ClusterFormat + Send + Sync + 'static,
     ) -> Self {
         Self {
             store: store.clone(),
             marks: open_trees(store),
             period,
             is_registered: Box::new(is_registered),
-            format: Box::new(format),
         }
     }
 
+    /// A mark lasts a quarter longer than the period, so that the reads of that quarter need no write.
     pub(crate) async fn add(
         &self,
         principal: &Principal,
         server: &ServerName,
         read: EarlierRead,
     ) -> Result<(), WriteError> {
-        if principal.user.is_some()
-            && let Some(key_id) = principal.key_id
-            && (self.format)() < ClusterFormat::V6
-        {
-            self.write(format!("{key_id}/{server}"), principal, read.clone())
-                .await?;
-        }
-        self.write(format!("{}/{server}", holder(principal)), principal, read)
-            .await
-    }
-
-    /// A mark lasts a quarter longer than the period, so that the reads of that quarter need no write.
-    async fn write(&self, key: String, principal: &Principal, read: EarlierRead) -> Result<(), WriteError> {
+        let key = format!("{}/{server}", holder(principal));
         let needed_until = read.at.plus(self.period);
         if self
             .marks
@@ -173,7 +157,7 @@ mod tests {
     async fn a_mark_outlasts_each_read_by_the_period_and_is_seldom_written() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let marks = ReadMarks::new(&store, Duration::from_hours(1), |_| true, || ClusterFormat::V6);
+        let marks = ReadMarks::new(&store, Duration::from_hours(1), |_| true);
         let drive = ServerName::new("drive").unwrap();
         let minute = |minutes: i64| Timestamp::from_unix_ms(minutes * 60_000);
         let read = |minutes| EarlierRead::new(&drive, Some("read_file"), minute(minutes)).unwrap();
@@ -193,15 +177,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_keys_of_a_user_share_marks_also_with_release_0_5() {
+    async fn the_keys_of_a_user_share_marks_also_those_stored_under_a_key() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let marks = ReadMarks::new(&store, Duration::from_hours(1), |_| true, || ClusterFormat::V5);
+        let marks = ReadMarks::new(&store, Duration::from_hours(1), |_| true);
         let drive = ServerName::new("drive").unwrap();
         let now = Timestamp::from_unix_ms(0);
         let read = EarlierRead::new(&drive, None, now).unwrap();
         let ids = [1, 2].map(|number| KeyId::from_ulid(Ulid(number)));
-        // Release 0.5 treats every key like one without a user.
+        // A key without a user stores its marks as every key of release 0.5 did.
         let alone = ids.map(|id| Principal::of_key("agent", Role::User, id));
         let of_user = alone.clone().map(|key| Principal {
             user: Some(UserId::from_ulid(Ulid(3))),
@@ -213,7 +197,6 @@ mod tests {
         marks.add(&alone[0], &drive, read.clone()).await.unwrap();
         assert_eq!(count(&of_user[1], &ids).await, 1);
         marks.add(&of_user[1], &drive, read).await.unwrap();
-        assert_eq!(count(&alone[1], &[]).await, 1);
         assert_eq!(count(&of_user[0], &[]).await, 1);
     }
 }

@@ -13,7 +13,7 @@ use troupe_connections::upstream::{UpstreamEvent, UpstreamsHandle};
 use troupe_policy::Action;
 use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::{ListKind, ToolDescriptor};
@@ -59,9 +59,6 @@ impl NodeServers {
     /// The node that runs a server, or else checks it. Others have a cached list, or no connection.
     fn connected_node(&self, server: &ServerName) -> Option<NodeId> {
         let membership = self.cluster.membership();
-        if membership.format() < ClusterFormat::V6 {
-            return None;
-        }
         let running = self.upstreams.local_servers().node_of_shared_process(server);
         running.or_else(|| Address::new(EntityKind::Prober, server.as_str()).owner(&membership))
     }

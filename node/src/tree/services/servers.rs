@@ -108,12 +108,10 @@ pub(super) fn build(
     upstreams.gate().guard_with(guards.clone());
     let registered = registry.clone();
     let is_registered = move |server: &ServerName| registered.view().get(server.as_str()).is_some();
-    let members = cluster.clone();
     upstreams.gate().mark_with(ReadMarks::new(
         store,
         config.mcp.read_mark_ms.millis(),
         is_registered,
-        move || members.membership().format(),
     ));
     guards.tag_uris_with(ground.cluster_key.as_bytes());
     let offered = upstreams.downgrade();

@@ -21,6 +21,7 @@ use troupe_store::{RecordBatch, WriteError};
 use ulid::Ulid;
 
 use super::presence::{LocalCalls, WaitingCaller};
+use super::reading::confined_key;
 use super::record::{LongCallRecord, LongCallStage, OutdatedReason, StoredResult};
 use super::{CALLS_MAX, RESULT_BYTES_MAX, ResultsContext, ResultsError};
 use crate::call::{CallContext, canonical};
@@ -154,7 +155,7 @@ impl CallAdmission<'_> {
         let policy = self.context.policy.load();
         let caller = policy.caller(request.principal);
         let identity = caller.identity();
-        let confined_key = self.context.confined_key(request.principal);
+        let confined_key = confined_key(request.principal);
         let began_at = clock::now();
         let call = LongCallRecord {
             id,

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
 use troupe_cluster::Rpc;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::LongCallId;
 use troupe_protocol::mcp::Profile;
@@ -76,11 +75,6 @@ impl Drop for HeldQuestionGuard<'_> {
 }
 
 impl CallClaim {
-    /// Whether the callers at all nodes can fetch questions. A node of release 0.5 fetches none below format 5.
-    pub fn can_hold_questions(&self) -> bool {
-        self.stored.context.cluster.membership().format() >= ClusterFormat::V5
-    }
-
     /// Holds a question until a caller answers it. The runner sets the deadline. `may_belong_to_others` says that the question does not
     /// name its call, so that those who wait for the caller's other calls at the server get it, too.
     pub async fn ask(

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::sync::atomic::Ordering::Relaxed;
 
 use troupe_protocol::access::{KeyId, Principal};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::boxed_future;
 use troupe_runtime::clock;
@@ -111,24 +110,13 @@ impl ResultsContext {
     pub(super) fn is_visible(&self, record: &StoredResult, of: Option<&Principal>) -> bool {
         let is_own = |principal: &Principal| {
             let identity = self.policy.load().caller(principal).identity();
-            let client = self.confined_client(principal);
+            let client = principal.connected_client();
             if client.is_some() && record.call.is_none() && record.connected_client != client {
                 return false;
             }
-            record.belongs_to(&identity, self.confined_key(principal))
+            record.belongs_to(&identity, confined_key(principal))
         };
         !record.is_expired(clock::now()) && of.is_none_or(is_own)
-    }
-
-    /// The key, if it reaches only the long calls that it has made itself.
-    pub(super) fn confined_key(&self, principal: &Principal) -> Option<KeyId> {
-        self.confined_client(principal).or(principal.confined_key())
-    }
-
-    /// Nodes of release 0.5 record a client's calls as its person's. Beside them, a repeated call would miss the first and run again.
-    fn confined_client(&self, principal: &Principal) -> Option<KeyId> {
-        let client = principal.connected_client()?;
-        (self.cluster.membership().format() >= ClusterFormat::V6).then_some(client)
     }
 
     /// The visible calls whose keys in the index begin with `prefix`.
@@ -146,4 +134,9 @@ impl ResultsContext {
         }
         Ok(calls)
     }
+}
+
+/// The key, if it reaches only the long calls that it has made itself.
+pub(super) fn confined_key(principal: &Principal) -> Option<KeyId> {
+    principal.connected_client().or(principal.confined_key())
 }

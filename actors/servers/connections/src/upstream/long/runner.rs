@@ -23,7 +23,7 @@ use troupe_runtime::{Actor, ActorError, Context, Deadline, OpaqueArc};
 use super::questions;
 use crate::upstream::in_flight::next_call_id;
 use crate::upstream::in_flight::options::CallOptions;
-use crate::upstream::in_flight::questions::{QuestionsTo, ServerQuestion};
+use crate::upstream::in_flight::questions::ServerQuestion;
 use crate::upstream::params::Envelope;
 use crate::upstream::placed;
 use crate::upstream::pool::UpstreamConnectionPool;
@@ -442,14 +442,6 @@ impl LongCallRunner {
         self.is_sent.store(true, Relaxed);
         permit.note_long_call().await;
         Ok(())
-    }
-
-    /// Returns the receiver of the questions that the server asks after the first caller has left; `None` if they are refused.
-    pub fn late_questions(&self, options: &mut CallOptions) -> Option<mpsc::Receiver<ServerQuestion>> {
-        if !self.run.can_hold_questions() {
-            return None;
-        }
-        options.questions.as_mut().map(QuestionsTo::keep_for_later)
     }
 
     /// Sends the request, and ends it when the call is cancelled. A missing response becomes an unknown outcome.

@@ -25,6 +25,7 @@ use super::approval::{ApprovalClient, NotEntered};
 use super::server::UpstreamHandle;
 use crate::upstream::connection_key::OnBehalfOf;
 use crate::upstream::in_flight::options::CallOptions;
+use crate::upstream::in_flight::questions::QuestionsTo;
 use crate::upstream::long::LongCallRunner;
 use crate::upstream::params::{Envelope, Params};
 
@@ -179,7 +180,9 @@ impl UpstreamHandle {
             screen = guards.screen(request);
         }
         // Only the server's questions wait for a later caller. The form of an approval does not, because approvers can decide without it.
-        let late_questions = runner.and_then(|runner| runner.late_questions(&mut options));
+        let late_questions = runner
+            .and(options.questions.as_mut())
+            .map(QuestionsTo::keep_for_later);
         let sending = pin!(self.send_screened(request, options, screen));
         match runner {
             Some(runner) => Box::pin(runner.send(request, sending, late_questions)).await,
