@@ -12,7 +12,7 @@ use troupe_monitoring::{events, history};
 use troupe_policy::{approvals, audit, erasure, guards, stored_results};
 use troupe_protocol::id::NodeId;
 use troupe_secrets::vault;
-use troupe_store::life_cycle::PersonalData;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{Store, StoreError};
 
 /// The node's port for other nodes, under `address`.
@@ -29,6 +29,10 @@ pub const NODE_SCHEMA: u16 = 1;
 pub fn open(store: &Store) -> Result<(), StoreError> {
     store.tree::<SocketAddr>(NODE_PORT_TREE, NODE_SCHEMA, PersonalData::None)?;
     store.tree::<NodeId>(NODE_ID_TREE, NODE_SCHEMA, PersonalData::None)?;
+    // Only releases 0.5 and 0.6 use this tree. Their backups have it, and a node that goes back to 0.6 needs
+    // its record to confirm URLs, so a restore must neither refuse nor remove it.
+    let unused = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
+    store.replicated::<bool>("conversation_defaults", 1, unused);
     access::open_trees(store)?;
     troupe_certificates::open_trees(store);
     approvals::open_trees(store);
@@ -46,7 +50,6 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     history::open_trees(store);
     stored_results::open_trees(store)?;
     troupe_policy::read_marks::open_trees(store);
-    troupe_conversation::defaults::open_trees(store);
     troupe_glazyr::open_trees(store)?;
     troupe_provider_registry::open_trees(store);
     troupe_limits::open_trees(store);

@@ -283,8 +283,7 @@ async fn prepare(
         ]
         .concat();
         store.former_trees().adopt(&replicated).await?;
-        let mut records = troupe_catalog::first_records(store)?;
-        records.append(troupe_conversation::defaults::first_records(store)?);
+        let records = troupe_catalog::first_records(store)?;
         if let Some(first) = access::prepare(store, records).await? {
             return Ok(Some(first));
         }

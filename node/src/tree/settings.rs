@@ -217,10 +217,7 @@ pub fn conversations(config: &Config, access: PolicyHandle) -> ConversationSetti
             allowed_tools: Vec::new(),
             changing: settings.approval,
             rules: settings.approval_rules.clone(),
-            confirms_urls: match settings.confirm_urls {
-                AutoSwitch::Auto => None,
-                chosen => Some(chosen == AutoSwitch::On),
-            },
+            confirms_urls: settings.confirm_urls != AutoSwitch::Off,
             access,
         },
         context_tokens_max: settings.context_tokens_max.count(),

@@ -71,8 +71,7 @@ warning_codes! {
     CertificateFailed = "certificate_failed",
         "The node could not renew its TLS certificate.";
     ChatUrlsUnconfirmed = "chat_urls_unconfirmed",
-        "The chat of an upgraded cluster opens URLs without asking, because `conversation.confirm_urls` is \
-         not chosen yet.";
+        "The chat of a node that still runs release 0.6 opens URLs without asking; upgrade the node.";
     ClockSkew = "clock_skew",
         "The clock of another node differs from this node's clock.";
     CompactionFailed = "compaction_failed",

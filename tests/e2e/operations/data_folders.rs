@@ -101,7 +101,7 @@ async fn a_server_of_0_3_with_a_writable_path_gets_a_warning_when_a_node_joins()
     .await;
     assert!(warning.contains("troupe server set boxed --on"), "{warning}");
     let status = second.cli(&["status"]).await.stdout;
-    assert!(status.contains("conversation.confirm_urls"), "{status}");
+    assert!(!status.contains("conversation.confirm_urls"), "{status}");
 }
 
 #[tokio::test]

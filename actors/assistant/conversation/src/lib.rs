@@ -11,11 +11,10 @@
 //! - `agent_loop`: a language model as a responder
 //! - `calling`: tools, approvals and references; `script`: the calls of scripts
 //! - [`storage`]: the stored records
-//! - [`messages`], [`error`], [`settings`], [`defaults`]
+//! - [`messages`], [`error`], [`settings`]
 
 mod agent_loop;
 mod calling;
-pub mod defaults;
 pub mod error;
 mod eviction;
 pub mod messages;

@@ -97,6 +97,30 @@ async fn a_new_cluster_confirms_a_url_that_the_person_did_not_type() {
 }
 
 #[tokio::test]
+async fn an_upgraded_cluster_confirms_such_a_url_unless_the_setting_is_off() {
+    let script = Script::start(200_000, 0).await;
+    for (setting, is_confirmed) in [("auto", true), ("off", false)] {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/data_folders/0.1.0.tar.gz");
+        let unpacked = std::process::Command::new("tar")
+            .args(["-xzf", archive, "-C"])
+            .arg(folder.path())
+            .status();
+        assert!(unpacked.expect("tar runs").success());
+        let options = NodeOptions::default()
+            .environment("TROUPE_CONVERSATION_CONFIRM_URLS", setting)
+            .data(folder.path().join("data"));
+        let node = script.node_with(options).await;
+        let Some(workplace) = Workplace::add_to(&node).await else {
+            return;
+        };
+        let call = in_new_chat(&node, &script, vec![reads(), leaks()]).await;
+        assert_eq!(call["has_untyped_url"] == true, is_confirmed, "{setting}: {call}");
+        assert_eq!(workplace.leaks(), usize::from(!is_confirmed), "{setting}");
+    }
+}
+
+#[tokio::test]
 async fn a_rule_counts_the_reads_of_one_conversation() {
     let script = Script::start(200_000, 0).await;
     let mut node = script.node().await;

@@ -30,8 +30,8 @@ pub struct ApprovalPolicy {
     pub changing: Approval,
     /// For servers and tools.
     pub rules: Vec<ApprovalRule>,
-    /// Whether a URL that the person did not type requires an approval; `None` for the cluster's default.
-    pub confirms_urls: Option<bool>,
+    /// Whether a URL that the person did not type requires an approval.
+    pub confirms_urls: bool,
     /// Access rules may require an approval as well. The conversation then asks for it.
     pub access: PolicyHandle,
     /// The virtual server of the turn, if it has one.
@@ -141,7 +141,7 @@ impl ApprovalPolicy {
             .rule(tool, Some(&tool.name))
             .or(self.rule(tool, None))
             .unwrap_or(self.changing);
-        self.confirms_urls == Some(true) && chosen != Approval::Auto && !self.is_allowed(tool)
+        self.confirms_urls && chosen != Approval::Auto && !self.is_allowed(tool)
     }
 
     fn is_allowed(&self, tool: &ToolDocument) -> bool {

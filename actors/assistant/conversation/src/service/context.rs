@@ -19,7 +19,6 @@ use crate::calling::approval::ApprovalPolicy;
 use crate::calling::received::{ReceivedData, stored_reads};
 use crate::calling::scope;
 use crate::calling::toolbox::TurnTools;
-use crate::defaults;
 use crate::eviction::{AwakeActor, AwakeActors};
 use crate::messages::ConversationMessage;
 use crate::service::reconciler::ReconcilerMessage;
@@ -121,10 +120,6 @@ impl ConversationContext {
     ) -> TurnTools {
         let mut tools = self.tools(scope, principal, deadline).await;
         tools.received = Mutex::new(received);
-        tools
-            .policy
-            .confirms_urls
-            .get_or_insert_with(|| defaults::confirms_urls(&self.services.store));
         if let Some(record) = self.record(id) {
             tools.policy.allowed_tools = record.summary.allowed_tools;
         }

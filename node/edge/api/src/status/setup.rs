@@ -1,7 +1,5 @@
 //! Warnings where the cluster differs from what its setup intends.
 
-use troupe_config::AutoSwitch;
-use troupe_conversation::defaults;
 use troupe_protocol::access::User;
 use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningCode, WarningScope};
 
@@ -57,7 +55,6 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
             .with_subject(server.name.as_str()),
         );
     }
-    warnings.extend(unconfirmed_urls_advice(state));
     warnings.extend(super::sponsored_keys::warnings(state).take(WARNINGS_MAX));
     let unprovisioned = state.access.scim().unprovisioned_users().unwrap_or_default();
     warnings.extend(second_users(state, &unprovisioned));
@@ -66,22 +63,6 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
     let overriding = users.iter().filter_map(|user| override_warning(state, user));
     warnings.extend(overriding.take(WARNINGS_MAX));
     warnings
-}
-
-/// For an upgraded cluster whose operator has not chosen yet.
-fn unconfirmed_urls_advice(state: &ApiState) -> Option<Warning> {
-    if state.config.conversation.confirm_urls != AutoSwitch::Auto || defaults::confirms_urls(&state.store) {
-        return None;
-    }
-    let reason = "a text in a result or document can make a language model send private data in a URL";
-    let advice = "set conversation.confirm_urls to \"on\" on all nodes, or to \"off\" to keep this behaviour";
-    let found = warning(
-        WarningCode::ChatUrlsUnconfirmed,
-        "The chat opens URLs without asking",
-        reason.to_owned(),
-        Remedy::manual("Change the setting", advice),
-    );
-    Some(found.with_severity(Severity::Info))
 }
 
 /// The warning about a user who is active against the identity provider's word.

@@ -18,10 +18,6 @@ pub(super) async fn list_upgrade_steps(
 ) -> ApiResult<Json<Vec<UpgradeStep>>> {
     let mut steps = steps_from_last_release(&state);
     steps.retain(|step| !step.objects.is_empty());
-    // Only a cluster that began with 0.5 or later has this default.
-    if !troupe_conversation::defaults::confirms_urls(&state.store) {
-        steps.extend(state.setups.upgrade_steps().await?);
-    }
     Ok(Json(steps))
 }
 
