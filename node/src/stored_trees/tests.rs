@@ -18,8 +18,8 @@ const RECORDS: &str = include_str!("records.jsonl");
 const RECORD_CHANGED: &str = "\
 This changes the format of stored records. Nodes of earlier versions read them, and this one reads theirs.
 - A new field needs `#[serde(default, skip_serializing_if = …)]`; the existing samples then stay as they are.
-- Any other change needs a higher schema version of the tree, a migration (`migrating`), and a sample of the new version in
-  node/src/stored_trees/records.jsonl. Keep the old samples: they test the migration.";
+- Any other change needs a higher schema version of the tree, a type that still decodes the old samples, and a sample of the
+  new version in node/src/stored_trees/records.jsonl. Keep the old samples.";
 
 #[derive(Deserialize)]
 struct Sample<'a> {

@@ -17,7 +17,6 @@ pub(super) struct Codec<V> {
     folder: Arc<Path>,
     tree: &'static str,
     schema_version: u16,
-    migration: Option<Migration>,
     records: PhantomData<fn() -> V>,
 }
 
@@ -37,16 +36,7 @@ impl<V: Serialize + DeserializeOwned> Codec<V> {
             folder: folder.into(),
             tree,
             schema_version,
-            migration: None,
             records: PhantomData,
-        }
-    }
-
-    /// With a migration from earlier schema versions.
-    pub(super) fn migrating(self, migration: Migration) -> Self {
-        Self {
-            migration: Some(migration),
-            ..self
         }
     }
 
@@ -77,14 +67,10 @@ impl<V: Serialize + DeserializeOwned> Codec<V> {
         ))
     }
 
-    /// The value of a record; one of an earlier schema version is migrated.
+    /// The value of a record. The type of a tree also reads its earlier schema versions.
     pub(super) fn decode(&self, key: &str, record: &[u8]) -> Result<V, StoreError> {
         let opened = envelope::open(self.place(key.as_bytes()), record)
             .map_err(|error| self.corrupt(key, error.to_string()))?;
-        if opened.schema == self.schema_version {
-            return serde_json::from_slice(opened.payload)
-                .map_err(|error| self.misshapen(key, opened.schema, &error));
-        }
         if opened.schema > self.schema_version {
             return Err(StoreError::SchemaTooNew {
                 tree: self.tree.to_owned(),
@@ -93,21 +79,7 @@ impl<V: Serialize + DeserializeOwned> Codec<V> {
                 known: self.schema_version,
             });
         }
-        let earlier = serde_json::from_slice(opened.payload)
-            .map_err(|error| self.misshapen(key, opened.schema, &error))?;
-        let migrated = match self.migration {
-            Some(migrate) => migrate(opened.schema, earlier),
-            None => Err("this release of Troupe has no migration for the tree".to_owned()),
-        };
-        let migrated =
-            migrated.and_then(|present| serde_json::from_value(present).map_err(|error| error.to_string()));
-        migrated.map_err(|reason| StoreError::Migration {
-            tree: self.tree.to_owned(),
-            key: key.to_owned(),
-            from: opened.schema,
-            to: self.schema_version,
-            reason,
-        })
+        serde_json::from_slice(opened.payload).map_err(|error| self.misshapen(key, opened.schema, &error))
     }
 
     /// A key as text.
@@ -177,6 +149,3 @@ impl<V: Serialize + DeserializeOwned> Codec<V> {
         }
     }
 }
-
-/// Brings the JSON of an earlier schema version (the first argument) to that of the present one.
-pub type Migration = fn(u16, serde_json::Value) -> Result<serde_json::Value, String>;

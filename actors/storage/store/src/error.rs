@@ -94,21 +94,6 @@ pub enum StoreError {
         /// The latest schema version that this program reads.
         known: u16,
     },
-    /// A record of an earlier version cannot be migrated.
-    #[error(
-        "record {key:?} of tree `{tree}` cannot be migrated from schema version {from} to {to}: {reason}. \
-         {USE_RECORD}"
-    )]
-    Migration {
-        tree: String,
-        key: String,
-        /// The record's schema version.
-        from: u16,
-        /// This program's schema version.
-        to: u16,
-        /// Why not.
-        reason: String,
-    },
     /// A record's checksum is right, but its content does not match its schema version.
     #[error(
         "record {key:?} of tree `{tree}` does not match its schema version {schema}: {reason}. {USE_RECORD}"
@@ -185,9 +170,6 @@ impl StoreError {
             Self::SchemaTooNew { found, known, .. } => Some(format!(
                 "written by a later version of Troupe (schema version {found}; this version reads at most {known})"
             )),
-            Self::Migration { from, to, reason, .. } => Some(format!(
-                "no migration from schema version {from} to {to} ({reason})"
-            )),
             Self::Shape { reason, .. } => Some(format!("unexpected content ({reason})")),
             Self::UnknownTree { .. } => Some("written by a later version of Troupe".to_owned()),
             _ => None,
@@ -262,7 +244,6 @@ impl Coded for StoreError {
             | Self::CorruptBlob { .. }
             | Self::UnknownTree { .. }
             | Self::SchemaTooNew { .. }
-            | Self::Migration { .. }
             | Self::Shape { .. } => Code::StoreCorrupt,
         }
     }

@@ -60,7 +60,6 @@ pub mod pinned;
 
 pub use blobs::{BLOB_BYTES_MAX, BlobId, BlobWriter, Blobs};
 pub use bounds::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, KEY_BYTES_MAX, RECORD_BYTES_MAX};
-pub use codec::Migration;
 pub use commit::StoreStatus;
 pub use compaction::CompactionReport;
 pub use engine::{Engine, EngineError, RawChange, RawRange, Tree};

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use troupe_protocol::record::TreeScope;
 
 use crate::bounds::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX};
-use crate::codec::{Codec, Migration};
+use crate::codec::Codec;
 use crate::engine::{RawChange, Tree};
 use crate::{Store, StoreError};
 
@@ -49,29 +49,13 @@ where
 {
     pub(super) fn new(store: Store, raw: Arc<dyn Tree>, name: &'static str, schema_version: u16) -> Self {
         let codec = Codec::new(store.folder(), name, schema_version);
-        let tree = Self {
+        store.records().formats.register(TreeScope::Local, codec.clone());
+        Self {
             store,
             raw,
             codec,
             is_strict: false,
-        };
-        tree.registered()
-    }
-
-    /// With a migration: records of earlier schema versions are brought to the present one as they are read, and stay as
-    /// they are on the disk until they are written again.
-    pub fn migrating(self, migration: Migration) -> Self {
-        Self {
-            codec: self.codec.migrating(migration),
-            ..self
         }
-        .registered()
-    }
-
-    fn registered(self) -> Self {
-        let formats = &self.store.records().formats;
-        formats.register(TreeScope::Local, self.codec.clone());
-        self
     }
 
     /// Fails where others skip: reading an unreadable record is an error. For records without which a node must not run.

@@ -11,7 +11,7 @@ use troupe_runtime::Deadline;
 use super::batch::{RecordBatch, RecordBytes, RecordChange, RecordGuard, RecordVersion, WriteError};
 use super::feed::TreeFeed;
 use super::index::{Index, IndexKeys};
-use crate::codec::{Codec, Migration};
+use crate::codec::Codec;
 use crate::tree::{Change, end_of_prefix};
 use crate::{Store, StoreError, UNREADABLE_RECORDS_MAX};
 
@@ -51,27 +51,15 @@ where
 {
     pub(crate) fn new(store: Store, name: &'static str, schema_version: u16) -> Self {
         let codec = Codec::new(store.folder(), name, schema_version);
-        let tree = Self {
+        store
+            .records()
+            .formats
+            .register(TreeScope::Replicated, codec.clone());
+        Self {
             store,
             codec,
             is_strict: false,
-        };
-        tree.registered()
-    }
-
-    /// With a migration, as [`TypedTree::migrating`](crate::TypedTree::migrating).
-    pub fn migrating(self, migration: Migration) -> Self {
-        Self {
-            codec: self.codec.migrating(migration),
-            ..self
         }
-        .registered()
-    }
-
-    fn registered(self) -> Self {
-        let formats = &self.store.records().formats;
-        formats.register(TreeScope::Replicated, self.codec.clone());
-        self
     }
 
     /// Fails where others skip: reading an unreadable record is an error. For records without which a node must not run.

@@ -9,7 +9,7 @@ use super::snapshot::SnapshotChunk;
 use crate::envelope::{self, RecordAddress};
 
 impl RecordChange {
-    /// The value of the record, or nothing for a removal. Does not migrate: use a
+    /// The value of the record, or nothing for a removal. Ignores the schema version: use a
     /// [`ReplicatedTree`](super::ReplicatedTree) for records of a store.
     ///
     /// # Errors

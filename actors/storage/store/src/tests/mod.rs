@@ -134,7 +134,7 @@ async fn a_whole_catalogue_fits_one_batch() {
 }
 
 #[tokio::test]
-async fn an_earlier_schema_is_migrated_and_a_later_one_refused() {
+async fn an_earlier_schema_must_fit_the_type_and_a_later_one_is_refused() {
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
     struct Earlier {
         title: String,
@@ -148,29 +148,26 @@ async fn an_earlier_schema_is_migrated_and_a_later_one_refused() {
         .await
         .unwrap();
 
-    let without_migration = store
+    let present = store
         .tree::<Server>("servers", 2, PersonalData::None)
         .unwrap()
         .strict();
-    let error = without_migration.get("time").unwrap_err();
+    let error = present.get("time").unwrap_err();
     assert!(
-        matches!(error, StoreError::Migration { from: 1, to: 2, .. })
+        matches!(error, StoreError::Shape { schema: 1, .. })
             && error.to_string().ends_with("use `troupe record`"),
         "{error}"
     );
 
-    let present = without_migration.migrating(|from, mut value| {
-        assert_eq!(from, 1);
-        let name = value["title"].take();
-        Ok(serde_json::json!({ "name": name, "calls": 0 }))
-    });
-    assert_eq!(present.get("time").unwrap(), Some(server("Time", 0)));
-    present.put("time", &server("Time", 1)).await.unwrap();
+    let earlier = store.tree::<Server>("servers", 1, PersonalData::None).unwrap();
+    earlier.put("clock", &server("Clock", 0)).await.unwrap();
+    assert_eq!(present.get("clock").unwrap(), Some(server("Clock", 0)));
+    present.put("clock", &server("Clock", 1)).await.unwrap();
     let error = store
         .tree::<Earlier>("servers", 1, PersonalData::None)
         .unwrap()
         .strict()
-        .get("time")
+        .get("clock")
         .unwrap_err();
     insta::assert_snapshot!(error);
 }
