@@ -13,7 +13,7 @@ use troupe_runtime::blocking;
 use troupe_store::StoreError;
 use troupe_store::WriteError;
 
-use crate::agent_loop::{ModelInput, ResultId, truncate};
+use crate::agent_loop::{ModelInput, ResultId};
 use crate::state::{RESULT_BYTES_KEY, RESULT_BYTES_MAX};
 use crate::storage::contents::stored;
 use crate::storage::contents::{ContentName, ContentStore, PreparedContent};
@@ -24,12 +24,10 @@ use troupe_tools::results::{is_error, value_of};
 const KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// A stored text without its result is cut if it is longer.
 const TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The text that is stored beside a result.
-const BEGINNING_BYTES: usize = 8 * 1024;
 /// A single row is better read as text.
 const TABLE_ROWS_MIN: usize = 2;
 
-/// Release 0.3 stored only the reading. Beside a result, the reading has just the beginning of the text.
+/// Release 0.3 stored only the reading. Beside a result, the reading is not used.
 #[derive(Serialize, Deserialize)]
 struct StoredResult {
     #[serde(flatten)]
@@ -117,10 +115,7 @@ impl ResultWriter {
             let value = value_of(&result);
             let table = table_of(&result, &value, id);
             let result = without_repetition(result, &value);
-            let reading = ModelInput {
-                text: truncate(&ModelInput::of_step(&result).text, BEGINNING_BYTES),
-                pictures: Vec::new(),
-            };
+            let reading = ModelInput::default();
             let bytes = result.to_string().len();
             let result = Some(result);
             (StoredResult { reading, result }, bytes, table)
@@ -208,6 +203,7 @@ impl Coded for ResultError {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use crate::agent_loop::truncate;
 
     #[test]
     fn a_part_never_passes_for_the_whole() {
