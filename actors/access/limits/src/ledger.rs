@@ -333,7 +333,7 @@ pub struct LedgerRecord {
     /// For nodes that were started after the write.
     pub at: Timestamp,
     pub period_ms: u64,
-    /// Absent before cluster format 3.
+    /// Absent in records of releases before 0.3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unit: Option<QuotaUnit>,
     /// For how much longer how many spent units count.

@@ -114,7 +114,7 @@ pub(super) fn sum(one: EndpointTotals, other: EndpointTotals) -> EndpointTotals 
     }
 }
 
-/// Repeats the default model in the fields that release 0.2 has.
+/// Repeats the default model in the fields `connected`, `problem` and `advice`.
 fn with_default(status: LanguageModelStatus) -> LanguageModelStatus {
     let default = status.models.first();
     LanguageModelStatus {

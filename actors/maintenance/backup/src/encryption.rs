@@ -25,7 +25,7 @@ use troupe_secrets::vault::backup::{BackupEncryption, SealedVault};
 use crate::error::BackupError;
 use crate::file::FileHeader;
 
-/// Begins like an image of format 3, so that earlier releases ask for an upgrade.
+/// Begins like an image of format 3, which no unencrypted backup has.
 const MAGIC: &[u8; 8] = b"TROUPE\x03\x00";
 const CHECKSUM_BYTES: usize = 32;
 /// The label has all keys of the vault.

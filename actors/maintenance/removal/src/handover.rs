@@ -23,7 +23,7 @@ const ATTEMPT_PAUSE: Duration = Duration::from_millis(500);
 /// Nodes that get a copy.
 const REPLICAS: usize = 2;
 
-/// The requests to other nodes. They use the API, which nodes of every release understand.
+/// The requests to other nodes. They use the API.
 pub trait HandoverPeers: Sync {
     fn audit_page(&self, node: NodeId, cursor: Option<AuditId>) -> MaintenanceStep<'_, AuditPage>;
 

@@ -1,6 +1,6 @@
 //! What nodes ask of each other: the content of a blob, and to store a copy.
 //!
-//! A copy has two topics, because nodes of release 0.5 send one for documents and one for results.
+//! A copy has two topics, one for documents and one for results. Both are pinned.
 
 use std::fs::File;
 

@@ -2,8 +2,6 @@
 //!
 //! The old secret stays valid for an overlap, in which the clients of the key change over. Sessions do not record the secret that
 //! opened them, so all sessions from before the end of the overlap end with the old secret.
-//!
-//! Nodes with the same cluster format but without rotation ignore `old_secret` in the record, and refuse the old secret at once.
 
 use std::time::Duration;
 

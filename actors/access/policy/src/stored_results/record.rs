@@ -32,7 +32,7 @@ pub struct StoredResult {
     /// The identity of the caller.
     pub identity: String,
     pub server: ServerName,
-    /// Only for the result of a guard; a call has its own. Written from format 5 on.
+    /// Only for the result of a guard; a call has its own. Absent in records of releases before 0.5.
     pub server_registered_at: Option<Timestamp>,
     pub tool: String,
     pub expires_at: Timestamp,
@@ -67,7 +67,7 @@ pub struct LongCallRecord {
     pub stage: LongCallStage,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_delivered: bool,
-    /// Whether the caller has made a change at the server since this call was sent. Written from format 5 on.
+    /// Whether the caller has made a change at the server since this call was sent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub precedes_change: bool,
 }

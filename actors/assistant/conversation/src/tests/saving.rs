@@ -98,7 +98,6 @@ async fn the_limit_holds_for_requests_at_the_same_time_on_several_nodes() {
     assert_eq!(trees.index.of_kind(record::ConversationKind::Saved).count(), 7);
 }
 
-/// Release 0.1 kept up to 1,000 of each owner, and more under load.
 #[tokio::test]
 async fn more_conversations_than_allowed_are_all_kept() {
     let (_folder, store) = store();

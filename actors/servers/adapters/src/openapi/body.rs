@@ -1,7 +1,7 @@
 //! The body of an operation, and the arguments that make it. Pure.
 //!
 //! Each member of an object is an argument, because callers do not know what "the body" is. The whole body is also accepted
-//! as one argument, as release 0.1 described it.
+//! as one argument.
 //!
 //! A member with the name of a parameter gets the suffix `_body`. Files are given as Base64, or as a data URL with a
 //! name. A PATCH with several media types has the argument `content_type`; without it, a list is sent as JSON Patch.

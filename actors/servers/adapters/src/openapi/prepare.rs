@@ -104,7 +104,7 @@ pub async fn prepare(
 }
 
 /// A document as it is stored: itself, or one that has the parts of the files to which it refers. Large documents, and
-/// versions that release 0.1 cannot read, keep only what tools need. Returns notes about files that could not be read.
+/// versions other than 3.0 and 3.1, keep only what tools need. Returns notes about files that could not be read.
 ///
 /// # Errors
 /// [`DocumentError`] when it is no OpenAPI document.

@@ -413,7 +413,7 @@ async fn members_of_the_body_are_arguments() {
             json!({"id": "7", "title": "t", "body": "text", "id_body": 8, "note": null, "parent": null}),
             json!({"title": "t", "body": "text", "id": 8, "parent": null, "priority": "low"}),
         ),
-        // As release 0.1 described it.
+        // The whole body as one argument.
         (
             "change",
             json!({"id": "7", "body": {"title": "t"}}),

@@ -57,7 +57,7 @@ fn after_a_remedy_a_warning_says_what_it_waits_for() {
 }
 
 #[test]
-fn a_stored_false_alarm_of_the_last_release_ends() {
+fn a_stored_false_alarm_ends() {
     let mut cluster = Cluster::new();
     let tool = AlertSubject::new(SubjectKind::Tool, "shop", "read");
     let calls = cluster.calls("read", "eeeee").recent_by_subject.of(&tool);
