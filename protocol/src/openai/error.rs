@@ -27,55 +27,13 @@ pub struct ErrorObject {
     pub troupe_code: String,
 }
 
-/// Codes of version 0.1 whose titles have changed since. Programs compare these codes, so they stay the same.
-const KEPT_CODES: [(&str, &str); 35] = [
-    ("T1005", "body_too_large"),
-    ("T1007", "foreign_origin"),
-    ("T2002", "server_exists"),
-    ("T2004", "version_exists"),
-    ("T2015", "openapi_document_invalid"),
-    ("T3002", "server_died"),
-    ("T3003", "server_timed_out"),
-    ("T3005", "server_broke_the_protocol"),
-    ("T3006", "server_answered_with_an_error"),
-    ("T3013", "server_needs_a_login"),
-    ("T3014", "server_left_alone"),
-    ("T4002", "not_allowed"),
-    ("T4003", "login_code_invalid"),
-    ("T4010", "key_exists"),
-    ("T5001", "nothing_fits"),
-    ("T5002", "arguments_invalid"),
-    ("T5005", "planner_unavailable"),
-    ("T5009", "no_approval_pending"),
-    ("T5010", "turn_took_too_much"),
-    ("T5011", "no_visual_context"),
-    ("T5020", "no_screen_known"),
-    ("T5021", "screen_not_to_be_looked_at"),
-    ("T6103", "kind_of_document_unknown"),
-    ("T8006", "node_name_taken"),
-    ("T8008", "placed_elsewhere"),
-    ("T8009", "peer_overloaded"),
-    ("T8010", "majority_needed"),
-    ("T8011", "backup_invalid"),
-    ("T8012", "wire_version_unsupported"),
-    ("T9001", "sound_unreadable"),
-    ("T9002", "sound_too_long"),
-    ("T9004", "picture_unreadable"),
-    ("T9005", "picture_too_large"),
-    ("T9007", "model_unknown"),
-    ("T9008", "model_being_fetched"),
-];
-
 impl ErrorBody {
     /// The error body for a problem.
     pub fn of(problem: &Problem) -> Self {
-        let kept = KEPT_CODES.iter().find(|(code, _)| *code == problem.code);
         let code = if problem.code == Code::Unauthenticated.to_string() {
             "invalid_api_key".to_owned()
         } else if problem.status == 429 {
             "rate_limit_exceeded".to_owned()
-        } else if let Some((_, kept)) = kept {
-            (*kept).to_owned()
         } else {
             code_of(&problem.title)
         };
@@ -146,7 +104,7 @@ mod tests {
         );
         assert_eq!(
             told(Code::Forbidden),
-            expected(403, "permission_error", "not_allowed", "T4002")
+            expected(403, "permission_error", "permission_denied", "T4002")
         );
     }
 }
