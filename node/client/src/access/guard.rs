@@ -44,9 +44,6 @@ pub enum GuardCommand {
     Accept {
         /// Tool as SERVER__TOOL, such as crm__delete_order.
         tool: String,
-        /// The tool after the name of its server.
-        #[arg(hide = true)]
-        second_word: Option<String>,
     },
 }
 
@@ -198,9 +195,9 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
             let changes = client.get(&["tools", "changes"], &[limit]).await?;
             output.show(changes, |page: Page<ToolChange>| describe_changes(&page.items))?;
         }
-        GuardCommand::Accept { tool, second_word } => {
+        GuardCommand::Accept { tool } => {
             // Only the list of changes has a blocked tool.
-            let wanted = tool_name::pattern(client, &tool_name::joined(tool, second_word), &[]).await?;
+            let wanted = tool_name::pattern(client, &tool, &[]).await?;
             let own_name = tool_name::split(&wanted).map_or(wanted.as_str(), |(_, tool)| tool);
             let search = ("search", own_name.to_owned());
             let changes = client.get(&["tools", "changes"], &[limit, search]).await?;

@@ -69,10 +69,8 @@ pub enum KeyCommand {
         scim: bool,
         /// Tools that MCP clients see at /mcp. full: all tools; search: only find_tools and call_tool, with which the
         /// client finds and calls all other tools.
-        // `--tools` was the name in 0.1; beside `--tool` it would be mistaken for it.
         #[arg(
             long,
-            alias = "tools",
             value_name = "full|search",
             default_value_t = ToolsShown::Full,
             value_parser = tools_shown,

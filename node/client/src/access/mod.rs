@@ -140,9 +140,6 @@ pub enum AccessCommand {
         /// Tool as SERVER__TOOL, such as crm__delete_order. To check access to resources and prompts, enter only the
         /// name of the server. SERVER can be a virtual server.
         tool: String,
-        /// The tool after the name of its server.
-        #[arg(hide = true)]
-        second_word: Option<String>,
         /// Arguments of the call as a JSON object, such as '{"amount": 50}'. Needed if a rule has a condition (--if).
         #[arg(long, value_name = "JSON")]
         arguments: Option<String>,
@@ -320,13 +317,12 @@ pub async fn run(
         AccessCommand::Explain {
             name,
             tool,
-            second_word,
             arguments,
         } => {
             let arguments = arguments.map(|text| serde_json::from_str(&text)).transpose();
             let arguments = arguments
                 .map_err(|error| CliError::Usage(format!("--arguments must be a JSON object ({error})")))?;
-            let (server, tool) = explained_tool(client, &tool_name::joined(tool, second_word)).await?;
+            let (server, tool) = explained_tool(client, &tool).await?;
             let question = AccessQuestion {
                 caller: name,
                 server,
