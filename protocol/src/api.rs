@@ -467,9 +467,8 @@ pub struct Restored {
     /// Administrator keys of nodes that are not members of this cluster. These keys are valid until they are revoked.
     #[serde(default)]
     pub keys_of_other_nodes: Vec<String>,
-    /// What was withdrawn after the backup, and stays so. Absent before release 0.5.
-    #[serde(default)]
-    pub withdrawals: Option<KeptWithdrawals>,
+    /// What was withdrawn after the backup, and stays so.
+    pub withdrawals: KeptWithdrawals,
     /// The roles and groups that the restore has given back to active users.
     #[serde(default)]
     pub returned_rights: Vec<ReturnedRights>,

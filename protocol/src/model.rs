@@ -175,8 +175,6 @@ pub enum FeatureState {
     Failed,
     /// The node is down, or did not respond.
     Unreachable,
-    /// The node runs an earlier release, which does not report or install the models of a feature.
-    Outdated,
 }
 
 impl FeatureState {

@@ -107,10 +107,6 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     if is_replaced {
         output.note(&format!("replaced the earlier file {}", args.file.display()));
     }
-    let encrypted = File::open(&args.file).is_ok_and(|file| is_encrypted(&file));
-    if key.is_some() && !encrypted {
-        output.note("warning: only the secrets are encrypted, because the node runs an earlier release");
-    }
     let contents = header_of(&args.file).and_then(|header| header.contents);
     if let Some(contents) = &contents {
         output.note(&describe_contents(contents));
@@ -320,9 +316,7 @@ fn describe(file: &Path, restored: &Restored, key_option: &str) -> String {
         restored.removed,
         restored.unchanged
     );
-    if let Some(withdrawals) = &restored.withdrawals {
-        text.push_str(&describe_withdrawals(withdrawals));
-    }
+    text.push_str(&describe_withdrawals(&restored.withdrawals));
     for rights in &restored.returned_rights {
         let role = rights.role.map(|role| format!("the role {role}"));
         let groups = rights.groups.iter().map(|group| format!("the group {group}"));

@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_are_not_sent_to_earlier_releases() {
+    fn defaults_are_left_out() {
         let principal = serde_json::to_string(&Principal::anonymous()).unwrap();
         assert_eq!(principal, r#"{"name":"anonymous","role":"user"}"#);
         let new = serde_json::to_string(&NewKey::new("a", Role::User)).unwrap();

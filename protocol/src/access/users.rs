@@ -85,9 +85,8 @@ pub struct ListedUser {
     /// The stored user.
     #[serde(flatten)]
     pub user: User,
-    /// All groups in which access rules see the user, by name or by a claim. Absent before release 0.6.
-    #[serde(default)]
-    pub member_of: Option<Vec<String>>,
+    /// All groups in which access rules see the user, by name or by a claim.
+    pub member_of: Vec<String>,
 }
 
 /// A group in a list.
@@ -96,9 +95,8 @@ pub struct ListedGroup {
     /// The stored group.
     #[serde(flatten)]
     pub group: Group,
-    /// All users whom access rules see in the group, by name or by a claim. Absent before release 0.6.
-    #[serde(default)]
-    pub members: Option<Vec<String>>,
+    /// All users whom access rules see in the group, by name or by a claim.
+    pub members: Vec<String>,
 }
 
 impl User {

@@ -21,13 +21,10 @@ pub struct Warning {
     /// Actor or server that causes the warning; empty for the node.
     pub subject: String,
     /// What is affected.
-    #[serde(default)]
     pub scope: WarningScope,
-    /// What is wrong, in a few words. Empty if a node of release 0.4 reports the warning.
-    #[serde(default)]
+    /// What is wrong, in a few words.
     pub title: String,
     /// The cause, in words.
-    #[serde(default)]
     pub reason: String,
     /// What most likely removes the cause.
     pub remedy: Option<Remedy>,
@@ -111,13 +108,12 @@ pub enum Severity {
 }
 
 /// What a warning affects, most harmful first.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum WarningScope {
     /// The whole cluster.
     Cluster,
     /// One node.
-    #[default]
     Node,
     /// A server, or another service that Troupe uses.
     Server,
@@ -227,8 +223,13 @@ mod tests {
     }
 
     #[test]
-    fn warnings_of_earlier_and_later_releases_are_read() {
-        let mut warning = json!({ "code": "x", "severity": "error", "text": "broken", "subject": "" });
+    fn a_remedy_with_an_unknown_action_is_manual() {
+        let mut warning = json!(Warning::new(
+            WarningCode::DiskFailed,
+            WarningScope::Node,
+            "Broken",
+            "broken"
+        ));
         assert_eq!(Warning::deserialize(&warning).unwrap().remedy, None);
         warning["remedy"] = json!({ "action": "new", "label": "Repair", "advice": "repair it" });
         assert_eq!(

@@ -207,7 +207,6 @@ mod tests {
         assert_eq!(
             split_uri("troupe://apps/ui://view"),
             Some(("apps", "ui://view".into())),
-            "the address that version 0.1 gave"
         );
         for foreign in [
             "demo://resource/1",

@@ -6,7 +6,7 @@ export type * from "./schemas";
 /** The document has a schema for the pages of each kind of item. They differ only in their items. */
 export type Page<T> = Omit<components["schemas"]["Page_KeyInfo"], "items"> & { items: T[] };
 
-// These fields can also be texts. The document declares only objects, as it did in earlier releases.
+// These fields can also be texts. The document declares only objects.
 type Corrected<Name extends keyof components["schemas"], Fields> = Omit<components["schemas"][Name], keyof Fields> & Fields;
 type ObjectOrText = Record<string, unknown> | string;
 

@@ -9,7 +9,7 @@ use troupe_protocol::{
     api::Page,
 };
 
-use super::user::{UNKNOWN_GROUPS, limit, read};
+use super::user::{limit, read};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table};
@@ -103,19 +103,14 @@ pub async fn run(client: &Client, command: GroupCommand, output: Output) -> Resu
             )?;
             let known = groups.items.into_iter().find(|group| group.name == name);
             let mut before = known.map(|group| group.claims).unwrap_or_default();
-            // Nodes of earlier releases erase claims that a request lacks.
-            let claims = if no_claims || !claims.is_empty() {
-                claims
-            } else {
-                before.clone()
-            };
-            before.retain(|claim| !claims.contains(claim));
+            let claims = (no_claims || !claims.is_empty()).then_some(claims);
+            before.retain(|claim| claims.as_ref().is_some_and(|claims| !claims.contains(claim)));
             let put = client
                 .post(
                     &["groups"],
                     &NewGroup {
                         name,
-                        claims: Some(claims),
+                        claims,
                         owns: (no_owns || !owns.is_empty()).then_some(owns),
                         audits: (audits || no_audits).then_some(audits),
                         plans: (plans || no_plans).then_some(plans),
@@ -161,7 +156,7 @@ async fn leave(client: &Client, group: &str, users: Vec<String>, output: Output)
     let mut staying = Vec::new();
     for name in users {
         let changed = change_groups(client, &name, |groups| groups.retain(|known| known != group)).await?;
-        if changed.member_of.iter().flatten().any(|known| known == group) {
+        if changed.member_of.iter().any(|known| known == group) {
             staying.push(name);
         } else {
             left.push(name);
@@ -203,7 +198,7 @@ fn describe_groups(groups: Vec<ListedGroup>) -> String {
     for ListedGroup { group, members } in groups {
         table.row([
             group.name,
-            members.map_or_else(|| UNKNOWN_GROUPS.to_owned(), |members| members.join(", ")),
+            members.join(", "),
             group.claims.join(", "),
             group.delegation.owns.join(", "),
             if group.delegation.audits { "yes" } else { "" }.to_owned(),

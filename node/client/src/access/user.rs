@@ -18,9 +18,6 @@ use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, quoted};
 
-/// Nodes before release 0.6 do not tell who is in which group.
-pub(super) const UNKNOWN_GROUPS: &str = "(unknown: upgrade the node)";
-
 #[derive(Debug, Subcommand)]
 pub enum UserCommand {
     /// Add a user: a person or a program.
@@ -356,7 +353,7 @@ fn describe_users(users: Vec<ListedUser>) -> String {
             user.name,
             user.kind.to_string(),
             user.role.to_string(),
-            member_of.map_or_else(|| UNKNOWN_GROUPS.to_owned(), |groups| groups.join(", ")),
+            member_of.join(", "),
             accounts.join(", "),
             state,
             ago(user.created_at),

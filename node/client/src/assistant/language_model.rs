@@ -312,22 +312,12 @@ fn read_key(file: &Path) -> Result<String, CliError> {
 }
 
 fn describe(status: &LanguageModelStatus) -> String {
-    let mut lines = Vec::new();
-    match &status.connected {
-        None => lines.push(
+    let mut lines: Vec<String> = status.models.iter().map(describe_model).collect();
+    if lines.is_empty() {
+        lines.push(
             "no language model; the phrasebook answers questions. Connect a model with \"troupe llm connect\""
                 .to_owned(),
-        ),
-        // Nodes of release 0.2 have no list.
-        Some(default) => {
-            let default = LanguageModel {
-                problem: status.problem.clone(),
-                advice: status.advice.clone(),
-                ..default.clone()
-            };
-            lines.push(describe_model(&default));
-            lines.extend(status.models.iter().skip(1).map(describe_model));
-        }
+        );
     }
     if let [default, _, ..] = status.models.as_slice() {
         lines.push(format!("default: {}", default.name));

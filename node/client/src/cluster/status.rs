@@ -22,7 +22,8 @@ pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> 
     let cluster = client.get(&["cluster"], &[]).await?;
     let warnings = match client.get(&["overview"], &[]).await {
         Ok(mut overview) => overview["warnings"].take(),
-        Err(_) => status["warnings"].clone(), // a node of an earlier release
+        // A node whose keys and rules are out of date still shows its status, but no overview.
+        Err(_) => status["warnings"].clone(),
     };
     if output.json {
         status["cluster_warnings"] = warnings;
@@ -148,12 +149,11 @@ pub(super) fn describe_warning(found: &Attention, cluster: &ClusterStatus) -> St
     let place = member
         .map(|known| format!("{}: ", known.member.name))
         .unwrap_or_default();
-    let mut lines = vec![match (warning.title.as_str(), warning.subject.as_str()) {
-        // A node of release 0.4.
-        ("", "") => format!("{place}{}", warning.text),
-        ("", subject) => format!("{place}{} ({subject})", warning.text),
-        (title, _) => format!("{place}{title}: {}", in_one_line(&warning.reason)),
-    }];
+    let mut lines = vec![format!(
+        "{place}{}: {}",
+        warning.title,
+        in_one_line(&warning.reason)
+    )];
     if let Some(remedy) = &warning.remedy {
         lines.push(format!("{}: {}", remedy.label, remedy.advice));
     }

@@ -65,10 +65,8 @@ pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Res
         }
         SecretCommand::List => {
             let mut secrets = client.get(&["secrets"], &[]).await?;
-            // A node of an earlier release has no sources.
-            if let Ok(sources) = client.get(&["secret-sources"], &[]).await
-                && let Some(list) = secrets.as_object_mut()
-            {
+            let sources = client.get(&["secret-sources"], &[]).await?;
+            if let Some(list) = secrets.as_object_mut() {
                 list.insert("sources".to_owned(), sources["items"].clone());
             }
             output.show(secrets, SecretList::describe)?;
@@ -189,7 +187,6 @@ pub(crate) fn read_value(name: &str) -> Result<String, CliError> {
 #[derive(Deserialize)]
 struct SecretList {
     items: Vec<SecretInfo>,
-    #[serde(default)]
     sources: Vec<SecretSourceInfo>,
 }
 

@@ -28,8 +28,8 @@
   let chosen = $state.raw<ChosenServers>(untrack(() => stored?.except_servers ?? null));
   let shownWarnings = $state.raw<string[]>([]);
   const others = $derived.by(() => {
-    const people = known.filter((user) => members.includes(user.name) || user.member_of?.includes(name));
-    const callers = ["everyone", `group:${name}`, ...people.flatMap((user) => callersOfUser(user.name, user.role, user.member_of ?? []))];
+    const people = known.filter((user) => members.includes(user.name) || user.member_of.includes(name));
+    const callers = ["everyone", `group:${name}`, ...people.flatMap((user) => callersOfUser(user.name, user.role, user.member_of))];
     return listsFor(rules, callers).filter((list) => list.id !== stored?.id);
   });
   /** Whether the group exists while its members are still being added. */

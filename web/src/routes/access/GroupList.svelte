@@ -53,7 +53,7 @@
       </thead>
       <tbody>
         {#each list.data.groups as group (group.name)}
-          {@const members = group.members ?? []}
+          {@const members = group.members}
           {@const servers = ownList(list.data.rules, `group:${group.name}`)?.except_servers}
           <tr>
             <td class="min-w-40 font-medium break-words">

@@ -52,7 +52,7 @@
 
   const found = $derived.by(() => {
     const words = search.trim().toLowerCase();
-    return (list.data?.users ?? []).filter((user) => [user.name, user.kind, user.role, ...(user.member_of ?? [])].join(" ").toLowerCase().includes(words));
+    return (list.data?.users ?? []).filter((user) => [user.name, user.kind, user.role, ...user.member_of].join(" ").toLowerCase().includes(words));
   });
 
   /** The first thing that a new user needs: a person a link, a program a key. */
@@ -112,7 +112,7 @@
       </thead>
       <tbody>
         {#each found.slice(0, rows) as user (user.id)}
-          {@const memberships = user.member_of ?? []}
+          {@const memberships = user.member_of}
           {@const servers = ownList(list.data.rules, `user:${user.name}`)?.except_servers}
           {@const hasEnded = user.expires_at != null && Date.parse(user.expires_at) <= now()}
           <tr>

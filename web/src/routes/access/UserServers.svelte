@@ -18,7 +18,7 @@
   const lists = polled(() => null, async (signal) => {
     const [{ role, member_of }, rules] = await Promise.all([users.read(name, { signal }), accessRules.list({ signal })]);
     const own = ownList(rules, caller);
-    return { own, others: listsFor(rules, callersOfUser(name, role, member_of ?? [])).filter((list) => list !== own) };
+    return { own, others: listsFor(rules, callersOfUser(name, role, member_of)).filter((list) => list !== own) };
   });
   let chosen: ChosenServers = $derived(lists.data?.own?.except_servers ?? null);
   let shownWarnings = $state.raw<string[]>([]);

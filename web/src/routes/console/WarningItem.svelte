@@ -59,12 +59,11 @@
     <Icon class="mt-0.5 size-4 shrink-0 {TONES[toneOf(severity)].text}" aria-label={severity} />
     <div class="min-w-0 wrap-anywhere">
       <div class="flex flex-wrap items-baseline gap-x-3">
-        <!-- A node of release 0.4 sends only the text. -->
-        <h3 class="font-semibold">{#if detailsHref}<a class="hover:text-accent decoration-line-strong underline underline-offset-2" href={detailsHref}>{warning.title || warning.text}</a>{:else}{warning.title}{/if}</h3>
+        <h3 class="font-semibold">{#if detailsHref}<a class="hover:text-accent decoration-line-strong underline underline-offset-2" href={detailsHref}>{warning.title}</a>{:else}{warning.title}{/if}</h3>
         {#if cluster.several && node}<span class="chip">{cluster.nameOf(node)}</span>{/if}
         <p class={["text-muted text-xs", remedy && "max-sm:hidden"]}>{facts.join(" · ")}</p>
       </div>
-      <p>{@render withCode(warning.reason ?? "")}</p>
+      <p>{@render withCode(warning.reason)}</p>
       {#if remedy && !control}<p><b class="font-medium">{remedy.label}:</b> {@render withCode(control === false ? "ask an administrator" : remedy.advice)}</p>{/if}
     </div>
   </div>

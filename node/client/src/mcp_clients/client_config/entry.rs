@@ -55,7 +55,7 @@ impl ConnectCommand {
     pub fn keep_key(&mut self, entry: &Value, style: EntryStyle) {
         let mut arguments: Vec<&str> = self.arguments.iter().map(String::as_str).collect();
         let mut existing = words(entry);
-        // Entries of release 0.4 lack this flag.
+        // Entries that a release before 0.5 has written lack this flag.
         arguments.retain(|word| *word != LEGACY_URLS_FLAG);
         existing.retain(|word| *word != LEGACY_URLS_FLAG);
         if existing.ends_with(&arguments) {

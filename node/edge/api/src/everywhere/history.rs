@@ -71,7 +71,7 @@ async fn audit_page(
     Err(ApiError::new(Code::NodeUnreachable, detail))
 }
 
-/// Has another node copy the history. The request is a drain, which nodes of every release understand.
+/// Has another node copy the history. The request for that is a drain.
 async fn copy_at(
     state: &ApiState,
     caller: &Caller,

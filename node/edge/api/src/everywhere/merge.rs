@@ -87,7 +87,7 @@ pub fn calls(here: Vec<CallInFlight>, others: PeerResponses<Page<CallInFlight>>)
     page
 }
 
-/// Merges log lines by time. Nodes of release 0.1 repeat the lines of the node that runs the server.
+/// Merges log lines by time. Nodes keep copies of each other's last lines, which appear once.
 pub fn log_lines(here: Vec<LogLine>, others: PeerResponses<Page<LogLine>>) -> Page<LogLine> {
     let mut lines = here;
     for (_, page) in others.answers {

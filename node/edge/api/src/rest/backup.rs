@@ -195,7 +195,7 @@ fn restored(summary: RestoreSummary) -> Restored {
         homes_incomplete: summary.homes_incomplete,
         keys_renamed: summary.keys_renamed.into_iter().map(renamed).collect(),
         keys_of_other_nodes: summary.keys_of_other_nodes,
-        withdrawals: Some(summary.withdrawals),
+        withdrawals: summary.withdrawals,
         returned_rights: summary.returned_rights,
     }
 }

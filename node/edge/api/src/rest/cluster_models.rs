@@ -69,11 +69,8 @@ async fn show_cluster_models(
     for member in &members {
         if let Some((_, answer)) = others.answers.iter().find(|(node, _)| *node == member.id) {
             nodes.extend(answer.nodes.iter().cloned());
-        } else if others.unanswered.contains(&member.id) {
-            nodes.push(member_models(member, unreachable_status()));
         } else {
-            // The member does not know this route.
-            nodes.push(member_models(member, outdated_status()));
+            nodes.push(member_models(member, unreachable_status()));
         }
     }
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
@@ -81,7 +78,7 @@ async fn show_cluster_models(
 }
 
 /// Has each node download and load the models that it lacks for a feature, and streams the progress as lines of JSON. The
-/// last line of each node is `ready`, `failed`, `unreachable` or `outdated`. Disconnecting stops the downloads; the received
+/// last line of each node is `ready`, `failed` or `unreachable`. Disconnecting stops the downloads; the received
 /// data is kept.
 #[utoipa::path(
     post, path = "/api/v1/cluster/models", tag = "node",
@@ -195,7 +192,6 @@ async fn request_installation(
     })?;
     match response.status() {
         StatusCode::OK => Ok(response.into_body()),
-        StatusCode::NOT_FOUND => Err(outdated_status()),
         status => Err(failed(format!("the node returned HTTP {status}; see its log"))),
     }
 }
@@ -250,10 +246,4 @@ fn unreachable_status() -> FeatureStatus {
     let detail =
         "the node is down or does not respond, and may lack the models; install them again when it is back";
     FeatureStatus::with_detail(FeatureState::Unreachable, detail.to_owned())
-}
-
-fn outdated_status() -> FeatureStatus {
-    let detail =
-        "the node runs an earlier release, and may lack the models; install them again after its upgrade";
-    FeatureStatus::with_detail(FeatureState::Outdated, detail.to_owned())
 }

@@ -20,7 +20,6 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{SYNC_REPORT_INTERVAL, SyncReport, SyncTarget};
-use troupe_protocol::error::Code;
 
 use self::outcome::SyncOutcome;
 use self::pass::{SyncMemory, SyncPass};
@@ -240,11 +239,8 @@ impl FolderMirror<'_> {
         self.is_source = target.takes_reports;
         self.stored_exclude.clone_from(&self.report.exclude);
         let outcome = outcome?;
-        match self.send(&outcome.to_report(self.report.clone())).await {
-            // The personal collection takes only the marks of a report, and on a node of release 0.5 not even these.
-            Err(error) if target.takes_reports || !error.has_code(Code::DocumentNotFound) => Err(error),
-            _ => Ok(outcome),
-        }
+        self.send(&outcome.to_report(self.report.clone())).await?;
+        Ok(outcome)
     }
 
     /// The options count for the first sync. Later ones follow the collection, so that two syncs do not undo each other's work.

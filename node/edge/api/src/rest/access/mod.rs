@@ -68,7 +68,7 @@ fn page<T>(mut items: Vec<T>, name: impl Fn(&T) -> &str, query: &PageQuery) -> P
 
 fn with_groups(policy: &Policy, user: User) -> ListedUser {
     ListedUser {
-        member_of: Some(policy.groups_of(&user)),
+        member_of: policy.groups_of(&user),
         user,
     }
 }
@@ -84,11 +84,11 @@ async fn list_users(
     let policy = state.access.policy().load_full();
     let users = state.access.users().into_iter().map(|user| ListedUser {
         user,
-        member_of: None,
+        member_of: Vec::new(),
     });
     let mut page = page(users.collect(), |listed| listed.user.name.as_str(), &query);
     for listed in &mut page.items {
-        listed.member_of = Some(policy.groups_of(&listed.user));
+        listed.member_of = policy.groups_of(&listed.user);
     }
     Json(page)
 }
@@ -300,7 +300,7 @@ async fn list_groups(
             }
         }
         let groups = state.access.groups().into_iter().map(|group| ListedGroup {
-            members: Some(members.remove(&group.name).unwrap_or_default()),
+            members: members.remove(&group.name).unwrap_or_default(),
             group,
         });
         page(groups.collect(), |listed| listed.group.name.as_str(), &query)

@@ -38,7 +38,7 @@ pub(super) fn has_problem_now(actor: &ActorReport) -> bool {
     }
 }
 
-/// Adds the work and the server to reports. It needs only kind and path, so it also suits the reports of an older node.
+/// Adds the work and the server to reports. It needs only kind and path, so it also suits those of other nodes.
 pub(super) async fn describe(state: &ApiState, actors: &mut [ActorReport]) {
     let failing = state.history.failing_servers().await;
     let registry = state.registry.view();
